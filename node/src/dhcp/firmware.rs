@@ -103,7 +103,7 @@ fn file(
         }
         // It is chained from the script, where the second iPXE can be told from the first.
         Firmware::Ipxe if request.ipxe_fetches_by_http => match chosen {
-            Some(loader) if !Loader::is_ipxe(loader.as_str()) => Some(loader.as_str().to_owned()),
+            Some(loader) if !loader.restarts_ipxe() => Some(loader.as_str().to_owned()),
             _ => Some(script_url(request, address, boot_port)),
         },
         // It could not fetch the script.

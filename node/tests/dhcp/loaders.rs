@@ -74,6 +74,16 @@ fn ipxe_that_option_67_names_is_for_firmware() {
 }
 
 #[test]
+fn ipxe_is_not_told_to_load_itself_whatever_the_file_name_ends_with() {
+    for name in ["snponly.efi.signed", "boot/snponly.efi.new"] {
+        let mut world = World::with(|subnet| {
+            subnet.loaders = serde_json::from_value(json!({"ipxe-x64": name})).unwrap();
+        });
+        assert_eq!(file(&mut world, &ipxe(7)), SCRIPT, "{name}");
+    }
+}
+
+#[test]
 fn a_loader_that_this_node_lacks_is_fetched_from_one_that_holds_it() {
     let mut world = World::with(|subnet| {
         let loaders = json!({

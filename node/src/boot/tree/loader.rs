@@ -7,7 +7,7 @@ use std::time::UNIX_EPOCH;
 use muster_api::{options, template};
 use muster_raft::Placement;
 use muster_storage::State;
-use muster_storage::model::{Loader, LocalBoot, Mac, Platform};
+use muster_storage::model::{LocalBoot, Mac, Platform};
 use muster_storage::state::{BootClient, BootTarget};
 
 use super::super::loaders;
@@ -201,7 +201,7 @@ fn sends_ipxe_elsewhere(state: &State, mac: Option<Mac>, address: IpAddr) -> boo
     let subnet = state.subnet_of_holder(address);
     let by_loader = subnet.is_some_and(|subnet| {
         let mut loaders = IPXE.iter().filter_map(|it| state.loader(mac, subnet, *it));
-        loaders.any(|loader| !Loader::is_ipxe(loader.as_str()))
+        loaders.any(|loader| !loader.restarts_ipxe())
     });
     by_loader
         || machine.is_some_and(|machine| options::names_boot_file(&machine.options))

@@ -108,6 +108,11 @@ impl Loader {
         }
     }
 
+    /// Whether iPXE would load itself by this loader, again and again. Such a loader is left to the boot script.
+    pub fn restarts_ipxe(&self) -> bool {
+        self.ipxe_chips().is_some() || Self::is_ipxe(self.as_str())
+    }
+
     /// For builds of iPXE that use only the network driver of the firmware: the names that they can give to the chip of
     /// the network card. By these names, a script can tell them from other builds. None for all other loaders.
     pub fn ipxe_chips(&self) -> Option<&'static [&'static str]> {
