@@ -100,8 +100,9 @@ fn check_object(
     match object {
         // Users change only their own password. A deleted user cannot create itself again.
         Object::User(user) if mode == PutMode::Replace => {
-            let known = state.user(&user.name).cloned().unwrap_or_default();
-            let is_password_only = known.description == user.description;
+            let mut known = state.user(&user.name).cloned().unwrap_or_default();
+            known.password_hash.clone_from(&user.password_hash);
+            let is_password_only = known == *user;
             let owner = Some(user.name.as_str()).filter(|_| is_password_only);
             check(actor, Who::Owner, owner)
         }

@@ -42,6 +42,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use crate::command::Rejection;
+use crate::records::Sealed;
 use crate::rules::check_name;
 use crate::state::State;
 
@@ -81,6 +82,21 @@ pub trait Kind: Clone + Default + PartialEq + Serialize + DeserializeOwned + Jso
         None
     }
 
+    /// Its encrypted values, by name.
+    fn sealed(&self) -> Vec<(&str, &Sealed)> {
+        let all = self.params().into_iter().flat_map(|params| params.sealed);
+        all.map(|(name, sealed)| (name.as_str(), sealed)).collect()
+    }
+
+    /// Its encrypted values, to encrypt them with a new key.
+    fn sealed_mut(&mut self) -> Vec<(String, &mut Sealed)> {
+        let all = self
+            .params_mut()
+            .into_iter()
+            .flat_map(|params| params.sealed);
+        all.map(|(name, sealed)| (name.clone(), sealed)).collect()
+    }
+
     /// Puts [`HIDDEN`] in place of secrets. Those in params are hidden for all kinds alike.
     fn hide(&mut self) {}
 
@@ -90,8 +106,8 @@ pub trait Kind: Clone + Default + PartialEq + Serialize + DeserializeOwned + Jso
     }
 
     /// Why this object does not work now, although it may be written.
-    fn problems(&self, _: &State) -> Vec<String> {
-        Vec::new()
+    fn problems(&self, state: &State) -> Vec<String> {
+        state.broken(self.references())
     }
 }
 
@@ -227,6 +243,20 @@ macro_rules! kinds {
             pub fn params_mut(&mut self) -> Option<ParamsMut<'_>> {
                 match self {
                     $(Self::$kind(object) => object.params_mut(),)*
+                }
+            }
+
+            /// Its encrypted values, by name.
+            pub fn sealed(&self) -> impl Iterator<Item = (&str, &Sealed)> {
+                match self {
+                    $(Self::$kind(object) => object.sealed().into_iter(),)*
+                }
+            }
+
+            /// Its encrypted values, to encrypt them with a new key.
+            pub fn sealed_mut(&mut self) -> Vec<(String, &mut Sealed)> {
+                match self {
+                    $(Self::$kind(object) => object.sealed_mut(),)*
                 }
             }
 

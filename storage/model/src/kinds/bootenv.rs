@@ -89,11 +89,4 @@ impl Kind for Bootenv {
             .chain(loaded.chain(files).filter_map(Result::err))
             .collect()
     }
-
-    fn problems(&self, state: &State) -> Vec<String> {
-        state
-            .missing(self.references())
-            .map(|it| it.to_string())
-            .collect()
-    }
 }

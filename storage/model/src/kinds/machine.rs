@@ -139,13 +139,4 @@ impl Kind for Machine {
         let rules = rules.chain(against_labels(&self.labels));
         rules.chain(cards).chain(uuid).collect()
     }
-
-    fn problems(&self, state: &State) -> Vec<String> {
-        let mut problems = state.bootenv_problems(&self.bootenv);
-        let profiles = self.profiles.iter();
-        let missing = profiles.filter(|name| state.profile(name).is_none());
-        problems.extend(missing.map(|name| format!("profile `{name}` does not exist")));
-        problems.extend(state.loader_problems(&self.loaders));
-        problems
-    }
 }

@@ -41,6 +41,16 @@ impl Kind for Param {
         self.name.clone()
     }
 
+    fn sealed(&self) -> Vec<(&str, &Sealed)> {
+        let default = self.default_sealed.iter();
+        default.map(|it| (self.name.as_str(), it)).collect()
+    }
+
+    fn sealed_mut(&mut self) -> Vec<(String, &mut Sealed)> {
+        let default = self.default_sealed.iter_mut();
+        default.map(|it| (self.name.clone(), it)).collect()
+    }
+
     fn hide(&mut self) {
         if self.secure {
             let has_secret = self.default_sealed.take().is_some();

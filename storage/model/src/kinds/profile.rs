@@ -6,7 +6,6 @@ use serde_json::Value;
 
 use super::{Kind, Params, ParamsMut, Reference};
 use crate::records::Sealed;
-use crate::state::State;
 use crate::values::{Loaders, LocalBoot};
 
 /// Params and boot settings that several machines share.
@@ -60,9 +59,5 @@ impl Kind for Profile {
             plain: &mut self.params,
             sealed: &mut self.sealed,
         })
-    }
-
-    fn problems(&self, state: &State) -> Vec<String> {
-        state.loader_problems(&self.loaders)
     }
 }

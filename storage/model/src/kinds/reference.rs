@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 use super::{Bootenv, ObjectKind};
-use crate::values::Loaders;
+use crate::values::{Loaders, Platform};
 
 /// Another object, as an object names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub struct Reference<'a> {
     pub key: Cow<'a, str>,
     /// Whether it cannot be deleted while an object names it.
     pub is_needed: bool,
+    /// The platform that loads it, if it is a loader.
+    pub loader_of: Option<Platform>,
 }
 
 /// Says that the object does not exist.
@@ -36,6 +38,7 @@ impl<'a> Reference<'a> {
             kind,
             key: key.into(),
             is_needed: true,
+            loader_of: None,
         }
     }
 
@@ -50,7 +53,8 @@ impl<'a> Reference<'a> {
     /// Loaders that are uploaded files.
     pub fn to_loaders(loaders: &'a Loaders) -> impl Iterator<Item = Self> {
         let uploaded = loaders.uploaded();
-        uploaded.map(|(_, path)| Self {
+        uploaded.map(|(platform, path)| Self {
+            loader_of: Some(platform),
             is_needed: false,
             ..Self::needed(ObjectKind::Artifact, path)
         })

@@ -83,6 +83,7 @@ impl Kind for Reservation {
             key: uuid.to_string().into(),
             // `State::delete_object` finds the reservations of a machine by an index.
             is_needed: false,
+            loader_of: None,
         })
     }
 
@@ -125,8 +126,7 @@ impl Kind for Reservation {
         let nowhere = is_nowhere.then(|| format!("no subnet holds {address}"));
         let fixed = state.withheld_from(self);
         let fixed = fixed.map(|it| format!("{address} is {it}, and no client gets it"));
-        let missing = state.missing(self.references());
-        let missing = missing.map(|reference| reference.to_string());
+        let missing = state.broken(self.references());
         nowhere.into_iter().chain(fixed).chain(missing).collect()
     }
 }

@@ -29,36 +29,6 @@ pub struct ParamsMut<'a> {
 }
 
 impl Object {
-    /// All that is encrypted in it, by param.
-    pub fn sealed(&self) -> impl Iterator<Item = (&str, &Sealed)> {
-        let default = match self {
-            Self::Param(param) => param
-                .default_sealed
-                .as_ref()
-                .map(|it| (param.name.as_str(), it)),
-            _ => None,
-        };
-        let params = self.params().map(|params| params.sealed);
-        let params = params.into_iter().flatten();
-        params
-            .map(|(name, sealed)| (name.as_str(), sealed))
-            .chain(default)
-    }
-
-    /// All that is encrypted in it, by param, to encrypt it again.
-    pub fn sealed_mut(&mut self) -> Vec<(String, &mut Sealed)> {
-        if let Self::Param(param) = self {
-            let name = &param.name;
-            let default = param.default_sealed.as_mut();
-            return default.map(|it| (name.clone(), it)).into_iter().collect();
-        }
-        let params = self.params_mut().map(|params| params.sealed);
-        let params = params.into_iter().flatten();
-        params
-            .map(|(name, sealed)| (name.clone(), sealed))
-            .collect()
-    }
-
     /// Whether `other` is the same object, with some secrets encrypted by newer keys.
     pub fn is_but_resealed(&self, other: &Self) -> bool {
         let mut resealed = self.clone();

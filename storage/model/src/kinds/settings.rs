@@ -172,8 +172,4 @@ impl Kind for Settings {
         ];
         found.into_iter().flatten().collect()
     }
-
-    fn problems(&self, state: &State) -> Vec<String> {
-        state.bootenv_problems(&self.unknown_bootenv)
-    }
 }

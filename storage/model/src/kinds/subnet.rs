@@ -181,7 +181,8 @@ impl Kind for Subnet {
     }
 
     fn problems(&self, state: &State) -> Vec<String> {
-        state.loader_problems(&self.loaders)
+        // A class that names a missing bootenv only matches no client.
+        state.broken(self.references().filter(|it| it.loader_of.is_some()))
     }
 }
 

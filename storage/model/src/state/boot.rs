@@ -142,18 +142,26 @@ impl State {
         object.problems(self)
     }
 
-    /// Why the bootenv with this name cannot be booted.
-    pub(crate) fn bootenv_problems(&self, name: &str) -> Vec<String> {
-        if Bootenv::is_built_in(name) {
-            return Vec::new();
+    /// What is wrong with the objects that another one names: they do not exist, or cannot be booted.
+    pub(crate) fn broken<'a>(
+        &self,
+        references: impl Iterator<Item = Reference<'a>>,
+    ) -> Vec<String> {
+        let mut problems = Vec::new();
+        for reference in references {
+            if reference.kind == ObjectKind::Bootenv
+                && let Some(bootenv) = self.bootenv(&reference.key)
+            {
+                let inside = |problem| format!("bootenv `{}`: {problem}", bootenv.name);
+                problems.extend(bootenv.problems(self).into_iter().map(inside));
+            }
+            let missing = self.missing(std::iter::once(reference));
+            problems.extend(missing.map(|it| match it.loader_of {
+                Some(platform) => format!("loader of `{platform}`: {it}"),
+                None => it.to_string(),
+            }));
         }
-        let Some(bootenv) = self.bootenv(name) else {
-            return vec![format!("bootenv `{name}` does not exist")];
-        };
-        let problems = bootenv.problems(self).into_iter();
         problems
-            .map(|problem| format!("bootenv `{name}`: {problem}"))
-            .collect()
     }
 }
 

@@ -89,17 +89,6 @@ impl State {
         self.subnet(&lease.subnet).filter(|_| bound)
     }
 
-    /// The problems of loaders whose artifacts do not exist.
-    pub(crate) fn loader_problems(&self, loaders: &Loaders) -> Vec<String> {
-        let missing = loaders
-            .uploaded()
-            .filter(|(_, path)| self.artifact(path).is_none());
-        let problems = missing.map(|(platform, path)| {
-            format!("loader of `{platform}`: artifact `{path}` has not been uploaded")
-        });
-        problems.collect()
-    }
-
     fn profiles_of<'a>(
         &'a self,
         machine: Option<&'a Machine>,
