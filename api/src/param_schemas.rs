@@ -60,9 +60,9 @@ impl Declared {
 
 /// Compiled schemas of params. An invalid schema is ignored.
 #[derive(Default)]
-pub struct Schemas(BTreeMap<String, Schema>);
+pub struct Schemas(BTreeMap<String, ParamCheck>);
 
-struct Schema {
+struct ParamCheck {
     validator: Validator,
     secure: bool,
 }
@@ -75,7 +75,7 @@ impl Schemas {
             let (name, secure) = (param.name.clone(), param.secure);
             match param.schema.as_ref().map(jsonschema::validator_for) {
                 Some(Ok(validator)) => {
-                    schemas.insert(name, Schema { validator, secure });
+                    schemas.insert(name, ParamCheck { validator, secure });
                 }
                 Some(Err(error)) => invalid.push((name, error.to_string())),
                 None => {}

@@ -26,12 +26,12 @@ pub async fn carry_out(cluster: &Cluster, failure: Failure) -> Result<(), String
         Failure::Kill { force } => {
             if !force && !notify::supervised() {
                 return Err(
-                    "no service manager runs this node, so nobody may start it again; with --force \
-                     it is killed all the same, and you start it"
+                    "no service manager runs this node, so nothing would restart it; add --force \
+                     to kill it anyway, then start it yourself"
                         .to_owned(),
                 );
             }
-            tracing::warn!("this node kills itself, by order of a drill");
+            tracing::warn!("this node kills itself for a drill");
             std::thread::spawn(|| {
                 std::thread::sleep(LAST_WORDS);
                 // This does not return.
@@ -41,8 +41,9 @@ pub async fn carry_out(cluster: &Cluster, failure: Failure) -> Result<(), String
         }
         Failure::Pause { millis } => {
             let length = Duration::from_millis(millis).min(PAUSE_MAX);
-            tracing::warn!("this node is silent for {length:?}, by order of a drill");
-            pause(length).map_err(|error| format!("nobody could be found to wake it: {error}"))
+            tracing::warn!("this node pauses for {length:?} as part of a drill");
+            pause(length)
+                .map_err(|error| format!("cannot start the process that ends the pause: {error}"))
         }
     }
 }

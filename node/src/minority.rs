@@ -20,7 +20,7 @@ const LOOK: Duration = Duration::from_millis(250);
 pub fn describe() {
     describe_gauge!(
         MINORITY,
-        "1 on a node that has had no quorum for longer than an election takes: it promises nothing new and confirms what is committed"
+        "1 on a node that has had no quorum for longer than an election takes: it grants no new leases, but confirms existing ones"
     );
 }
 

@@ -1,4 +1,6 @@
 //! Tells the service manager, which is usually systemd, how this node is doing (`sd_notify`).
+//!
+//! The crate `sd-notify` does not fit: it cannot reach abstract sockets (`NOTIFY_SOCKET=@…`).
 
 use std::io;
 use std::os::unix::net::UnixDatagram;

@@ -20,7 +20,7 @@ const BUILD: Family = (
 );
 const DRAINING: Family = (
     "muster_draining",
-    "1 on a node that is about to be stopped: it leads nothing and asks for no more work",
+    "1 on a node that is about to be stopped: it hands over leadership and takes no new work",
 );
 const LEASES: Family = (
     "muster_dhcp_leases",
@@ -36,7 +36,7 @@ const POOL_TAKEN: Family = (
 );
 const RETURNED: Family = (
     "muster_dhcp_returned_addresses",
-    "Addresses that clients gave back and that no other may have yet: a node has not heard of it, or may have promised them since; the same on every node",
+    "Released addresses that are not free yet, because a node has not applied the release or may have confirmed the lease since; the same on every node",
 );
 const SERIES_HIDDEN: Family = (
     "muster_dhcp_series_hidden",

@@ -59,9 +59,9 @@ pub struct NodeStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// It votes, and others may be stopped in reliance on its vote.
+    /// Its vote counts.
     Voter,
-    /// It only receives for now, or is about to vote.
+    /// It receives the log, but its vote does not count yet.
     Learner,
 }
 

@@ -320,6 +320,7 @@ fn unchanged(mut response: Response, tag: HeaderValue) -> Response {
 }
 
 /// The tags of a condition, from all its header lines. An empty one is refused, because it would always hold.
+/// The crate `headers` does not fit: it compares only whole tags in quotes, and a write compares parts of a tag.
 fn tags(headers: &HeaderMap, name: header::HeaderName) -> Result<Option<Vec<String>>, Problem> {
     let mut found = Vec::new();
     for line in headers.get_all(&name) {

@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 use super::report::report;
 use super::send_file::{Connection, Outbox};
 use super::target::{Target, without_token};
-use super::tree::{Client, Content, Problem, Tree};
+use super::tree::{Content, Problem, Requester, Tree};
 use super::{DRAIN, metrics};
 use crate::spans::{Protocol, Visit};
 
@@ -139,7 +139,7 @@ async fn answer(
 ) -> Response {
     let began = Instant::now();
     let (head, body) = request.into_parts();
-    let client = Client {
+    let client = Requester {
         address,
         uefi_http: head
             .headers
@@ -186,7 +186,7 @@ fn log(client: IpAddr, uri: &Uri, status: StatusCode) {
 async fn get(
     tree: &Tree,
     target: &Target,
-    client: Client,
+    client: Requester,
     request: &Parts,
     outbox: Outbox,
 ) -> Response {
@@ -327,7 +327,8 @@ fn wanted(request: &HeaderMap, etag: &str, length: u64) -> Wanted {
     }
 }
 
-/// One range; several, and what is no range, get all, as the RFC allows.
+/// Reads one range. A request with several ranges or an invalid one gets the whole file, as the RFC allows.
+/// The crate `headers` does not fit: it drops a suffix that is longer than the file (RFC 9110 §14.1.2).
 fn part(range: &str, length: u64) -> Wanted {
     let Some((first, last)) = range
         .strip_prefix("bytes=")

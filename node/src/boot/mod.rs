@@ -33,7 +33,7 @@ use tokio_util::sync::CancellationToken;
 pub use content::Reader;
 pub use recorder::Recorder;
 pub use target::{Target, without_token};
-pub use tree::{Client, Content, Problem, Source, Tree};
+pub use tree::{Content, Problem, Requester, Source, Tree};
 
 /// How the boot service runs.
 #[derive(Clone, Debug)]

@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use super::http::{refusal, refused};
 use super::target::{TOKEN, parameter};
-use super::tree::{Client, Tree};
+use super::tree::{Requester, Tree};
 
 /// Longest body of a report.
 const REPORT_MAX: usize = 64 * 1024;
@@ -30,7 +30,7 @@ pub(super) async fn report(
     tree: &Tree,
     machine: Uuid,
     token: Option<&str>,
-    client: Client,
+    client: Requester,
     (head, body): (&Parts, Body),
 ) -> Response {
     match take(tree, machine, token, head, body).await {

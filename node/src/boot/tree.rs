@@ -47,7 +47,7 @@ const UNKNOWN: &str = "the MAC of this client is not known yet";
 
 /// Who asks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Client {
+pub struct Requester {
     /// Source address of the request.
     pub address: IpAddr,
     /// Whether it is the HTTP Boot client of UEFI firmware.
@@ -150,13 +150,13 @@ impl Tree {
     ///
     /// # Errors
     /// When there is nothing, or it cannot be had now.
-    pub async fn find(&self, target: &Target, client: Client) -> Result<Content, Problem> {
+    pub async fn find(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
         let content = self.content(target, client).await?;
         let fact = self.fact(target, client);
         Ok(Content { fact, ..content })
     }
 
-    async fn content(&self, target: &Target, client: Client) -> Result<Content, Problem> {
+    async fn content(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
         match target {
             Target::Script { mac } => Ok(self.script(Language::Ipxe, "", *mac, client).await),
             Target::Autoexec { mac } => self.autoexec(*mac, client),
@@ -201,7 +201,7 @@ impl Tree {
         language: Language,
         directory: &str,
         mac: Option<Mac>,
-        client: Client,
+        client: Requester,
     ) -> Content {
         let identify = |state: &State| {
             let mac = mac.or_else(|| leased_to(state, client.address));
@@ -259,7 +259,7 @@ impl Tree {
     async fn task_of(
         &self,
         (mac, placement): (Mac, &Placement),
-        client: Client,
+        client: Requester,
         nodes: &mut [NodeView],
         heading: &mut Heading,
     ) -> Task {
@@ -312,7 +312,7 @@ impl Tree {
     }
 
     /// What is known of the client's machine once it has all that is at `target`.
-    fn fact(&self, target: &Target, client: Client) -> Option<OnceSent> {
+    fn fact(&self, target: &Target, client: Requester) -> Option<OnceSent> {
         let step: Box<dyn FnOnce(&Bootenv) -> Step> = match target {
             Target::Artifact { path, .. } => {
                 let path = path.clone();

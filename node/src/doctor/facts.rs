@@ -15,7 +15,7 @@ use crate::dhcp::links::Links;
 #[serde(default)]
 pub struct Site {
     /// The cluster; absent when no node runs that could tell.
-    pub cluster: Option<Cluster>,
+    pub cluster: Option<ClusterFacts>,
     /// What each node says of itself.
     pub nodes: Vec<Node>,
     /// Nodes that said nothing.
@@ -35,7 +35,7 @@ pub struct Unheard {
 /// What all nodes hold in common.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Cluster {
+pub struct ClusterFacts {
     /// Whether writes can be committed.
     pub quorum: bool,
     /// Who leads.

@@ -6,14 +6,15 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use muster_api::node::Question;
 use muster_api::{input, view};
-use muster_raft::{Cluster as Handle, Role, VouchedByAll};
+use muster_raft::{Cluster, Role, VouchedByAll};
 use muster_storage::event::Subject;
 use muster_storage::model::{Lease, NodeId, Object, ObjectKind, Record, SubnetMode};
 use muster_storage::{State, Timestamp};
 use serde_json::Value;
 
 use super::facts::{
-    Alert, Clock, Cluster, Host, Incomplete, Kept, Member, Node, Site, Subnet, Unavailable, Unheard,
+    Alert, Clock, ClusterFacts, Host, Incomplete, Kept, Member, Node, Site, Subnet, Unavailable,
+    Unheard,
 };
 use super::host;
 use crate::boot::loaders::names;
@@ -39,7 +40,7 @@ const DAY: u64 = 24 * 3600 * 1000;
 #[derive(Clone)]
 pub struct Inspector {
     /// The cluster.
-    pub cluster: Handle,
+    pub cluster: Cluster,
     /// The DHCP service of this node.
     pub dhcp: dhcp::Server,
     /// The data directory of this node.
@@ -129,7 +130,7 @@ impl Inspector {
     }
 
     /// What all nodes hold in common, as this one has it.
-    fn cluster(&self) -> Cluster {
+    fn cluster(&self) -> ClusterFacts {
         let status = self.cluster.status();
         let name = |id: NodeId| {
             let node = status.nodes.iter().find(|node| node.id == id);
@@ -137,7 +138,7 @@ impl Inspector {
         };
         let now = self.cluster.now();
         let (unavailable, doubtful) = faulty(&self.cluster);
-        Cluster {
+        ClusterFacts {
             quorum: status.quorum,
             leader: status.leader.and_then(name),
             members: status.nodes.iter().map(member).collect(),
@@ -173,7 +174,7 @@ fn member(node: &muster_raft::NodeStatus) -> Member {
     }
 }
 
-fn subnets(cluster: &Handle) -> Vec<Subnet> {
+fn subnets(cluster: &Cluster) -> Vec<Subnet> {
     let vouched = cluster.vouched_by_all();
     cluster.read(|state| {
         let mut subnets = served(state);
@@ -237,7 +238,7 @@ fn served(state: &State) -> Vec<Subnet> {
 }
 
 /// Goes through all objects of a kind. There may be many, so it releases the state in between.
-fn each(cluster: &Handle, kind: ObjectKind, mut look: impl FnMut(&State, &Object)) {
+fn each(cluster: &Cluster, kind: ObjectKind, mut look: impl FnMut(&State, &Object)) {
     let mut after: Option<String> = None;
     loop {
         let seen = cluster.read(|state| {
@@ -255,7 +256,7 @@ fn each(cluster: &Handle, kind: ObjectKind, mut look: impl FnMut(&State, &Object
 }
 
 /// Names of the loaders from the loader directory that machines, profiles and subnets use.
-fn chosen_loaders(cluster: &Handle) -> BTreeSet<String> {
+fn chosen_loaders(cluster: &Cluster) -> BTreeSet<String> {
     let mut chosen = BTreeSet::new();
     for kind in [ObjectKind::Machine, ObjectKind::Profile, ObjectKind::Subnet] {
         each(cluster, kind, |_, object| {
@@ -274,7 +275,7 @@ fn chosen_loaders(cluster: &Handle) -> BTreeSet<String> {
 }
 
 /// Objects that cannot be used, and those that are used but look like mistakes.
-fn faulty(cluster: &Handle) -> (Vec<Unavailable>, Vec<Unavailable>) {
+fn faulty(cluster: &Cluster) -> (Vec<Unavailable>, Vec<Unavailable>) {
     let (mut unavailable, mut doubtful) = (Vec::new(), Vec::new());
     for kind in ObjectKind::ALL {
         each(cluster, kind, |state, object| {
@@ -299,7 +300,7 @@ fn faulty(cluster: &Handle) -> (Vec<Unavailable>, Vec<Unavailable>) {
     (unavailable, doubtful)
 }
 
-fn incomplete(cluster: &Handle) -> Vec<Incomplete> {
+fn incomplete(cluster: &Cluster) -> Vec<Incomplete> {
     let placement = cluster.placement();
     let owned = |names: Vec<&str>| names.into_iter().map(str::to_owned).collect::<Vec<_>>();
     let mut found = Vec::new();

@@ -23,7 +23,7 @@ use tokio_util::compat::{Compat, TokioAsyncReadCompatExt as _};
 
 use crate::boot::recorder::OnceSent;
 use crate::boot::script::Language;
-use crate::boot::{Client, Problem, Reader, Target, Tree, metrics, without_token};
+use crate::boot::{Problem, Reader, Requester, Target, Tree, metrics, without_token};
 use crate::spans::{Protocol, Visit};
 
 /// Transfers at a time; each has a socket and a buffer.
@@ -76,7 +76,7 @@ impl async_tftp::server::Handler for Handler {
             ));
         };
         let path = path.to_string_lossy().into_owned();
-        let client = Client {
+        let client = Requester {
             address,
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),
@@ -146,7 +146,7 @@ fn patience_for_size(path: &str) -> Duration {
 /// Opens what is at a path; its length is `told` as soon as it is known.
 async fn open(
     tree: Tree,
-    client: Client,
+    client: Requester,
     path: String,
     told: oneshot::Sender<u64>,
 ) -> Result<Opened, Problem> {

@@ -8,7 +8,7 @@ use muster_storage::State;
 use muster_storage::model::Machine;
 use uuid::Uuid;
 
-use super::{CATCH_UP, CONFIRM, Client, Content, Problem, Tree, text_content};
+use super::{CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, text_content};
 use crate::boot::metadata;
 use crate::boot::provenance::Provenance;
 
@@ -27,7 +27,7 @@ impl Tree {
         machine: Uuid,
         path: &str,
         token: Option<&str>,
-        client: Client,
+        client: Requester,
     ) -> Result<Content, Problem> {
         let confirmed = self.confirm(CONFIRM).await;
         let keyring = self.cluster.keyring().map_err(|_| Problem::Interrupted)?;

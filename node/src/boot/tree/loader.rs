@@ -12,7 +12,7 @@ use muster_storage::state::{BootClient, BootTarget};
 
 use super::super::loaders;
 use super::super::names::{self, Config, Who};
-use super::{CONFIRM, Client, Content, Problem, Source, Tree, UNKNOWN, leased_to, text_content};
+use super::{CONFIRM, Content, Problem, Requester, Source, Tree, UNKNOWN, leased_to, text_content};
 use crate::boot::script::{self, ChainedIpxe, Heading, Language, Places, Task};
 use crate::spans::Protocol;
 
@@ -40,7 +40,7 @@ impl Tree {
     ///
     /// If DHCP tells iPXE to load something else, there is no such script. Then iPXE does what DHCP
     /// says.
-    pub(super) fn autoexec(&self, mac: Option<Mac>, client: Client) -> Result<Content, Problem> {
+    pub(super) fn autoexec(&self, mac: Option<Mac>, client: Requester) -> Result<Content, Problem> {
         let is_sent_elsewhere = |state: &State| {
             let mac = mac.or_else(|| leased_to(state, client.address));
             sends_ipxe_elsewhere(state, mac, client.address)
@@ -75,7 +75,11 @@ impl Tree {
 
     /// The configuration that a loader asks for. A loader tries several names, and goes on at once if
     /// there is nothing at one of them.
-    pub(super) async fn config(&self, config: &Config, client: Client) -> Result<Content, Problem> {
+    pub(super) async fn config(
+        &self,
+        config: &Config,
+        client: Requester,
+    ) -> Result<Content, Problem> {
         let mac = match config.who {
             Who::Mac(mac) => Some(mac),
             Who::Sender => None,
@@ -99,7 +103,7 @@ impl Tree {
 
     /// A loader, or a file that a loader asks for by a built-in name. Most of those files never
     /// exist, so this node does not ask others about them.
-    pub(super) async fn loader(&self, name: &str, client: Client) -> Result<Content, Problem> {
+    pub(super) async fn loader(&self, name: &str, client: Requester) -> Result<Content, Problem> {
         if let Some(machine) = self.refuses_loaders(client).await {
             return Err(Problem::NotFound(format!("{machine} boots its local disk")));
         }
@@ -136,7 +140,7 @@ impl Tree {
     /// The machine that asks, if it should boot its disk, and its firmware does so when it finds no
     /// loader. This needs a quorum. Without one the machine gets the loader, and that asks again
     /// what to do.
-    async fn refuses_loaders(&self, client: Client) -> Option<String> {
+    async fn refuses_loaders(&self, client: Requester) -> Option<String> {
         let refuses = |state: &State| {
             let mac = leased_to(state, client.address)?;
             let plan = state.boot_plan(&BootClient { mac });

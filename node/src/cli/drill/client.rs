@@ -40,7 +40,7 @@ pub struct Server {
 }
 
 /// A client of one service.
-pub enum Client {
+pub enum Prober {
     /// DHCP on a link.
     Dhcp(Dhcp),
     /// TFTP of a boot script.
@@ -49,7 +49,7 @@ pub enum Client {
     Http(Web),
 }
 
-impl Client {
+impl Prober {
     /// Tries once. Returns whether it succeeded.
     pub async fn attempt(&mut self) -> bool {
         match self {

@@ -8,7 +8,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::super::{Connection, Error};
-use super::client::{Client, Dhcp, Turns, Web};
+use super::client::{Dhcp, Prober, Turns, Web};
 use super::millis;
 use super::report::Attempt;
 use super::site::Site;
@@ -56,7 +56,7 @@ pub async fn begin(
     let web = |scheme, path: String, servers| {
         let turns = Turns::new(servers);
         let http = https.clone();
-        Client::Http(Web {
+        Prober::Http(Web {
             http,
             scheme,
             path,
@@ -72,7 +72,7 @@ pub async fn begin(
         ("http", web("http", script, site.at(|it| Some(it.boot)))),
         (
             "tftp",
-            Client::Tftp(Turns::new(site.at(|it| Some(it.tftp)))),
+            Prober::Tftp(Turns::new(site.at(|it| Some(it.tftp)))),
         ),
     ];
     let dhcp = async {
@@ -85,7 +85,7 @@ pub async fn begin(
         dhcp.map_err(|error| error.to_string())
     };
     match dhcp.await {
-        Ok(dhcp) => clients.push(("dhcp", Client::Dhcp(dhcp))),
+        Ok(dhcp) => clients.push(("dhcp", Prober::Dhcp(dhcp))),
         Err(why) => {
             not_measured.insert("dhcp".to_owned(), why);
         }
@@ -97,7 +97,7 @@ pub async fn begin(
     (Measuring { stop, tasks }, not_measured)
 }
 
-async fn ask_again(mut client: Client, stop: CancellationToken, begun: Instant) -> Vec<Attempt> {
+async fn ask_again(mut client: Prober, stop: CancellationToken, begun: Instant) -> Vec<Attempt> {
     let mut attempts = Vec::new();
     while !stop.is_cancelled() {
         let from = millis(begun.elapsed());
@@ -112,7 +112,7 @@ async fn ask_again(mut client: Client, stop: CancellationToken, begun: Instant) 
             () = tokio::time::sleep(PACE) => {}
         }
     }
-    if let Client::Dhcp(dhcp) = &mut client {
+    if let Prober::Dhcp(dhcp) = &mut client {
         // If this message is lost, the lease expires by itself.
         let _ = dhcp.give_back().await;
     }

@@ -1,6 +1,6 @@
 //! What is wrong with the cluster, as the node that answers sees it.
 
-use super::super::facts::{Cluster, Member, Node};
+use super::super::facts::{ClusterFacts, Member, Node};
 use super::{Finding, Severity, dhcp, found, objects};
 
 /// How many log entries a node may be behind before that is a finding.
@@ -9,7 +9,7 @@ const LAG_WARNING: u64 = 10_000;
 pub(super) const MANY: usize = 10;
 
 /// All findings about the cluster. `nodes` says from which subnets relays forward requests.
-pub fn findings(cluster: &Cluster, nodes: &[Node]) -> Vec<Finding> {
+pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(quorum(cluster));
     findings.extend(members(cluster));
@@ -21,7 +21,7 @@ pub fn findings(cluster: &Cluster, nodes: &[Node]) -> Vec<Finding> {
     findings
 }
 
-fn quorum(cluster: &Cluster) -> Option<Finding> {
+fn quorum(cluster: &ClusterFacts) -> Option<Finding> {
     if cluster.quorum {
         return None;
     }
@@ -45,11 +45,11 @@ fn quorum(cluster: &Cluster) -> Option<Finding> {
     ))
 }
 
-fn dead(cluster: &Cluster) -> impl Iterator<Item = &Member> {
+fn dead(cluster: &ClusterFacts) -> impl Iterator<Item = &Member> {
     cluster.members.iter().filter(|member| !member.live)
 }
 
-fn members(cluster: &Cluster) -> Vec<Finding> {
+fn members(cluster: &ClusterFacts) -> Vec<Finding> {
     let mut findings = Vec::new();
     let voters = cluster.members.iter().filter(|it| it.voter);
     let voters: Vec<&Member> = voters.collect();
@@ -131,7 +131,7 @@ fn members(cluster: &Cluster) -> Vec<Finding> {
     findings
 }
 
-fn versions(cluster: &Cluster) -> Option<Finding> {
+fn versions(cluster: &ClusterFacts) -> Option<Finding> {
     let mut versions: Vec<&str> = cluster.members.iter().map(|it| &*it.version).collect();
     versions.sort_unstable();
     versions.dedup();
@@ -146,7 +146,7 @@ fn versions(cluster: &Cluster) -> Option<Finding> {
     })
 }
 
-fn subnets(cluster: &Cluster, nodes: &[Node]) -> Vec<Finding> {
+fn subnets(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for subnet in &cluster.subnets {
         let name = &subnet.name;
@@ -172,7 +172,7 @@ fn subnets(cluster: &Cluster, nodes: &[Node]) -> Vec<Finding> {
     findings
 }
 
-fn artifacts(cluster: &Cluster) -> Vec<Finding> {
+fn artifacts(cluster: &ClusterFacts) -> Vec<Finding> {
     let listed = cluster.incomplete.iter().take(MANY).map(|artifact| {
         let path = &artifact.path;
         let missing = artifact.missing.join(", ");
@@ -206,7 +206,7 @@ fn artifacts(cluster: &Cluster) -> Vec<Finding> {
     listed.chain(counted).collect()
 }
 
-fn alerts(cluster: &Cluster) -> Vec<Finding> {
+fn alerts(cluster: &ClusterFacts) -> Vec<Finding> {
     let listed = cluster.alerts.iter().take(MANY).map(|alert| {
         let (meaning, next) = match alert.kind.as_str() {
             "foreign_server" => (

@@ -2,12 +2,12 @@
 
 use muster_storage::model::ObjectKind;
 
-use super::super::facts::{Cluster, Unavailable};
+use super::super::facts::{ClusterFacts, Unavailable};
 use super::cluster::MANY;
 use super::{Finding, Severity, found};
 
 /// Objects that cannot be used, then those that are used but look like mistakes.
-pub fn findings(cluster: &Cluster) -> Vec<Finding> {
+pub fn findings(cluster: &ClusterFacts) -> Vec<Finding> {
     let mut findings = listed(
         &cluster.unavailable,
         "the object is not used until this is fixed; all other objects are",

@@ -1,7 +1,7 @@
 use std::net::Ipv4Addr;
 
 use super::super::facts::{
-    Alert, Clock, Cluster, Disk, Host, Incomplete, Kept, Member, Node, Port, Process, Subnet,
+    Alert, Clock, ClusterFacts, Disk, Host, Incomplete, Kept, Member, Node, Port, Process, Subnet,
     Unavailable, Unheard,
 };
 use super::cluster::MANY;
@@ -53,7 +53,7 @@ fn node(name: &str) -> Node {
 fn site() -> Site {
     let names = ["a", "b", "c"];
     Site {
-        cluster: Some(Cluster {
+        cluster: Some(ClusterFacts {
             quorum: true,
             leader: Some("a".to_owned()),
             members: names.map(member).to_vec(),
@@ -64,7 +64,7 @@ fn site() -> Site {
                 servers: vec!["a".to_owned()],
                 ..Subnet::default()
             }],
-            ..Cluster::default()
+            ..ClusterFacts::default()
         }),
         nodes: names.map(node).to_vec(),
         unheard: Vec::new(),
@@ -92,7 +92,7 @@ fn a_site_in_order_has_nothing_to_tell() {
 
 /// What is changed, and what is found then: severity, check, node, and a word of the finding.
 type Case = (
-    fn(&mut Cluster, &mut Node),
+    fn(&mut ClusterFacts, &mut Node),
     &'static [(Severity, &'static str, Option<&'static str>, &'static str)],
 );
 
