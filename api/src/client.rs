@@ -101,6 +101,11 @@ pub enum Error {
         /// Why.
         problem: String,
     },
+    /// No node knows the path of the request.
+    #[error(
+        "{0} runs an older version of Muster, which cannot do this; nothing was done. Use an upgraded node"
+    )]
+    OlderNode(String),
     /// The client cannot be set up.
     #[error("{0}")]
     Setup(String),
@@ -242,7 +247,17 @@ impl Client {
                     Attempt::Final(error) => return Err(error),
                 }
             }
-            if call.once || failures.iter().all(is_lasting) || Instant::now() + PAUSE >= deadline {
+            // During an upgrade the only newer node may be down for a while.
+            let is_older = |it: &Error| matches!(it, Error::OlderNode(_));
+            let only_older = failures.iter().any(is_older)
+                && !failures
+                    .iter()
+                    .any(|it| matches!(it, Error::Problem { .. }));
+            if call.once
+                || only_older
+                || failures.iter().all(is_lasting)
+                || Instant::now() + PAUSE >= deadline
+            {
                 return Err(most_telling(failures));
             }
             tokio::time::sleep(PAUSE).await;
@@ -280,6 +295,9 @@ impl Client {
                     Ok(response) => Attempt::Answer(response),
                     Err(error) => Attempt::Next(error),
                 }
+            }
+            Ok(response) if call.is_new && is_unknown_path(&response) => {
+                Attempt::Next(Error::OlderNode(name.clone()))
             }
             Ok(response) => Attempt::Answer(response),
             Err(error) if error.is_builder() => Attempt::Final(Error::Setup(format!(
@@ -323,6 +341,7 @@ impl Client {
         let wait = match call.payload {
             Payload::Part(_) => None,
             _ if call.streamed => None,
+            _ if call.patience.is_some() => call.patience,
             _ if call.has_key() || !call.repeatable() => Some(WRITE_WAIT),
             _ if self.endpoints.len() > 1 => Some(ANSWER_WAIT),
             _ => Some(
@@ -336,9 +355,7 @@ impl Client {
         }
         Ok(match &call.payload {
             Payload::Nothing => request,
-            Payload::Json(value) => request
-                .header(header::CONTENT_TYPE, "application/json")
-                .body(value.to_string()),
+            Payload::Json(value) => request.body(value.to_string()),
             Payload::Part(part) => {
                 let (length, body) = part.body().await?;
                 request.header(header::CONTENT_LENGTH, length).body(body)
@@ -354,6 +371,12 @@ fn may_be_tried_again(response: &Response, call: &Call) -> bool {
         StatusCode::GATEWAY_TIMEOUT => call.has_key(),
         _ => false,
     }
+}
+
+/// Whether a node of 0.2.0 says that it does not have a path. Later versions send their number.
+fn is_unknown_path(response: &Response) -> bool {
+    let has = |name| response.headers().contains_key(name);
+    matches!(response.status().as_u16(), 404 | 405) && has("muster-node") && !has("muster-version")
 }
 
 enum Attempt {

@@ -13,6 +13,7 @@ mod fit;
 mod merge;
 mod odd;
 mod seal;
+mod sets;
 mod shape;
 mod size;
 mod warnings;
@@ -22,9 +23,12 @@ pub use check::{check, check_all};
 pub use digests::Digests;
 use findings::LISTED_MAX;
 pub use findings::{Finding, Repeated, listed, refusal, repeated};
+pub(crate) use fit::shapes;
 pub use fit::{Empty, fit_object};
 use fit::{fit_to, required};
+pub use merge::changed_fields;
 pub use seal::{Sealing, reseal, sealing};
+pub(crate) use shape::Form;
 pub use size::weight;
 pub use warnings::{Warning, told, warnings};
 
@@ -39,6 +43,7 @@ use serde_path_to_error::{Path, Track};
 use uuid::Uuid;
 
 use crate::auth;
+use crate::nearest::{advice, nearest};
 use crate::problem::Problem;
 use crate::read::Node;
 use crate::view::{ADDED, INSTALL, LOCKED};
@@ -69,20 +74,19 @@ impl Draft {
     ///
     /// # Errors
     /// When it is not an object, or has no kind or a different one.
-    pub fn new(kind: Option<ObjectKind>, value: Value) -> Result<Self, Problem> {
-        Self::fitted(kind, value, Empty::Absent)
+    pub fn new(kind: Option<ObjectKind>, value: impl Into<Node>) -> Result<Self, Problem> {
+        Self::fitted(kind, value.into(), Empty::Absent)
     }
 
     /// As [`Draft::new`], for changes to an object. Here an empty field removes the stored value.
     ///
     /// # Errors
     /// As [`Draft::new`].
-    pub fn changes(kind: Option<ObjectKind>, value: Value) -> Result<Self, Problem> {
-        Self::fitted(kind, value, Empty::Removes)
+    pub fn changes(kind: Option<ObjectKind>, value: impl Into<Node>) -> Result<Self, Problem> {
+        Self::fitted(kind, value.into(), Empty::Removes)
     }
 
-    fn fitted(kind: Option<ObjectKind>, value: Value, empty: Empty) -> Result<Self, Problem> {
-        let mut node = Node::from(value);
+    fn fitted(kind: Option<ObjectKind>, mut node: Node, empty: Empty) -> Result<Self, Problem> {
         fit_object(kind, &mut node, empty);
         let Value::Object(mut fields) = node.into() else {
             return Err(Problem::new(
@@ -94,8 +98,8 @@ impl Draft {
             None => None,
             Some(Value::String(text)) => {
                 let unknown = |error| {
-                    let known = ObjectKind::ALL.map(ObjectKind::singular).join(", ");
-                    Problem::invalid("kind", format!("{error}; use one of {known}"))
+                    let advice = advice(&text, &ObjectKind::ALL.map(ObjectKind::singular));
+                    Problem::invalid("kind", format!("{error}; {advice}"))
                 };
                 Some(text.parse::<ObjectKind>().map_err(unknown)?)
             }
@@ -387,7 +391,7 @@ fn options_to_text(options: Option<&mut Value>) {
 ///
 /// # Errors
 /// As [`Draft::parse`].
-pub fn read_as<T: DeserializeOwned + JsonSchema>(value: Value) -> Result<T, Problem> {
+pub fn read_as<T: DeserializeOwned + JsonSchema>(value: Node) -> Result<T, Problem> {
     parse(fit_to::<T>(value))
 }
 
@@ -419,7 +423,12 @@ fn explain(path: &Path, error: &serde_json::Error) -> Problem {
     };
     if let Some(field) = named("unknown field `") {
         let advice = message.split_once(", ").map_or("", |(_, advice)| advice);
-        unknown_field(&field, advice)
+        let name = field.rsplit('.').next().unwrap_or_default();
+        match nearest(name, advice.split('`').skip(1).step_by(2)) {
+            Some(PASSWORD_HASH) => unknown_field(&field, "did you mean `password`?"),
+            Some(near) => unknown_field(&field, &format!("{advice}; did you mean `{near}`?")),
+            None => unknown_field(&field, advice),
+        }
     } else if let Some(field) = named("missing field `") {
         Problem::invalid(&field, MISSING)
     } else if path.is_empty() {
@@ -454,25 +463,4 @@ fn plainly(message: &str) -> String {
 fn unknown_field(field: &str, advice: &str) -> Problem {
     let detail = format!("unknown field `{field}`; {advice}");
     Problem::of_field("unknown_field", field, detail)
-}
-
-/// Merges an RFC 7396 patch into `target`.
-pub fn merge(target: &mut Value, patch: Value) {
-    match patch {
-        Value::Object(patch) => {
-            if !target.is_object() {
-                *target = Value::Object(Map::new());
-            }
-            if let Value::Object(fields) = target {
-                for (name, value) in patch {
-                    if value.is_null() {
-                        fields.remove(&name);
-                    } else {
-                        merge(fields.entry(name).or_insert(Value::Null), value);
-                    }
-                }
-            }
-        }
-        other => *target = other,
-    }
 }

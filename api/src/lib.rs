@@ -14,12 +14,14 @@ pub mod node;
 pub mod options;
 pub mod param_schemas;
 pub mod problem;
+pub mod query;
 pub mod read;
 pub mod rest;
 pub mod rights;
 pub mod server;
 pub mod template;
 pub mod view;
+pub mod yaml;
 
 pub use problem::Problem;
 

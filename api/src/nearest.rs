@@ -18,6 +18,15 @@ pub fn nearest<T: AsRef<str> + Ord>(name: &str, known: impl IntoIterator<Item = 
     near.min().map(|(_, known)| known)
 }
 
+/// Advice for a name that does not exist: the most similar one, or else all of them.
+pub fn advice<T: AsRef<str>>(name: &str, known: &[T]) -> String {
+    let known: Vec<&str> = known.iter().map(AsRef::as_ref).collect();
+    match nearest(name, &known) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None => format!("use one of {}", known.join(", ")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

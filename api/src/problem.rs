@@ -68,6 +68,21 @@ pub const CODES: &[(&str, StatusCode, &str)] = &[
         StatusCode::CONFLICT,
         "The object is used by another object",
     ),
+    (
+        "too_many_deletions",
+        StatusCode::CONFLICT,
+        "The apply would delete more objects than the request allows",
+    ),
+    (
+        "not_met",
+        StatusCode::CONFLICT,
+        "The condition was not met in time",
+    ),
+    (
+        "unsupported_media_type",
+        StatusCode::UNSUPPORTED_MEDIA_TYPE,
+        "The body has a type or an encoding that the API does not read",
+    ),
     ("locked", StatusCode::LOCKED, "The machine is locked"),
     (
         "address_taken",
@@ -197,6 +212,11 @@ impl Problem {
             detail = format!("{detail}; {strange}");
         }
         Self::new(code, detail).with("field", field)
+    }
+
+    /// A parameter of the query that is not valid.
+    pub fn of_parameter(name: &str, problem: &str) -> Self {
+        Self::new("malformed", format!("{name}: {problem}")).with("parameter", name)
     }
 
     /// There is no object of this kind with this key.

@@ -62,7 +62,7 @@ pub fn check_command(state: &State, actor: &Actor, command: &Command) -> Result<
             ..
         } if state.user(&user.name) == Some(user) => Ok(()),
         Command::Apply { object, .. } => check_object(state, actor, object, PutMode::Apply),
-        Command::Delete { kind, .. } => match kind {
+        Command::Delete { kind, .. } | Command::Prune { kind, .. } => match kind {
             ObjectKind::User => who(Who::Admin, None),
             // Without settings the built-in ones apply.
             ObjectKind::Settings => {
@@ -75,6 +75,8 @@ pub fn check_command(state: &State, actor: &Actor, command: &Command) -> Result<
         Command::RevokeTokens { user } => who(Who::Owner, Some(user)),
         Command::Expect { .. }
         | Command::ExpectLock { .. }
+        | Command::LeaveSet { .. }
+        | Command::ForgetSet { .. }
         | Command::EndLease { .. }
         | Command::OrderInstall { .. }
         | Command::CancelInstall { .. }
@@ -112,6 +114,9 @@ fn check_object(
             if new.finalize_after_secs != state.settings().finalize_after_secs =>
         {
             inside("finalize_after_secs")
+        }
+        Object::Settings(new) if new.browser_origins != state.settings().browser_origins => {
+            inside("browser_origins")
         }
         _ => Ok(()),
     }
@@ -175,6 +180,7 @@ mod tests {
             key: "eve".to_owned(),
         };
         let apply = |object| Command::Apply {
+            set: Default::default(),
             object,
             read: Revision(0),
             digested_by: 1,

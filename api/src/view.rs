@@ -3,6 +3,10 @@
 //! An object is read as it was written, with `kind`, `revision`, `created_at`, `updated_at`,
 //! `available` and `problems` added, and with secrets taken out.
 
+mod nodes;
+
+pub use nodes::{node_status, nodes};
+
 use std::sync::Arc;
 
 use muster_raft::{Cluster, Placement};
@@ -193,6 +197,14 @@ fn node_name(state: &State, node: NodeId) -> String {
     found.map_or_else(|| node.to_string(), |member| member.name.clone())
 }
 
+/// Which nodes have which artifacts. Empty for other kinds.
+pub fn placement(cluster: &Cluster, kind: ObjectKind) -> Placement {
+    match kind {
+        ObjectKind::Artifact => cluster.placement(),
+        _ => Placement::default(),
+    }
+}
+
 /// An artifact's view, with the nodes that hold it and those that are known to lack it.
 pub fn placed(mut view: Value, object: &Object, placement: &Placement) -> Value {
     if let (Object::Artifact(artifact), Value::Object(map)) = (object, &mut view) {
@@ -211,7 +223,7 @@ fn add_record<T>(map: &mut Map<String, Value>, record: &Record<T>) {
 }
 
 /// Why an object cannot be used now.
-fn problems(state: &State, checks: &Checks, object: &Object) -> Vec<String> {
+pub fn problems(state: &State, checks: &Checks, object: &Object) -> Vec<String> {
     let templates = &checks.templates;
     let mut problems = state.problems(object);
     let unfit = checks.schemas.unfit(object).into_iter();
@@ -237,11 +249,30 @@ fn problems(state: &State, checks: &Checks, object: &Object) -> Vec<String> {
 
 /// A lease, with the names of its node and machine.
 pub fn lease(state: &State, record: &Record<Lease>) -> Value {
+    let mut map = stored_lease(record);
+    for name in ["machine", "node"] {
+        map.insert(
+            name.to_owned(),
+            lease_owner(state, &record.object, name).into(),
+        );
+    }
+    Value::Object(map)
+}
+
+/// The field `machine` or `node` of a lease.
+pub fn lease_owner(state: &State, lease: &Lease, field: &str) -> Option<Value> {
+    match field {
+        "machine" => Some(lease.machine.map(|uuid| machine_name(state, uuid)).into()),
+        "node" => Some(node_name(state, lease.node).into()),
+        _ => None,
+    }
+}
+
+/// The fields of a lease that follow from its record alone.
+pub fn stored_lease(record: &Record<Lease>) -> Map<String, Value> {
     let lease = &record.object;
     let mut map = Map::new();
     let mut add = |name: &str, value: Value| map.insert(name.to_owned(), value);
-    let machine = lease.machine.map(|uuid| machine_name(state, uuid));
-    let node = node_name(state, lease.node);
     add("kind", "lease".into());
     add("address", lease.address.to_string().into());
     add("subnet", lease.subnet.clone().into());
@@ -251,15 +282,22 @@ pub fn lease(state: &State, record: &Record<Lease>) -> Value {
         lease.client_id.as_ref().map(ToString::to_string).into(),
     );
     add("hostname", lease.hostname.clone().into());
-    add("machine", machine.into());
     add("state", lease.state.to_string().into());
     add("bound_at", time(lease.bound_at));
     add("promised_until", time(lease.promised_until));
     add("expires_at", time(lease.expires_at));
     add("held_until", time(lease.held_until));
     add("free", lease.free.into());
-    add("node", node.into());
     add("rule", lease.rule.to_string().into());
+    add_record(&mut map, record);
+    map
+}
+
+/// The fields of an object that follow from its record alone. The state accepts no secure param in plain text, so
+/// it is enough to hide what is encrypted.
+pub fn stored_object(record: &Record<Object>) -> Value {
+    let mut map = record.object.clone().without_secrets(|_| false).fields();
+    map.insert("kind".to_owned(), record.object.kind().singular().into());
     add_record(&mut map, record);
     Value::Object(map)
 }
@@ -309,6 +347,12 @@ pub fn change(state: &State, change: &Change) -> Value {
         Subject::Schema(number) => json!({"schema": number}),
         Subject::Install(it) => install(state, it),
         Subject::Lock(it) => lock(state, it),
+        Subject::Step(step) => {
+            let mut shown = fact(state, &step.fact);
+            shown["machine"] = machine_name(state, step.machine).into();
+            shown["uuid"] = json!(step.machine);
+            shown
+        }
         Subject::Report(report) => {
             let machine = state
                 .machine_with_uuid(report.machine)

@@ -1,6 +1,7 @@
 //! A request to a node.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use futures::TryStreamExt as _;
 use reqwest::{Method, Url};
@@ -70,6 +71,8 @@ pub struct Call {
     pub(super) payload: Payload,
     pub(super) streamed: bool,
     pub(super) once: bool,
+    pub(super) patience: Option<Duration>,
+    pub(super) is_new: bool,
 }
 
 impl Call {
@@ -83,6 +86,8 @@ impl Call {
             payload: Payload::Nothing,
             streamed: false,
             once: false,
+            patience: None,
+            is_new: false,
         }
     }
 
@@ -98,6 +103,27 @@ impl Call {
     pub fn streamed(mut self) -> Self {
         self.streamed = true;
         self
+    }
+
+    /// Gives a node this long to answer, because it has much to do.
+    #[must_use]
+    pub fn patience(mut self, patience: Duration) -> Self {
+        self.patience = Some(patience);
+        self
+    }
+
+    /// Says that nodes of 0.2.0 do not have this path. If one of them answers, the other nodes are tried.
+    #[must_use]
+    pub fn newer(mut self) -> Self {
+        self.is_new = true;
+        self
+    }
+
+    /// The same write as a dry run.
+    #[must_use]
+    pub fn dry_run(mut self) -> Self {
+        self.path.insert(0, "dry-run".to_owned());
+        self.newer()
     }
 
     /// Adds a query parameter.
@@ -119,7 +145,10 @@ impl Call {
     #[must_use]
     pub fn payload(mut self, payload: Payload) -> Self {
         self.payload = payload;
-        self
+        match self.payload {
+            Payload::Json(_) => self.header("content-type", "application/json"),
+            Payload::Nothing | Payload::Part(_) => self,
+        }
     }
 
     /// Whether it is safe to send it twice.

@@ -39,9 +39,16 @@ pub struct Events<'a> {
 impl Client {
     /// Follows events. `query` filters them, and `after` says where to start.
     pub fn events(&self, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
-        let mut call = Call::new(Method::GET, &["events"])
-            .header("accept", MEDIA_TYPE)
-            .streamed();
+        self.stream(Call::new(Method::GET, &["events"]), query, after)
+    }
+
+    /// As [`Client::events`], with the filters of `/watch`.
+    pub fn watch(&self, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
+        self.stream(Call::new(Method::GET, &["watch"]).newer(), query, after)
+    }
+
+    fn stream(&self, call: Call, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
+        let mut call = call.header("accept", MEDIA_TYPE).streamed();
         for (name, value) in query {
             call = call.query(name, *value);
         }
@@ -82,7 +89,8 @@ impl Events<'_> {
                         call = call.header("last-event-id", last.clone());
                     }
                     let response = self.client.send(call).await?;
-                    if self.last.is_none() {
+                    // A watch sends its first id itself, after the list.
+                    if self.last.is_none() && !self.call.is_new {
                         // If the stream breaks before its first event, it resumes where it started.
                         let begun = response.headers().get("muster-revision");
                         self.last = begun

@@ -5,16 +5,18 @@ use std::sync::Arc;
 
 use muster_storage::command::PutMode;
 use muster_storage::model::{
-    Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, Record, Settings,
+    Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, Record, SetName, Settings,
 };
 use muster_storage::{Command, Revision, State};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::digests::Digests;
-use super::merge::{Before, Fields, changes, edited, left, merge, remembered};
+use super::fit::required;
+use super::merge::{Before, Digest, Fields, changes, edited, left, merge, remembered};
 use super::seal::newly_sealed;
-use super::{Draft, Warning, bootenv};
+use super::sets::{Versions, contested, subtract};
+use super::{Draft, PASSWORD, PASSWORD_HASH, Warning, bootenv};
 use crate::options::code_of;
 use crate::problem::Problem;
 use crate::view;
@@ -41,13 +43,18 @@ const BOOTENV: &str = "bootenv";
 const CREATED: &str = "created";
 const CHANGED: &str = "changed";
 const UNCHANGED: &str = "unchanged";
+const DELETED: &str = "deleted";
+const KEPT: &str = "kept";
 
 /// An object of a file, with the stored object.
 pub struct Applying {
     /// What the file says.
     file: Fields,
     known: Option<Arc<Record<Object>>>,
+    set: SetName,
     last: Option<Arc<Applied>>,
+    /// What other sets have written into it.
+    others: Vec<Arc<Applied>>,
     /// Whether the cluster remembers what is applied.
     remembers: bool,
     /// Whether it was read from the cluster and edited. Then it has a revision.
@@ -69,7 +76,7 @@ pub struct Became {
     pub key: String,
     /// Whether it is new.
     pub created: bool,
-    /// `created`, `changed` or `unchanged`.
+    /// `created`, `changed` or `unchanged`; with pruning also `deleted` or `kept`.
     pub result: &'static str,
     /// What changed.
     pub fields: Vec<String>,
@@ -81,12 +88,42 @@ pub struct Became {
     /// Stored fields that are not in the file and stay. Only given when no earlier apply is remembered, or when
     /// the file is an edited copy of the object, from which somebody may have deleted them.
     pub left: Vec<String>,
+    /// Why it is not deleted, although the files no longer have it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 impl Became {
+    /// An object that pruning deletes.
+    pub fn deleted(kind: ObjectKind, key: String) -> Self {
+        Self::new(kind, key, DELETED)
+    }
+
+    /// An object that pruning leaves as it is.
+    pub fn kept(kind: ObjectKind, key: String, reason: String) -> Self {
+        Self {
+            reason: Some(reason),
+            ..Self::new(kind, key, KEPT)
+        }
+    }
+
+    fn new(kind: ObjectKind, key: String, result: &'static str) -> Self {
+        Self {
+            kind,
+            key,
+            created: false,
+            result,
+            fields: Vec::new(),
+            over: Vec::new(),
+            taken_back: Vec::new(),
+            left: Vec::new(),
+            reason: None,
+        }
+    }
+
     /// Whether an apply leaves the object as it is.
     pub fn is_unchanged(&self) -> bool {
-        self.result == UNCHANGED
+        matches!(self.result, UNCHANGED | KEPT)
     }
 
     /// Notes whether the cluster created the object. It says so again for a request that was sent twice.
@@ -115,7 +152,7 @@ impl Applying {
     ///
     /// # Errors
     /// When that would abort an install.
-    pub fn new(state: &State, draft: Draft) -> Result<(Self, Draft), Problem> {
+    pub fn new(state: &State, set: &SetName, draft: Draft) -> Result<(Self, Draft), Problem> {
         let Draft {
             kind,
             fields: mut file,
@@ -127,7 +164,18 @@ impl Applying {
             kind => text(&file, kind.key_field()).unwrap_or_default().to_owned(),
         };
         let known = state.object(kind, &key).cloned();
-        let last = state.applied(kind, &key).cloned();
+        let last = state.applied(kind, &key, set).cloned();
+        let others = state.sets_of(kind, &key).filter(|it| it.set != *set);
+        let others: Vec<_> = others.cloned().collect();
+        let mut own = last
+            .as_ref()
+            .map(|last| last.fields.clone())
+            .unwrap_or_default();
+        for other in &others {
+            subtract(&mut own, &other.fields);
+            // The other set needs an object that is complete.
+            own.retain(|name, _| !required(kind).contains(name) && name != PASSWORD_HASH);
+        }
         let mut fields = match &known {
             Some(record) => view::public_fields(state, &record.object),
             None => Fields::new(),
@@ -137,7 +185,7 @@ impl Applying {
             fields.retain(|name, _| !OWNERS.contains(&name.as_str()));
         }
         name_options_alike(&mut file, &fields);
-        merge(&mut fields, &file, last.as_ref().map(|last| &last.fields));
+        merge(&mut fields, &file, Some(&own));
         let said = text(&file, BOOTENV).filter(|_| kind == ObjectKind::Machine);
         let mut applying = Self {
             bootenv: said.map(|said| AppliedBootenv {
@@ -146,7 +194,9 @@ impl Applying {
             }),
             file,
             known,
+            set: set.clone(),
             last,
+            others,
             remembers: state.schema() >= REMEMBERED_SINCE,
             was_read: read_at.is_some(),
             by_install: false,
@@ -186,6 +236,44 @@ impl Applying {
         Ok(())
     }
 
+    /// A problem for each field to which another set gives a different value.
+    pub fn conflicts(&self, object: &Object, digests: &Digests) -> Vec<Problem> {
+        let Some(known) = self.known.as_deref().filter(|_| !self.others.is_empty()) else {
+            return Vec::new();
+        };
+        let (stored, mut written) = (digests.look_into(&known.object), digests.look_into(object));
+        if let Some(bootenv) = self.bootenv.as_ref().filter(|_| !self.was_read) {
+            // An install may have changed it.
+            written.insert(BOOTENV.to_owned(), bootenv.said.clone().into());
+        }
+        let versions = Versions {
+            // An edited copy names all fields, but only those count that were changed.
+            file: Some(&self.file).filter(|_| !self.was_read),
+            stored: Some(&stored),
+            written: Some(&written),
+        };
+        let mut problems = Vec::new();
+        for other in &self.others {
+            let digest = digests.of(other.kind, &other.key, other.digested_by);
+            let digest = digest.as_ref().map(|digest| digest as Digest<'_>);
+            let (own, theirs) = (&self.set, &other.set);
+            for field in contested(&other.fields, digest, versions, "") {
+                let field = if field == PASSWORD_HASH {
+                    PASSWORD
+                } else {
+                    &field
+                };
+                let detail = format!(
+                    "{field}: set `{own}` and set `{theirs}` give this field different values; remove it from \
+                     one of them, or run `muster sets forget {theirs}` if that set is no longer used"
+                );
+                let sets = [own.to_string(), theirs.to_string()];
+                problems.push(Problem::of_field("conflict", field, detail).with("sets", sets));
+            }
+        }
+        problems
+    }
+
     /// What to propose, now that the object is checked and its secrets are encrypted.
     pub fn step(self, object: Object, digests: &Digests) -> Step {
         let (kind, key) = (object.kind(), object.key());
@@ -209,6 +297,7 @@ impl Applying {
                 digested_by,
                 fields,
                 bootenv: self.bootenv,
+                set: self.set,
             });
         } else if self.known.is_none() {
             let mode = PutMode::Create;
@@ -232,16 +321,7 @@ impl Applying {
 
     fn became(&self, object: &Object, written: &Fields, digests: &Digests) -> Became {
         let (kind, key) = (object.kind(), object.key());
-        let mut became = Became {
-            kind,
-            key,
-            created: false,
-            result: CREATED,
-            fields: Vec::new(),
-            over: Vec::new(),
-            taken_back: Vec::new(),
-            left: Vec::new(),
-        };
+        let mut became = Became::new(kind, key, CREATED);
         let Some(known) = self.known.as_deref().map(|record| &record.object) else {
             return became;
         };
@@ -278,7 +358,7 @@ impl Applying {
                 }
             }
         }
-        if self.last.is_none() || self.was_read {
+        if self.last.is_none() && self.others.is_empty() || self.was_read {
             became.left = left(written, &self.file, &blank);
             // Every user has one, and it is never shown.
             became.left.retain(|name| name != "password_hash");

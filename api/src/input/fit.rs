@@ -81,6 +81,11 @@ pub fn required(kind: ObjectKind) -> &'static [String] {
     KINDS.get(&kind).map_or(&[], |known| &known.required)
 }
 
+/// The fields that people write in an object of a kind.
+pub fn shapes(kind: ObjectKind) -> &'static [(String, Shape)] {
+    KINDS.get(&kind).map_or(&[], |known| &known.fields)
+}
+
 /// Fits an object to its kind, which is `kind` unless it says another one; the kind that it has then.
 pub fn fit_object(kind: Option<ObjectKind>, node: &mut Node, empty: Empty) -> Option<ObjectKind> {
     let Content::Map(fields) = &mut node.content else {
@@ -123,8 +128,7 @@ pub fn fit_object(kind: Option<ObjectKind>, node: &mut Node, empty: Empty) -> Op
 }
 
 /// Fits what is no object to the type that reads it.
-pub fn fit_to<T: JsonSchema>(value: Value) -> Value {
-    let mut node = Node::from(value);
+pub fn fit_to<T: JsonSchema>(mut node: Node) -> Value {
     let shape = Shape::of(schema_of::<T>().as_value());
     fit(&mut node, &shape, Empty::Kept);
     node.into()

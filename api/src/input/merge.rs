@@ -173,6 +173,19 @@ pub fn changes(known: &Fields, written: &Fields, before: &Before<'_>) -> Vec<Cha
     found
 }
 
+/// The names of the fields that differ.
+pub fn changed_fields(known: &Fields, written: &Fields) -> Vec<String> {
+    let none = &Fields::new();
+    let before = Before {
+        file: none,
+        last: None,
+        blank: none,
+        digest: &|_, _| 0,
+    };
+    let changes = changes(known, written, &before).into_iter();
+    changes.map(|change| change.field).collect()
+}
+
 fn compare(
     known: &Fields,
     written: &Fields,
@@ -280,7 +293,7 @@ fn map_in<'a>(fields: &'a Fields, name: &str) -> Option<&'a Fields> {
     fields.get(name)?.as_object()
 }
 
-fn join(path: &str, name: &str) -> String {
+pub(super) fn join(path: &str, name: &str) -> String {
     match path {
         "" => name.to_owned(),
         path => format!("{path}.{name}"),

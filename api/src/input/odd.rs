@@ -62,6 +62,11 @@ fn odd_fields(object: &Object) -> Vec<Odd> {
             odd.extend(same_options("options", &machine.options));
             odd
         }
+        Object::Param(param)
+            if param.secure && param.default.as_ref().is_some_and(|it| it == HIDDEN) =>
+        {
+            vec![("default".to_owned(), no_value())]
+        }
         Object::Reservation(reservation) => {
             odd_macs(reservation.mac.as_slice(), |_| "mac".to_owned())
         }

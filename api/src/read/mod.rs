@@ -16,7 +16,7 @@ pub use signs::look_alike;
 pub use text::text;
 
 /// Deepest nesting of lists and maps.
-const DEPTH_MAX: usize = 120;
+pub(crate) const DEPTH_MAX: usize = 120;
 
 /// Why something cannot be read, and where.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -66,6 +66,15 @@ impl Node {
         }
     }
 
+    /// Removes a field, and returns its value.
+    pub fn take(&mut self, name: &str) -> Option<Self> {
+        let Content::Map(fields) = &mut self.content else {
+            return None;
+        };
+        let place = fields.iter().position(|field| field.name == name)?;
+        Some(fields.remove(place).value)
+    }
+
     /// The line of the field that a problem names, as in `classes[1].options.43`. If there is no such field, the
     /// line of the closest parent.
     pub fn line_of(&self, path: &str) -> usize {

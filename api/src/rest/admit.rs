@@ -12,8 +12,8 @@ use axum::response::{IntoResponse as _, Response};
 use muster_storage::Actor;
 
 use super::body::without_wishes;
-use super::no_such_method;
 use super::routes::{Form, Parameter, ROOT, Route, TABLE};
+use super::{no_such_method, no_such_path};
 use crate::nearest::nearest;
 use crate::problem::Problem;
 use crate::rights;
@@ -33,10 +33,9 @@ pub async fn admit(request: Request, next: Next) -> Result<Response, Problem> {
         return Ok(next.run(request).await);
     };
     // Only the router needs to know whether a key may contain slashes.
-    let methods = TABLE.get(&path.replace("{*", "{")).ok_or_else(|| {
-        let detail = format!("{} is not in the table of routes", matched.as_str());
-        Problem::new("internal", detail)
-    })?;
+    let Some(methods) = TABLE.get(&path.replace("{*", "{")) else {
+        return Err(no_such_path(request.uri().clone()).await);
+    };
     let Some(route) = route(methods, request.method()) else {
         return Ok(not_allowed(methods, request.method().clone(), request.uri().clone()).await);
     };

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use sha2::Digest as _;
 
 use super::DONE;
-use super::body::Json;
+use super::body::Document;
 use super::extract::{Key, On};
 use super::uploads::metadata;
 use super::write::{Caller, write};
@@ -104,9 +104,9 @@ pub async fn announce(
     State(app): State<Shared>,
     On(caller): On,
     bearer: Option<Extension<Bearer>>,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<StatusCode, Problem> {
-    let Announced { files } = input::parse(body)?;
+    let Announced { files } = input::parse(body.into())?;
     if files.len() > Command::MANY_MAX {
         let detail = format!(
             "at most {} files can be announced in one request",

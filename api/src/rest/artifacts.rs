@@ -20,6 +20,7 @@ use super::incoming::{Sink, disk, pour, thread_failed};
 use super::objects::{self, ATTEMPTS, busy};
 use super::write::{Caller, write};
 use crate::problem::Problem;
+use crate::query::Resource;
 use crate::{App, Shared};
 
 /// How many uploads may run at the same time. More are refused, and can be tried again.
@@ -28,13 +29,18 @@ const UPLOADS_MAX: usize = 16;
 static UPLOADS: Semaphore = Semaphore::const_new(UPLOADS_MAX);
 
 pub fn router() -> Router<Shared> {
-    Router::new().route("/", get(objects::list)).route(
-        "/{*key}",
-        get(objects::get_one)
-            .put(upload)
-            .patch(objects::patch)
-            .delete(objects::delete),
-    )
+    Router::new()
+        .route(
+            "/",
+            super::search::route(Resource::Objects(ObjectKind::Artifact)),
+        )
+        .route(
+            "/{*key}",
+            get(objects::get_one)
+                .put(upload)
+                .patch(super::patch::patch)
+                .delete(objects::delete),
+        )
 }
 
 #[derive(Deserialize)]

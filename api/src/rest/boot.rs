@@ -15,7 +15,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::body::Json;
+use super::body::Document;
 use super::extract::{Key, Params};
 use super::{named, trial};
 use crate::input;
@@ -87,7 +87,7 @@ async fn render_draft(
     State(app): State<Shared>,
     Key(key): Key,
     Params(Which { template }): Params<Which>,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<Response, Problem> {
     let Contents { contents } = input::read_as(body)?;
     let (node, nodes) = nodes_of(&app, |state| named::machine(state, &key).ok());

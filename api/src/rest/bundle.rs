@@ -1,99 +1,127 @@
 //! Writes many objects in one command: all of them, or none.
 
-use std::collections::BTreeSet;
+mod expectation;
+mod prune;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::State;
-use muster_storage::model::{Object, ObjectKind};
-use muster_storage::{Command, Effect, Revision};
+use axum::http::{HeaderMap, header};
+use muster_storage::model::{Object, ObjectKind, SetName};
+use muster_storage::{Command, Effect};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::body::Json;
+use super::body::{Document, word};
 use super::conditions::unchanged_since;
 use super::extract::{On, Params};
 use super::merged::merged;
-use super::objects::{ATTEMPTS, busy, settle_together};
+use super::objects::{ATTEMPTS, busy, check_file, settle_together};
 use super::problems::{self, Sent};
+use super::sets::Set;
 use super::trial::{self, Force, Report};
 use super::users::hashed;
 use super::write::{Caller, write};
 use crate::input::{self, Applying, Became, Digests, Draft, Repeated, Warning, warnings};
 use crate::problem::Problem;
-use crate::{App, Shared, rights, view};
+use crate::read::{Content, Node};
+use crate::{App, Shared, view};
+pub use expectation::Expectation;
+use prune::Pruning;
+pub use prune::dropped;
+
+/// How many objects an apply may delete, unless the request allows more.
+pub const DELETIONS_DEFAULT: usize = 10;
+
+/// The parameters of an apply.
+#[derive(Clone, Copy, Deserialize)]
+pub struct Options {
+    #[serde(default)]
+    force: bool,
+    #[serde(default)]
+    prune: bool,
+    max_deletions: Option<usize>,
+}
+
+/// A request to apply objects.
+struct Bundle<'a> {
+    app: &'a App,
+    caller: Caller,
+    set: SetName,
+    options: Options,
+    sent: Vec<Sent>,
+}
 
 /// Writes an array of objects, each with its `kind`, in any order.
 pub async fn apply(
     State(app): State<Shared>,
     On(caller): On,
-    Params(force): Params<Force>,
-    Json(body): Json,
+    Set(set): Set,
+    Params(options): Params<Options>,
+    headers: HeaderMap,
+    Document(body): Document,
 ) -> Result<axum::Json<Value>, Problem> {
-    let sent = valid(&app, body).await?;
+    let items = match body.content {
+        Content::List(items) => items,
+        // A site file with one document.
+        Content::Map(_) if word(&headers, header::CONTENT_TYPE).ends_with("yaml") => vec![body],
+        _ => {
+            return Err(Problem::new(
+                "invalid",
+                "expected an array of objects, each with its `kind`",
+            ));
+        }
+    };
+    if options.prune && items.is_empty() {
+        let detail = format!(
+            "there are no objects, so pruning would delete all of set `{set}`; nothing was done"
+        );
+        return Err(Problem::new("invalid", detail));
+    }
+    if options.prune || !set.is_default() {
+        // An older schema would write the objects, but remember no set.
+        let of_sets = Command::ForgetSet { set: set.clone() };
+        app.cluster.read(|state| state.check_needs(&of_sets))?;
+    }
+    let sent = valid(&app, &set, options, items).await?;
+    let bundle = Bundle {
+        app: &app,
+        caller,
+        set,
+        options,
+        sent,
+    };
     for _ in 0..ATTEMPTS {
-        match apply_now(&app, caller.clone(), drafts(&sent), force).await {
+        match bundle.apply().await {
             // Others have changed the objects since they were read, so try again. Not if the client itself
-            // sent the revision that it had read.
+            // sent a condition.
             Err(problem)
                 if matches!(problem.code, "stale" | "exists")
-                    && !problem.more.contains_key("read") => {}
-            Err(problem) => return Err(problems::with_all(&app, &sent, problem)),
-            Ok(answer) => return Ok(answer),
+                    && !["read", "problems"]
+                        .iter()
+                        .any(|name| problem.more.contains_key(*name)) => {}
+            Err(problem) => {
+                return Err(problems::with_all(
+                    &app,
+                    &bundle.set,
+                    options.prune,
+                    &bundle.sent,
+                    problem,
+                ));
+            }
+            Ok(answer) => return Ok(axum::Json(answer)),
         }
     }
     Err(busy())
 }
 
-/// Answers what [`apply`] would do with these objects, and writes nothing. Nodes of 0.2.0 do not have this path, so
-/// that none of them writes by mistake.
-pub async fn preview(
-    State(app): State<Shared>,
-    On(caller): On,
-    Params(force): Params<Force>,
-    Json(body): Json,
-) -> Result<axum::Json<Value>, Problem> {
-    let sent = valid(&app, body).await?;
-    let prepared = prepare(&app, drafts(&sent), force).await;
-    let prepared = prepared.map_err(|problem| problems::with_all(&app, &sent, problem))?;
-    if let Some(problem) = problems::refusal(&app, &sent) {
-        return Err(problem);
-    }
-    let command = Command::Many(prepared.writes);
-    let revision = app.cluster.read(|state| {
-        rights::check_command(state, &caller.actor, &command)?;
-        state.check_needs(&command)?;
-        Ok::<_, Problem>(state.revision())
-    })?;
-    let items: Vec<Value> = app.cluster.read(|state| {
-        let both = prepared.items.iter().zip(&prepared.objects);
-        let items = both.map(|(became, object)| {
-            let mut item = json!(became);
-            if !became.is_unchanged() {
-                let known = state.object(object.kind(), &object.key());
-                let known = known.map(|record| view::public_fields(state, &record.object));
-                item["before"] = json!(known);
-                item["after"] = json!(view::public_fields(state, object));
-            }
-            item
-        });
-        items.collect()
-    });
-    Ok(answer(
-        &app,
-        items,
-        revision,
-        prepared.told,
-        prepared.report,
-        &prepared.objects,
-    ))
-}
-
 /// Reads the objects of a request.
-async fn valid(app: &App, body: Value) -> Result<Vec<Sent>, Problem> {
-    let Value::Array(items) = body else {
-        return Err(Problem::new(
-            "invalid",
-            "expected an array of objects, each with its `kind`",
-        ));
-    };
+async fn valid(
+    app: &App,
+    set: &SetName,
+    options: Options,
+    items: Vec<Node>,
+) -> Result<Vec<Sent>, Problem> {
     if items.len() > Command::MANY_MAX {
         let detail = format!(
             "at most {} objects can be written at once; split them into several requests",
@@ -108,25 +136,28 @@ async fn valid(app: &App, body: Value) -> Result<Vec<Sent>, Problem> {
     });
     let repeated = || Some(problems::repeated(&sent).into_iter().next()?.problem);
     match broken.or_else(repeated) {
-        Some(problem) => Err(problems::with_all(app, &sent, problem)),
+        Some(problem) => Err(problems::with_all(app, set, options.prune, &sent, problem)),
         None => Ok(sent),
     }
 }
 
-fn drafts(sent: &[Sent]) -> Vec<Draft> {
-    sent.iter().flat_map(|it| it.draft.clone()).collect()
-}
-
 /// The objects of a bundle. An object that is sent several times with the same contents is kept once.
-async fn read(app: &App, items: Vec<Value>) -> Vec<Sent> {
-    let drafts: Vec<_> = items.into_iter().map(draft).collect();
-    let fields = drafts.iter().map(|draft| {
+async fn read(app: &App, items: Vec<Node>) -> Vec<Sent> {
+    let read =
+        items.into_iter().map(
+            |mut item| match item.take("if").map(input::read_as).transpose() {
+                Ok(expectation) => (draft(item), expectation),
+                Err(problem) => (Err(problem.inside("if")), None),
+            },
+        );
+    let drafts: Vec<(_, Option<Expectation>)> = read.collect();
+    let fields = drafts.iter().map(|(draft, expectation)| {
         let draft = draft.as_ref().ok()?;
-        Some((draft.kind, &draft.fields, draft.read_at))
+        Some((draft.kind, &draft.fields, (draft.read_at, expectation)))
     });
     let Repeated { same, .. } = input::repeated(fields);
     let mut sent = Vec::with_capacity(drafts.len());
-    for (index, draft) in drafts.into_iter().enumerate() {
+    for (index, (draft, expectation)) in drafts.into_iter().enumerate() {
         if same.contains(&index) {
             continue;
         }
@@ -137,18 +168,22 @@ async fn read(app: &App, items: Vec<Value>) -> Vec<Sent> {
             }
             Err(problem) => Err(problem),
         };
-        sent.push(Sent { index, draft });
+        sent.push(Sent {
+            index,
+            draft,
+            expectation,
+        });
     }
     sent
 }
 
-fn draft(item: Value) -> Result<Draft, Problem> {
+fn draft(item: Node) -> Result<Draft, Problem> {
     let mut draft = Draft::changes(None, item)?;
     // A user always has a password, so an empty one means no change.
     if draft.fields.get("password").is_some_and(Value::is_null) {
         draft.fields.remove("password");
     }
-    if draft.kind == ObjectKind::Artifact {
+    if draft.kind == ObjectKind::Artifact && !draft.fields.contains_key("sha256") {
         let advice = "artifacts cannot be written this way; run `muster artifacts upload FILE --path PATH`, or \
                       `muster artifacts patch PATH` to change the description";
         return Err(Problem::invalid("kind", advice));
@@ -157,101 +192,139 @@ fn draft(item: Value) -> Result<Draft, Problem> {
 }
 
 /// Objects that are merged with the stored ones, checked and ready to be written.
+#[derive(Default)]
 struct Prepared {
+    /// The conditions, and what must be written before the objects.
+    first: Vec<Command>,
     writes: Vec<Command>,
-    /// What becomes of each object, in the order in which they are written.
+    /// What becomes of each object.
     items: Vec<Became>,
+    /// The objects as they will be.
     objects: Vec<Object>,
+    deleted: Vec<(ObjectKind, String)>,
     told: Vec<Warning>,
-    report: Option<Report>,
 }
 
-async fn prepare(app: &App, drafts: Vec<Draft>, force: Force) -> Result<Prepared, Problem> {
-    let digests = Digests::new(app);
-    let merged = app
-        .cluster
-        .read(|state| merged(state, drafts))
-        .into_iter()
-        .collect::<Result<Vec<_>, _>>()?;
-    let (mut all, mut objects) = (Vec::new(), Vec::new());
-    for (applying, draft) in merged {
-        let (place, read_at) = (place(&draft), draft.read_at);
-        let object = draft.parse().map_err(|problem| problem.inside(&place))?;
-        unchanged_since(app, &digests, read_at, &object)?;
-        all.push(applying);
-        objects.push(object);
+impl Bundle<'_> {
+    fn force(&self) -> Force {
+        Force {
+            force: self.options.force,
+        }
     }
-    let before = settle_together(app, &mut objects, force)?;
-    let report = trial::before_write(app, &objects, &[], force).await?;
 
-    let mut all: Vec<(Applying, Object)> = all.into_iter().zip(objects).collect();
-    all.sort_by_key(|(_, object)| turn(object));
-    let (mut guards, mut writes, mut items) = (Vec::new(), before, Vec::new());
-    let mut told = Vec::new();
-    let objects: Vec<Object> = all.iter().map(|(_, object)| object.clone()).collect();
-    for (applying, object) in all {
-        let step = applying.step(object, &digests);
-        guards.extend(step.guard);
-        writes.extend(step.write);
-        items.push(step.became);
-        told.extend(step.warning);
+    async fn apply(&self) -> Result<Value, Problem> {
+        let Self {
+            app, caller, set, ..
+        } = self;
+        let repeats = caller.repeats(app);
+        let mut prepared = self.prepare(repeats)?;
+        if self.options.prune && !repeats {
+            Pruning::plan(app, caller, set, &mut prepared).await?;
+        }
+        let report =
+            trial::before_write(app, &prepared.objects, &prepared.deleted, self.force()).await?;
+        if caller.dry_run.is_none() {
+            prune::check_count(
+                &prepared.deleted,
+                self.options.max_deletions.unwrap_or(DELETIONS_DEFAULT),
+            )?;
+        }
+        let commands = prepared.first.drain(..).chain(prepared.writes.drain(..));
+        let outcome = write(app, caller.clone(), None, Command::Many(commands.collect())).await?;
+        let effects = match outcome.result {
+            Ok(Effect::Many(effects)) => effects,
+            _ => Vec::new(),
+        };
+        let created: BTreeSet<(ObjectKind, String)> = effects.into_iter().filter_map(new).collect();
+        for item in &mut prepared.items {
+            item.is_new(created.contains(&(item.kind, item.key.clone())));
+        }
+        Ok(self.answer(prepared, outcome.revision.0, report))
     }
-    // All conditions come first, so that none fails because of our own writes. Since schema 3 each write has its
-    // own condition. Before that, the largest bundles have no room for conditions.
-    if guards.len() + writes.len() > Command::MANY_MAX {
-        guards.clear();
-    }
-    guards.extend(writes);
-    Ok(Prepared {
-        writes: guards,
-        items,
-        objects,
-        told,
-        report,
-    })
-}
 
-async fn apply_now(
-    app: &App,
-    caller: Caller,
-    drafts: Vec<Draft>,
-    force: Force,
-) -> Result<axum::Json<Value>, Problem> {
-    let mut prepared = prepare(app, drafts, force).await?;
-    let outcome = write(app, caller, None, Command::Many(prepared.writes)).await?;
-    let effects = match outcome.result {
-        Ok(Effect::Many(effects)) => effects,
-        _ => Vec::new(),
-    };
-    let created: BTreeSet<(ObjectKind, String)> = effects.into_iter().filter_map(new).collect();
-    for item in &mut prepared.items {
-        item.is_new(created.contains(&(item.kind, item.key.clone())));
-    }
-    let items = prepared.items.iter().map(|item| json!(item)).collect();
-    let Prepared {
-        told,
-        report,
-        objects,
-        ..
-    } = prepared;
-    Ok(answer(app, items, outcome.revision, told, report, &objects))
-}
+    fn prepare(&self, repeats: bool) -> Result<Prepared, Problem> {
+        let app = self.app;
+        let digests = Digests::new(app);
+        let mut prepared = Prepared::default();
+        if !repeats {
+            prepared.first = expectation::guards(app, &self.sent)?;
+        }
+        let drafts = self.sent.iter().flat_map(|it| it.draft.clone()).collect();
+        let merged = app.cluster.read(|state| merged(state, &self.set, drafts));
+        let (mut all, mut objects) = (Vec::new(), Vec::new());
+        for (applying, draft) in merged.into_iter().collect::<Result<Vec<_>, _>>()? {
+            let (place, read_at) = (place(&draft), draft.read_at.filter(|_| !repeats));
+            let object = draft.parse().map_err(|problem| problem.inside(&place))?;
+            check_file(app, &object).map_err(|problem| problem.inside(&place))?;
+            unchanged_since(app, &digests, read_at, &object)?;
+            all.push(applying);
+            objects.push(object);
+        }
+        let before = settle_together(app, &mut objects, self.force())?;
 
-fn answer(
-    app: &App,
-    items: Vec<Value>,
-    revision: Revision,
-    mut told: Vec<Warning>,
-    report: Option<Report>,
-    objects: &[Object],
-) -> axum::Json<Value> {
-    told.extend(app.cluster.read(|state| warnings(state, objects)));
-    let mut answer = json!({"items": items, "revision": revision.0});
-    answer[view::WARNINGS] = input::told(&told);
-    if let Some(report) = report {
-        answer[view::TRIAL] = report.to_value();
+        let mut all: Vec<(Applying, Object)> = all.into_iter().zip(objects).collect();
+        let conflicts = self
+            .sent
+            .iter()
+            .zip(&all)
+            .flat_map(|(sent, (applying, object))| {
+                applying
+                    .conflicts(object, &digests)
+                    .into_iter()
+                    .map(|problem| sent.finding(problem))
+            });
+        problems::refuse(conflicts.collect())?;
+        all.sort_by_key(|(_, object)| turn(object));
+        let mut guards = Vec::new();
+        for (applying, object) in all {
+            prepared.objects.push(object.clone());
+            let step = applying.step(object, &digests);
+            guards.extend(step.guard);
+            prepared.writes.extend(step.write);
+            prepared.items.push(step.became);
+            prepared.told.extend(step.warning);
+        }
+        // All conditions come first, so that none fails because of our own writes. Since schema 3 each write has its
+        // own condition. Before that, the largest bundles have no room for conditions.
+        if guards.len() + before.len() + prepared.writes.len() <= Command::MANY_MAX {
+            prepared.first.extend(guards);
+        }
+        prepared.first.extend(before);
+        Ok(prepared)
     }
-    axum::Json(answer)
+
+    fn answer(&self, mut prepared: Prepared, mut revision: u64, report: Option<Report>) -> Value {
+        let cluster = &self.app.cluster;
+        let mut items: Vec<Value> = prepared.items.iter().map(|item| json!(item)).collect();
+        if let Some(dry_run) = &self.caller.dry_run {
+            let (told, shown) = dry_run.result(&prepared.objects);
+            prepared.told.extend(told);
+            let keys = prepared.objects.iter().map(|it| (it.kind(), it.key()));
+            let mut shown: BTreeMap<_, _> = keys.zip(shown).collect();
+            for (item, became) in items
+                .iter_mut()
+                .zip(prepared.items)
+                .filter(|(_, it)| !it.is_unchanged())
+            {
+                item["before"] = cluster.read(|state| {
+                    let known = state.object(became.kind, &became.key);
+                    json!(known.map(|record| view::public_fields(state, &record.object)))
+                });
+                item["after"] = shown.remove(&(became.kind, became.key)).into();
+            }
+            revision = cluster.read(muster_storage::State::revision).0;
+        } else {
+            prepared
+                .told
+                .extend(cluster.read(|state| warnings(state, &prepared.objects)));
+        }
+        let mut answer = json!({"items": items, "revision": revision});
+        answer[view::WARNINGS] = input::told(&prepared.told);
+        if let Some(report) = report {
+            answer[view::TRIAL] = report.to_value();
+        }
+        answer
+    }
 }
 
 /// The object of an effect, if it was created.

@@ -12,10 +12,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::body::Json;
-use super::extract::{On, Params};
+use super::body::Document;
+use super::extract::{On, Params, location};
 use super::write::write;
-use super::{DONE, backup, keyring, nodes};
+use super::{DONE, backup, keyring};
 use crate::problem::Problem;
 use crate::{Shared, input, view};
 
@@ -45,7 +45,7 @@ async fn status(State(app): State<Shared>) -> axum::Json<Value> {
     let nodes: Vec<Value> = status
         .nodes
         .iter()
-        .map(|node| Value::Object(nodes::status(node, status.leader)))
+        .map(|node| Value::Object(view::node_status(node, status.leader)))
         .collect();
     axum::Json(json!({
         "cluster_id": status.cluster_id,
@@ -67,7 +67,7 @@ struct NewJoinToken {
 async fn new_join_token(
     State(app): State<Shared>,
     On(caller): On,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<Response, Problem> {
     let NewJoinToken { ttl_secs } = input::read_as(body)?;
     if ttl_secs == 0 || ttl_secs > TTL_SECS_MAX {
@@ -80,7 +80,12 @@ async fn new_join_token(
         .cluster
         .join_token(Duration::from_secs(ttl_secs), caller.actor)
         .await?;
-    Ok((StatusCode::CREATED, axum::Json(json!({"token": token}))).into_response())
+    Ok((
+        StatusCode::CREATED,
+        location(&["cluster", "join-tokens"]),
+        axum::Json(json!({"token": token})),
+    )
+        .into_response())
 }
 
 async fn revoke_join_tokens(
@@ -102,7 +107,7 @@ struct Which {
 async fn transfer(
     State(app): State<Shared>,
     On(_): On,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let Which { node } = input::read_as(body)?;
     let node = node.map(|key| app.cluster.find(&key)).transpose()?;
@@ -122,7 +127,7 @@ struct Replacement {
 async fn replace(
     State(app): State<Shared>,
     On(caller): On,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let Replacement { dead, new } = input::read_as(body)?;
     tracing::info!(
@@ -140,7 +145,7 @@ async fn replace(
 async fn renew_certificates(
     State(app): State<Shared>,
     On(caller): On,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let Which { node } = input::read_as(body)?;
     let node = node.map(|key| app.cluster.find(&key)).transpose()?;
@@ -158,7 +163,7 @@ async fn renew_certificates(
 async fn drain(
     State(app): State<Shared>,
     On(caller): On,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let Which { node } = input::read_as(body)?;
     let node = match node {
@@ -199,7 +204,7 @@ async fn upgrade(
 async fn finalize(
     State(app): State<Shared>,
     On(caller): On,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<axum::Json<Value>, Problem> {
     let Nothing {} = input::read_as(body)?;
     tracing::info!(actor = caller.actor.0, "switching to the newest schema");
@@ -211,3 +216,13 @@ async fn finalize(
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Nothing {}
+
+/// The certificate of the cluster's authority. It is no secret, and a client needs it before it can log in.
+pub async fn authority(State(app): State<Shared>) -> Result<Response, Problem> {
+    let pem = app
+        .cluster
+        .read(|state| Some(state.cluster()?.ca_pem.clone()));
+    let pem =
+        pem.ok_or_else(|| Problem::new("not_ready", "this node has not joined its cluster yet"))?;
+    Ok(([("content-type", "application/x-pem-file")], pem).into_response())
+}

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::DONE;
-use super::body::Json as Body;
+use super::body::Document;
 use super::extract::{Key, On, Params};
 use super::health::exposition;
 use crate::node::{Failure, Question};
@@ -53,9 +53,9 @@ pub async fn fail(
     State(app): State<Shared>,
     On(caller): On,
     Key(key): Key,
-    Body(body): Body,
+    Document(body): Document,
 ) -> Result<StatusCode, Problem> {
-    let how: Failure = input::parse(body)?;
+    let how: Failure = input::parse(body.into())?;
     let actor = &caller.actor.0;
     tracing::warn!(node = key, actor, "making a node fail for a drill: {how:?}");
     ask(&app, &key, Question::Fail { how }).await?;

@@ -11,11 +11,11 @@ use futures::stream::{self, Stream, StreamExt as _};
 use muster_raft::Follow;
 use muster_storage::{Change, Revision};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::extract::{Params, text};
-use super::objects::{PAGE_DEFAULT, PAGE_MAX, PAGE_OCTETS, whole_page};
+use super::search::{PAGE_DEFAULT, PAGE_MAX, PAGE_OCTETS};
 use crate::problem::Problem;
 use crate::{App, Shared, input, view};
 
@@ -23,7 +23,10 @@ use crate::{App, Shared, input, view};
 const STREAMS_MAX: usize = 1000;
 
 /// A comment is sent this often, so that both ends notice a dead connection.
-const KEEP_ALIVE: Duration = Duration::from_secs(15);
+pub const KEEP_ALIVE: Duration = Duration::from_secs(15);
+
+/// How often a request that waits checks whether this node still has a quorum.
+const QUORUM_CHECK: Duration = Duration::from_secs(1);
 
 static STREAMS: std::sync::LazyLock<std::sync::Arc<Semaphore>> =
     std::sync::LazyLock::new(|| std::sync::Arc::new(Semaphore::new(STREAMS_MAX)));
@@ -60,28 +63,70 @@ pub async fn get(
     if accepted.contains("application/json") && !accepted.contains("text/event-stream") {
         return history(&app, &filter).map(IntoResponse::into_response);
     }
-    let resumed = text(&headers, HeaderName::from_static("last-event-id"))?
-        .filter(|id| !id.is_empty())
-        .map(str::parse)
-        .transpose()
-        .map_err(|_| Problem::new("malformed", "the header Last-Event-ID must be a revision"))?;
-    let permit = std::sync::Arc::clone(&STREAMS)
-        .try_acquire_owned()
-        .map_err(|_| {
-            Problem::new(
-                "unavailable",
-                "too many event streams on this node; use another node",
-            )
-        })?;
-    let after = app.cluster.read(|state| {
-        let after = resumed.or(filter.after).map_or(state.revision(), Revision);
-        state.events_after(after).map(|_| after)
-    })?;
+    let (after, permit) = start(&app, resumed(&headers)?.or(filter.after))?;
     let follow = app.cluster.follow(after);
     let stream = events(app, follow, filter, permit);
     Ok(Sse::new(stream)
         .keep_alive(KeepAlive::new().interval(KEEP_ALIVE))
         .into_response())
+}
+
+/// The revision after which a client wants to continue a stream.
+pub fn resumed(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
+    text(headers, HeaderName::from_static("last-event-id"))?
+        .filter(|id| !id.is_empty())
+        .map(str::parse)
+        .transpose()
+        .map_err(|_| Problem::new("malformed", "the header Last-Event-ID must be a revision"))
+}
+
+/// The revision after which a new stream begins, and its place among the streams of this node.
+pub fn start(app: &App, after: Option<u64>) -> Result<(Revision, OwnedSemaphorePermit), Problem> {
+    let full = |_| {
+        Problem::new(
+            "unavailable",
+            "too many event streams on this node; use another node",
+        )
+    };
+    let permit = std::sync::Arc::clone(&STREAMS)
+        .try_acquire_owned()
+        .map_err(full)?;
+    let after = app.cluster.read(|state| {
+        let after = after.map_or(state.revision(), Revision);
+        state.events_after(after).map(|_| after)
+    })?;
+    Ok((after, permit))
+}
+
+/// Refuses to wait for changes on a node that does not hear of them.
+pub async fn check_quorum(app: &App) -> Result<(), Problem> {
+    match app.cluster.outlast_election().await {
+        true => Ok(()),
+        false => Err(Problem::new(
+            "unavailable",
+            "this node has no quorum and sees no changes; use another node",
+        )),
+    }
+}
+
+/// Resolves when this node no longer hears of changes: it stops, or has lost the quorum.
+pub async fn cut_off(app: &App) -> Problem {
+    loop {
+        if let Err(problem) = check_quorum(app).await {
+            return problem;
+        }
+        if tokio::time::timeout(QUORUM_CHECK, app.stopping.cancelled())
+            .await
+            .is_ok()
+        {
+            return Problem::new("unavailable", "this node is stopping; use another node");
+        }
+    }
+}
+
+fn whole_page(items: Vec<(String, Value)>, next: Option<String>, revision: Revision) -> Value {
+    let items: Vec<Value> = items.into_iter().map(|(_, item)| item).collect();
+    json!({"items": items, "next": next, "revision": revision.0})
 }
 
 fn history(app: &App, filter: &Filter) -> Result<axum::Json<Value>, Problem> {
@@ -150,8 +195,7 @@ fn events(
 }
 
 impl Following {
-    /// The next events. Only the last change of a revision has its id. So a client that resumes after this id has
-    /// seen the whole revision.
+    /// The next events.
     async fn next(&mut self) -> Vec<Event> {
         let changes = match self.follow.next().await {
             Ok(changes) => changes,
@@ -175,25 +219,30 @@ impl Following {
         self.left = self.left.saturating_sub(wanted.len());
         self.ended = self.left == 0;
         let seen = changes.last().map(|change| change.revision);
-        let told = wanted.last().map(|change| change.revision);
-        // So a client that resumes does not get the filtered events again.
-        let rest = seen.filter(|_| seen != told && !self.ended);
-        let rest = rest.map(|revision| Event::default().id(revision.to_string()));
-        let events: Vec<Event> = self.app.cluster.read(|state| {
-            let following = wanted.iter().skip(1).map(|change| Some(change.revision));
-            wanted
-                .iter()
-                .zip(following.chain([None]))
-                .map(|(change, next)| {
-                    let event = Event::default().data(view::change(state, change).to_string());
-                    if next == Some(change.revision) {
-                        event
-                    } else {
-                        event.id(change.revision.to_string())
-                    }
-                })
-                .collect()
+        let shown = wanted.iter().map(|change| {
+            (
+                change.revision,
+                self.app.cluster.read(|state| view::change(state, change)),
+            )
         });
-        events.into_iter().chain(rest).collect()
+        numbered(shown.collect(), seen.filter(|_| !self.ended))
     }
+}
+
+/// Events for a stream that has read the history up to `seen`. Only the last change of a revision has its id. So a
+/// client that resumes after this id has seen the whole revision.
+pub fn numbered(changes: Vec<(Revision, Value)>, seen: Option<Revision>) -> Vec<Event> {
+    // So a client that resumes does not go through the filtered events again.
+    let rest = seen.filter(|seen| changes.last().is_none_or(|(last, _)| last != seen));
+    let mut changes = changes.into_iter().peekable();
+    let mut events = Vec::new();
+    while let Some((revision, change)) = changes.next() {
+        let event = Event::default().data(change.to_string());
+        events.push(match changes.peek() {
+            Some((next, _)) if *next == revision => event,
+            _ => event.id(revision.to_string()),
+        });
+    }
+    events.extend(rest.map(|revision| Event::default().id(revision.to_string())));
+    events
 }

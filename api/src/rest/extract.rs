@@ -6,6 +6,8 @@ use axum::http::{HeaderMap, StatusCode, header};
 use muster_storage::Actor;
 use serde::de::DeserializeOwned;
 
+use super::dry_run::DryRun;
+use super::routes::ROOT;
 use super::write::{Caller, IdempotencyKey};
 use crate::problem::Problem;
 
@@ -46,7 +48,14 @@ impl<S: Send + Sync> FromRequestParts<S> for On {
         let actor = parts.extensions.get::<Actor>().cloned();
         let actor = actor.ok_or_else(|| Problem::new("unauthorized", "the request has no user"))?;
         let key = parts.extensions.get::<IdempotencyKey>().cloned();
-        Ok(Self(Caller { actor, key }))
+        let dry_run = parts.extensions.get::<DryRun>().cloned();
+        // A dry run neither uses up a key nor gets the answer of an earlier write.
+        let key = key.filter(|_| dry_run.is_none());
+        Ok(Self(Caller {
+            actor,
+            key,
+            dry_run,
+        }))
     }
 }
 
@@ -66,4 +75,9 @@ pub fn created(new: bool) -> StatusCode {
     } else {
         StatusCode::OK
     }
+}
+
+/// The header that says where something new is. Names have only characters that need no escaping.
+pub fn location(path: &[&str]) -> [(header::HeaderName, String); 1] {
+    [(header::LOCATION, format!("{ROOT}/{}", path.join("/")))]
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
+use axum::response::IntoResponse;
 use axum::routing::{get, patch, post, put};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Effect};
@@ -13,9 +14,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::body::Json;
+use super::body::Document;
 use super::conditions::Conditions;
-use super::extract::{Key, On, Params};
+use super::extract::{Key, On, Params, location};
 use super::trial::{self, Force};
 use super::{DONE, named};
 use crate::problem::Problem;
@@ -55,11 +56,13 @@ async fn order(
     Key(key): Key,
     Params(force): Params<Force>,
     conditions: Conditions,
-    Json(body): Json,
-) -> Result<(StatusCode, axum::Json<Value>), Problem> {
+    Document(body): Document,
+) -> Result<impl IntoResponse, Problem> {
     let Order { bootenv, attempts } = input::read_as(body)?;
     let (machine, object) = object(&app, &key)?;
-    trial::before_install(&app, machine, &bootenv, force).await?;
+    let report = trial::before_install(&app, machine, &bootenv, force).await?;
+    caller.tried(report.as_ref());
+    let location = location(&["machines", &object.1, "install"]);
     let command = Command::OrderInstall {
         machine,
         bootenv,
@@ -69,7 +72,7 @@ async fn order(
     match outcome.result {
         Ok(Effect::Install(install)) => {
             let body = app.cluster.read(|state| view::install(state, &install));
-            Ok((StatusCode::CREATED, axum::Json(body)))
+            Ok((StatusCode::CREATED, location, axum::Json(body)))
         }
         _ => Err(Problem::new(
             "internal",
@@ -116,7 +119,7 @@ async fn lock(
     On(caller): On,
     Key(key): Key,
     conditions: Conditions,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<axum::Json<Value>, Problem> {
     let Why { reason } = input::read_as(body)?;
     let (machine, object) = object(&app, &key)?;
@@ -147,21 +150,29 @@ async fn label(
     On(caller): On,
     Key(key): Key,
     conditions: Conditions,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<StatusCode, Problem> {
-    let changes: BTreeMap<String, Option<String>> = input::read_as(body)?;
+    let changes: LabelChanges = input::read_as(body)?;
     let (machine, object) = object(&app, &key)?;
+    conditions
+        .write(&app, caller, object, labelling(machine, &changes))
+        .await?;
+    Ok(DONE)
+}
+
+/// Labels with their new values. A label without a value is removed.
+pub type LabelChanges = BTreeMap<String, Option<String>>;
+
+pub fn labelling(machine: Uuid, changes: &LabelChanges) -> Command {
     let removed = changes.iter().filter(|(_, value)| value.is_none());
-    let command = Command::LabelMachine {
+    let set = changes
+        .iter()
+        .filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
+    Command::LabelMachine {
         machine,
         remove: removed.map(|(name, _)| name.clone()).collect(),
-        set: changes
-            .into_iter()
-            .filter_map(|(name, value)| Some((name, value?)))
-            .collect(),
-    };
-    conditions.write(&app, caller, object, command).await?;
-    Ok(DONE)
+        set: set.collect(),
+    }
 }
 
 /// The facts, ordered by time. Each time comes from the node that saw the fact.

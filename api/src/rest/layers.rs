@@ -12,7 +12,9 @@ use serde::Deserialize;
 use sha2::Digest as _;
 
 use super::body::whole;
+use super::cors;
 use super::extract::{Params, text};
+use super::negotiate::Wanted;
 use super::write::IdempotencyKey;
 use crate::auth::CATCH_UP;
 use crate::problem::{Code, Problem};
@@ -25,6 +27,8 @@ const READ_WAIT: Duration = Duration::from_secs(5);
 const NODE: &str = "muster-node";
 /// Name of the leader, if this node knows it.
 const LEADER: &str = "muster-leader";
+/// The version of Muster on this node.
+const VERSION: &str = "muster-version";
 /// The last revision that this node has applied.
 const REVISION: &str = "muster-revision";
 /// Set when an answer may be out of date, because this node cannot reach a quorum.
@@ -40,11 +44,13 @@ const REQUESTS: &str = "muster_api_requests_total";
 /// Measures their duration.
 const SECONDS: &str = "muster_api_request_seconds";
 
-/// Adds the headers with the node, the leader and the revision, and counts the request.
+/// Adds the headers with the node, the leader and the revision, and counts the request. It also calls [`cors`] and
+/// [`Wanted`], because each further layer would slow down all requests.
 pub async fn describe(State(app): State<Shared>, request: Request, next: Next) -> Response {
     let method = name(request.method());
     let begun = Instant::now();
-    let mut response = next.run(request).await;
+    let wanted = Wanted::by(request.headers());
+    let mut response = wanted.convert(cors::pass(&app, request, next).await).await;
     let status = response.status().as_u16().to_string();
     metrics::counter!(REQUESTS, "method" => method, "status" => status).increment(1);
     metrics::histogram!(SECONDS, "method" => method).record(begun.elapsed().as_secs_f64());
@@ -55,6 +61,7 @@ pub async fn describe(State(app): State<Shared>, request: Request, next: Next) -
     });
     let headers = response.headers_mut();
     set(headers, NODE, app.cluster.node_name());
+    headers.insert(VERSION, HeaderValue::from_static(env!("CARGO_PKG_VERSION")));
     if let Some(leader) = leader {
         set(headers, LEADER, &leader);
     }

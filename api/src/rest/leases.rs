@@ -11,43 +11,25 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use muster_storage::Command;
-use serde_json::Value;
 
 use super::DONE;
 use super::conditions::{Conditions, etag};
-use super::extract::{Key, On, Params};
-use super::objects::{Page, page};
+use super::extract::{Key, On};
+use super::search;
 use super::write::write;
 use crate::problem::Problem;
+use crate::query::Resource;
 use crate::{Shared, view};
 
 pub fn router() -> Router<Shared> {
     Router::new()
-        .route("/", get(list))
+        .route("/", search::route(Resource::Leases))
         .route("/{key}", get(get_one).delete(end))
         .route("/{key}/why", get(why::get))
 }
 
 fn address(key: &str) -> Result<Ipv4Addr, Problem> {
     key.parse().map_err(|_| Problem::not_found("lease", key))
-}
-
-async fn list(
-    State(app): State<Shared>,
-    Params(asked): Params<Page>,
-) -> Result<axum::Json<Value>, Problem> {
-    let after = asked.after().map(str::parse).transpose();
-    let after = after.map_err(|_| Problem::new("malformed", "`after` must be an IPv4 address"))?;
-    let limit = asked.limit();
-    Ok(axum::Json(app.cluster.read(|state| {
-        let items = state.leases_after(after).map(|record| {
-            (
-                record.object.address.to_string(),
-                view::lease(state, record),
-            )
-        });
-        page(items, limit, state.revision())
-    })))
 }
 
 async fn get_one(State(app): State<Shared>, Key(key): Key) -> Result<Response, Problem> {

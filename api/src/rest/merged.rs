@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::State;
-use muster_storage::model::{Mac, ObjectKind};
+use muster_storage::model::{Mac, ObjectKind, SetName};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -11,8 +11,12 @@ use crate::input::{Applying, Draft};
 use crate::problem::Problem;
 
 /// Returns for each object what to write, or its problem.
-pub fn merged(state: &State, drafts: Vec<Draft>) -> Vec<Result<(Applying, Draft), Problem>> {
-    let merge = |draft| Applying::new(state, draft);
+pub fn merged(
+    state: &State,
+    set: &SetName,
+    drafts: Vec<Draft>,
+) -> Vec<Result<(Applying, Draft), Problem>> {
+    let merge = |draft| Applying::new(state, set, draft);
     let mut all: Vec<_> = drafts.into_iter().map(merge).collect();
     let good = all.iter_mut().flatten().map(|(_, draft)| draft);
     let machines = name_machines(state, good.collect());

@@ -7,10 +7,13 @@ mod authenticate;
 mod backup;
 mod body;
 mod boot;
+mod bulk;
 mod bundle;
 mod cluster;
 mod conditions;
+mod cors;
 mod diagnosis;
+mod dry_run;
 mod events;
 mod extract;
 mod health;
@@ -21,59 +24,96 @@ mod layers;
 mod leases;
 mod merged;
 mod named;
+mod negotiate;
 mod nodes;
 mod objects;
 mod openapi;
 mod pace;
+mod patch;
 mod problems;
 mod routes;
+mod search;
+mod sets;
 mod trial;
 mod uploads;
 mod users;
+mod wait;
+mod watch;
 mod write;
 
 use axum::Router;
 use axum::http::{Method, StatusCode, Uri};
 use axum::middleware;
 use axum::response::IntoResponse;
-use axum::routing::get;
+use axum::routing::{get, post};
 use muster_storage::model::ObjectKind;
 
 use crate::Shared;
 use crate::problem::Problem;
+use crate::query::Resource;
 
 pub(crate) use backup::BACKUPS_MAX;
-pub use body::BODY_MAX;
-pub use objects::{PAGE_DEFAULT, PAGE_MAX};
+pub use body::{BODY_MAX, JSON_PATCH};
+pub use bulk::PIECE_MAX;
+pub use bundle::DELETIONS_DEFAULT;
 pub use openapi::document as openapi_document;
+pub use search::{PAGE_DEFAULT, PAGE_MAX};
+pub use watch::event_kind;
 
-/// Everything that a node in a cluster serves.
-pub fn router(app: Shared) -> Router {
-    let mut v1 = Router::new();
+/// The routes that write one thing, with the reads that share their paths.
+fn single_writes() -> Router<Shared> {
+    let mut router = Router::new();
     for kind in ObjectKind::ALL {
         let resource = match kind {
             ObjectKind::Artifact => artifacts::router(),
-            ObjectKind::Machine => objects::plain_router()
+            ObjectKind::Machine => objects::router(kind, "/{key}")
                 .merge(boot::machine_router())
                 .merge(installs::machine_router()),
-            ObjectKind::User => objects::plain_router().merge(users::router()),
-            _ => objects::router(),
+            ObjectKind::User => objects::router(kind, "/{key}").merge(users::router()),
+            _ => objects::router(kind, "/{*key}"),
         };
-        v1 = v1.nest(
+        router = router.nest(
             &format!("/{}", kind.plural()),
             resource.layer(axum::Extension(kind)),
         );
     }
-    let v1 = v1
+    router
         .nest("/leases", leases::router())
+        .route("/sets/{name}", get(sets::get).delete(sets::forget))
+}
+
+/// The routes that write many objects. They put the result of a dry run into their usual answer.
+fn multiple_writes() -> Router<Shared> {
+    Router::new()
+        .route("/apply", post(bundle::apply))
+        .route("/sets/{name}/apply", post(bundle::apply))
+        .nest("/bulk", bulk::router())
+}
+
+/// Everything that a node in a cluster serves.
+pub fn router(app: Shared) -> Router {
+    let dry = middleware::map_request(dry_run::begin);
+    let dry_runs = single_writes()
+        .route_layer(middleware::from_fn_with_state(app.clone(), dry_run::report))
+        .merge(multiple_writes().route_layer(dry.clone()));
+    let mut v1 = single_writes().merge(multiple_writes());
+    for resource in Resource::all() {
+        let name = resource.plural();
+        v1 = v1
+            .route(&format!("/search/{name}"), search::route(resource))
+            .route(&format!("/wait/{name}/{{*key}}"), wait::route(resource));
+    }
+    let v1 = v1
+        .nest(routes::DRY_RUN, dry_runs)
         .nest("/nodes", nodes::router())
         .nest("/cluster", cluster::router())
         .nest("/boot", boot::router())
         .nest("/uploads", uploads::router())
         .route("/diagnosis", get(diagnosis::diagnose))
         .route("/events", get(events::get))
-        .route("/apply", axum::routing::post(bundle::apply))
-        .route("/apply/preview", axum::routing::post(bundle::preview))
+        .route("/watch", get(watch::get))
+        .route("/sets", get(sets::list))
+        .route("/apply/preview", post(bundle::apply).layer(dry))
         .layer(middleware::from_fn(conditions::reads))
         .layer(middleware::from_fn(layers::idempotency))
         .layer(middleware::from_fn_with_state(
@@ -83,7 +123,6 @@ pub fn router(app: Shared) -> Router {
     let guarded = Router::new()
         .nest(routes::ROOT, v1)
         .route("/metrics", get(health::metrics))
-        .route("/openapi.json", get(openapi::get))
         .fallback(no_such_path)
         .method_not_allowed_fallback(no_such_method)
         .layer(middleware::from_fn(admit::admit))
@@ -94,6 +133,8 @@ pub fn router(app: Shared) -> Router {
     Router::new()
         .route("/healthz", get(health::healthz))
         .route("/readyz", get(health::readyz))
+        .route("/ca.pem", get(cluster::authority))
+        .route("/openapi.json", get(openapi::get))
         .merge(guarded)
         .layer(middleware::from_fn(pace::keep))
         .layer(middleware::from_fn_with_state(

@@ -9,8 +9,11 @@ use muster_storage::model::{
     ClientKey, Lease, LeaseState, Mac, Machine, Object, ObjectKind, Record,
 };
 
-use crate::nearest::nearest;
+use super::objects;
+use crate::nearest::{advice, nearest};
 use crate::problem::Problem;
+use crate::query::{Item, Resource};
+use crate::{App, view};
 
 /// How many objects are searched for a similar name. If there are more, none is suggested, because the search
 /// blocks all writes.
@@ -44,6 +47,41 @@ pub fn not_found(state: &State, kind: ObjectKind, key: &str) -> Problem {
             ..problem
         },
     }
+}
+
+/// An object, a lease or a node.
+pub fn find(app: &App, resource: Resource, key: &str) -> Option<Item> {
+    let cluster = &app.cluster;
+    match resource {
+        Resource::Objects(kind) => {
+            cluster.read(|state| objects::find(state, kind, key).cloned().map(Item::Object))
+        }
+        Resource::Leases => {
+            cluster.read(|state| state.lease(key.parse().ok()?).cloned().map(Item::Lease))
+        }
+        Resource::Nodes => {
+            let id = cluster.find(key).ok()?;
+            let node = view::nodes(cluster)
+                .into_iter()
+                .find(|(_, node)| node["id"] == id.0)?;
+            Some(Item::Node(Arc::new(node)))
+        }
+    }
+}
+
+/// The problem that [`find`] finds nothing.
+pub fn missing(app: &App, resource: Resource, key: &str) -> Problem {
+    app.cluster.read(|state| match resource {
+        Resource::Objects(kind) => not_found(state, kind, key),
+        Resource::Leases => Problem::not_found("lease", key),
+        Resource::Nodes => {
+            let advice = advice(key, &Vec::from_iter(state.members().map(|it| &it.name)));
+            Problem::new(
+                "not_found",
+                format!("node `{key}` does not exist; {advice}"),
+            )
+        }
+    })
 }
 
 /// A machine.

@@ -5,141 +5,38 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
-use muster_raft::Placement;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, Record};
 use muster_storage::{Command, Effect, Revision};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use super::body::Json;
+use super::body::Document;
 use super::conditions::{Conditions, etag, unchanged_since};
-use super::extract::{Key, On, Params, created};
+use super::extract::{Key, On, Params, created, location};
 use super::trial::{self, Force, Report};
 use super::users::hashed;
 use super::write::{Caller, write};
-use super::{DONE, named};
+use super::{DONE, named, patch, search};
 use crate::input::{self, Digests, Draft, Warning, warnings};
 use crate::problem::Problem;
+use crate::query::Resource;
 use crate::view::Checks;
 use crate::{App, Shared, param_schemas, view};
-
-/// Objects on a page when the client does not say.
-pub const PAGE_DEFAULT: usize = 1000;
-
-/// Largest page. It is built while the state is locked.
-pub const PAGE_MAX: usize = 5000;
 
 /// How often a write is tried that depends on the stored object, while others change that object.
 pub const ATTEMPTS: usize = 8;
 
-/// List, create, get, put, patch, delete. Keys may contain slashes.
-pub fn router() -> Router<Shared> {
-    router_by("/{*key}")
-}
-
-/// As [`router`], for kinds whose keys contain no slash. So the path may continue after the key.
-pub fn plain_router() -> Router<Shared> {
-    router_by("/{key}")
-}
-
-fn router_by(path: &str) -> Router<Shared> {
+/// List, create, get, put, patch, delete. `key` is `/{*key}` if keys may contain slashes. With `/{key}` the path
+/// may continue after the key.
+pub fn router(kind: ObjectKind, key: &str) -> Router<Shared> {
     Router::new()
-        .route("/", get(list).post(create))
-        .route(path, get(get_one).put(put).patch(patch).delete(delete))
-}
-
-/// Which part of a list.
-#[derive(Debug, Default, Deserialize)]
-pub struct Page {
-    limit: Option<usize>,
-    after: Option<String>,
-    /// Of machines: only those that have this label, `NAME` or `NAME=VALUE`.
-    label: Option<String>,
-}
-
-impl Page {
-    /// Objects wanted.
-    pub fn limit(&self) -> usize {
-        self.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX)
-    }
-
-    /// Whether an object is wanted.
-    fn wants(&self, object: &Object) -> bool {
-        let Some(label) = &self.label else {
-            return true;
-        };
-        let (name, value) = match label.split_once('=') {
-            Some((name, value)) => (name, Some(value)),
-            None => (label.as_str(), None),
-        };
-        match object {
-            Object::Machine(machine) => machine
-                .labels
-                .get(name)
-                .is_some_and(|own| value.is_none_or(|value| own == value)),
-            _ => false,
-        }
-    }
-
-    /// Key after which the page begins.
-    pub fn after(&self) -> Option<&str> {
-        self.after.as_deref()
-    }
-}
-
-/// Approximate limit for the size of a page, in bytes.
-pub const PAGE_OCTETS: usize = 8 << 20;
-
-/// A page of a list: `items`, the key for `after` on the next page, and the revision at which it was read. It has at
-/// most `limit` items and about [`PAGE_OCTETS`] bytes. Items that are not on the page are not built.
-pub fn page(
-    all: impl IntoIterator<Item = (String, Value)>,
-    limit: usize,
-    revision: Revision,
-) -> Value {
-    let mut items: Vec<(String, Value)> = Vec::new();
-    let mut octets = 0;
-    let mut next = None;
-    for (key, item) in all {
-        octets += input::weight(&item);
-        if items.len() >= limit || octets > PAGE_OCTETS && !items.is_empty() {
-            next = items.last().map(|(key, _)| key.clone());
-            break;
-        }
-        items.push((key, item));
-    }
-    whole_page(items, next, revision)
-}
-
-/// As [`page`], but with all of these items.
-pub fn whole_page(items: Vec<(String, Value)>, next: Option<String>, revision: Revision) -> Value {
-    let items: Vec<Value> = items.into_iter().map(|(_, item)| item).collect();
-    json!({"items": items, "next": next, "revision": revision.0})
-}
-
-/// Answers GET of the list.
-pub async fn list(
-    State(app): State<Shared>,
-    Extension(kind): Extension<ObjectKind>,
-    Params(asked): Params<Page>,
-) -> axum::Json<Value> {
-    let checks = Checks::of(&app.cluster, kind);
-    let placement = placement(&app, kind);
-    let limit = asked.limit();
-    axum::Json(app.cluster.read(|state| {
-        let items = state
-            .objects_after(kind, asked.after())
-            .filter(|record| asked.wants(&record.object))
-            .map(|record| {
-                let view = view::object(state, &checks, record);
-                let view = view::placed(view, &record.object, &placement);
-                (record.object.key(), view)
-            });
-        page(items, limit, state.revision())
-    }))
+        .route("/", search::route(Resource::Objects(kind)).post(create))
+        .route(
+            key,
+            get(get_one).put(put).patch(patch::patch).delete(delete),
+        )
 }
 
 /// An object by key. A machine also by UUID, MAC or address.
@@ -155,20 +52,12 @@ pub fn find<'a>(
 }
 
 /// As [`find`], but a missing object is a problem.
-fn there<'a>(
+pub fn there<'a>(
     state: &'a muster_storage::State,
     kind: ObjectKind,
     key: &str,
 ) -> Result<&'a Arc<Record<Object>>, Problem> {
     find(state, kind, key).ok_or_else(|| named::not_found(state, kind, key))
-}
-
-/// Which nodes have which artifacts. Empty for other kinds.
-fn placement(app: &App, kind: ObjectKind) -> Placement {
-    match kind {
-        ObjectKind::Artifact => app.cluster.placement(),
-        _ => Placement::default(),
-    }
 }
 
 /// What the answer to a write contains besides the object.
@@ -198,7 +87,7 @@ pub async fn show(
     told: &Told,
 ) -> Result<Response, Problem> {
     let checks = Checks::of(&app.cluster, kind);
-    let placement = placement(app, kind);
+    let placement = view::placement(&app.cluster, kind);
     let (said, mut body, revision, name) = app.cluster.read(|state| {
         let record = there(state, kind, key)?;
         let said = view::object(state, &checks, record);
@@ -214,7 +103,8 @@ pub async fn show(
     }
     let headers = [(header::ETAG, etag(app, revision, &said, &body))];
     told.add_to(&mut body);
-    Ok((status, headers, axum::Json(body)).into_response())
+    let location = (status == StatusCode::CREATED).then(|| location(&[kind.plural(), &name]));
+    Ok((status, headers, location, axum::Json(body)).into_response())
 }
 
 /// Answers GET of one object.
@@ -231,13 +121,14 @@ async fn create(
     On(caller): On,
     Extension(kind): Extension<ObjectKind>,
     Params(force): Params<Force>,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<Response, Problem> {
     // A new object does not depend on anything that was read.
     let mut draft = Draft::new(Some(kind), body)?;
     draft.read_at = None;
     let settled = settle(&app, draft.with_password_hashed().await?, force)?;
     let report = trial::before_write(&app, settled.objects(), &[], force).await?;
+    caller.tried(report.as_ref());
     let written = put_object(&app, caller, None, settled, PutMode::Create).await?;
     written.show(&app, StatusCode::CREATED, report).await
 }
@@ -249,9 +140,10 @@ async fn put(
     Key(key): Key,
     Params(force): Params<Force>,
     conditions: Conditions,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<Response, Problem> {
-    let draft = Draft::new(Some(kind), body)?;
+    let mut draft = Draft::new(Some(kind), body)?;
+    draft.read_at = draft.read_at.filter(|_| !caller.repeats(&app));
     let known = name(&app, kind, &key);
     // An address in the path may be the name of a new machine, unless the machine that has it was sent.
     let key = match key.parse::<Ipv4Addr>() {
@@ -261,7 +153,7 @@ async fn put(
     // Hashing takes long, so do it once and not for each attempt.
     let draft = hashed(&app, &key, draft.with_key(&key)?).await?;
     // Secrets that are put back belong to the revision that was read.
-    let prepare = || settle(&app, draft.clone(), force);
+    let prepare = || std::future::ready(settle(&app, draft.clone(), force));
     let (meant, mode) = (conditions.revision, conditions.mode());
     let (written, report) = put_over(&app, caller, meant, mode, force, prepare).await?;
     let status = created(written.new);
@@ -271,18 +163,19 @@ async fn put(
 /// Writes the object that `prepare` builds from the stored one, on the condition that the stored one has not
 /// changed. If others change it meanwhile, tries again, unless the client itself named a revision. Also returns the
 /// effect on machines.
-async fn put_over(
+pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
     app: &App,
     caller: Caller,
     meant: Option<Revision>,
     mode: PutMode,
     force: Force,
-    prepare: impl Fn() -> Result<Settled, Problem>,
+    prepare: impl Fn() -> F,
 ) -> Result<(Written, Option<Report>), Problem> {
     for _ in 0..ATTEMPTS {
-        let settled = prepare()?;
+        let settled = prepare().await?;
         let read = settled.read;
         let report = trial::before_write(app, settled.objects(), &[], force).await?;
+        caller.tried(report.as_ref());
         match put_object(app, caller.clone(), meant.or(read), settled, mode).await {
             Err(problem) if problem.code == "stale" && meant.is_none() => {}
             result => return Ok((result?, report)),
@@ -299,46 +192,8 @@ pub fn busy() -> Problem {
     )
 }
 
-/// Answers PATCH of one object.
-pub async fn patch(
-    State(app): State<Shared>,
-    On(caller): On,
-    Extension(kind): Extension<ObjectKind>,
-    Key(key): Key,
-    Params(force): Params<Force>,
-    conditions: Conditions,
-    Json(body): Json,
-) -> Result<Response, Problem> {
-    let key = name(&app, kind, &key);
-    let changes = hashed(&app, &key, Draft::changes(Some(kind), body)?).await?;
-    let read_at = changes.read_at;
-    let changes = Value::Object(changes.fields);
-    let prepare = || {
-        let (mut fields, revision) = app.cluster.read(|state| {
-            let record = there(state, kind, &key)?;
-            let fields = view::public_fields(state, &record.object);
-            Ok::<_, Problem>((Value::Object(fields), record.revision))
-        })?;
-        input::merge(&mut fields, changes.clone());
-        let Value::Object(fields) = fields else {
-            return Err(Problem::new("invalid", "a patch must be an object"));
-        };
-        let mut draft = Draft::of_fields(kind, fields)?.with_key(&key)?;
-        draft.read_at = read_at;
-        let settled = settle(&app, draft, force)?;
-        check_file(&app, &settled.object)?;
-        Ok(Settled {
-            read: Some(revision),
-            ..settled
-        })
-    };
-    let (meant, mode) = (conditions.revision, PutMode::Replace);
-    let (written, report) = put_over(&app, caller, meant, mode, force, prepare).await?;
-    written.show(&app, StatusCode::OK, report).await
-}
-
 /// Refuses an artifact whose file would be another one.
-fn check_file(app: &App, object: &Object) -> Result<(), Problem> {
+pub fn check_file(app: &App, object: &Object) -> Result<(), Problem> {
     let Object::Artifact(new) = object else {
         return Ok(());
     };
@@ -349,7 +204,10 @@ fn check_file(app: &App, object: &Object) -> Result<(), Problem> {
     match app.cluster.read(is_other) {
         true => Err(Problem::invalid(
             "sha256",
-            "the file cannot be changed this way; upload it with `muster artifacts upload`",
+            format!(
+                "the cluster does not have this file; run `muster artifacts upload FILE --path {}`",
+                new.path
+            ),
         )),
         false => Ok(()),
     }
@@ -366,7 +224,11 @@ pub async fn delete(
 ) -> Result<StatusCode, Problem> {
     let known = name(&app, kind, &key);
     let deleted = [(kind, known.clone())];
-    trial::before_write(&app, &[], &deleted, force).await?;
+    caller.tried(
+        trial::before_write(&app, &[], &deleted, force)
+            .await?
+            .as_ref(),
+    );
     let command = Command::Delete { kind, key: known };
     match write(&app, caller, conditions.revision, command).await {
         Err(problem) if problem.code == "not_found" => {
@@ -378,7 +240,7 @@ pub async fn delete(
 }
 
 /// The name of a machine that is given by UUID, MAC or address. Other keys stay as they are.
-fn name(app: &App, kind: ObjectKind, key: &str) -> String {
+pub fn name(app: &App, kind: ObjectKind, key: &str) -> String {
     if kind != ObjectKind::Machine {
         return key.to_owned();
     }
@@ -387,22 +249,22 @@ fn name(app: &App, kind: ObjectKind, key: &str) -> String {
 }
 
 /// An object that was sent, ready to be proposed.
-struct Settled {
-    object: Object,
+pub struct Settled {
+    pub object: Object,
     /// The revision that it depends on.
-    read: Option<Revision>,
+    pub read: Option<Revision>,
     /// What must be written before it.
-    before: Vec<Command>,
+    pub before: Vec<Command>,
 }
 
 impl Settled {
-    fn objects(&self) -> &[Object] {
+    pub fn objects(&self) -> &[Object] {
         std::slice::from_ref(&self.object)
     }
 }
 
 /// An object that was written.
-struct Written {
+pub struct Written {
     object: Object,
     /// The revision of the write.
     revision: Revision,
@@ -412,7 +274,7 @@ struct Written {
 
 impl Written {
     /// The answer: the object as it is now. If somebody has deleted it since, the object as it was written.
-    async fn show(
+    pub async fn show(
         &self,
         app: &App,
         status: StatusCode,
@@ -437,7 +299,7 @@ impl Written {
 
 /// Prepares the object that was sent: checks it as far as possible before it is applied, and encrypts its secrets.
 /// It depends on the revision from which secrets were put back, or on the one that the client read.
-fn settle(app: &App, mut draft: Draft, force: Force) -> Result<Settled, Problem> {
+pub fn settle(app: &App, mut draft: Draft, force: Force) -> Result<Settled, Problem> {
     let read = app.cluster.read(|state| {
         let read = draft.keep_secrets(state);
         draft.settle_machine(|key| state.machine(key).map(|machine| machine.uuid))?;

@@ -1,11 +1,13 @@
 //! Lists all problems of objects that were sent together, so that people can fix a file in one go.
 
-use muster_storage::Rejection;
-use muster_storage::model::{Mac, Object, ObjectKind};
+use muster_storage::model::{Mac, Object, ObjectKind, SetName};
+use muster_storage::state::Rehearsal;
+use muster_storage::{Rejection, State};
 
-use super::bundle::turn;
+use super::bundle::{Expectation, dropped, turn};
 use super::conditions::unchanged_since;
 use super::merged::merged;
+use super::objects::check_file;
 use crate::App;
 use crate::input::{self, Digests, Draft, Finding, listed};
 use crate::problem::Problem;
@@ -28,15 +30,16 @@ const READ: &str = "read";
 pub struct Sent {
     pub index: usize,
     pub draft: Result<Draft, Problem>,
+    pub expectation: Option<Expectation>,
 }
 
 impl Sent {
-    fn key(&self) -> Option<(ObjectKind, &str)> {
+    pub fn key(&self) -> Option<(ObjectKind, &str)> {
         let draft = self.draft.as_ref().ok()?;
         Some((draft.kind, draft.key()?))
     }
 
-    fn finding(&self, problem: Problem) -> Finding {
+    pub fn finding(&self, problem: Problem) -> Finding {
         Finding {
             index: self.index,
             kind: self.draft.as_ref().ok().map(|draft| draft.kind),
@@ -59,11 +62,24 @@ impl Sent {
 }
 
 /// The first problem, with a list of all problems of the sent objects.
-pub fn with_all(app: &App, sent: &[Sent], first: Problem) -> Problem {
-    if !OF_CONTENTS.contains(&first.code) && !first.more.contains_key(READ) {
+pub fn with_all(
+    app: &App,
+    set: &SetName,
+    prunes: bool,
+    sent: &[Sent],
+    mut first: Problem,
+) -> Problem {
+    // Conflicts between sets are listed already.
+    if first.more.contains_key("sets")
+        || !OF_CONTENTS.contains(&first.code) && !first.more.contains_key(READ)
+    {
         return first;
     }
-    let mut findings = all(app, sent);
+    let mut findings = all(app, set, prunes, sent);
+    let unnamed = |it: &&Finding| it.problem.detail == first.detail && first.field().is_some();
+    if let Some(finding) = findings.iter().find(unnamed) {
+        first = named(finding, first);
+    }
     if !findings
         .iter()
         .any(|finding| first.detail.ends_with(&finding.problem.detail))
@@ -76,22 +92,38 @@ pub fn with_all(app: &App, sent: &[Sent], first: Problem) -> Problem {
     }
 }
 
-/// The refusal of objects that the cluster would not write, with all their problems.
-pub fn refusal(app: &App, sent: &[Sent]) -> Option<Problem> {
-    let findings = all(app, sent);
-    let first = findings.first()?;
-    let named = match (first.kind, &first.key) {
-        (Some(kind), Some(key)) => first.problem.clone().inside(&format!("{kind} `{key}`")),
-        _ => first.problem.clone(),
-    };
-    Some(listed(named, findings))
+/// Refuses a bundle if there are findings.
+pub fn refuse(findings: Vec<Finding>) -> Result<(), Problem> {
+    match findings.first() {
+        Some(first) => Err(listed(named(first, first.problem.clone()), findings)),
+        None => Ok(()),
+    }
+}
+
+/// Puts the object of a finding before the detail of a problem.
+fn named(finding: &Finding, problem: Problem) -> Problem {
+    match (finding.kind, &finding.key) {
+        (Some(kind), Some(key)) => problem.inside(&format!("{kind} `{key}`")),
+        _ => problem,
+    }
 }
 
 /// All problems that the sent objects have.
-fn all(app: &App, sent: &[Sent]) -> Vec<Finding> {
+fn all(app: &App, set: &SetName, prunes: bool, sent: &[Sent]) -> Vec<Finding> {
     let mut findings = repeated(sent);
-    let objects = parsed(app, sent, &mut findings);
-    findings.extend(against(app, &Digests::new(app), objects));
+    let objects = parsed(app, set, sent, &mut findings);
+    let mut rehearsal = app.cluster.read(State::rehearse);
+    if prunes {
+        // Nothing conflicts with an object that is deleted.
+        let present = sent
+            .iter()
+            .filter_map(Sent::key)
+            .map(|(kind, key)| (kind, key.to_owned()));
+        for (kind, key) in dropped(rehearsal.state(), set, &present.collect()).1 {
+            rehearsal.remove(kind, &key);
+        }
+    }
+    findings.extend(against(app, rehearsal, objects));
     findings
 }
 
@@ -99,7 +131,7 @@ fn all(app: &App, sent: &[Sent]) -> Vec<Finding> {
 pub fn repeated(sent: &[Sent]) -> Vec<Finding> {
     let fields = sent.iter().map(|it| {
         let draft = it.draft.as_ref().ok()?;
-        Some((draft.kind, &draft.fields, draft.read_at))
+        Some((draft.kind, &draft.fields, (draft.read_at, &it.expectation)))
     });
     let differ = input::repeated(fields).differ.into_iter();
     let findings = differ.filter_map(|(first, later)| {
@@ -117,9 +149,14 @@ pub fn repeated(sent: &[Sent]) -> Vec<Finding> {
 }
 
 /// The objects that can be read. Adds the problems of the others to `findings`.
-fn parsed<'a>(app: &App, sent: &'a [Sent], findings: &mut Vec<Finding>) -> Vec<(&'a Sent, Object)> {
+fn parsed<'a>(
+    app: &App,
+    set: &SetName,
+    sent: &'a [Sent],
+    findings: &mut Vec<Finding>,
+) -> Vec<(&'a Sent, Object)> {
     let drafts = sent.iter().flat_map(|it| it.draft.clone()).collect();
-    let merged = app.cluster.read(|state| merged(state, drafts));
+    let merged = app.cluster.read(|state| merged(state, set, drafts));
     let mut merged = merged.into_iter();
     let mut objects = Vec::new();
     for it in sent {
@@ -143,13 +180,12 @@ fn parsed<'a>(app: &App, sent: &'a [Sent], findings: &mut Vec<Finding>) -> Vec<(
 }
 
 /// The problems of objects with their contents, and with stored objects.
-fn against(app: &App, digests: &Digests, mut objects: Vec<(&Sent, Object)>) -> Vec<Finding> {
+fn against(app: &App, mut rehearsal: Rehearsal, mut objects: Vec<(&Sent, Object)>) -> Vec<Finding> {
+    let digests = &Digests::new(app);
     // In the order in which they would be written.
     objects.sort_by_key(|(_, object)| turn(object));
     let (places, objects): (Vec<&Sent>, Vec<Object>) = objects.into_iter().unzip();
-    let (check, mut rehearsal) = app
-        .cluster
-        .read(|state| (input::check_all(state, &objects), state.rehearse()));
+    let check = app.cluster.read(|state| input::check_all(state, &objects));
     let checked = check(&objects).into_iter();
     let mut findings: Vec<Finding> = checked
         .filter_map(|(index, problem)| Some(places.get(index)?.finding(problem)))
@@ -161,6 +197,11 @@ fn against(app: &App, digests: &Digests, mut objects: Vec<(&Sent, Object)>) -> V
         if known.is_some_and(|known| digests.are_same(&known.object, &object)) {
             continue;
         }
+        findings.extend(
+            check_file(app, &object)
+                .err()
+                .map(|problem| it.finding(problem)),
+        );
         let read_at = it.draft.as_ref().ok().and_then(|draft| draft.read_at);
         let outdated = unchanged_since(app, digests, read_at, &object).err();
         findings.extend(outdated.and_then(|problem| it.named_by(&problem)));

@@ -7,10 +7,15 @@ use std::sync::LazyLock;
 
 use muster_storage::model::ObjectKind;
 
+use super::bulk::Verb;
+use crate::query::Resource;
 use crate::rights::Who::{self, Admin, Everyone, Owner};
 
 /// The path prefix of the API.
 pub const ROOT: &str = "/api/v1";
+
+/// A write below this prefix is a dry run.
+pub const DRY_RUN: &str = "/dry-run";
 
 /// A parameter of the query.
 #[derive(Debug, PartialEq, Eq)]
@@ -54,6 +59,17 @@ parameters! {
     LIMIT = "limit", Form::Number, "Return at most this many items";
     AFTER = "after", Form::Text, "Start after this item: `next` of the previous page";
     LABEL = "label", Form::Text, "Only machines with this label: `NAME` or `NAME=VALUE`";
+    WHERE = "where", Form::Text, "Only items that meet this condition, as in `labels.rack in (r1, r2) and not locked`";
+    SORT = "sort", Form::Text, "Sort by these fields, separated by commas. `-` before a field puts the largest value first";
+    FIELDS = "fields", Form::Text, "Return only these fields of each item, separated by commas, as in `name,labels.rack`";
+    COUNT = "count", Form::Flag, "`true`: add `count`, the number of matches on this page and all later ones";
+    FOR = "for", Form::Text, "What to wait for: a condition as in a search, `exists` or `deleted`";
+    TIMEOUT_SECS = "timeout_secs", Form::Number, "Give up after this many seconds, at most a week. Default: 1800";
+    KINDS = "kinds", Form::Text, "Only events of these kinds, separated by commas, as in `machine,install,step`";
+    LIST = "list", Form::Flag, "`true`: begin with all that exists, unless the stream is resumed";
+    SINCE = "after", Form::Number, "Start after this revision";
+    PRUNE = "prune", Form::Flag, "`true`: delete the objects that the set had and that are not in this request";
+    MAX_DELETIONS = "max_deletions", Form::Number, "Refuse the request if it would delete more objects than this. Default: 10";
     KIND = "kind", Form::Text, "Only events of this kind, as in `machine`";
     KEY = "key", Form::Text, "Only events of the object with this key";
     TO = "to", Form::Text, "The version to upgrade to. Default: the newest version that any node runs";
@@ -66,7 +82,7 @@ parameters! {
 }
 
 /// A request that the API serves.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Route {
     /// What it does.
     pub summary: String,
@@ -141,6 +157,13 @@ const ROUTES: &[Line] = &[
     ("post", "/apply", Everyone, &[], "Write an array of objects: all of them, or none"),
     ("post", "/apply/preview", Everyone, &[],
         "Say what an apply of these objects would change, with each object before and after. Writes nothing"),
+    ("get", "/sets", Everyone, &[], "List the sets that were applied"),
+    ("get", "/sets/{name}", Everyone, &[], "The objects of a set"),
+    ("delete", "/sets/{name}", Everyone, &[], "Forget a set. Its objects stay as they are"),
+    ("post", "/sets/{name}/apply", Everyone, &[PRUNE, MAX_DELETIONS],
+        "Write an array of objects as this set: all of them, or none"),
+    ("get", "/watch", Everyone, &[KINDS, LABEL, WHERE, MACHINE, LIST, SINCE],
+        "Follow changes of several kinds or of selected machines, as server-sent events"),
     ("get", "/boot/explain", Everyone, &[MACHINE, MAC], "What a machine would boot now, and why"),
     ("get", "/machines/{key}/render", Everyone, &[TEMPLATE], "Render a template for a machine"),
     ("post", "/machines/{key}/install", Everyone, &[],
@@ -186,7 +209,7 @@ const OBJECT_ROUTES: &[(&str, bool, &str)] = &[
     (
         "patch",
         true,
-        "Change fields of the {one} with this key, by JSON merge patch (RFC 7396)",
+        "Change fields of the {one} with this key, by merge patch (RFC 7396) or JSON patch (RFC 6902)",
     ),
     ("delete", true, "Delete the {one} with this key"),
 ];
@@ -207,7 +230,8 @@ pub static TABLE: LazyLock<Table> = LazyLock::new(|| {
         let route = Route {
             summary,
             who,
-            conditional: method == "get" || of_one.iter().any(|end| path.ends_with(end)),
+            conditional: method == "get"
+                || path.contains('{') && of_one.iter().any(|end| path.ends_with(end)),
             creates: method == "post" && object.is_some(),
             object,
             own,
@@ -244,5 +268,69 @@ pub static TABLE: LazyLock<Table> = LazyLock::new(|| {
         let (path, summary) = ((*path).to_owned(), (*summary).to_owned());
         add(method, path, None, *who, own, summary);
     }
+    for resource in Resource::all() {
+        let (one, all) = (resource.singular(), resource.plural());
+        let own: &'static [_] = match resource {
+            Resource::MACHINES => &[WHERE, LABEL, SORT, FIELDS, COUNT, LIMIT, AFTER],
+            _ => &[WHERE, SORT, FIELDS, COUNT, LIMIT, AFTER],
+        };
+        add(
+            "get",
+            format!("/search/{all}"),
+            None,
+            Everyone,
+            own,
+            format!("Search, sort and count {all}"),
+        );
+        let summary = format!("Wait until the {one} with this key meets a condition");
+        add(
+            "get",
+            format!("/wait/{all}/{{key}}"),
+            None,
+            Everyone,
+            &[FOR, TIMEOUT_SECS],
+            summary,
+        );
+    }
+    for (resource, verb) in Verb::all() {
+        let all = resource.plural();
+        let who = if resource == Resource::Objects(ObjectKind::User) {
+            Admin
+        } else {
+            Everyone
+        };
+        let summary =
+            format!("{verb:?} the {all} that a selector chooses, at most 256 in one call");
+        add(
+            "post",
+            format!("/bulk/{all}/{}", verb.name()),
+            None,
+            who,
+            &[],
+            summary,
+        );
+    }
+    for (path, methods) in table.clone() {
+        for (method, mut route) in methods
+            .into_iter()
+            .filter(|(method, _)| has_dry_run(method, &path))
+        {
+            route.summary = format!("Dry run: {}", route.summary);
+            table
+                .entry(format!("{DRY_RUN}{path}"))
+                .or_default()
+                .insert(method, route);
+        }
+    }
     table
 });
+
+/// Whether a request does nothing but propose commands. Uploads and orders to nodes do more.
+fn has_dry_run(method: &str, path: &str) -> bool {
+    let acts = ["/cluster", "/nodes", "/uploads"]
+        .iter()
+        .any(|it| path.starts_with(it))
+        || (method, path) == ("put", "/artifacts/{key}");
+    let reads = method == "get" || path.ends_with("/render") || path.ends_with("/preview");
+    !acts && !reads
+}

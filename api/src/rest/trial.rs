@@ -138,7 +138,7 @@ pub async fn before_install(
     machine: Uuid,
     bootenv: &str,
     Force { force }: Force,
-) -> Result<(), Problem> {
+) -> Result<Option<Report>, Problem> {
     let cases = Cases::new(app);
     let prepared = app.cluster.read(|state| {
         let machine = Machine {
@@ -165,7 +165,7 @@ pub async fn before_install(
     });
     let Some((machine, missing, texts, (arguments, files, is_ipxe))) = prepared.filter(|_| !force)
     else {
-        return Ok(());
+        return Ok(None);
     };
     let tried = template::on_pool(|| run_with(texts, vec![arguments])).await;
     let (tried, arguments) = tried.unwrap_or_default();
@@ -189,7 +189,8 @@ pub async fn before_install(
         .chain(unusable)
         .collect();
     let Some(first) = problems.first() else {
-        return Ok(());
+        let concerned = tried.machines;
+        return Ok(Some(Report { tried, concerned }));
     };
     let detail = format!(
         "machine `{machine}` could not boot bootenv `{bootenv}`: {first}; fix this, or repeat the order with \

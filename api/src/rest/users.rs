@@ -13,9 +13,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::DONE;
-use super::body::Json;
+use super::body::Document;
 use super::conditions::Conditions;
-use super::extract::On;
+use super::extract::{On, location};
 use super::objects::{ATTEMPTS, busy};
 use super::write::write;
 use crate::input::{Draft, PASSWORD_HASH};
@@ -41,7 +41,7 @@ async fn new_token(
     State(app): State<Shared>,
     On(caller): On,
     Path(user): Path<String>,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<Response, Problem> {
     let NewToken { ttl_secs } = input::read_as(body)?;
     if ttl_secs == 0 || ttl_secs > TTL_SECS_MAX {
@@ -60,7 +60,12 @@ async fn new_token(
     let once = caller.without_key();
     write(&app, once, None, Command::AddToken(stored)).await?;
     let body = json!({"token": token, "user": user, "expires_at": view::time(expires_at)});
-    Ok((StatusCode::CREATED, axum::Json(body)).into_response())
+    Ok((
+        StatusCode::CREATED,
+        location(&["users", &user, "tokens"]),
+        axum::Json(body),
+    )
+        .into_response())
 }
 
 async fn revoke_tokens(
@@ -83,7 +88,7 @@ async fn set_password(
     On(caller): On,
     Path(name): Path<String>,
     conditions: Conditions,
-    Json(body): Json,
+    Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let NewPassword { password } = input::read_as(body)?;
     let known = |state: &Remembered| state.object(ObjectKind::User, &name).cloned();

@@ -7,6 +7,8 @@ use muster_storage::{Actor, Command, Outcome, Proposal, Remember, RequestId, Rev
 use sha2::Digest as _;
 use uuid::{Builder, Uuid};
 
+use super::dry_run::DryRun;
+use super::trial::Report;
 use crate::problem::Problem;
 use crate::{App, rights};
 
@@ -20,6 +22,8 @@ pub struct Caller {
     pub actor: Actor,
     /// Set when the client may send the request again, and wants it to be applied only once.
     pub key: Option<IdempotencyKey>,
+    /// Set when writes go to a copy of the state.
+    pub dry_run: Option<DryRun>,
 }
 
 /// The `Idempotency-Key` of a client, with a digest of its request.
@@ -36,6 +40,22 @@ impl Caller {
     /// secret, or the body is not part of the digest.
     pub fn without_key(self) -> Self {
         Self { key: None, ..self }
+    }
+
+    /// Whether a request with this idempotency key was applied. Then its conditions must not be checked again: the
+    /// write itself may have made them false.
+    pub fn repeats(&self, app: &App) -> bool {
+        self.key.is_some() && {
+            let (request, _) = self.identity(app);
+            app.cluster.read(|state| state.remembers(request))
+        }
+    }
+
+    /// Keeps the result of the trial renders for the answer of a dry run.
+    pub fn tried(&self, report: Option<&Report>) {
+        if let Some((dry_run, report)) = self.dry_run.as_ref().zip(report) {
+            dry_run.tried(report);
+        }
     }
 
     /// The id of a proposal, and how the cluster remembers it.
@@ -74,6 +94,9 @@ pub async fn write(
         command,
     };
     let done = async {
+        if let Some(dry_run) = &caller.dry_run {
+            return dry_run.apply(app, proposal);
+        }
         let outcome = app.cluster.propose(proposal).await?;
         app.cluster.applied(outcome.revision).await;
         Ok::<_, Problem>(outcome)

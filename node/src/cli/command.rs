@@ -8,13 +8,13 @@ use super::backup::{BackupOptions, RestoreOptions};
 use super::cluster::ClusterCommand;
 use super::connection::Connection;
 use super::doctor::DoctorOptions;
-use super::files::FileArgument;
 use super::offline::NodeCommand;
 use super::resource::kinds::ObjectCommand;
 use super::resource::leases::LeaseVerb;
 use super::resource::machines::MachineVerb;
+use super::resource::sets::SetVerb;
 use super::resource::users::UserVerb;
-use super::resource::{ApplyOptions, ArtifactVerb, EventVerb, Look};
+use super::resource::{ApplyOptions, ArtifactVerb, EventVerb, Look, SiteOptions};
 use super::support::SupportCommand;
 use crate::config::ServeOptions;
 
@@ -48,8 +48,20 @@ pub enum Command {
     /// Each object is a YAML document with a `kind`. The order does not matter. If one object is
     /// refused, none is written.
     Apply(ApplyOptions),
-    /// Show what an apply of a file would change. Exits with 0 if nothing, 1 if something, 2 or more on errors.
-    Diff(FileArgument),
+    /// Show what `muster apply` would change.
+    ///
+    /// The exit code is 0 without changes, 1 with changes, and 2 or more after an error.
+    Diff(SiteOptions),
+    /// Write all objects to files that `muster apply` takes, also on an empty cluster.
+    ///
+    /// The files have no secrets, UUIDs, revisions or dates, and no bytes of artifacts.
+    Export {
+        /// Write a file for each kind into this directory [default: print all objects].
+        dir: Option<PathBuf>,
+    },
+    /// Show which objects belong to which `muster apply --set`.
+    #[command(subcommand)]
+    Sets(SetVerb),
     /// Explain a kind of object or a field: what it is, which values it can have, and its default.
     ///
     /// Without a path the command lists all kinds of objects.

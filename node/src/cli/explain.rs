@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use muster_api::nearest::nearest;
+use muster_api::nearest::advice;
 use muster_storage::model::ObjectKind;
 use serde_json::Value;
 
@@ -94,9 +94,5 @@ fn about_field(path: &str, field: &Field<'_>) -> String {
 }
 
 fn unknown(problem: &str, written: &str, known: &[&str]) -> Error {
-    let advice = match nearest(written, known.iter().copied()) {
-        Some(near) => format!("did you mean `{near}`?"),
-        None => format!("use one of {}", known.join(", ")),
-    };
-    Error::Usage(format!("{problem}; {advice}"))
+    Error::Usage(format!("{problem}; {}", advice(written, known)))
 }

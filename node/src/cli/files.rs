@@ -54,8 +54,29 @@ struct Place {
 /// # Errors
 /// If something cannot be read or is wrong. The error has everything that can be found in one pass.
 pub fn objects(path: &Path, kind: Option<ObjectKind>) -> Result<Written, Error> {
+    let written = objects_in(contents(path)?, kind)?;
+    if written.objects.is_empty() {
+        eprintln!("muster: {}: no objects found", path.display());
+    }
+    Ok(written)
+}
+
+/// Texts, each with the name that errors give to it.
+pub type Contents = Vec<(String, Vec<u8>)>;
+
+/// As [`objects`], for texts that are already read.
+fn objects_in(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
+    parse(contents, kind).inspect(Written::print_warnings)
+}
+
+/// As [`objects`], without the warnings, which quote values.
+pub fn secrets(path: &Path) -> Result<Written, Error> {
+    parse(contents(path)?, None)
+}
+
+fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
     let (mut places, mut faults, mut others) = (Vec::new(), Vec::new(), Vec::new());
-    for (file, bytes) in contents(path)? {
+    for (file, bytes) in contents {
         let (documents, found) = read::all(&bytes);
         let found = found.into_iter();
         faults.extend(found.map(|it| format!("{file}:{}: {}", it.line, it.problem)));
@@ -91,10 +112,6 @@ pub fn objects(path: &Path, kind: Option<ObjectKind>) -> Result<Written, Error> 
             false => Error::Failed(told),
         });
     }
-    if written.objects.is_empty() {
-        eprintln!("muster: {}: no objects found", path.display());
-    }
-    written.print_warnings();
     Ok(written)
 }
 
@@ -147,18 +164,36 @@ fn is_page(fields: &[Field]) -> bool {
 ///
 /// # Errors
 /// As [`objects`], and if there is none or more than one.
-pub fn object(path: &Path, kind: Option<ObjectKind>) -> Result<Written, Error> {
-    let found = objects(path, kind)?;
+pub fn object(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
+    let name = contents
+        .first()
+        .map_or("the directory", |(name, _)| name)
+        .to_owned();
+    let found = objects_in(contents, kind)?;
     match found.objects.len() {
         1 => Ok(found),
         count => Err(Error::Usage(format!(
-            "{}: this command takes exactly one object, but found {count}",
-            path.display()
+            "{name}: this command takes exactly one object, but found {count}"
         ))),
     }
 }
 
 impl Written {
+    /// Leaves out the objects that are not wanted.
+    pub fn retain(&mut self, wanted: impl Fn(&Value) -> bool) {
+        let both = self.objects.drain(..).zip(self.places.drain(..));
+        (self.objects, self.places) = both.filter(|(object, _)| wanted(object)).unzip();
+    }
+
+    /// An error of the object at `index`, with its file and line.
+    pub fn error_at(&self, index: usize, field: &str, problem: &str) -> String {
+        let place = self.places.get(index);
+        place.map_or_else(
+            || problem.to_owned(),
+            |place| place.tell(Some(field), problem),
+        )
+    }
+
     /// Errors for objects that are in the files twice, with different contents.
     fn repeated(&self) -> Vec<String> {
         let fields = self.objects.iter().zip(&self.places);
@@ -271,7 +306,7 @@ impl Place {
 
 /// Joins errors to one text. Each is on its own line and begins with `muster: `. Control characters
 /// in quoted text are escaped, so that they cannot break a line or change the terminal.
-fn lines(told: &[String]) -> String {
+pub fn lines(told: &[String]) -> String {
     let shown = |told: &String| -> String {
         let shown = |c: char| match c.is_control() {
             true => c.escape_default().to_string(),
@@ -286,7 +321,7 @@ fn lines(told: &[String]) -> String {
 }
 
 /// The contents of all files to read, each with its name.
-fn contents(path: &Path) -> Result<Vec<(String, Vec<u8>)>, Error> {
+pub fn contents(path: &Path) -> Result<Contents, Error> {
     if path.as_os_str() == "-" {
         return Ok(vec![("standard input".to_owned(), bytes(path)?)]);
     }

@@ -3,6 +3,7 @@
 mod backup;
 mod cluster;
 mod command;
+mod confirm;
 mod connection;
 mod doctor;
 mod drill;
@@ -52,13 +53,22 @@ pub enum Error {
     /// The result of `diff`: something differs.
     #[error("the cluster differs from the file")]
     Differs,
+    /// Others have changed the same fields.
+    #[error("{0}")]
+    Conflict(String),
+    /// Some of the work is done, and some is not.
+    #[error("{0}")]
+    PartlyDone(String),
+    /// The condition of `wait` was not met in time.
+    #[error("{0}")]
+    TimedOut(String),
     /// Output cannot be written.
     #[error("cannot write the output: {0}")]
     Output(#[from] io::Error),
 }
 
 impl Error {
-    /// 1 refused or failed, 2 usage, 3 not found, 4 conflict, 5 unavailable.
+    /// As in the table of `docs/operate/command-line.md`.
     fn exit_code(&self) -> u8 {
         match self {
             Self::Usage(_) | Self::Api(ClientError::Setup(_) | ClientError::File { .. }) => 2,
@@ -68,13 +78,16 @@ impl Error {
             Self::Api(ClientError::Problem {
                 status: 409 | 412 | 423,
                 ..
-            }) => 4,
+            })
+            | Self::Conflict(_) => 4,
             Self::Api(ClientError::Problem {
                 status: 503 | 504, ..
             })
             | Self::Api(ClientError::Unreachable { .. } | ClientError::Unknown { .. })
             | Self::NoQuorum => 5,
-            Self::Api(ClientError::Problem { .. })
+            Self::PartlyDone(_) => 6,
+            Self::TimedOut(_) => 7,
+            Self::Api(ClientError::Problem { .. } | ClientError::OlderNode(_))
             | Self::Failed(_)
             | Self::Differs
             | Self::Output(_) => 1,
@@ -179,7 +192,9 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
     match command {
         Command::Cluster(command) => cluster::run(context, command).await,
         Command::Apply(options) => resource::apply_bundle(context, &options).await,
-        Command::Diff(argument) => match resource::diff(context, &argument).await? {
+        Command::Export { dir } => resource::export(context, dir.as_deref()).await,
+        Command::Sets(verb) => resource::sets::run(context, verb).await,
+        Command::Diff(site) => match resource::compare(context, site).await? {
             true => Err(Error::Differs),
             false => Ok(()),
         },
@@ -210,9 +225,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
             context.printer.object(&context.client.json(call).await?)
         }
         Command::Machines(verb) => resource::machines::run(context, verb).await,
-        Command::Object(ObjectCommand { kind, verb }) => {
-            resource::run(context, kind.plural(), verb).await
-        }
+        Command::Object(ObjectCommand { kind, verb }) => resource::run(context, kind, verb).await,
         Command::Leases(verb) => resource::leases::run(context, verb).await,
         Command::Artifacts(verb) => resource::run_artifacts(context, verb).await,
         Command::Users(verb) => resource::users::run(context, verb).await,

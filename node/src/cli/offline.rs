@@ -296,6 +296,7 @@ fn of_change<'a>(state: &State, change: &'a Change) -> (&'a str, Value) {
         | Subject::Alert(_)
         | Subject::Install(_)
         | Subject::Schema(_)
+        | Subject::Step(_)
         | Subject::Lock(_) => view::change(state, change)
             .get("object")
             .cloned()

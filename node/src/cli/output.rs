@@ -1,6 +1,6 @@
 //! Printing answers: tables for people, JSON and YAML for programs.
 
-mod yaml;
+pub mod style;
 
 use std::io::{self, Write};
 
@@ -8,7 +8,7 @@ use clap::ValueEnum;
 use serde_json::Value;
 
 use super::Error;
-pub use yaml::yaml;
+pub use muster_api::yaml::yaml;
 
 /// Widest cell of a table, in characters.
 const CELL_MAX: usize = 48;
@@ -56,7 +56,12 @@ impl Printer {
     pub fn object(self, value: &Value) -> Result<(), Error> {
         match self.0 {
             Format::Json => self.text(&format!("{value:#}\n")),
-            Format::Yaml | Format::Table => self.text(&yaml(value)),
+            Format::Yaml => self.text(&yaml(value)),
+            Format::Table => {
+                let mut value = value.clone();
+                style::localise("", &mut value);
+                self.text(&yaml(&value))
+            }
         }
     }
 
@@ -71,6 +76,11 @@ impl Printer {
         }
     }
 
+    /// Whether the output is JSON.
+    pub fn is_json(self) -> bool {
+        self.0 == Format::Json
+    }
+
     /// One line of a stream: compact JSON, a YAML document, or a line for people.
     ///
     /// # Errors
@@ -79,6 +89,7 @@ impl Printer {
         match self.0 {
             Format::Json => self.text(&format!("{value}\n")),
             Format::Yaml => self.text(&format!("---\n{}", yaml(value))),
+            Format::Table if value["action"] == "synced" => Ok(()),
             Format::Table => {
                 let cell = |name| cell(value, name);
                 self.text(&format!(
@@ -87,7 +98,7 @@ impl Printer {
                     cell("revision"),
                     cell("action"),
                     cell("kind"),
-                    cell("key"),
+                    subject(value),
                     cell("actor"),
                 ))
             }
@@ -104,6 +115,22 @@ impl Printer {
             Format::Json | Format::Yaml => Ok(()),
         }
     }
+}
+
+/// What an event is about. For a step of a boot: the machine, and what happened.
+fn subject(event: &Value) -> String {
+    if event["kind"] != "step" {
+        return cell(event, "key");
+    }
+    let parts = [
+        "machine", "fact", "address", "name", "boots", "path", "phase",
+    ]
+    .into_iter();
+    let parts = parts.filter(|name| event["object"].get(name).is_some());
+    parts
+        .map(|name| cell(&event["object"], name))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// A table with a header.
@@ -134,7 +161,11 @@ pub fn aligned(rows: Vec<Vec<String>>) -> String {
         let cells: Vec<String> = row
             .iter()
             .zip(&widths)
-            .map(|(cell, width)| format!("{cell:width$}"))
+            .zip(rows.first().into_iter().flatten())
+            .map(|((cell, width), heading)| {
+                let padding = " ".repeat(width.saturating_sub(cell.chars().count()));
+                style::painted(style::of_cell(heading, cell), cell) + &padding
+            })
             .collect();
         text.push_str(cells.join("  ").trim_end());
         text.push('\n');
@@ -142,9 +173,14 @@ pub fn aligned(rows: Vec<Vec<String>>) -> String {
     text
 }
 
-fn cell(item: &Value, name: &str) -> String {
-    let text = plain(item.get(name).unwrap_or(&Value::Null));
-    let text = text.replace('\n', " ");
+/// A field as a table shows it.
+pub fn cell(item: &Value, name: &str) -> String {
+    let mut value = match item.get(name) {
+        Some(Value::Object(_)) if name == "locked" => true.into(),
+        value => value.cloned().unwrap_or_default(),
+    };
+    style::localise(name, &mut value);
+    let text = plain(&value).replace(char::is_control, " ");
     if text.chars().count() > CELL_MAX {
         text.chars().take(CELL_MAX - 1).chain(['…']).collect()
     } else {

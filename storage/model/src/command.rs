@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use crate::{
     Alert, AppliedBootenv, AppliedFields, Attempt, JoinToken, Lock, Mac, Member, NodeId, Object,
-    ObjectKind, Octets, Revision, SealedKey, Seen, Sha256, Timestamp, Token, Verdict,
+    ObjectKind, Octets, Revision, SealedKey, Seen, SetName, Sha256, Timestamp, Token, Verdict,
 };
 
 /// The id of a proposal, by which a retry is recognised. The proposer chooses it at random.
@@ -118,6 +118,33 @@ pub enum Command {
         /// See [`Applied`](crate::Applied).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bootenv: Option<AppliedBootenv>,
+        /// The set that is applied.
+        #[serde(default, skip_serializing_if = "SetName::is_default")]
+        set: SetName,
+    },
+    /// Deletes an object that is no longer in the files of a set. Refused if another set has it, or if it is a
+    /// machine that is in use. Since schema 3.
+    Prune {
+        /// Its kind.
+        kind: ObjectKind,
+        /// Its key.
+        key: String,
+        /// The set.
+        set: SetName,
+    },
+    /// Takes an object out of a set. The object stays as it is. Since schema 3.
+    LeaveSet {
+        /// Its kind.
+        kind: ObjectKind,
+        /// Its key.
+        key: String,
+        /// The set.
+        set: SetName,
+    },
+    /// Takes all objects out of a set. They stay as they are. Since schema 3.
+    ForgetSet {
+        /// The set.
+        set: SetName,
     },
     /// Deletes an object. Refused if another object needs it.
     Delete {

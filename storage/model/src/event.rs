@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::Actor;
 use crate::{
-    Alert, BootReport, Install, Lease, LeaseState, Lock, Member, Object, Revision, Timestamp,
+    Alert, BootReport, BootStep, Install, Lease, LeaseState, Lock, Member, Object, Revision,
+    Timestamp,
 };
 
 /// One change in the state, with the revision that made it.
@@ -70,9 +71,16 @@ pub enum Subject {
     Alert(Alert),
     /// The schema of the cluster.
     Schema(u16),
+    /// A step of the boot of a machine. Since schema 3.
+    Step(BootStep),
 }
 
 impl Subject {
+    /// The words of [`Subject::kind`] for subjects that are not objects.
+    pub const OTHER_KINDS: [&str; 8] = [
+        "lease", "node", "report", "install", "lock", "alert", "schema", "step",
+    ];
+
     /// The word for its kind, as in the API.
     pub fn kind(&self) -> &'static str {
         match self {
@@ -84,6 +92,7 @@ impl Subject {
             Self::Lock(_) => "lock",
             Self::Alert(_) => "alert",
             Self::Schema(_) => "schema",
+            Self::Step(_) => "step",
         }
     }
 
@@ -98,6 +107,7 @@ impl Subject {
             Self::Lock(lock) => lock.machine.to_string(),
             Self::Alert(alert) => alert.trouble.label().to_owned(),
             Self::Schema(number) => number.to_string(),
+            Self::Step(step) => step.machine.to_string(),
         }
     }
 }

@@ -23,10 +23,10 @@ pub use kinds::{
     Reservation, Settings, Subnet, SubnetMode, Template, UnknownKind, User, schema_of,
 };
 pub use records::{
-    Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt, BootReport, ClientKey,
-    Ended, FACTS_MAX, Fact, Identifier, Install, InstallPhase, JoinToken, Lease, LeaseRule,
-    LeaseState, Lock, Member, Record, Sealed, SealedKey, Seen, Served, Status, Step, Timeline,
-    Token, Trouble, UnderWay, Verdict,
+    Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt, BootReport, BootStep,
+    ClientKey, Ended, FACTS_MAX, Fact, Identifier, Install, InstallPhase, JoinToken, Lease,
+    LeaseRule, LeaseState, Lock, Member, Record, Sealed, SealedKey, Seen, Served, SetName, Status,
+    Step, Timeline, Token, Trouble, UnderWay, Verdict,
 };
 pub use state::State;
 pub use values::{

@@ -10,14 +10,14 @@ mod timeline;
 mod token;
 
 pub use alert::{Alert, Trouble};
-pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields};
+pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
 pub use install::{
     Attempt, BootReport, Ended, Install, InstallPhase, Lock, Served, Status, Verdict,
 };
 pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
 pub use member::{Identifier, JoinToken, Member};
 pub use sealed::{Sealed, SealedKey};
-pub use timeline::{FACTS_MAX, Fact, Seen, Step, Timeline, UnderWay};
+pub use timeline::{BootStep, FACTS_MAX, Fact, Seen, Step, Timeline, UnderWay};
 pub use token::Token;
 
 use serde::{Deserialize, Serialize};

@@ -35,8 +35,8 @@ pub const HISTORY: &[(u16, &str, &str)] = &[
     (
         3,
         "2026-12-19",
-        "not released yet; the cluster remembers which fields were applied to an object; a machine \
-         cannot be deleted while an address is reserved for it",
+        "not released yet; the cluster remembers which fields each set applied to an object; a machine \
+         cannot be deleted while an address is reserved for it; steps of boots are events",
     ),
 ];
 

@@ -27,6 +27,7 @@ fn apply(object: Object, read: Revision, digest: u64) -> Command {
         digested_by: 1,
         fields: AppliedFields::from([("bootenv".to_owned(), field)]),
         bootenv: None,
+        set: Default::default(),
     }
 }
 
@@ -46,7 +47,9 @@ fn revision(site: &Site) -> Revision {
 }
 
 fn fields(site: &Site) -> Option<AppliedFields> {
-    let applied = site.state.applied(ObjectKind::Machine, "m1")?;
+    let applied = site
+        .state
+        .applied(ObjectKind::Machine, "m1", &Default::default())?;
     Some(applied.fields.clone())
 }
 
@@ -72,8 +75,9 @@ fn what_was_applied_is_remembered_as_long_as_the_object_is_there() {
     let loaded = State::load(rows).expect("loaded");
     assert_eq!(loaded.digest(), site.state.digest());
     assert_eq!(
-        loaded.applied(ObjectKind::Machine, "m1"),
-        site.state.applied(ObjectKind::Machine, "m1")
+        loaded.applied(ObjectKind::Machine, "m1", &Default::default()),
+        site.state
+            .applied(ObjectKind::Machine, "m1", &Default::default())
     );
     site.run(delete(ObjectKind::Machine, "m1"));
     assert_eq!(fields(&site), None);
@@ -89,6 +93,7 @@ fn the_names_in_a_value_are_forgotten_when_its_param_becomes_a_secret() {
         digested_by: 1,
         fields: params(json!({"tokens": {"tok_live_1": 7}, "net": {"dns": 8}})),
         bootenv: None,
+        set: Default::default(),
     });
     let param =
         |name: &str, secure: bool| put(object(json!({"param": {"name": name, "secure": secure}})));

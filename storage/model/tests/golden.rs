@@ -592,6 +592,9 @@ fn name_of(command: &Command) -> &'static str {
         Command::LabelMachine { .. } => "label_machine",
         // Of schema 3.
         Command::Apply { .. } => "apply",
+        Command::Prune { .. } => "prune",
+        Command::LeaveSet { .. } => "leave_set",
+        Command::ForgetSet { .. } => "forget_set",
         Command::ExpectLock { .. } => "expect_lock",
         Command::BootStalled { .. } => "boot_stalled",
     }

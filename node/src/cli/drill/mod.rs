@@ -158,7 +158,11 @@ impl Drill {
         connection: &Connection,
         site: Site,
     ) -> Result<(), Error> {
-        if !self.options.yes && !confirmed(self.kind, &self.node)? {
+        let question = format!(
+            "drill {}: node {} will fail. Continue?",
+            self.kind, self.node
+        );
+        if !self.options.yes && !super::confirm::ask(&question)? {
             return Err(Error::Failed("cancelled; nothing was changed".to_owned()));
         }
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
@@ -230,19 +234,4 @@ impl Drill {
         }
         stored_reports::save(context, &report).await
     }
-}
-
-/// Asks for confirmation.
-fn confirmed(kind: &str, node: &str) -> Result<bool, Error> {
-    use std::io::{BufRead as _, IsTerminal as _};
-    if !std::io::stdin().is_terminal() {
-        return Err(Error::Usage(
-            "cannot ask for confirmation without a terminal; add --yes to go on without it"
-                .to_owned(),
-        ));
-    }
-    eprint!("drill {kind}: node {node} will fail. Continue? [y/N] ");
-    let mut answer = String::new();
-    std::io::stdin().lock().read_line(&mut answer)?;
-    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
 }

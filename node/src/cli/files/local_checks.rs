@@ -24,7 +24,8 @@ pub fn problems(kind: ObjectKind, object: Value) -> Vec<Problem> {
     };
     // The cluster may have the missing fields of the object, and the machine that it names.
     let certain = |problem: &Problem| {
-        problem.field() != Some("machine") && !problem.detail.ends_with("is missing")
+        !matches!(problem.field(), Some("machine" | "if"))
+            && !problem.detail.ends_with("is missing")
     };
     problems.into_iter().filter(certain).collect()
 }

@@ -32,6 +32,7 @@ fn result(item: &Value) -> String {
                 names => format!("{changed}; no longer in the file: {}", names.join(", ")),
             }
         }
+        Some("kept") => format!("kept: {}", plain(&item["reason"])),
         Some(result) => result.to_owned(),
         // A node of 0.2.0 says only whether the object is new.
         None if item.get("created") == Some(&Value::Bool(true)) => "created".to_owned(),

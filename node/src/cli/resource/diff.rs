@@ -1,43 +1,59 @@
-//! `muster diff`: what an apply of a file would change, line by line.
+//! Prints what a write would change, line by line.
 
+use clap::builder::styling::Style;
+use muster_api::query::lookup;
 use serde_json::Value;
 use similar::TextDiff;
 
-use super::super::files::{self, FileArgument};
-use super::super::output::{plain, yaml};
-use super::super::{Context, Error};
-use super::requests::{items, preview};
+use super::super::Error;
+use super::super::output::style::{BAD, BOLD, GOOD, painted};
+use super::super::output::{Printer, plain, yaml};
 
-/// Prints the changes. Returns whether there are any.
-pub async fn diff(context: &Context, argument: &FileArgument) -> Result<bool, Error> {
-    let written = files::objects(&argument.file, None)?;
-    let answer = preview(context, &written, argument.force).await?;
-    let changed = |item: &Value| item.get("result").is_some_and(|it| it != "unchanged");
-    let changed: Vec<Value> = items(answer).into_iter().filter(changed).collect();
-    let differs = !changed.is_empty();
-    if context.printer.for_programs() {
-        context.printer.list(changed, &[])?;
-    } else {
-        let texts = changed.iter().map(changes);
-        context.printer.text(&texts.collect::<String>())?;
+/// Prints the items of a dry run.
+pub fn print(printer: Printer, changes: Vec<Value>) -> Result<(), Error> {
+    match printer.for_programs() {
+        true => printer.list(changes, &[]),
+        false => printer.text(&changes.iter().map(lines).collect::<String>()),
     }
-    Ok(differs)
 }
 
 /// The lines of an object that change.
-fn changes(item: &Value) -> String {
-    let of = |name| item.get(name).map(plain).unwrap_or_default();
-    let name = format!("{} {}", of("kind"), of("key"));
-    let side = |name| match item.get(name) {
-        Some(fields @ Value::Object(_)) => yaml(fields),
-        _ => String::new(),
+pub fn lines(item: &Value) -> String {
+    let name = format!("{} {}", plain(&item["kind"]), plain(&item["key"]));
+    let (before, after) = (&item["before"], &item["after"]);
+    let note = match (before, after) {
+        (Value::Null, _) => " (created)",
+        (_, Value::Null) => " (deleted)",
+        _ => "",
     };
-    let (before, after) = (side("before"), side("after"));
-    if before == after {
-        // Secrets are hidden, so that their lines are the same.
-        let fields = of("fields");
-        return format!("--- {name}\n+++ {name}\n changed: {fields}\n");
+    let mut text = painted(BOLD, &format!("--- {name}\n+++ {name}{note}")) + "\n";
+    let [old, new] = [before, after].map(|side| {
+        if side.is_null() {
+            String::new()
+        } else {
+            yaml(side)
+        }
+    });
+    for line in TextDiff::from_lines(&old, &new)
+        .unified_diff()
+        .to_string()
+        .lines()
+    {
+        let style = match line.chars().next() {
+            Some('+') => GOOD,
+            Some('-') => BAD,
+            _ => Style::new(),
+        };
+        text += &(painted(style, line) + "\n");
     }
-    let diff = TextDiff::from_lines(&before, &after);
-    diff.unified_diff().header(&name, &name).to_string()
+    // Secrets are hidden, so their lines are the same.
+    let fields = item["fields"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str);
+    for field in fields.filter(|field| lookup(before, field) == lookup(after, field)) {
+        text += &format!(" changed: {field}\n");
+    }
+    text
 }

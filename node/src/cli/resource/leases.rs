@@ -5,7 +5,7 @@ use muster_api::client::{Call, Error as ClientError};
 use reqwest::Method;
 use serde_json::Value;
 
-use super::super::output::{plain, table};
+use super::super::output::{cell, plain, table};
 use super::super::{Context, Error};
 use super::Look;
 
@@ -113,7 +113,7 @@ fn for_people(key: &str, story: &Value) -> String {
             )
         }
     };
-    let since = plain(story.get("history_since").unwrap_or(&Value::Null));
+    let since = cell(story, "history_since");
     text += &shown(
         &format!("History since {since}"),
         part("history"),

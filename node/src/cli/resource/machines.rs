@@ -4,11 +4,14 @@ use std::collections::BTreeMap;
 
 use clap::Subcommand;
 use muster_api::client::{Call, Payload};
+use muster_storage::model::ObjectKind;
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::super::{Context, Error};
-use super::{Verb, requests};
+use super::bulk::Many;
+use super::write::Mode;
+use super::{Verb, list, requests};
 
 /// What can be done with machines.
 #[derive(Debug, Subcommand)]
@@ -16,12 +19,13 @@ pub enum MachineVerb {
     /// What can be done with objects.
     #[command(flatten)]
     Object(Verb),
-    /// Install a machine.
+    /// Install a machine, or all that meet a condition.
     ///
     /// The machine boots a bootenv with `installs: true` until it reports that it is installed.
     Install {
         /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
+        #[arg(required_unless_present = "selector", conflicts_with = "selector")]
+        machine: Option<String>,
         /// Install the machine with this bootenv.
         #[arg(long, value_name = "NAME")]
         bootenv: String,
@@ -31,11 +35,18 @@ pub enum MachineVerb {
         /// Order the install even if the machine cannot boot the bootenv as it is now.
         #[arg(long)]
         force: bool,
+        /// With -l or --where: also install machines that this bootenv has installed already.
+        #[arg(long)]
+        reinstall: bool,
+        #[command(flatten)]
+        many: Many,
     },
     /// Cancel the install of a machine. It then boots from its disk.
     Cancel {
         /// Name, UUID, MAC or IP address of the machine.
         machine: String,
+        #[command(flatten)]
+        mode: Mode,
     },
     /// Lock a machine, so that it cannot be changed, installed or deleted.
     Lock {
@@ -44,19 +55,25 @@ pub enum MachineVerb {
         /// Store this reason with the lock.
         #[arg(long, value_name = "TEXT", default_value = "")]
         reason: String,
+        #[command(flatten)]
+        mode: Mode,
     },
     /// Unlock a machine, so that it can be changed again.
     Unlock {
         /// Name, UUID, MAC or IP address of the machine.
         machine: String,
+        #[command(flatten)]
+        mode: Mode,
     },
-    /// Set or remove labels of a machine.
+    /// Set or remove labels of a machine, or of all that meet a condition.
     Label {
-        /// Name, UUID, MAC or IP address of the machine.
+        /// Name, UUID, MAC or IP address of the machine. Leave it out with -l or --where.
         machine: String,
         /// NAME=VALUE to set, NAME- to remove.
-        #[arg(required = true, value_name = "LABEL", value_parser = label)]
+        #[arg(required_unless_present = "selector", value_name = "LABEL", value_parser = label)]
         labels: Vec<(String, Option<String>)>,
+        #[command(flatten)]
+        many: Many,
     },
     /// List the machines that have a label.
     Labelled {
@@ -87,55 +104,76 @@ const PARAMS: &[&str] = &["name", "value", "from", "problem"];
 pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
     let call = |method, machine: &str, what| Call::new(method, &["machines", machine, what]);
     match verb {
-        MachineVerb::Object(verb) => super::run(context, "machines", verb).await,
+        MachineVerb::Object(verb) => super::run(context, ObjectKind::Machine, verb).await,
         MachineVerb::Install {
             machine,
             bootenv,
             attempts,
             force,
+            reinstall,
+            many,
         } => {
-            let order = json!({"bootenv": bootenv, "attempts": attempts});
+            let mut order = json!({"bootenv": bootenv, "attempts": attempts});
+            let Some(machine) = machine else {
+                order["reinstall"] = reinstall.into();
+                return many
+                    .run(context, ("machines", "install"), order, force)
+                    .await;
+            };
             let call = call(Method::POST, &machine, "install").payload(Payload::Json(order));
-            let call = requests::forced(call, force);
-            context.printer.object(&context.client.json(call).await?)
+            many.mode
+                .write(context, requests::forced(call, force), "")
+                .await
         }
-        MachineVerb::Cancel { machine } => {
-            let call = call(Method::DELETE, &machine, "install");
-            context.client.send(call).await?;
+        MachineVerb::Cancel { machine, mode } => {
             let done = format!("the install of {machine} is cancelled");
-            context.printer.done(&done)
+            mode.write(context, call(Method::DELETE, &machine, "install"), &done)
+                .await
         }
-        MachineVerb::Lock { machine, reason } => {
+        MachineVerb::Lock {
+            machine,
+            reason,
+            mode,
+        } => {
             let why = json!({"reason": reason});
             let call = call(Method::PUT, &machine, "lock").payload(Payload::Json(why));
-            context.printer.object(&context.client.json(call).await?)
+            mode.write(context, call, "").await
         }
-        MachineVerb::Unlock { machine } => {
-            let call = call(Method::DELETE, &machine, "lock");
-            context.client.send(call).await?;
-            context.printer.done(&format!("{machine} is unlocked"))
+        MachineVerb::Unlock { machine, mode } => {
+            let done = format!("{machine} is unlocked");
+            mode.write(context, call(Method::DELETE, &machine, "lock"), &done)
+                .await
         }
-        MachineVerb::Label { machine, labels } => {
-            let mut changes = BTreeMap::new();
-            for (name, value) in labels {
-                if changes.insert(name.clone(), value).is_some() {
-                    let twice = format!("label `{name}` is given twice; give it only once");
-                    return Err(Error::Usage(twice));
-                }
-            }
+        MachineVerb::Label {
+            machine,
+            mut labels,
+            many,
+        } if many.selects() => {
+            // There is no machine, so the first word is a label too.
+            labels
+                .push(label(&machine).map_err(|why| Error::Usage(format!("`{machine}`: {why}")))?);
+            let body = json!({"labels": each_once(labels)?});
+            many.run(context, ("machines", "label"), body, false).await
+        }
+        MachineVerb::Label {
+            machine,
+            labels,
+            many,
+        } => {
             let call =
-                call(Method::PATCH, &machine, "labels").payload(Payload::Json(json!(changes)));
-            context.client.send(call).await?;
-            context
-                .printer
-                .done(&format!("the labels of {machine} are changed"))
+                call(Method::PATCH, &machine, "labels").payload(Payload::Json(each_once(labels)?));
+            many.mode
+                .write(
+                    context,
+                    call,
+                    &format!("the labels of {machine} are changed"),
+                )
+                .await
         }
         MachineVerb::Labelled { label } => {
-            let call = Call::new(Method::GET, &["machines"]).query("label", label);
-            let machines = requests::pages(context, &call, None).await?;
-            context
-                .printer
-                .list(machines, requests::columns("machines"))
+            let plain = Call::new(Method::GET, &["machines"]).query("label", &label);
+            let search = list::search("machines", None).query("label", label);
+            list::print_usual(context, "machines", search, Some(plain)).await
         }
         MachineVerb::Params { machine } => {
             let page = context.client.json(call(Method::GET, &machine, "params"));
@@ -146,6 +184,19 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             context.printer.list(requests::items(page.await?), FACTS)
         }
     }
+}
+
+/// The labels as a map.
+fn each_once(labels: Vec<(String, Option<String>)>) -> Result<Value, Error> {
+    let mut changes = BTreeMap::new();
+    for (name, value) in labels {
+        if changes.insert(name.clone(), value).is_some() {
+            return Err(Error::Usage(format!(
+                "label `{name}` is given twice; give it only once"
+            )));
+        }
+    }
+    Ok(json!(changes))
 }
 
 /// Reads `NAME=VALUE`, or `NAME-` for a label to remove.

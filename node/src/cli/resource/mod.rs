@@ -1,97 +1,95 @@
 //! The verbs of resources.
 
 mod applied;
+mod apply;
+mod bulk;
 mod diff;
+mod edit;
+mod export;
 pub mod kinds;
 pub mod leases;
+mod list;
 pub mod machines;
 mod requests;
+mod secrets;
+mod select;
+pub mod sets;
 mod upload;
 pub mod users;
+mod wait;
+mod watch;
+mod write;
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
-use muster_api::client::{Call, Payload};
-use muster_storage::model::Sha256;
+use clap::Subcommand;
+use muster_api::client::Call;
+use muster_api::rest::event_kind;
+use muster_storage::model::{ObjectKind, Sha256};
 use reqwest::Method;
 
-use super::files::{self, FileArgument};
+use super::files::FileArgument;
 use super::{Context, Error};
 
-pub use diff::diff;
-use requests::{
-    apply, columns, create, delete, forced, get, list, matching, pages, singular, tell, watch,
-};
-pub use requests::{apply_bundle, pages_up_to};
+pub use apply::{ApplyOptions, SiteOptions, apply_bundle, compare};
+use edit::EditOptions;
+pub use export::export;
+use list::ListOptions;
+pub use requests::pages_up_to;
+use requests::{columns, get, pages, singular};
+use wait::WaitOptions;
+use watch::WatchOptions;
+use write::{Mode, PatchOptions, Target};
 
 /// What can be done with every resource.
 #[derive(Debug, Subcommand)]
 pub enum Look {
-    /// List all.
-    List,
+    /// List all, or those that meet a condition.
+    List(ListOptions),
     /// Show one.
     Get {
         /// Key, as in the first column of `list`.
         key: String,
     },
-    /// Delete one.
-    Delete {
-        /// Key, as in the first column of `list`.
-        key: String,
-        /// Delete only if the revision is still this one.
-        #[arg(long, value_name = "REVISION")]
-        if_match: Option<u64>,
-        /// Delete even if templates no longer render for some machines.
-        #[arg(long)]
-        force: bool,
-    },
+    /// Delete one, or all that meet a condition.
+    Delete(Target),
     /// Print changes as they happen, until you interrupt the command.
-    Watch {
-        /// Start after this revision.
-        #[arg(long, value_name = "REVISION")]
-        after: Option<u64>,
-    },
+    Watch(WatchOptions),
+    /// Wait until one meets a condition, for 30 minutes or for --timeout.
+    ///
+    /// The command goes on when a node fails. The exit code is 7 if the time runs out.
+    Wait(WaitOptions),
 }
 
 /// What can be done with objects.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// List, get, delete, watch.
+    /// List, get, delete, watch, wait.
     #[command(flatten)]
     Look(Look),
     /// Create new objects from a file.
-    Create(FileArgument),
+    Create {
+        #[command(flatten)]
+        file: FileArgument,
+        #[command(flatten)]
+        mode: Mode,
+    },
     /// Create or update objects from a file, in one step.
     ///
     /// If one object is refused, none is written.
-    Apply(FileArgument),
-    /// Change some fields of one object (JSON merge patch, RFC 7396).
+    Apply {
+        #[command(flatten)]
+        file: FileArgument,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Change some fields of one object, or of all that meet a condition.
+    ///
+    /// Give the fields to set, with null for those to remove (RFC 7396). For one object you can
+    /// also give a list of operations (RFC 6902).
     Patch(PatchOptions),
-}
-
-/// What `muster apply` takes.
-#[derive(Debug, Args)]
-pub struct ApplyOptions {
-    /// The objects.
-    #[command(flatten)]
-    file: FileArgument,
-    /// Only say what the apply would do, and write nothing.
-    #[arg(long)]
-    dry_run: bool,
-}
-
-/// What `patch` takes.
-#[derive(Debug, Args)]
-pub struct PatchOptions {
-    /// Key, as in the first column of `list`.
-    key: String,
-    /// The changes.
-    #[command(flatten)]
-    file: FileArgument,
-    /// Change the object only if its revision is still this one.
-    #[arg(long, value_name = "REVISION")]
-    if_match: Option<u64>,
+    /// Change one object in your editor ($VISUAL or $EDITOR).
+    Edit(EditOptions),
 }
 
 /// What can be done with artifacts.
@@ -102,6 +100,8 @@ pub enum ArtifactVerb {
     Look(Look),
     /// Change the description of an artifact (JSON merge patch, RFC 7396).
     Patch(PatchOptions),
+    /// Change the description of an artifact in your editor.
+    Edit(EditOptions),
     /// Upload files, which all nodes then store.
     ///
     /// An interrupted upload continues where it stopped, even after a restart of the node.
@@ -133,74 +133,60 @@ pub enum EventVerb {
     },
     /// Print changes as they happen, until you interrupt the command.
     Watch {
-        /// Start after this revision.
-        #[arg(long, value_name = "REVISION")]
-        after: Option<u64>,
-        /// Show only changes of this kind, for example `machine`.
+        /// Show only changes of these kinds, as in `machine,install`. Steps of boots are `step`.
         #[arg(long)]
         kind: Option<String>,
+        #[command(flatten)]
+        options: WatchOptions,
     },
 }
 
 /// A verb that every resource has.
 pub async fn look(context: &Context, resource: &str, verb: Look) -> Result<(), Error> {
     match verb {
-        Look::List => list(context, resource).await,
+        Look::List(options) => list::run(context, resource, &options).await,
         Look::Get { key } => get(context, resource, &key).await,
-        Look::Delete {
-            key,
-            if_match,
-            force,
-        } => delete(context, resource, &key, if_match, force).await,
-        Look::Watch { after } => watch(context, Some(singular(resource)), after).await,
+        Look::Delete(target) => write::delete(context, resource, target).await,
+        Look::Watch(options) => watch::run(context, Some(singular(resource)), options).await,
+        Look::Wait(options) => wait::run(context, resource, options).await,
     }
 }
 
 /// A verb on nodes, which come and go but are not edited.
 pub async fn look_at_nodes(context: &Context, verb: Look) -> Result<(), Error> {
-    if let Look::Delete {
-        if_match: Some(_), ..
-    } = verb
-    {
-        return Err(Error::Usage(
-            "--if-match does not work for nodes; leave it out".to_owned(),
-        ));
-    }
-    look(context, "nodes", verb).await
+    let problem = match &verb {
+        Look::Delete(it) if it.if_match.is_some() => {
+            "--if-match does not work for nodes; leave it out"
+        }
+        Look::Delete(it) if it.key.is_none() => {
+            "nodes are removed one at a time; give the name of one"
+        }
+        Look::Delete(it) if it.many.mode.dry_run => {
+            "removing a node has no dry run; nothing was done"
+        }
+        _ => return look(context, "nodes", verb).await,
+    };
+    Err(Error::Usage(problem.to_owned()))
 }
 
 /// A verb on objects.
-pub async fn run(context: &Context, resource: &str, verb: Verb) -> Result<(), Error> {
+pub async fn run(context: &Context, kind: ObjectKind, verb: Verb) -> Result<(), Error> {
+    let resource = kind.plural();
     match verb {
         Verb::Look(verb) => look(context, resource, verb).await,
-        Verb::Create(argument) => create(context, resource, &argument).await,
-        Verb::Apply(argument) => apply(context, resource, &argument).await,
-        Verb::Patch(options) => patch(context, resource, options).await,
+        Verb::Create { file, mode } => write::create(context, resource, &file, mode).await,
+        Verb::Apply { file, mode } => apply::apply_kind(context, resource, file, mode).await,
+        Verb::Patch(options) => write::patch(context, resource, options).await,
+        Verb::Edit(options) => edit::run(context, kind, options).await,
     }
-}
-
-async fn patch(context: &Context, resource: &str, options: PatchOptions) -> Result<(), Error> {
-    let PatchOptions {
-        key,
-        file,
-        if_match,
-    } = options;
-    let call = Call::new(Method::PATCH, &[resource, &key]);
-    let written = files::object(&file.file, resource.parse().ok())?;
-    let changes = written.objects.first().cloned().unwrap_or_default();
-    let call = call.payload(Payload::Json(changes));
-    let call = forced(call, file.force);
-    let answer = context.client.json(matching(call, if_match)).await;
-    let answer = answer.map_err(|error| written.explain(Some(0), error))?;
-    tell(&answer);
-    context.printer.object(&answer)
 }
 
 /// A verb on artifacts.
 pub async fn run_artifacts(context: &Context, verb: ArtifactVerb) -> Result<(), Error> {
     match verb {
         ArtifactVerb::Look(verb) => look(context, "artifacts", verb).await,
-        ArtifactVerb::Patch(options) => patch(context, "artifacts", options).await,
+        ArtifactVerb::Patch(options) => write::patch(context, "artifacts", options).await,
+        ArtifactVerb::Edit(options) => edit::run(context, ObjectKind::Artifact, options).await,
         ArtifactVerb::Upload {
             files,
             path,
@@ -212,10 +198,13 @@ pub async fn run_artifacts(context: &Context, verb: ArtifactVerb) -> Result<(), 
 /// A verb on events.
 pub async fn run_events(context: &Context, verb: EventVerb) -> Result<(), Error> {
     match verb {
-        EventVerb::Watch { after, kind } => watch(context, kind.as_deref(), after).await,
+        EventVerb::Watch { kind, options } => watch::run(context, kind.as_deref(), options).await,
         EventVerb::List { after, kind } => {
             let mut call = Call::new(Method::GET, &["events"]);
             if let Some(kind) = kind {
+                if let Err(unknown) = event_kind(&kind) {
+                    eprintln!("muster: {unknown}");
+                }
                 call = call.query("kind", kind);
             }
             let items = pages(context, &call, after.map(|after| after.to_string())).await?;

@@ -71,6 +71,12 @@ pub async fn run(
     }
 }
 
+/// Uploads one file that must have this SHA-256.
+pub async fn one(context: &Context, file: &Path, path: &str, sha256: Sha256) -> Result<(), Error> {
+    let (file, path) = (file.to_owned(), path.to_owned());
+    upload(context, &Item { file, path }, Some(sha256)).await
+}
+
 async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Result<(), Error> {
     let size = item.size()?;
     let reading = bar(format!("reading {}", item.path), size);
@@ -78,7 +84,7 @@ async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Res
     reading.finish_and_clear();
     if let Some(expected) = expected.filter(|expected| *expected != sha256) {
         return Err(Error::Failed(format!(
-            "{} has the SHA-256 {sha256}, not {expected} as given by --sha256; nothing was uploaded",
+            "{} has the SHA-256 {sha256}, not {expected} as expected; nothing was uploaded",
             item.file.display()
         )));
     }

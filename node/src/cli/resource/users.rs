@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use muster_api::client::{Call, Payload};
+use muster_storage::model::ObjectKind;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -46,7 +47,7 @@ pub enum UserVerb {
 /// A verb on users.
 pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
     match verb {
-        UserVerb::Verb(verb) => super::run(context, "users", verb).await,
+        UserVerb::Verb(verb) => super::run(context, ObjectKind::User, verb).await,
         UserVerb::Token {
             name, revoke: true, ..
         } => {

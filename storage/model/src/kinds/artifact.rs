@@ -11,13 +11,17 @@ use crate::values::Sha256;
 #[serde(deny_unknown_fields)]
 pub struct Artifact {
     /// Unique path. Machines load the file from `/artifacts/PATH`.
+    #[schemars(extend("examples" = ["debian/vmlinuz"]))]
     pub path: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Kernel of Debian 12"]))]
     pub description: Option<String>,
     /// SHA-256 of the bytes.
+    #[schemars(extend("examples" = ["6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c"]))]
     pub sha256: Sha256,
     /// Length in bytes.
+    #[schemars(extend("examples" = [6]))]
     pub size: u64,
 }
 

@@ -17,24 +17,31 @@ pub(super) const HOLD: &str = "hold";
 #[serde(deny_unknown_fields)]
 pub struct Bootenv {
     /// Unique name.
+    #[schemars(extend("examples" = ["debian"]))]
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Installs Debian 12"]))]
     pub description: Option<String>,
     /// The kernel: the path of an artifact.
     #[serde(default)]
+    #[schemars(extend("examples" = ["debian/vmlinuz"]))]
     pub kernel: Option<String>,
     /// The initrds: paths of artifacts, in the order in which they are loaded.
     #[serde(default)]
+    #[schemars(extend("examples" = [["debian/initrd.gz"]]))]
     pub initrds: Vec<String>,
     /// The arguments of the kernel. They may contain placeholders, as in a template.
     #[serde(default)]
+    #[schemars(extend("examples" = ["console=ttyS0 hostname={{ machine.name }}"]))]
     pub kernel_args: String,
     /// Files that are rendered for each machine.
     #[serde(default)]
+    #[schemars(extend("examples" = [[{"path": "preseed.cfg", "template": "preseed"}]]))]
     pub files: Vec<RenderedFile>,
     /// Set this to `true` if the bootenv can overwrite disks. A machine then boots it only when you order an install.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
     pub installs: bool,
 }
 
@@ -43,8 +50,10 @@ pub struct Bootenv {
 #[serde(deny_unknown_fields)]
 pub struct RenderedFile {
     /// Path of the file. The machine fetches it from this path below `/machines/UUID/`.
+    #[schemars(extend("examples" = ["preseed.cfg"]))]
     pub path: String,
     /// Name of its template.
+    #[schemars(extend("examples" = ["preseed"]))]
     pub template: String,
 }
 

@@ -18,22 +18,29 @@ use crate::values::{Loaders, LocalBoot, Mac};
 pub struct Machine {
     /// Never changes. The cluster chooses one if you do not.
     #[serde(default)]
+    #[schemars(extend("examples" = ["6f1c2a9e-3b7d-4c58-9a10-2d4e8b7f5c31"]))]
     pub uuid: Uuid,
     /// Unique name.
+    #[schemars(extend("examples" = ["m1"]))]
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Top of rack 1"]))]
     pub description: Option<String>,
     /// The MACs of its network cards, at least one. A MAC belongs to one machine only.
+    #[schemars(extend("examples" = [["52:54:00:00:00:50"]]))]
     pub macs: Vec<Mac>,
     /// Name of the bootenv that it boots. `local` is its own disk.
     #[serde(default = "local")]
+    #[schemars(extend("examples" = ["debian"]))]
     pub bootenv: String,
     /// Names of its profiles. If several of them set the same param, the first one in this list counts.
     #[serde(default)]
+    #[schemars(extend("examples" = [["web"]]))]
     pub profiles: Vec<String>,
     /// Values of params, by name. They override the values in profiles.
     #[serde(default)]
+    #[schemars(extend("examples" = [{"timezone": "Europe/Paris"}]))]
     pub params: BTreeMap<String, Value>,
     /// Values of secure params, encrypted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -41,16 +48,20 @@ pub struct Machine {
     pub sealed: BTreeMap<String, Sealed>,
     /// DHCP options, by number or name. They override the same options of the subnet. Values may be templates.
     #[serde(default)]
+    #[schemars(extend("examples" = [{"42": "10.77.0.1"}]))]
     pub options: BTreeMap<String, String>,
     /// The file that its firmware loads first, for each platform. It overrides what its profiles and its subnet set.
     #[serde(default, skip_serializing_if = "Loaders::is_empty")]
+    #[schemars(extend("examples" = [{"uefi-x64": "snponly.efi"}]))]
     pub loaders: Loaders,
     /// How it continues from the network boot to its own disk, if its bootenv is `local`. This overrides what its
     /// profiles set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["sanboot"]))]
     pub local_boot: Option<LocalBoot>,
     /// Labels by which you can find it, for example its rack, owner or purpose.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("examples" = [{"rack": "r1"}]))]
     pub labels: BTreeMap<String, String>,
 }
 
@@ -81,8 +92,16 @@ impl Kind for Machine {
     const ONE: &'static str = "machine";
     const MANY: &'static str = "machines";
     const SUMMARY: &'static str = "the servers that Muster provisions";
-    const COLUMNS: &'static [&'static str] =
-        &["name", "uuid", "macs", "bootenv", "profiles", "available"];
+    const COLUMNS: &'static [&'static str] = &[
+        "name",
+        "address",
+        "macs",
+        "bootenv",
+        "phase",
+        "locked",
+        "last_seen",
+        "available",
+    ];
 
     fn key(&self) -> String {
         self.name.clone()

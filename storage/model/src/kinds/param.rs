@@ -11,15 +11,19 @@ use crate::records::Sealed;
 #[serde(deny_unknown_fields)]
 pub struct Param {
     /// Unique name.
+    #[schemars(extend("examples" = ["timezone"]))]
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Time zone of the installed system"]))]
     pub description: Option<String>,
     /// A JSON Schema. Muster refuses values that do not fit it.
     #[serde(default)]
+    #[schemars(extend("examples" = [{"type": "string"}]))]
     pub schema: Option<Value>,
     /// The value if no machine or profile sets one.
     #[serde(default)]
+    #[schemars(extend("examples" = ["UTC"]))]
     pub default: Option<Value>,
     /// The default of a secure param, encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -27,6 +31,7 @@ pub struct Param {
     pub default_sealed: Option<Sealed>,
     /// Whether its values are secrets. Muster encrypts secrets, and only templates can read them.
     #[serde(default)]
+    #[schemars(extend("examples" = [true]))]
     pub secure: bool,
 }
 

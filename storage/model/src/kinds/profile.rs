@@ -13,18 +13,23 @@ use crate::values::{Loaders, LocalBoot};
 #[serde(deny_unknown_fields)]
 pub struct Profile {
     /// Unique name. The profile `global` is for all machines.
+    #[schemars(extend("examples" = ["web"]))]
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Web servers"]))]
     pub description: Option<String>,
     /// Values of params, by name.
     #[serde(default)]
+    #[schemars(extend("examples" = [{"timezone": "Europe/Paris"}]))]
     pub params: BTreeMap<String, Value>,
     /// The file that firmware loads first, for each platform. It overrides the file that the subnet sets.
     #[serde(default, skip_serializing_if = "Loaders::is_empty")]
+    #[schemars(extend("examples" = [{"uefi-x64": "snponly.efi"}]))]
     pub loaders: Loaders,
     /// How a machine with the bootenv `local` continues from the network boot to its own disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["exit"]))]
     pub local_boot: Option<LocalBoot>,
     /// Values of secure params, encrypted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

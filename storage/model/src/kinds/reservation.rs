@@ -14,31 +14,40 @@ use crate::values::{Mac, Octets, TextOctets, address};
 /// `uuid`. Or name the port of its relay with `circuit_id`, `remote_id` or both.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("examples" = [{"address": "10.77.0.50", "machine": "m1"}]))]
 pub struct Reservation {
     /// The address. Each one can be reserved once.
     #[serde(deserialize_with = "address::one")]
+    #[schemars(extend("examples" = ["10.77.0.50"]))]
     pub address: Ipv4Addr,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Known to the firewall"]))]
     pub description: Option<String>,
     /// For the client with this MAC.
     #[serde(default)]
+    #[schemars(extend("examples" = ["52:54:00:00:00:50"]))]
     pub mac: Option<Mac>,
     /// For the client with this client identifier (DHCP option 61), in hexadecimal.
     #[serde(default)]
+    #[schemars(extend("examples" = ["01525400000050"]))]
     pub client_id: Option<Octets>,
     /// For this machine, with any of its MACs. You can write its name, UUID or MAC.
     #[serde(default)]
     #[schemars(with = "Option<String>")]
+    #[schemars(extend("examples" = ["m1"]))]
     pub machine: Option<Uuid>,
     /// For the client whose firmware sends this UUID (DHCP option 97), written as its operating system shows it.
     #[serde(default)]
+    #[schemars(extend("examples" = ["4c4c4544-0042-4810-8056-b4c04f395931"]))]
     pub uuid: Option<Uuid>,
     /// For the client at this port of a relay (DHCP option 82.1).
     #[serde(default)]
+    #[schemars(extend("examples" = ["Gi1/0/7"]))]
     pub circuit_id: Option<TextOctets>,
     /// For the client behind the relay with this identifier (DHCP option 82.2).
     #[serde(default)]
+    #[schemars(extend("examples" = ["switch-1"]))]
     pub remote_id: Option<TextOctets>,
 }
 

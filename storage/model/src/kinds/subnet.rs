@@ -19,65 +19,84 @@ const POOL_MAX: u32 = 1 << 24;
 #[serde(deny_unknown_fields)]
 pub struct Subnet {
     /// Unique name.
+    #[schemars(extend("examples" = ["lab"]))]
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Racks 1 to 4"]))]
     pub description: Option<String>,
     /// The network, for example `10.77.0.0/24`.
     #[serde(deserialize_with = "address::network")]
     #[schemars(with = "String")]
+    #[schemars(extend("examples" = ["10.77.0.0/24"]))]
     pub cidr: Ipv4Net,
     /// Ranges of addresses for clients without a reservation, for example `10.77.0.100-10.77.0.199`.
     #[serde(default)]
+    #[schemars(extend("examples" = [["10.77.0.100-10.77.0.199"]]))]
     pub pools: Vec<Pool>,
     /// Routers (DHCP option 3).
     #[serde(default, deserialize_with = "address::addresses")]
+    #[schemars(extend("examples" = [["10.77.0.1"]]))]
     pub routers: Vec<Ipv4Addr>,
     /// DNS servers (DHCP option 6).
     #[serde(default, deserialize_with = "address::addresses")]
+    #[schemars(extend("examples" = [["10.77.0.2", "10.77.0.3"]]))]
     pub dns_servers: Vec<Ipv4Addr>,
     /// Domain name (DHCP option 15).
     #[serde(default)]
+    #[schemars(extend("examples" = ["lab.example.org"]))]
     pub domain_name: Option<String>,
     /// Lease time in seconds. Default: `lease_secs` of the settings.
     #[serde(default)]
+    #[schemars(extend("examples" = [7200]))]
     pub lease_secs: Option<u32>,
     /// Other DHCP options, by number or name. Values may be templates.
     #[serde(default)]
+    #[schemars(extend("examples" = [{"42": "10.77.0.1"}]))]
     pub options: BTreeMap<String, String>,
     /// The server from which clients load their boot file (`siaddr`). Default: the node that answers.
     #[serde(default, deserialize_with = "address::maybe")]
+    #[schemars(extend("examples" = ["10.77.0.9"]))]
     pub next_server: Option<Ipv4Addr>,
     /// Which clients DHCP serves.
     #[serde(default)]
+    #[schemars(extend("examples" = ["reserved-only"]))]
     pub mode: SubnetMode,
     /// How DHCP recognizes a client.
     #[serde(default, rename = "match")]
+    #[schemars(extend("examples" = ["mac"]))]
     pub matching: Match,
     /// Subnets with the same name here share one link. A client on this link gets an address from any one of them.
     #[serde(default)]
+    #[schemars(extend("examples" = ["hall-1"]))]
     pub shared_network: Option<String>,
     /// Whether a client that supports it gets an address at once, without an offer (RFC 4039). Only for links
     /// without another DHCP server.
     #[serde(default)]
+    #[schemars(extend("examples" = [true]))]
     pub rapid_commit: bool,
     /// Other DHCP servers that are on the link on purpose. If a client accepts an offer from a server that is not in
     /// this list, Muster raises an alert.
     #[serde(default, deserialize_with = "address::addresses")]
+    #[schemars(extend("examples" = [["10.77.0.8"]]))]
     pub foreign_servers: Vec<Ipv4Addr>,
     /// Whether nodes check that an address is not in use before a new client gets it.
     #[serde(default)]
+    #[schemars(extend("examples" = ["off"]))]
     pub conflict_detection: ConflictDetection,
     /// Groups of clients that get other settings.
     #[serde(default)]
+    #[schemars(extend("examples" = [[{"name": "firmware", "match": {"vendor_classes": ["PXEClient*"]}}]]))]
     pub classes: Vec<Class>,
     /// The file that firmware loads first, for each platform.
     #[serde(default, skip_serializing_if = "Loaders::is_empty")]
+    #[schemars(extend("examples" = [{"uefi-x64": "snponly.efi"}]))]
     pub loaders: Loaders,
     /// Whether nodes answer router solicitations. They say that they are no routers (RFC 4861 §6.2.3). Set this to
     /// `true` on links without an IPv6 router: there, iPXE otherwise waits 13 to 16 s for one, often several times in a
     /// boot.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
     pub router_advertisement: bool,
 }
 

@@ -8,11 +8,14 @@ use super::Kind;
 #[serde(deny_unknown_fields)]
 pub struct Template {
     /// Unique name.
+    #[schemars(extend("examples" = ["preseed"]))]
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Answers for the Debian installer"]))]
     pub description: Option<String>,
     /// The text, with placeholders in the syntax of the template engine Tera.
+    #[schemars(extend("examples" = ["d-i netcfg/hostname string {{ machine.name }}"]))]
     pub contents: String,
 }
 

@@ -11,12 +11,15 @@ use crate::state::State;
 #[serde(deny_unknown_fields)]
 pub struct User {
     /// Unique name.
+    #[schemars(extend("examples" = ["deploy"]))]
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["The deployment pipeline"]))]
     pub description: Option<String>,
     /// The password. The cluster stores only an Argon2id hash of it (PHC string format), and no answer shows it.
     #[schemars(rename = "password", extend("writeOnly" = true))]
+    #[schemars(extend("examples" = ["correct horse battery staple"]))]
     pub password_hash: String,
 }
 

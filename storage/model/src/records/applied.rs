@@ -1,13 +1,62 @@
 //! What the cluster remembers about the files from which objects were applied.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::command::Rejection;
+use crate::rules::{check_name, invalid};
 use crate::{ObjectKind, Revision};
 
-/// The fields that the last apply wrote into an object. By them, the next apply knows which fields were deleted from
-/// the file, and which ones somebody else has changed since. Since schema 3.
+/// The name of a set: the objects and fields that one apply is responsible for.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct SetName(String);
+
+impl SetName {
+    const DEFAULT: &str = "default";
+
+    /// Checks a name.
+    ///
+    /// # Errors
+    /// When it cannot be one part of a path.
+    pub fn new(name: &str) -> Result<Self, Rejection> {
+        check_name("set", name)?;
+        match name.contains('/') {
+            true => Err(invalid("set", "the name of a set must not contain `/`")),
+            false => Ok(Self(name.to_owned())),
+        }
+    }
+
+    /// Whether this is the set of an apply that names none.
+    pub fn is_default(&self) -> bool {
+        self.0 == Self::DEFAULT
+    }
+
+    /// The key of the row for an object in this set. All rows of one object sort together.
+    pub(crate) fn row_key(&self, object: &str) -> String {
+        match self.is_default() {
+            true => object.to_owned(),
+            false => format!("{object}\0{self}"),
+        }
+    }
+}
+
+impl Default for SetName {
+    fn default() -> Self {
+        Self(Self::DEFAULT.to_owned())
+    }
+}
+
+impl fmt::Display for SetName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// The fields that the last apply of a set wrote into an object. By them, the next apply knows which fields were
+/// deleted from the file, and which ones somebody else has changed since. Since schema 3.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Applied {
@@ -15,6 +64,9 @@ pub struct Applied {
     pub kind: ObjectKind,
     /// Its key.
     pub key: String,
+    /// The set that was applied.
+    #[serde(default, skip_serializing_if = "SetName::is_default")]
+    pub set: SetName,
     /// The number of the key in the keyring with which the digests were computed.
     pub digested_by: u32,
     /// The fields of the file.

@@ -154,3 +154,13 @@ pub struct Seen {
     /// The step.
     pub step: Step,
 }
+
+/// A new fact of a timeline, as an event. Since schema 3.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BootStep {
+    /// The machine.
+    pub machine: Uuid,
+    /// What a node saw.
+    pub fact: Fact,
+}

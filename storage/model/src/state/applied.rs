@@ -1,18 +1,17 @@
 //! Applies objects from files, and remembers which fields each file had.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{Effect, PutMode, Rejection};
 use crate::rules::is_at;
-use crate::{Applied, AppliedField, AppliedFields, Machine, Object, ObjectKind, Revision};
+use crate::{Applied, AppliedField, AppliedFields, Machine, Object, ObjectKind, Revision, SetName};
 
 impl State {
-    /// The fields that the last apply wrote into an object. None if it was not applied since schema 3.
-    pub fn applied(&self, kind: ObjectKind, key: &str) -> Option<&Arc<Applied>> {
-        self.applied.get(&kind)?.get(key)
+    /// The fields that the last apply of a set wrote into an object. None if it was not applied since schema 3.
+    pub fn applied(&self, kind: ObjectKind, key: &str, set: &SetName) -> Option<&Arc<Applied>> {
+        self.applied.get(&kind)?.get(&set.row_key(key))
     }
 
     /// Writes an object that was merged from a file and from the stored object at
@@ -40,7 +39,7 @@ impl State {
         }
         let effect = self.put_object(context, object, PutMode::Apply)?;
         if self
-            .applied(kind, &key)
+            .applied(kind, &key, &applied.set)
             .is_none_or(|known| **known != applied)
         {
             self.put_applied(applied);
@@ -49,7 +48,7 @@ impl State {
     }
 
     fn put_applied(&mut self, applied: Applied) {
-        let key = RowKey::Applied(applied.kind, applied.key.clone());
+        let key = RowKey::Applied(applied.kind, applied.set.row_key(&applied.key));
         self.put(key, Some(Row::Applied(Arc::new(applied))));
     }
 
@@ -62,7 +61,7 @@ impl State {
             ),
             _ => false,
         };
-        let all = self.applied.values().flat_map(BTreeMap::values);
+        let all = self.all_applied();
         for applied in all.filter(named).cloned().collect::<Vec<_>>() {
             let mut applied = Applied::clone(&applied);
             if let Some(AppliedField::Fields(params)) = applied.fields.get_mut("params") {
@@ -70,13 +69,6 @@ impl State {
                 params.insert(param.to_owned(), nothing);
             }
             self.put_applied(applied);
-        }
-    }
-
-    /// Forgets which fields were applied to an object, because the object is deleted.
-    pub(super) fn forget_applied(&mut self, kind: ObjectKind, key: &str) {
-        if self.applied(kind, key).is_some() {
-            self.put(RowKey::Applied(kind, key.to_owned()), None);
         }
     }
 

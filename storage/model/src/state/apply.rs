@@ -76,16 +76,24 @@ impl State {
                 digested_by,
                 fields,
                 bootenv,
+                set,
             } => {
                 let applied = Applied {
                     kind: object.kind(),
                     key: object.key(),
+                    set: set.clone(),
                     digested_by: *digested_by,
                     fields: fields.clone(),
                     bootenv: bootenv.clone(),
                 };
                 self.apply_object(context, object, *read, applied)
             }
+            Command::Prune { kind, key, set } => self.prune(context, *kind, key, set),
+            Command::LeaveSet { kind, key, set } => {
+                self.leave_set(*kind, key, set);
+                Ok(Effect::Done)
+            }
+            Command::ForgetSet { set } => self.forget_set(set),
             Command::Delete { kind, key } => self.delete_object(context, *kind, key),
             Command::Expect {
                 kind,

@@ -20,6 +20,7 @@ mod read;
 mod rehearse;
 mod remember;
 mod row;
+mod sets;
 mod table;
 mod timeline;
 mod upgrade;

@@ -176,7 +176,7 @@ impl State {
             self.forget_boots(machine.uuid);
         }
         self.put(RowKey::Object(kind, key.to_owned()), None);
-        self.forget_applied(kind, key);
+        self.leave_all_sets(kind, key);
         if let Object::User(user) = &record.object {
             self.revoke_tokens(&user.name);
         }

@@ -1,12 +1,15 @@
-//! Checks whether several objects could be written together, without writing them.
+//! Tries writes on a copy of the state: for dry runs, and to find all problems of a bundle.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
 
 use uuid::Uuid;
 
 use super::table::State;
-use crate::command::Rejection;
-use crate::{Object, Record, Revision, Timestamp};
+use crate::command::{Entry, Outcome, Proposal, Rejection};
+use crate::{Change, Object, ObjectKind, Record, Revision, Timestamp};
 
-/// A copy of the parts of the state that the rules for objects need.
+/// A copy of the parts of the state that the writes of users need. It has no leases and no history.
 #[derive(Debug)]
 pub struct Rehearsal(State);
 
@@ -17,6 +20,8 @@ impl State {
         copy.meta.clone_from(&self.meta);
         copy.members.clone_from(&self.members);
         copy.objects.clone_from(&self.objects);
+        copy.applied.clone_from(&self.applied);
+        copy.installs.clone_from(&self.installs);
         copy.locks.clone_from(&self.locks);
         copy.machines_by_mac.clone_from(&self.machines_by_mac);
         copy.machines_by_uuid.clone_from(&self.machines_by_uuid);
@@ -27,6 +32,33 @@ impl State {
 }
 
 impl Rehearsal {
+    /// The copy, with the writes so far.
+    pub fn state(&self) -> &State {
+        &self.0
+    }
+
+    /// Adds a lease of the real state to the copy.
+    pub fn copy_lease(&mut self, from: &State, address: Ipv4Addr) {
+        self.0.index_lease(address, from.lease(address).cloned());
+    }
+
+    /// Takes an object out of the copy, without any check.
+    pub fn remove(&mut self, kind: ObjectKind, key: &str) {
+        self.0.index_object(kind, key, None);
+    }
+
+    /// Applies a proposal to the copy, by the same rules as a real one.
+    pub fn apply(
+        &mut self,
+        at: Timestamp,
+        proposal: Proposal,
+    ) -> Option<(Outcome, Vec<Arc<Change>>)> {
+        let revision = Revision(self.0.revision().0.saturating_add(1));
+        let proposals = vec![proposal];
+        let applied = self.0.apply(revision, &Entry { at, proposals }).pop();
+        self.0.take_rows().ok().and(applied)
+    }
+
     /// All reasons why this object, which is new or changed, cannot be written. If there are none, the following
     /// objects are checked as if this one were written.
     pub fn write(&mut self, mut object: Object) -> Vec<Rejection> {

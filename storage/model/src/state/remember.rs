@@ -128,6 +128,11 @@ impl Memory {
 }
 
 impl State {
+    /// Whether a proposal with this id was applied, so that another one would change nothing.
+    pub fn remembers(&self, request: RequestId) -> bool {
+        self.remembered.by_request.contains_key(&request)
+    }
+
     /// The outcome of a proposal, if it was applied before.
     pub(super) fn recall(
         &mut self,

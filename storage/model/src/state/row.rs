@@ -49,7 +49,7 @@ pub enum RowKey {
     Lock(Uuid),
     /// The timeline of a machine, by the UUID of the machine.
     Timeline(Uuid),
-    /// The fields that the last apply wrote into an object, by its kind and key. Since schema 3.
+    /// The fields that the last apply wrote into an object, by its kind, key and set. Since schema 3.
     Applied(ObjectKind, String),
 }
 
@@ -143,7 +143,9 @@ impl Row {
             Self::Install(install) => RowKey::Install(install.machine),
             Self::Lock(lock) => RowKey::Lock(lock.machine),
             Self::Timeline(timeline) => RowKey::Timeline(timeline.machine),
-            Self::Applied(applied) => RowKey::Applied(applied.kind, applied.key.clone()),
+            Self::Applied(applied) => {
+                RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
+            }
         }
     }
 

@@ -539,7 +539,7 @@ impl State {
         old
     }
 
-    fn index_lease(
+    pub(super) fn index_lease(
         &mut self,
         address: Ipv4Addr,
         new: Option<Arc<Record<Lease>>>,

@@ -11,8 +11,8 @@ use super::table::{Context, State};
 use crate::command::{Command, Effect, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Alert, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Step, Timeline, Timestamp, Trouble,
-    UnderWay,
+    Alert, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Step, Timeline, Timestamp,
+    Trouble, UnderWay,
 };
 
 impl State {
@@ -139,13 +139,18 @@ impl State {
             None => {
                 let excess = (timeline.facts.len() + 1).saturating_sub(FACTS_MAX);
                 timeline.facts.drain(..excess);
-                timeline.facts.push(Fact {
+                let fact = Fact {
                     at,
                     until: None,
                     times: 1,
                     node,
                     step,
-                });
+                };
+                timeline.facts.push(fact.clone());
+                if self.schema() >= 3 {
+                    let subject = Subject::Step(BootStep { machine, fact });
+                    self.changed(context, Action::Created, subject);
+                }
             }
         }
         self.put(

@@ -157,7 +157,7 @@ fn plain_or_quoted(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use muster_api::read;
+    use crate::read;
     use serde_json::json;
 
     use super::*;

@@ -1,0 +1,141 @@
+//! Conditions on fields, and how values compare.
+
+use std::borrow::Cow;
+use std::cmp::Ordering;
+use std::net::Ipv4Addr;
+
+use ipnet::Ipv4Net;
+use jiff::Timestamp;
+use regex::Regex;
+use serde_json::Value;
+
+use super::field::Field;
+
+/// What an item must be like. [`Condition::parse`] reads one.
+#[derive(Clone, Debug)]
+pub enum Condition {
+    /// All of these hold. Without any, every item matches.
+    All(Vec<Self>),
+    /// At least one of these holds.
+    Any(Vec<Self>),
+    /// This one does not hold.
+    Not(Box<Self>),
+    /// A field passes a test. For a list, it is enough that one item does.
+    Test(Field, Test),
+}
+
+/// A test of one value.
+#[derive(Clone, Debug)]
+pub enum Test {
+    /// It is there, and not `false` or empty.
+    IsSet,
+    /// It is this word or number. Words without quotes can also be `true`, `false` and `null`.
+    Is { text: String, quoted: bool },
+    /// It is an address of this network.
+    Within(Ipv4Net),
+    /// It matches a pattern.
+    Matches(Regex),
+    /// It is on the given side of a bound.
+    Compares(Bound, fn(Ordering) -> bool),
+}
+
+/// The right side of `<` or `>`. A value of another sort is neither less nor greater.
+#[derive(Clone, Debug)]
+pub enum Bound {
+    Number(f64),
+    Address(Ipv4Addr),
+    Time(Timestamp),
+    Text(String),
+}
+
+impl Default for Condition {
+    fn default() -> Self {
+        Self::All(Vec::new())
+    }
+}
+
+impl Condition {
+    /// Whether nothing was asked for.
+    pub fn is_empty(&self) -> bool {
+        matches!(self, Self::All(all) if all.is_empty())
+    }
+
+    /// The fields that it reads.
+    pub fn fields(&self) -> Vec<&Field> {
+        match self {
+            Self::All(parts) | Self::Any(parts) => parts.iter().flat_map(Self::fields).collect(),
+            Self::Not(inner) => inner.fields(),
+            Self::Test(field, _) => vec![field],
+        }
+    }
+
+    /// Whether it holds for an item whose fields have these values.
+    pub(super) fn holds(&self, value_of: &impl Fn(&Field) -> Value) -> bool {
+        match self {
+            Self::All(parts) => parts.iter().all(|part| part.holds(value_of)),
+            Self::Any(parts) => parts.iter().any(|part| part.holds(value_of)),
+            Self::Not(inner) => !inner.holds(value_of),
+            Self::Test(field, test) => test.passes(&value_of(field)),
+        }
+    }
+}
+
+impl Test {
+    fn passes(&self, value: &Value) -> bool {
+        let text: Cow<'_, str> = match value {
+            Value::Array(items) if !items.is_empty() => {
+                return items.iter().any(|item| self.passes(item));
+            }
+            Value::String(text) => text.into(),
+            Value::Number(number) => number.to_string().into(),
+            Value::Bool(is) => return self.passes_flag(Some(*is)),
+            Value::Object(fields) if !fields.is_empty() => return self.passes_flag(Some(true)),
+            Value::Null | Value::Array(_) | Value::Object(_) => return self.passes_flag(None),
+        };
+        match self {
+            Self::IsSet => true,
+            Self::Is { text: wanted, .. } => {
+                *wanted == text || value.is_f64() && value.as_f64() == wanted.parse().ok()
+            }
+            Self::Within(network) => text
+                .parse::<Ipv4Addr>()
+                .is_ok_and(|it| network.contains(&it)),
+            Self::Matches(pattern) => pattern.is_match(&text),
+            Self::Compares(bound, is_wanted) => bound.compare(&text).is_some_and(is_wanted),
+        }
+    }
+
+    /// Tests what is only true, false or absent.
+    fn passes_flag(&self, flag: Option<bool>) -> bool {
+        match (self, flag) {
+            (Self::IsSet, _) => flag == Some(true),
+            (Self::Is { text, .. }, Some(true)) => matches!(text.as_str(), "true" | "yes"),
+            (Self::Is { text, .. }, Some(false)) => matches!(text.as_str(), "false" | "no"),
+            (Self::Is { text, quoted }, None) => text == "null" && !quoted,
+            (Self::Within(_) | Self::Matches(_) | Self::Compares(..), _) => false,
+        }
+    }
+}
+
+impl Bound {
+    /// How a value compares to this bound.
+    fn compare(&self, text: &str) -> Option<Ordering> {
+        match self {
+            Self::Number(bound) => number(text)?.partial_cmp(bound),
+            Self::Address(bound) => Some(text.parse::<Ipv4Addr>().ok()?.cmp(bound)),
+            Self::Time(bound) => Some(time(text)?.cmp(bound)),
+            Self::Text(bound) => Some(text.cmp(bound)),
+        }
+    }
+}
+
+/// A number. Labels are texts, but `9` comes before `10` there too.
+pub fn number(text: &str) -> Option<f64> {
+    text.parse().ok().filter(|number: &f64| number.is_finite())
+}
+
+/// A time with its offset (RFC 3339), or the start of a day in UTC.
+pub fn time(text: &str) -> Option<Timestamp> {
+    let day = || format!("{text}T00:00:00Z").parse().ok();
+    text.parse().ok().or_else(day)
+}

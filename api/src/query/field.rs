@@ -1,0 +1,209 @@
+//! What can be searched, and the names of its fields.
+
+use muster_storage::model::ObjectKind;
+use serde_json::Value;
+
+use crate::input::{Form, shapes};
+use crate::nearest::advice;
+
+/// Fields of a machine that follow from its leases, its install and its timeline. Answers have them only on request,
+/// so that they neither change an ETag nor get into a file.
+pub const DERIVED: [(&str, &str); 3] = [
+    (
+        "address",
+        "The address of its latest lease, or else the one that is reserved for it",
+    ),
+    ("phase", "The phase of its latest install"),
+    (
+        "last_seen",
+        "When it last booted, reported or was given a lease",
+    ),
+];
+
+const OF_RECORDS: &str = "kind revision created_at updated_at";
+const OF_LEASES: &str = "address subnet mac client_id hostname machine state bound_at promised_until expires_at \
+                         held_until free node rule";
+const OF_NODES: &str = "id name address peer_port api_port boot_port version min_schema max_schema identifiers role \
+                        applied_revision lag last_contact_ms live fault draining transfers";
+const OF_INSTALLS: &str = "machine uuid order bootenv phase attempt attempts started ordered_at ordered_by served_at \
+                           served_by ended_at why";
+const OF_LOCKS: &str = "machine uuid reason at by";
+const PHASES: &str = "armed open installed failed cancelled";
+const LEASE_STATES: &str = "bound released declined expired";
+
+/// What a list has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Resource {
+    /// The objects of a kind.
+    Objects(ObjectKind),
+    /// The leases.
+    Leases,
+    /// The nodes.
+    Nodes,
+}
+
+impl Resource {
+    /// The machines.
+    pub const MACHINES: Self = Self::Objects(ObjectKind::Machine);
+
+    /// Every resource.
+    pub fn all() -> impl Iterator<Item = Self> {
+        let objects = ObjectKind::ALL.into_iter().map(Self::Objects);
+        objects.chain([Self::Leases, Self::Nodes])
+    }
+
+    /// The word for one item.
+    pub fn singular(self) -> &'static str {
+        match self {
+            Self::Objects(kind) => kind.singular(),
+            Self::Leases => "lease",
+            Self::Nodes => "node",
+        }
+    }
+
+    /// The word in paths and commands.
+    pub fn plural(self) -> &'static str {
+        match self {
+            Self::Objects(kind) => kind.plural(),
+            Self::Leases => "leases",
+            Self::Nodes => "nodes",
+        }
+    }
+
+    /// The fields that nobody writes.
+    fn added(self) -> Vec<&'static str> {
+        let own = match self {
+            Self::MACHINES => "available problems install locked",
+            Self::Objects(ObjectKind::Artifact) => "available problems holders missing",
+            Self::Objects(_) => "available problems",
+            Self::Leases => OF_LEASES,
+            Self::Nodes => OF_NODES,
+        };
+        let derived = DERIVED.iter().filter(|_| self == Self::MACHINES);
+        let names = own.split(' ').chain(OF_RECORDS.split(' '));
+        names.chain(derived.map(|(name, _)| *name)).collect()
+    }
+}
+
+/// A field that a resource has, such as `bootenv`, `labels.rack` or `install.phase`.
+#[derive(Clone, Debug)]
+pub struct Field {
+    /// The whole name.
+    pub path: String,
+    /// The only values that it can have. Empty if it can have any.
+    pub(super) choices: Vec<String>,
+}
+
+impl Field {
+    /// Checks a name. A misspelled one must not count as an absent field, or `!=` would select everything.
+    ///
+    /// # Errors
+    /// When the resource has no such field. The text names the most similar one.
+    pub fn new(resource: Resource, path: &str) -> Result<Self, String> {
+        let unknown = |name: &str, known: &[&str]| {
+            let problem = format!("{} have no field `{path}`", resource.plural());
+            match known {
+                [] => problem,
+                known => format!("{problem}; {}", advice(name, known)),
+            }
+        };
+        let mut names = path.split('.');
+        let top = names.next().unwrap_or_default();
+        let written = match resource {
+            Resource::Objects(kind) => shapes(kind),
+            _ => &[],
+        };
+        let written = written.iter().filter(|(name, _)| name != "password");
+        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
+        let choices = if let Some((_, shape)) = written.clone().find(|(name, _)| name == top) {
+            let inside = names.try_fold(&shape.form, |form, name| {
+                enter(form, name).map_err(|known| unknown(name, &known))
+            });
+            match inside? {
+                Form::Word(choices) => choices.clone(),
+                _ => Vec::new(),
+            }
+        } else if resource.added().contains(&top) {
+            let inner: Vec<&str> = match top {
+                "install" => OF_INSTALLS.split(' ').collect(),
+                "locked" => OF_LOCKS.split(' ').collect(),
+                _ => Vec::new(),
+            };
+            if let Some((_, rest)) = path
+                .split_once('.')
+                .filter(|(_, rest)| !inner.contains(rest))
+            {
+                return Err(unknown(rest, &inner));
+            }
+            match path {
+                "phase" | "install.phase" => words(PHASES),
+                "state" => words(LEASE_STATES),
+                _ => Vec::new(),
+            }
+        } else {
+            let known = written.map(|(name, _)| name.as_str());
+            return Err(unknown(
+                top,
+                &known.chain(resource.added()).collect::<Vec<_>>(),
+            ));
+        };
+        let path = path.to_owned();
+        Ok(Self { path, choices })
+    }
+
+    /// The first part of the name, and the rest.
+    pub fn split(&self) -> (&str, &str) {
+        self.path.split_once('.').unwrap_or((&self.path, ""))
+    }
+}
+
+/// The form of what is inside a value under this name. The error has the names that exist there.
+fn enter<'a>(form: &'a Form, name: &str) -> Result<&'a Form, Vec<&'a str>> {
+    match form {
+        _ if name.is_empty() => Err(Vec::new()),
+        Form::List(item) if name.parse::<usize>().is_ok() => Ok(&item.form),
+        Form::List(item) => enter(&item.form, name),
+        Form::Fields(fields) => match fields.iter().find(|(known, _)| known == name) {
+            Some((_, shape)) => Ok(&shape.form),
+            None => Err(fields.iter().map(|(known, _)| known.as_str()).collect()),
+        },
+        Form::Map(key, _) => match &key.form {
+            Form::Word(known) if known.iter().all(|it| it != name) => {
+                Err(known.iter().map(String::as_str).collect())
+            }
+            // Names in a map may contain dots.
+            _ => Ok(&Form::Any),
+        },
+        Form::Any => Ok(form),
+        Form::Text | Form::Number | Form::Bool | Form::Word(_) => Err(Vec::new()),
+    }
+}
+
+/// The value at a path, or null. A path through a list gives a list, unless it has the number of one item.
+pub fn lookup(value: &Value, path: &str) -> Value {
+    match value {
+        _ if path.is_empty() => value.clone(),
+        Value::Object(fields) => splits(path)
+            .find_map(|(name, rest)| Some(lookup(fields.get(name)?, rest)))
+            .unwrap_or_default(),
+        Value::Array(items) => {
+            let (first, rest) = path.split_once('.').unwrap_or((path, ""));
+            match first.parse::<usize>() {
+                Ok(index) => items.get(index).map_or(Value::Null, |it| lookup(it, rest)),
+                Err(_) => items
+                    .iter()
+                    .map(|it| lookup(it, path))
+                    .filter(|it| !it.is_null())
+                    .collect(),
+            }
+        }
+        _ => Value::Null,
+    }
+}
+
+/// The ways to read a path as a name and a rest, with the longest name first.
+pub(super) fn splits(path: &str) -> impl Iterator<Item = (&str, &str)> {
+    let dots = path.rmatch_indices('.');
+    let shorter = dots.filter_map(|(at, _)| path.get(..at).zip(path.get(at + 1..)));
+    std::iter::once((path, "")).chain(shorter)
+}

@@ -1,0 +1,17 @@
+//! Selects and sorts objects, leases and nodes by their fields. Searches, bulk writes, watches and waits all use this.
+//!
+//! A query sees only what the API shows. So no condition or order can reveal a secret.
+
+mod condition;
+mod field;
+mod order;
+mod parse;
+mod row;
+mod scan;
+
+pub use condition::Condition;
+pub use field::{DERIVED, Field, Resource, lookup};
+pub use order::{Order, Rank};
+pub use parse::{label_condition, quoted};
+pub use row::{Item, Reader};
+pub use scan::Scan;

@@ -1,0 +1,123 @@
+//! The order of a sorted list, and the position in it at which the next page begins.
+
+use std::cmp::Reverse;
+use std::net::Ipv4Addr;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::condition::number;
+use super::field::{Field, Resource};
+
+/// The most fields to sort by, and how many characters of each one count. A position has to fit into a URL.
+const FIELDS_MAX: usize = 8;
+const CHARS_MAX: usize = 256;
+
+/// Fields to sort by, each with whether the largest value comes first. Without any, items are in the order of keys.
+#[derive(Clone, Debug, Default)]
+pub struct Order(Vec<(Field, bool)>);
+
+/// The position of an item: its values, then its key.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Rank(Vec<Part>, String);
+
+/// Items without a value come last in both directions.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum Part {
+    Up(Sortable),
+    Down(Reverse<Sortable>),
+    Absent,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum Sortable {
+    /// The bits of a float, arranged so that they sort like the number.
+    Number(u64),
+    Address(Ipv4Addr),
+    Text(String),
+}
+
+impl Order {
+    /// Reads `labels.rack,-name`.
+    ///
+    /// # Errors
+    /// When a field does not exist, or there are too many.
+    pub fn parse(resource: Resource, text: &str) -> Result<Self, String> {
+        if text.split(',').count() > FIELDS_MAX {
+            return Err(format!(
+                "a list can be sorted by at most {FIELDS_MAX} fields"
+            ));
+        }
+        let fields = text.split(',').map(str::trim).map(|name| {
+            let reversed = name.strip_prefix('-');
+            Ok((
+                Field::new(resource, reversed.unwrap_or(name))?,
+                reversed.is_some(),
+            ))
+        });
+        fields.collect::<Result<_, _>>().map(Self)
+    }
+
+    /// Whether this is the order of the keys.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn fields(&self) -> impl Iterator<Item = &Field> {
+        self.0.iter().map(|(field, _)| field)
+    }
+
+    pub(super) fn rank(&self, key: String, value_of: &impl Fn(&Field) -> Value) -> Rank {
+        let parts = self
+            .0
+            .iter()
+            .map(|(field, reversed)| match Sortable::of(value_of(field)) {
+                None => Part::Absent,
+                Some(value) if *reversed => Part::Down(Reverse(value)),
+                Some(value) => Part::Up(value),
+            });
+        Rank(parts.collect(), key)
+    }
+
+    /// Reads what [`Rank::cursor`] wrote for a list in this order.
+    pub fn position(&self, cursor: &str) -> Option<Rank> {
+        let bytes = BASE64_URL_SAFE_NO_PAD.decode(cursor).ok()?;
+        let rank: Rank = serde_json::from_slice(&bytes).ok()?;
+        (rank.0.len() == self.0.len()).then_some(rank)
+    }
+}
+
+impl Rank {
+    /// The value of `next` if a page ends here. It works on any node, even if the item is gone by then.
+    pub fn cursor(&self) -> String {
+        match self.0.is_empty() {
+            true => self.1.clone(),
+            false => BASE64_URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default()),
+        }
+    }
+}
+
+impl Sortable {
+    fn of(value: Value) -> Option<Self> {
+        let mut text = match value {
+            Value::Null => return None,
+            Value::Array(items) => return Self::of(items.into_iter().next()?),
+            Value::String(text) => text,
+            other => other.to_string(),
+        };
+        if let Some(number) = number(&text) {
+            let flipped = if number.is_sign_negative() {
+                u64::MAX
+            } else {
+                1 << 63
+            };
+            return Some(Self::Number(number.to_bits() ^ flipped));
+        }
+        if text.len() > CHARS_MAX {
+            text = text.chars().take(CHARS_MAX).collect();
+        }
+        Some(text.parse().map_or(Self::Text(text), Self::Address))
+    }
+}

@@ -1,0 +1,235 @@
+//! Reads the fields of an item. Most are in its record, and can be read after the state is unlocked. The others,
+//! such as its install, are taken from the state first, and only if a query asks for them.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use muster_raft::{Cluster, Placement};
+use muster_storage::State;
+use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, Record};
+use serde_json::{Map, Value};
+
+use super::condition::Condition;
+use super::field::{Field, Resource, lookup, splits};
+use crate::view::{self, Checks};
+
+/// One entry of a list.
+#[derive(Clone, Debug)]
+pub enum Item {
+    /// An object.
+    Object(Arc<Record<Object>>),
+    /// A lease.
+    Lease(Arc<Record<Lease>>),
+    /// A node, by its name and as the API shows it.
+    Node(Arc<(String, Value)>),
+}
+
+impl Item {
+    /// Its key.
+    pub fn key(&self) -> String {
+        match self {
+            Self::Object(record) => record.object.key(),
+            Self::Lease(record) => record.object.address.to_string(),
+            Self::Node(node) => node.0.clone(),
+        }
+    }
+}
+
+impl Field {
+    /// Whether its value depends on more than the record of the item.
+    pub fn needs_state(&self, resource: Resource) -> bool {
+        matches!(
+            (resource, self.split().0),
+            (
+                Resource::Objects(_),
+                "available" | "problems" | "holders" | "missing" | "machine"
+            ) | (
+                Resource::MACHINES,
+                "install" | "locked" | "address" | "phase" | "last_seen"
+            ) | (Resource::Leases, "machine" | "node")
+        )
+    }
+}
+
+/// An item, with those of its fields that were taken from the state.
+pub(super) struct Row {
+    pub item: Item,
+    joined: Map<String, Value>,
+}
+
+/// Reads items of one resource.
+pub struct Reader {
+    checks: Checks,
+    placement: Placement,
+    /// The fields to take from the state.
+    joined: BTreeSet<String>,
+}
+
+impl Reader {
+    /// A reader for these fields.
+    pub fn new<'a>(
+        cluster: &Cluster,
+        resource: Resource,
+        fields: impl IntoIterator<Item = &'a Field>,
+    ) -> Self {
+        let joined = fields.into_iter().filter(|it| it.needs_state(resource));
+        let kind = match resource {
+            Resource::Objects(kind) => kind,
+            // Like users, they have nothing to check.
+            Resource::Leases | Resource::Nodes => ObjectKind::User,
+        };
+        Self {
+            checks: Checks::of(cluster, kind),
+            placement: view::placement(cluster, kind),
+            joined: joined.map(|it| it.split().0.to_owned()).collect(),
+        }
+    }
+
+    pub(super) fn needs_state(&self) -> bool {
+        !self.joined.is_empty()
+    }
+
+    /// The whole item, as the API shows it.
+    pub fn show(&self, state: &State, item: &Item) -> Value {
+        match item {
+            Item::Object(record) => {
+                let shown = view::object(state, &self.checks, record);
+                view::placed(shown, &record.object, &self.placement)
+            }
+            Item::Lease(record) => view::lease(state, record),
+            Item::Node(node) => node.1.clone(),
+        }
+    }
+
+    /// Only some fields of an item, each under its whole name.
+    pub fn pick<'a>(
+        &self,
+        state: &State,
+        item: &Item,
+        fields: impl IntoIterator<Item = &'a Field>,
+    ) -> Value {
+        let row = self.row(state, item.clone());
+        let value_of = row.values();
+        let picked = fields.into_iter();
+        picked
+            .map(|field| (field.path.clone(), value_of(field)))
+            .collect()
+    }
+
+    /// Whether an item meets a condition.
+    pub fn matches(&self, cluster: &Cluster, item: &Item, condition: &Condition) -> bool {
+        condition.holds(&cluster.read(|state| self.row(state, item.clone())).values())
+    }
+
+    pub(super) fn row(&self, state: &State, item: Item) -> Row {
+        let whole = OnceCell::new();
+        let joined = self.joined.iter().map(|name| {
+            let quick = match &item {
+                Item::Object(record) => self.of_object(state, &record.object, name),
+                Item::Lease(record) => view::lease_owner(state, &record.object, name),
+                Item::Node(_) => None,
+            };
+            let shown = || lookup(whole.get_or_init(|| self.show(state, &item)), name);
+            (name.clone(), quick.unwrap_or_else(shown))
+        });
+        Row {
+            joined: joined.collect(),
+            item,
+        }
+    }
+
+    fn of_object(&self, state: &State, object: &Object, name: &str) -> Option<Value> {
+        match (object, name) {
+            (_, "available") => Some(
+                view::problems(state, &self.checks, object)
+                    .is_empty()
+                    .into(),
+            ),
+            (Object::Machine(machine), _) => of_machine(state, machine, name),
+            _ => None,
+        }
+    }
+}
+
+fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
+    let uuid = machine.uuid;
+    let leases = || {
+        state
+            .bound_leases(machine)
+            .filter_map(|it| state.lease(it.address))
+    };
+    let value = match name {
+        "install" => state.install(uuid).map(|it| view::install(state, it)),
+        "locked" => state.lock(uuid).map(|it| view::lock(state, it)),
+        "phase" => state
+            .install(uuid)
+            .and_then(|it| serde_json::to_value(it.phase).ok()),
+        "address" => {
+            let leased = leases().max_by_key(|it| it.updated_at);
+            let address = leased
+                .map(|it| it.object.address)
+                .or_else(|| state.kept_for(machine).next());
+            address.map(|it| it.to_string().into())
+        }
+        "last_seen" => {
+            let facts = state.timeline(uuid).into_iter().flat_map(|it| &it.facts);
+            let seen = facts
+                .filter(|it| it.node.is_some())
+                .map(|it| it.until.unwrap_or(it.at));
+            seen.chain(leases().map(|it| it.updated_at))
+                .max()
+                .map(view::time)
+        }
+        _ => return None,
+    };
+    Some(value.unwrap_or_default())
+}
+
+impl Row {
+    /// Gives the value of each field. The whole record is turned into JSON only if that is needed, and only once.
+    pub fn values(&self) -> impl Fn(&Field) -> Value {
+        let whole = OnceCell::new();
+        move |field| {
+            let (top, rest) = field.split();
+            if let Some(joined) = self.joined.get(top) {
+                return lookup(joined, rest);
+            }
+            let in_whole = |make: &dyn Fn() -> Value| lookup(whole.get_or_init(make), &field.path);
+            match &self.item {
+                Item::Object(record) => common(record, top, rest)
+                    .unwrap_or_else(|| in_whole(&|| view::stored_object(record))),
+                Item::Lease(record) => in_whole(&|| view::stored_lease(record).into()),
+                Item::Node(node) => lookup(&node.1, &field.path),
+            }
+        }
+    }
+}
+
+/// The fields that most searches use, straight from the record.
+fn common(record: &Record<Object>, top: &str, rest: &str) -> Option<Value> {
+    match (&record.object, top, rest) {
+        (object, _, "") if top == object.kind().key_field() => Some(object.key().into()),
+        (_, "revision", "") => Some(record.revision.0.into()),
+        (_, "created_at", "") => Some(view::time(record.created_at)),
+        (_, "updated_at", "") => Some(view::time(record.updated_at)),
+        (Object::Machine(machine), "bootenv", "") => Some(machine.bootenv.clone().into()),
+        (Object::Machine(machine), "macs", "") => {
+            Some(machine.macs.iter().map(ToString::to_string).collect())
+        }
+        (_, _, "") => None,
+        (Object::Machine(machine), "labels", name) => {
+            Some(machine.labels.get(name).cloned().into())
+        }
+        (object, "params", path) => {
+            let params = object.params()?;
+            let found =
+                splits(path).find_map(|(name, rest)| match params.sealed.contains_key(name) {
+                    true => Some(lookup(&HIDDEN.into(), rest)),
+                    false => Some(lookup(params.plain.get(name)?, rest)),
+                });
+            Some(found.unwrap_or_default())
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,151 @@
+//! Goes through a list without holding up anybody else (invariant 12). The state is locked only to take the next
+//! few records. They are compared on one thread of low priority, on which all searches take turns.
+
+use std::net::Ipv4Addr;
+use std::sync::{Arc, LazyLock, mpsc};
+
+use muster_raft::Cluster;
+use tokio::sync::{Mutex, oneshot};
+
+use super::row::Row;
+use super::{Condition, Item, Order, Rank, Reader, Resource};
+use crate::problem::Problem;
+use crate::view;
+
+/// How many records are taken at a time, and how many if some of their fields have to be read from the state.
+const SLICE: usize = 1024;
+const JOINED_SLICE: usize = 128;
+
+/// How much lower the priority of searches is. On a busy core they still get a tenth of the time.
+const NICENESS: i32 = 10;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// The way to the thread. Whoever holds the lock has the turn, so at most one job waits.
+static THREAD: LazyLock<Mutex<mpsc::Sender<Job>>> = LazyLock::new(|| {
+    let (sender, jobs) = mpsc::channel::<Job>();
+    let started = std::thread::Builder::new()
+        .name("search".to_owned())
+        .spawn(|| {
+            // On Linux this changes only the calling thread. If it fails, searches run at the usual priority.
+            let _ = rustix::process::nice(NICENESS);
+            jobs.into_iter().for_each(|job| job());
+        });
+    if let Err(error) = started {
+        tracing::error!(%error, "cannot start the thread for searches");
+    }
+    Mutex::new(sender)
+});
+
+/// A search in progress. It sees each item that exists all the time exactly once.
+pub struct Scan<'a> {
+    cluster: &'a Cluster,
+    resource: Resource,
+    reader: Reader,
+    query: Arc<(Condition, Order)>,
+    after: Option<String>,
+}
+
+impl<'a> Scan<'a> {
+    /// Begins after a key, or at the start.
+    pub fn new(
+        cluster: &'a Cluster,
+        resource: Resource,
+        condition: Condition,
+        order: Order,
+        after: Option<String>,
+    ) -> Self {
+        let fields = condition.fields().into_iter().chain(order.fields());
+        Self {
+            cluster,
+            resource,
+            reader: Reader::new(cluster, resource, fields),
+            query: Arc::new((condition, order)),
+            after,
+        }
+    }
+
+    /// The matches among the next few items, in the order of their keys. `None` at the end.
+    ///
+    /// # Errors
+    /// When the key to begin after is not valid.
+    pub async fn next(&mut self) -> Result<Option<Vec<(Rank, Item)>>, Problem> {
+        let query = Arc::clone(&self.query);
+        if query.0.is_empty() && query.1.is_empty() {
+            if self.after.is_some() {
+                tokio::task::yield_now().await;
+            }
+            return Ok(self.rows()?.map(|rows| matches(&query, rows)));
+        }
+        let thread = THREAD.lock().await;
+        let Some(rows) = self.rows()? else {
+            return Ok(None);
+        };
+        let (done, found) = oneshot::channel();
+        // If the job cannot be sent, `done` is dropped with it.
+        let _ = thread.send(Box::new(move || drop(done.send(matches(&query, rows)))));
+        let failed = |_| {
+            Problem::new(
+                "internal",
+                "the thread for searches has ended; restart the node",
+            )
+        };
+        found.await.map(Some).map_err(failed)
+    }
+
+    fn rows(&mut self) -> Result<Option<Vec<Row>>, Problem> {
+        let (cluster, after) = (self.cluster, self.after.as_deref());
+        let size = if self.reader.needs_state() {
+            JOINED_SLICE
+        } else {
+            SLICE
+        };
+        let take = |state: &_, items: &mut dyn Iterator<Item = Item>| -> Vec<Row> {
+            items
+                .take(size)
+                .map(|item| self.reader.row(state, item))
+                .collect()
+        };
+        let rows = match self.resource {
+            Resource::Objects(kind) => cluster.read(|state| {
+                take(
+                    state,
+                    &mut state.objects_after(kind, after).cloned().map(Item::Object),
+                )
+            }),
+            Resource::Leases => {
+                let after = after.map(str::parse::<Ipv4Addr>).transpose();
+                let after = after
+                    .map_err(|_| Problem::new("malformed", "`after` must be an IPv4 address"))?;
+                cluster.read(|state| {
+                    take(
+                        state,
+                        &mut state.leases_after(after).cloned().map(Item::Lease),
+                    )
+                })
+            }
+            Resource::Nodes => {
+                let nodes = view::nodes(cluster).into_iter();
+                let later = nodes.filter(|(name, _)| Some(name.as_str()) > after);
+                cluster.read(|state| take(state, &mut later.map(|node| Item::Node(Arc::new(node)))))
+            }
+        };
+        let Some(last) = rows.last() else {
+            return Ok(None);
+        };
+        self.after = Some(last.item.key());
+        Ok(Some(rows))
+    }
+}
+
+fn matches((condition, order): &(Condition, Order), rows: Vec<Row>) -> Vec<(Rank, Item)> {
+    let rank = |row: &Row| {
+        let values = row.values();
+        condition
+            .holds(&values)
+            .then(|| order.rank(row.item.key(), &values))
+    };
+    rows.into_iter()
+        .filter_map(|row| Some((rank(&row)?, row.item)))
+        .collect()
+}

@@ -1,0 +1,271 @@
+//! Changes many objects that a selector chooses. Each object has its own write and its own outcome.
+//!
+//! Objects that are already as they should be are not written, so the same call again goes on with the rest.
+
+mod action;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use axum::Router;
+use axum::extract::State;
+use axum::routing::post;
+use futures::future::join_all;
+use muster_storage::Entry;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::body::Document;
+use super::extract::{On, Params};
+use super::named;
+use super::trial::Force;
+use super::write::{Caller, write};
+use crate::problem::Problem;
+use crate::query::{Condition, Item, Order, Reader, Resource, Scan};
+use crate::read::Node;
+use crate::{App, Shared, input};
+use action::{Action, Plan};
+pub use action::{InstallAll, LabelAll, Verb};
+
+/// The most objects that one call changes. Their writes fit into one log entry.
+pub const PIECE_MAX: usize = Entry::PROPOSALS_MAX;
+
+/// After this time a call begins no further write, so that its answer comes before the client gives up.
+const WORK_TIME: Duration = Duration::from_secs(8);
+
+/// How many objects an answer names for each outcome. All of them are counted.
+const LISTED_MAX: usize = 1000;
+
+/// Which objects to change. Give `where`, `label` or `keys`. If you give several, all of them must hold.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Selector {
+    /// Only objects that meet this condition, as in a search.
+    r#where: Option<String>,
+    /// Only machines with this label: `NAME` or `NAME=VALUE`.
+    label: Option<String>,
+    /// Only the objects with these keys, at most 256.
+    keys: Option<BTreeSet<String>>,
+    /// Skip the objects up to this one: `next` of the previous answer.
+    after: Option<String>,
+}
+
+/// What became of one object.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Outcome {
+    Done,
+    Unchanged,
+    Refused,
+    Left,
+}
+
+pub fn router() -> Router<Shared> {
+    Verb::all().fold(Router::new(), |router, (resource, verb)| {
+        let handler = move |State(app), On(caller), Params(force), Document(body)| {
+            change(app, caller, (resource, verb), force, body)
+        };
+        router.route(
+            &format!("/{}/{}", resource.plural(), verb.name()),
+            post(handler),
+        )
+    })
+}
+
+async fn change(
+    app: Shared,
+    caller: Caller,
+    (resource, verb): (Resource, Verb),
+    force: Force,
+    mut body: Node,
+) -> Result<axum::Json<Value>, Problem> {
+    let unselected = || Problem::invalid("select", "must have `where`, `label` or `keys`");
+    let selector: Selector = input::read_as(body.take("select").ok_or_else(unselected)?)?;
+    let condition = Condition::selector(
+        resource,
+        selector.r#where.as_deref(),
+        selector.label.as_deref(),
+    )?;
+    let mut work = Work {
+        app: &app,
+        // The key belongs to one write, and this request makes many. It can be repeated without one.
+        caller: caller.without_key(),
+        action: Action::read(resource, verb, body)?,
+        force,
+        until: Instant::now() + WORK_TIME,
+        pending: Vec::new(),
+        planned: 0,
+        answer: Answer {
+            finished: selector.after.clone(),
+            ..Answer::default()
+        },
+    };
+    match selector.keys {
+        Some(keys) if keys.len() > PIECE_MAX => {
+            return Err(Problem::invalid(
+                "select.keys",
+                format!("can have at most {PIECE_MAX} keys; send several requests"),
+            ));
+        }
+        Some(keys) => {
+            let reader = Reader::new(&app.cluster, resource, condition.fields());
+            for key in keys
+                .into_iter()
+                .filter(|key| Some(key) > selector.after.as_ref())
+            {
+                let item = match named::find(&app, resource, &key) {
+                    Some(item) if reader.matches(&app.cluster, &item, &condition) => Ok(Some(item)),
+                    Some(_) => Err(Problem::new("conflict", "it does not match the selector")),
+                    None if verb == Verb::Delete => Ok(None),
+                    None => Err(named::missing(&app, resource, &key)),
+                };
+                work.take(key, item).await;
+            }
+        }
+        None if condition.is_empty() => return Err(unselected()),
+        None => {
+            let mut scan = Scan::new(
+                &app.cluster,
+                resource,
+                condition,
+                Order::default(),
+                selector.after,
+            );
+            while let Some(matches) = scan.next().await? {
+                for (_, item) in matches {
+                    work.take(item.key(), Ok(Some(item))).await;
+                }
+            }
+        }
+    }
+    work.write_pending().await;
+    Ok(axum::Json(work.answer.to_value(&app)))
+}
+
+struct Work<'a> {
+    app: &'a App,
+    caller: Caller,
+    action: Action,
+    force: Force,
+    until: Instant,
+    /// Objects whose outcome is not in the answer yet, in order. Those without a plan need no write.
+    pending: Vec<(String, Result<Option<Plan>, Problem>)>,
+    /// How many of them have a plan.
+    planned: usize,
+    answer: Answer,
+}
+
+impl Work<'_> {
+    async fn take(&mut self, key: String, item: Result<Option<Item>, Problem>) {
+        let is_late = Instant::now() >= self.until
+            && !(self.pending.is_empty() && self.answer.items.is_empty());
+        if is_late
+            || self.pending.len() >= PIECE_MAX
+            || self.planned + self.answer.count(Outcome::Done) >= PIECE_MAX
+        {
+            self.write_pending().await;
+        }
+        if is_late || self.answer.count(Outcome::Done) >= PIECE_MAX {
+            return self.answer.add(key, Outcome::Left, json!({}));
+        }
+        let plan = match item {
+            Ok(Some(item)) => self.action.plan(self.app, &item, self.force).await,
+            other => other.map(|_| None),
+        };
+        self.planned += usize::from(matches!(plan, Ok(Some(_))));
+        self.pending.push((key, plan));
+        tokio::task::coop::consume_budget().await;
+    }
+
+    /// Proposes all planned writes at once, so that they share log entries.
+    async fn write_pending(&mut self) {
+        let (app, caller) = (self.app, &self.caller);
+        let writes = self.pending.drain(..).map(|(key, plan)| async move {
+            let written = match plan {
+                Ok(Some(plan)) => carry_out(app, caller, plan).await.map(Some),
+                other => other.map(|_| None),
+            };
+            (key, written)
+        });
+        for (key, written) in join_all(writes).await {
+            match written {
+                Ok(Some(details)) => self.answer.add(key, Outcome::Done, details),
+                Ok(None) => self.answer.add(key, Outcome::Unchanged, json!({})),
+                Err(problem) => {
+                    let failed = problem.status.is_server_error();
+                    if failed {
+                        self.until = Instant::now();
+                    }
+                    // An object that has changed since it was selected may no longer match.
+                    let outcome = if failed || problem.code == "stale" {
+                        Outcome::Left
+                    } else {
+                        Outcome::Refused
+                    };
+                    self.answer.add(
+                        key,
+                        outcome,
+                        json!({"code": problem.code, "reason": problem.detail}),
+                    );
+                }
+            }
+        }
+        self.planned = 0;
+    }
+}
+
+/// Writes, and returns what the answer says about it.
+async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<Value, Problem> {
+    let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
+    let mut details = json!({});
+    if let Some(report) = plan.report {
+        details["trial"] = report.to_value();
+    }
+    if !plan.warnings.is_empty() {
+        details["warnings"] = input::told(&plan.warnings);
+    }
+    if let Some(dry_run) = &caller.dry_run {
+        details["changes"] = dry_run.differences(app, &outcome).into();
+    }
+    Ok(details)
+}
+
+#[derive(Default)]
+struct Answer {
+    items: Vec<Value>,
+    counts: BTreeMap<Outcome, usize>,
+    /// The last key before the first object that is left.
+    finished: Option<String>,
+}
+
+impl Answer {
+    fn count(&self, outcome: Outcome) -> usize {
+        self.counts.get(&outcome).copied().unwrap_or(0)
+    }
+
+    fn add(&mut self, key: String, outcome: Outcome, mut item: Value) {
+        *self.counts.entry(outcome).or_default() += 1;
+        if self.count(outcome) <= LISTED_MAX {
+            item["key"] = key.as_str().into();
+            item["outcome"] = json!(outcome);
+            self.items.push(item);
+        }
+        if self.count(Outcome::Left) == 0 {
+            self.finished = Some(key);
+        }
+    }
+
+    fn to_value(&self, app: &App) -> Value {
+        let left = self.count(Outcome::Left);
+        json!({
+            "items": self.items,
+            "done": self.count(Outcome::Done),
+            "unchanged": self.count(Outcome::Unchanged),
+            "refused": self.count(Outcome::Refused),
+            "left": left,
+            "next": self.finished.as_ref().filter(|_| left > 0),
+            "revision": app.cluster.read(muster_storage::State::revision).0,
+        })
+    }
+}

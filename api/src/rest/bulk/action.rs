@@ -1,0 +1,214 @@
+//! What a bulk request does to each object.
+
+use muster_storage::command::PutMode;
+use muster_storage::model::{InstallPhase, LeaseState, Machine, Object, Record};
+use muster_storage::{Command, Revision};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::super::installs::{LabelChanges, labelling};
+use super::super::patch::Patch;
+use super::super::trial::{self, Force, Report};
+use crate::App;
+use crate::input::{self, Draft, Warning};
+use crate::problem::Problem;
+use crate::query::{Item, Resource};
+use crate::read::Node;
+
+/// The last part of the path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verb {
+    Patch,
+    Delete,
+    Install,
+    Label,
+}
+
+impl Verb {
+    /// Each resource with each verb that it has.
+    pub fn all() -> impl Iterator<Item = (Resource, Self)> {
+        Resource::all().flat_map(|resource| {
+            let verbs: &[Self] = match resource {
+                Resource::MACHINES => &[Self::Patch, Self::Delete, Self::Install, Self::Label],
+                Resource::Objects(_) => &[Self::Patch, Self::Delete],
+                Resource::Leases => &[Self::Delete],
+                Resource::Nodes => &[],
+            };
+            verbs.iter().map(move |verb| (resource, *verb))
+        })
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Patch => "patch",
+            Self::Delete => "delete",
+            Self::Install => "install",
+            Self::Label => "label",
+        }
+    }
+}
+
+/// An order to install many machines.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InstallAll {
+    /// The bootenv that installs them.
+    bootenv: String,
+    /// How many times each one may boot the installer. Default: the setting `install_attempts`.
+    attempts: Option<u32>,
+    /// Also install machines that this bootenv has installed already. Then go on with `after`, not with the same call.
+    #[serde(default)]
+    reinstall: bool,
+}
+
+/// Labels for many machines.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LabelAll {
+    /// The labels to set. A value of null removes the label.
+    labels: LabelChanges,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct NothingElse {}
+
+pub enum Action {
+    Patch(Patch),
+    Delete,
+    Install(InstallAll),
+    Label(LabelAll),
+}
+
+/// The write for one object. It is refused if the object has changed since it was selected.
+pub struct Plan {
+    pub command: Command,
+    pub if_match: Option<Revision>,
+    pub report: Option<Report>,
+    pub warnings: Vec<Warning>,
+}
+
+impl Action {
+    /// Reads a request without its selector.
+    pub fn read(resource: Resource, verb: Verb, mut body: Node) -> Result<Self, Problem> {
+        let action = match (verb, resource) {
+            (Verb::Install, _) => return input::read_as(body).map(Self::Install),
+            (Verb::Label, _) => return input::read_as(body).map(Self::Label),
+            (Verb::Delete, _) => Self::Delete,
+            (Verb::Patch, Resource::Objects(kind)) => {
+                let changes = body
+                    .take("patch")
+                    .ok_or_else(|| Problem::invalid("patch", "is missing"))?;
+                let changes = Draft::changes(Some(kind), changes)?;
+                if changes.read_at.is_some() {
+                    return Err(Problem::invalid(
+                        "patch.revision",
+                        "belongs to one object; leave it out",
+                    ));
+                }
+                Self::Patch(Patch::Merge(changes))
+            }
+            (Verb::Patch, _) => return Err(Problem::new("invalid", "only objects can be patched")),
+        };
+        input::parse(body.into()).map(|NothingElse {}| action)
+    }
+
+    /// `None` if the item is already as it should be.
+    pub async fn plan(
+        &self,
+        app: &App,
+        item: &Item,
+        force: Force,
+    ) -> Result<Option<Plan>, Problem> {
+        match (self, item) {
+            (_, Item::Object(record)) => self.plan_object(app, record, force).await,
+            (Self::Delete, Item::Lease(record))
+                if record.object.free || record.object.state == LeaseState::Bound =>
+            {
+                Ok(Some(Plan {
+                    command: Command::EndLease {
+                        address: record.object.address,
+                    },
+                    if_match: Some(record.revision),
+                    report: None,
+                    warnings: Vec::new(),
+                }))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    async fn plan_object(
+        &self,
+        app: &App,
+        record: &Record<Object>,
+        force: Force,
+    ) -> Result<Option<Plan>, Problem> {
+        let (kind, key) = (record.object.kind(), record.object.key());
+        let mut commands = vec![Command::Expect {
+            kind,
+            key: key.clone(),
+            revision: record.revision,
+        }];
+        let (mut report, mut warnings) = (None, Vec::new());
+        match (self, &record.object) {
+            (Self::Patch(patch), stored) => {
+                let settled = patch.applied_to(app, kind, &key, force).await?;
+                if settled.object == *stored {
+                    return Ok(None);
+                }
+                report = trial::before_write(app, settled.objects(), &[], force).await?;
+                warnings = app
+                    .cluster
+                    .read(|state| input::warnings(state, settled.objects()));
+                commands.extend(settled.before);
+                commands.push(Command::Put {
+                    object: settled.object,
+                    mode: PutMode::Replace,
+                });
+            }
+            (Self::Delete, _) => {
+                report = trial::before_write(app, &[], &[(kind, key.clone())], force).await?;
+                commands.push(Command::Delete { kind, key });
+            }
+            (Self::Install(order), Object::Machine(machine)) if order.is_needed(app, machine) => {
+                report = trial::before_install(app, machine.uuid, &order.bootenv, force).await?;
+                commands.push(Command::OrderInstall {
+                    machine: machine.uuid,
+                    bootenv: order.bootenv.clone(),
+                    attempts: order.attempts,
+                });
+            }
+            (Self::Label(LabelAll { labels }), Object::Machine(machine))
+                if labels
+                    .iter()
+                    .any(|(name, value)| machine.labels.get(name) != value.as_ref()) =>
+            {
+                commands.push(labelling(machine.uuid, labels));
+            }
+            (Self::Install(_) | Self::Label(_), _) => return Ok(None),
+        }
+        Ok(Some(Plan {
+            command: Command::Many(commands),
+            if_match: None,
+            report,
+            warnings,
+        }))
+    }
+}
+
+impl InstallAll {
+    /// A repeated call must not wipe a machine that has finished in the meantime.
+    fn is_needed(&self, app: &App, machine: &Machine) -> bool {
+        app.cluster.read(|state| {
+            let last = state
+                .install(machine.uuid)
+                .filter(|it| it.bootenv == self.bootenv);
+            last.is_none_or(|last| match last.phase {
+                InstallPhase::Armed | InstallPhase::Open => false,
+                InstallPhase::Installed => self.reinstall,
+                InstallPhase::Failed | InstallPhase::Cancelled => true,
+            })
+        })
+    }
+}

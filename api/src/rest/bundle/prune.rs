@@ -1,0 +1,255 @@
+//! Finds what to delete of the objects that a set had and its files no longer have.
+//!
+//! Each deletion is tried on a copy of the state. An object that cannot be deleted stays, and so does what it needs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use muster_storage::model::{LeaseState, Machine, Object, ObjectKind, SetName};
+use muster_storage::state::Rehearsal;
+use muster_storage::{Command, Proposal, Rejection, RequestId, State};
+use serde_json::{Map, json};
+use uuid::Uuid;
+
+use super::super::merged::merged;
+use super::super::write::Caller;
+use super::Prepared;
+use crate::App;
+use crate::input::{Became, Digests, Draft};
+use crate::problem::Problem;
+use crate::query::{Condition, Item, Order, Resource, Scan};
+
+type Key = (ObjectKind, String);
+
+/// Refuses more deletions than the request allows.
+pub fn check_count(deleted: &[Key], allowed: usize) -> Result<(), Problem> {
+    let count = deleted.len();
+    if count <= allowed {
+        return Ok(());
+    }
+    let detail = format!(
+        "this would delete {count} objects, so nothing was done; to allow it, send max_deletions={count}"
+    );
+    let named = deleted
+        .iter()
+        .map(|(kind, key)| json!({"kind": kind, "key": key}));
+    Err(Problem::new("too_many_deletions", detail).with("deletions", Vec::from_iter(named)))
+}
+
+pub struct Pruning<'a> {
+    app: &'a App,
+    caller: &'a Caller,
+    set: &'a SetName,
+    prepared: &'a mut Prepared,
+    copy: Rehearsal,
+}
+
+impl<'a> Pruning<'a> {
+    /// Adds the deletions to a bundle.
+    pub async fn plan(
+        app: &'a App,
+        caller: &'a Caller,
+        set: &'a SetName,
+        prepared: &'a mut Prepared,
+    ) -> Result<(), Problem> {
+        let present: BTreeSet<Key> = prepared
+            .items
+            .iter()
+            .map(|it| (it.kind, it.key.clone()))
+            .collect();
+        let (mut shared, own) = app.cluster.read(|state| dropped(state, set, &present));
+        if shared.is_empty() && own.is_empty() {
+            return Ok(());
+        }
+        let mut in_use = in_use(app, &own).await?;
+        let copy = app.cluster.read(State::rehearse);
+        let mut pruning = Self {
+            app,
+            caller,
+            set,
+            prepared,
+            copy,
+        };
+        let writes = std::mem::take(&mut pruning.prepared.writes);
+        pruning.try_out(pruning.prepared.first.clone())?;
+
+        let objects = pruning.prepared.objects.iter();
+        let named = objects
+            .flat_map(Object::references)
+            .filter(|it| it.kind == ObjectKind::Machine);
+        let named =
+            named.filter_map(|it| Some(pruning.copy.state().machine(&it.key)?.name.clone()));
+        let named: BTreeSet<String> = named.collect();
+        let mut later = Vec::new();
+        // Each object comes before those that it refers to.
+        for (kind, key) in own.into_iter().rev() {
+            // These go before the writes, because a new object may take over their MAC or their network.
+            let goes_first = match kind {
+                ObjectKind::Machine => !named.contains(&key),
+                kind => matches!(kind, ObjectKind::Reservation | ObjectKind::Subnet),
+            };
+            if let Some(reason) = in_use.remove(&(kind, key.clone())) {
+                pruning.prepared.items.push(Became::kept(kind, key, reason));
+            } else if !goes_first || pruning.delete(kind, &key).is_err() {
+                later.push((kind, key));
+            }
+        }
+        pruning.write(writes)?;
+        let digests = Digests::new(app);
+        while let Some(((kind, key), other)) = shared.pop() {
+            let reason = format!("set `{other}` has it too");
+            let became = match pruning.leave(kind, &key, &digests) {
+                Ok(became) if became.is_unchanged() => Became::kept(kind, key, reason),
+                Ok(became) => Became {
+                    reason: Some(reason),
+                    ..became
+                },
+                Err(problem) => Became::kept(kind, key, format!("{reason}; {problem}")),
+            };
+            pruning.prepared.items.push(became);
+        }
+        for (kind, key) in later {
+            if let Err(rejection) = pruning.delete(kind, &key) {
+                let reason = match rejection {
+                    Rejection::InUse { by, .. } => format!("it is used by {by}"),
+                    Rejection::Stale { .. } => return Err(rejection.into()),
+                    other => other.to_string(),
+                };
+                pruning.prepared.items.push(Became::kept(kind, key, reason));
+            }
+        }
+        Ok(())
+    }
+
+    fn delete(&mut self, kind: ObjectKind, key: &str) -> Result<(), Rejection> {
+        let key = key.to_owned();
+        self.write(vec![Command::Prune {
+            kind,
+            key: key.clone(),
+            set: self.set.clone(),
+        }])?;
+        self.prepared.deleted.push((kind, key.clone()));
+        self.prepared.items.push(Became::deleted(kind, key));
+        Ok(())
+    }
+
+    /// Takes the fields of this set out of an object that stays in another set.
+    fn leave(&mut self, kind: ObjectKind, key: &str, digests: &Digests) -> Result<Became, Problem> {
+        let empty = Draft::of_fields(kind, Map::new())?.with_key(key)?;
+        let merged = self
+            .app
+            .cluster
+            .read(|state| merged(state, self.set, vec![empty]).pop());
+        let (applying, draft) =
+            merged.ok_or_else(|| Problem::not_found(kind.singular(), key))??;
+        let object = draft.parse()?;
+        let step = applying.step(object.clone(), digests);
+        let leave = Command::LeaveSet {
+            kind,
+            key: key.to_owned(),
+            set: self.set.clone(),
+        };
+        self.write(step.write.into_iter().chain([leave]).collect())?;
+        self.prepared.objects.push(object);
+        Ok(step.became)
+    }
+
+    /// Adds commands to the bundle, if the copy accepts them.
+    fn write(&mut self, commands: Vec<Command>) -> Result<(), Rejection> {
+        self.try_out(commands.clone())?;
+        self.prepared.writes.extend(commands);
+        Ok(())
+    }
+
+    fn try_out(&mut self, commands: Vec<Command>) -> Result<(), Rejection> {
+        let proposal = Proposal {
+            request: RequestId(Uuid::new_v4()),
+            actor: self.caller.actor.clone(),
+            if_match: None,
+            remember: None,
+            command: Command::Many(commands),
+        };
+        let applied = self.copy.apply(self.app.cluster.now(), proposal);
+        applied.map_or(Ok(()), |(outcome, _)| outcome.result.map(drop))
+    }
+}
+
+/// The objects of a set that are not `present`: those that another set has too, and those that none has.
+pub fn dropped(
+    state: &State,
+    set: &SetName,
+    present: &BTreeSet<Key>,
+) -> (Vec<(Key, SetName)>, BTreeSet<Key>) {
+    let (mut shared, mut own) = (Vec::new(), BTreeSet::new());
+    for applied in state.all_applied().filter(|it| it.set == *set) {
+        let key = (applied.kind, applied.key.clone());
+        match state
+            .sets_of(applied.kind, &applied.key)
+            .find(|it| it.set != *set)
+        {
+            _ if present.contains(&key) => {}
+            Some(other) => shared.push((key, other.set.clone())),
+            None => drop(own.insert(key)),
+        }
+    }
+    (shared, own)
+}
+
+/// Those of these objects that are in use, with the reason: machines, and the reservations of these machines.
+async fn in_use(app: &App, objects: &BTreeSet<Key>) -> Result<BTreeMap<Key, String>, Problem> {
+    let (mut found, mut cards) = (BTreeMap::new(), BTreeMap::new());
+    app.cluster.read(|state| {
+        for it @ (kind, key) in objects
+            .iter()
+            .filter(|(kind, _)| *kind == ObjectKind::Machine)
+        {
+            match state.why_in_use(*kind, key) {
+                Some(reason) => drop(found.insert(it.clone(), reason)),
+                None => cards.extend(
+                    state
+                        .get::<Machine>(key)
+                        .iter()
+                        .flat_map(|it| &it.macs)
+                        .map(|mac| (*mac, it)),
+                ),
+            }
+        }
+    });
+    // The state has no index from a machine to the leases that are stored under its client id.
+    let mut leases = Scan::new(
+        &app.cluster,
+        Resource::Leases,
+        Condition::default(),
+        Order::default(),
+        None,
+    );
+    while let Some(items) = leases.next().await?.filter(|_| !cards.is_empty()) {
+        for (_, item) in items {
+            if let Item::Lease(record) = item
+                && record.object.state == LeaseState::Bound
+                && let Some(machine) = record.object.mac.and_then(|mac| cards.get(&mac))
+            {
+                found.insert(
+                    (*machine).clone(),
+                    format!("it holds a lease for {}", record.object.address),
+                );
+            }
+        }
+    }
+    let reservations: Vec<_> = app.cluster.read(|state| {
+        let machines = found
+            .keys()
+            .filter_map(|(_, name)| state.get::<Machine>(name));
+        let reserved = machines.flat_map(|machine| {
+            let reason = format!("it is reserved for machine `{}`, which stays", machine.name);
+            state.kept_for(machine).map(move |address| {
+                (
+                    (ObjectKind::Reservation, address.to_string()),
+                    reason.clone(),
+                )
+            })
+        });
+        reserved.collect()
+    });
+    found.extend(reservations);
+    Ok(found)
+}

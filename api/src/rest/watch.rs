@@ -1,0 +1,327 @@
+//! One stream for several kinds and for selected machines. It can begin with a list of what exists.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::sse::{Event, KeepAlive, Sse};
+use axum::response::{IntoResponse as _, Response};
+use futures::StreamExt as _;
+use muster_storage::event::{Action, Subject};
+use muster_storage::model::{Machine, Object, ObjectKind, Record, Trouble};
+use muster_storage::{Change, Revision};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use uuid::Uuid;
+
+use super::events::{self, KEEP_ALIVE, cut_off, numbered};
+use super::extract::Params;
+use super::named;
+use crate::nearest::advice;
+use crate::problem::Problem;
+use crate::query::{Condition, Item, Order, Reader, Resource, Scan, quoted};
+use crate::{App, Shared, view};
+
+/// How many events wait for a slow client. The rest stays in the history.
+const QUEUE_MAX: usize = 16;
+
+/// Since this schema steps of boots are events.
+const STEPS_SINCE: u16 = 3;
+
+/// The kinds of events that can be about a machine.
+const OF_MACHINES: [&str; 8] = [
+    "machine",
+    "reservation",
+    "lease",
+    "report",
+    "install",
+    "lock",
+    "alert",
+    "step",
+];
+
+#[derive(Deserialize)]
+pub struct Asked {
+    kinds: Option<String>,
+    label: Option<String>,
+    r#where: Option<String>,
+    machine: Option<String>,
+    #[serde(default)]
+    list: bool,
+    after: Option<u64>,
+}
+
+/// Answers with a stream of server-sent events.
+pub async fn get(
+    State(app): State<Shared>,
+    Params(asked): Params<Asked>,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let selector = selector(&app, &asked)?;
+    let kinds: BTreeSet<&str> = match &asked.kinds {
+        Some(names) => names.split(',').map(event_kind).collect::<Result<_, _>>()?,
+        None if selector.is_empty() => all_kinds().collect(),
+        None => OF_MACHINES.into(),
+    };
+    if asked.kinds.is_some()
+        && kinds.contains("step")
+        && app.cluster.read(|state| state.schema() < STEPS_SINCE)
+    {
+        let detail = "steps of boots become events when the upgrade is finished; upgrade all nodes, then run \
+                      `muster cluster finalize`";
+        return Err(Problem::new("conflict", detail));
+    }
+    events::check_quorum(&app).await?;
+    let resumed = events::resumed(&headers)?.or(asked.after);
+    let (after, permit) = events::start(&app, resumed)?;
+    let (client, events) = mpsc::channel(QUEUE_MAX);
+    let mut watch = Watch {
+        reader: Reader::new(&app.cluster, Resource::MACHINES, []),
+        app: Arc::clone(&app),
+        client: client.clone(),
+        kinds,
+        selector,
+        selected: BTreeSet::new(),
+        selected_at: after,
+    };
+    // The task ends with the stream, and loses nothing: the client resumes after its last id.
+    tokio::spawn(async move {
+        let _permit = permit;
+        tokio::select! {
+            _ = watch.run(after, asked.list && resumed.is_none()) => {}
+            _ = cut_off(&app) => {}
+            () = client.closed() => {}
+        }
+    });
+    let stream = Sse::new(ReceiverStream::new(events).map(Ok::<_, Infallible>));
+    Ok(stream
+        .keep_alive(KeepAlive::new().interval(KEEP_ALIVE))
+        .into_response())
+}
+
+fn all_kinds() -> impl Iterator<Item = &'static str> {
+    ObjectKind::ALL
+        .into_iter()
+        .map(ObjectKind::singular)
+        .chain(Subject::OTHER_KINDS)
+}
+
+/// Reads the name of a kind of event, in the singular or the plural.
+///
+/// # Errors
+/// When there is no such kind.
+pub fn event_kind(name: &str) -> Result<&'static str, Problem> {
+    let name = name.trim();
+    let found = all_kinds().find(|kind| *kind == name || name.strip_suffix('s') == Some(kind));
+    found.ok_or_else(|| {
+        let advice = advice(name, &Vec::from_iter(all_kinds()));
+        Problem::of_parameter(
+            "kinds",
+            &format!("`{name}` is not a kind of event; {advice}"),
+        )
+    })
+}
+
+fn selector(app: &App, asked: &Asked) -> Result<Condition, Problem> {
+    let selector = Condition::selector(
+        Resource::MACHINES,
+        asked.r#where.as_deref(),
+        asked.label.as_deref(),
+    )?;
+    let mut fields = selector.fields().into_iter();
+    if let Some(field) =
+        fields.find(|it| it.needs_state(Resource::MACHINES) || it.path == "created_at")
+    {
+        let problem = format!(
+            "a watch cannot select by `{}`; use a field that people write, such as a label",
+            field.path
+        );
+        return Err(Problem::of_parameter("where", &problem));
+    }
+    let Some(key) = &asked.machine else {
+        return Ok(selector);
+    };
+    let name = app
+        .cluster
+        .read(|state| named::machine(state, key).map(|it| quoted(&it.name)))?;
+    let one = Condition::parse(Resource::MACHINES, "machine", &format!("name={name}"))?;
+    Ok(Condition::All(vec![one, selector]))
+}
+
+struct Watch {
+    app: Shared,
+    client: mpsc::Sender<Event>,
+    kinds: BTreeSet<&'static str>,
+    selector: Condition,
+    reader: Reader,
+    /// The machines that match the selector, if there is one.
+    selected: BTreeSet<Uuid>,
+    /// For changes up to this revision it is not known whether their machine matched before.
+    selected_at: Revision,
+}
+
+impl Watch {
+    /// Sends events until the client is gone, or has fallen too far behind.
+    async fn run(&mut self, after: Revision, list: bool) -> Option<()> {
+        self.select().await?;
+        let mut first = Event::default().id(after.to_string());
+        if list {
+            for resource in Resource::all().filter(|it| self.kinds.contains(it.singular())) {
+                self.list(resource).await?;
+            }
+            first = first.data(json!({"action": "synced", "revision": after.0}).to_string());
+        }
+        self.client.send(first).await.ok()?;
+        let mut follow = self.app.cluster.follow(after);
+        loop {
+            let changes = match follow.next().await {
+                Ok(changes) => changes,
+                Err(gone) => {
+                    return self
+                        .client
+                        .send(Event::default().event("gone").data(gone.to_string()))
+                        .await
+                        .ok();
+                }
+            };
+            let shown = changes
+                .iter()
+                .filter_map(|it| Some((it.revision, self.show(it)?)));
+            for event in numbered(shown.collect(), Some(follow.position())) {
+                self.client.send(event).await.ok()?;
+            }
+        }
+    }
+
+    async fn select(&mut self) -> Option<()> {
+        if !self.selector.is_empty() {
+            let cluster = &self.app.cluster;
+            let mut scan = Scan::new(
+                cluster,
+                Resource::MACHINES,
+                self.selector.clone(),
+                Order::default(),
+                None,
+            );
+            while let Some(matches) = scan.next().await.ok()? {
+                self.selected
+                    .extend(matches.iter().filter_map(|(_, item)| machine_of_item(item)));
+            }
+            self.selected_at = cluster.read(muster_storage::State::revision);
+        }
+        Some(())
+    }
+
+    /// These events have no id. So a client that loses the stream here gets the whole list again.
+    async fn list(&self, resource: Resource) -> Option<()> {
+        let (cluster, kind) = (&self.app.cluster, resource.singular());
+        let reader = Reader::new(cluster, resource, []);
+        let mut scan = Scan::new(
+            cluster,
+            resource,
+            Condition::default(),
+            Order::default(),
+            None,
+        );
+        while let Some(items) = scan.next().await.ok()? {
+            for (_, item) in items {
+                if self.wants(kind, machine_of_item(&item)) {
+                    let object = cluster.read(|state| reader.show(state, &item));
+                    let listed = json!({"action": "listed", "kind": kind, "key": item.key(),
+                        "revision": object["revision"], "at": object["updated_at"], "object": object});
+                    self.client
+                        .send(Event::default().data(listed.to_string()))
+                        .await
+                        .ok()?;
+                }
+            }
+        }
+        Some(())
+    }
+
+    fn wants(&self, kind: &str, machine: Option<Uuid>) -> bool {
+        let is_selected = self.selector.is_empty()
+            || !OF_MACHINES.contains(&kind)
+            || machine.is_some_and(|it| self.selected.contains(&it));
+        is_selected && self.kinds.contains(kind)
+    }
+
+    /// A change as the client gets it, if it wants it.
+    fn show(&mut self, change: &Change) -> Option<Value> {
+        let subject = &change.subject;
+        let (is_wanted, has_left) = match subject {
+            Subject::Object(Object::Machine(machine)) if !self.selector.is_empty() => {
+                let (matched, matches) = self.reselect(change, machine);
+                (
+                    (matched || matches) && self.kinds.contains("machine"),
+                    !matches,
+                )
+            }
+            _ => (self.wants(subject.kind(), machine_of(subject)), false),
+        };
+        let mut shown =
+            is_wanted.then(|| self.app.cluster.read(|state| view::change(state, change)))?;
+        if has_left {
+            shown["action"] = "left".into();
+        }
+        Some(shown)
+    }
+
+    /// Whether a machine may have matched the selector before a change, and whether it matches after it.
+    fn reselect(&mut self, change: &Change, machine: &Machine) -> (bool, bool) {
+        let item = Item::Object(Arc::new(Record {
+            revision: change.revision,
+            created_at: change.at,
+            updated_at: change.at,
+            object: Object::Machine(machine.clone()),
+        }));
+        let matches = self
+            .reader
+            .matches(&self.app.cluster, &item, &self.selector);
+        let can_change = || self.selector.fields().iter().any(|it| it.path != "name");
+        let is_unknown = change.revision <= self.selected_at && can_change();
+        let matched = self.selected.remove(&machine.uuid) || is_unknown;
+        if matches && change.action != Action::Deleted {
+            self.selected.insert(machine.uuid);
+        }
+        (matched && change.action == Action::Updated, matches)
+    }
+}
+
+fn machine_of_object(object: &Object) -> Option<Uuid> {
+    match object {
+        Object::Machine(machine) => Some(machine.uuid),
+        Object::Reservation(reservation) => reservation.machine,
+        _ => None,
+    }
+}
+
+fn machine_of_item(item: &Item) -> Option<Uuid> {
+    match item {
+        Item::Object(record) => machine_of_object(&record.object),
+        Item::Lease(record) => record.object.machine,
+        Item::Node(_) => None,
+    }
+}
+
+fn machine_of(subject: &Subject) -> Option<Uuid> {
+    match subject {
+        Subject::Object(object) => machine_of_object(object),
+        Subject::Lease(it) => it.machine,
+        Subject::Report(it) => Some(it.machine),
+        Subject::Install(it) => Some(it.machine),
+        Subject::Lock(it) => Some(it.machine),
+        Subject::Step(it) => Some(it.machine),
+        Subject::Alert(alert) => match alert.trouble {
+            Trouble::InstallFailed { machine, .. } | Trouble::BootStalled { machine, .. } => {
+                Some(machine)
+            }
+            _ => None,
+        },
+        Subject::Member(_) | Subject::Schema(_) => None,
+    }
+}

@@ -1,0 +1,78 @@
+//! What only people get: colours on a terminal, and times in their own zone.
+
+use std::io::{self, IsTerminal as _};
+use std::sync::LazyLock;
+
+use clap::builder::styling::{AnsiColor, Style};
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use serde_json::Value;
+
+pub const BOLD: Style = Style::new().bold();
+pub const GOOD: Style = AnsiColor::Green.on_default();
+pub const NOTABLE: Style = AnsiColor::Yellow.on_default();
+pub const BAD: Style = AnsiColor::Red.on_default();
+
+static HAS_COLOURS: LazyLock<bool> = LazyLock::new(|| {
+    let variable = |name| std::env::var_os(name).unwrap_or_default();
+    io::stdout().is_terminal() && variable("NO_COLOR").is_empty() && variable("TERM") != "dumb"
+});
+
+static ZONE: LazyLock<TimeZone> = LazyLock::new(TimeZone::system);
+
+/// A text for standard output.
+pub fn painted(style: Style, text: &str) -> String {
+    match *HAS_COLOURS {
+        true => format!("{style}{text}{style:#}"),
+        false => text.to_owned(),
+    }
+}
+
+/// The colour of a cell in the column with this heading.
+pub fn of_cell(heading: &str, text: &str) -> Style {
+    let word = text.split(':').next().unwrap_or_default();
+    match (heading, word) {
+        ("RESULT", "created" | "done") | ("PHASE", "installed") => GOOD,
+        ("RESULT", "changed" | "kept" | "left")
+        | ("PHASE", "armed" | "open")
+        | ("LOCKED", "yes") => NOTABLE,
+        ("RESULT", "deleted" | "refused") | ("PHASE", "failed") | ("AVAILABLE" | "LIVE", "no") => {
+            BAD
+        }
+        _ => Style::new(),
+    }
+}
+
+/// Rewrites the times in the value of a field in the local zone, with its offset. What people wrote stays as it is.
+pub fn localise(field: &str, value: &mut Value) {
+    if matches!(
+        field.split('.').next(),
+        Some("labels" | "params" | "options" | "default" | "schema")
+    ) {
+        return;
+    }
+    match value {
+        Value::Object(fields) => fields
+            .iter_mut()
+            .for_each(|(name, value)| localise(name, value)),
+        Value::String(text)
+            if matches!(
+                field.rsplit(['_', '.']).next(),
+                Some("at" | "until" | "since" | "seen")
+            ) =>
+        {
+            // The steps of a boot are milliseconds apart.
+            let form = if field == "at" {
+                "%Y-%m-%dT%H:%M:%S%.3f%:z"
+            } else {
+                "%Y-%m-%dT%H:%M:%S%:z"
+            };
+            if let Ok(time) = text.parse::<Timestamp>() {
+                *text = time.to_zoned_datetime(ZONE.clone())
+                    .strftime(form)
+                    .to_string();
+            }
+        }
+        _ => {}
+    }
+}

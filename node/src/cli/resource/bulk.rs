@@ -1,0 +1,186 @@
+//! Changes all objects that a selector chooses: finds them, asks, and sends them in pieces.
+
+use std::time::Duration;
+
+use clap::Args;
+use muster_api::client::{Call, Payload};
+use muster_api::rest::PIECE_MAX;
+use muster_storage::model::ObjectKind;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::super::output::{aligned, plain};
+use super::super::{Context, Error, confirm};
+use super::diff;
+use super::list::search;
+use super::requests::{forced, items, pages, singular, tell, tell_of_trial};
+use super::select::Selector;
+use super::write::Mode;
+
+/// How long a node may take for one piece: the time in which it plans writes, and the time for the last ones.
+const PIECE_WAIT: Duration = Duration::from_secs(30);
+
+/// How often in a row a piece is sent that makes no progress.
+const ATTEMPTS: usize = 3;
+
+/// The flags of commands that can change many objects.
+#[derive(Debug, Args)]
+pub struct Many {
+    #[command(flatten)]
+    selector: Selector,
+    /// Do not ask before objects are changed that -l or --where selects.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    pub mode: Mode,
+}
+
+impl Many {
+    /// Whether a selector was given.
+    pub fn selects(&self) -> bool {
+        self.selector.condition().is_some()
+    }
+
+    /// Does `verb` to each selected object. Objects that begin to match after the question are left alone.
+    pub async fn run(
+        &self,
+        context: &Context,
+        (resource, verb): (&str, &str),
+        mut body: Value,
+        force: bool,
+    ) -> Result<(), Error> {
+        let condition = self.selector.condition();
+        let key = resource.parse().map_or("address", ObjectKind::key_field);
+        let found = pages(
+            context,
+            &search(resource, condition.as_deref()).query("fields", key),
+            None,
+        )
+        .await?;
+        let keys: Vec<String> = found
+            .iter()
+            .map(|item| item[key].as_str().unwrap_or_default().to_owned())
+            .collect();
+        if keys.is_empty() {
+            eprintln!(
+                "muster: no {} matches; nothing was done",
+                singular(resource)
+            );
+        } else if !self.yes && !self.mode.dry_run {
+            let noun = if keys.len() == 1 {
+                singular(resource)
+            } else {
+                resource
+            };
+            eprintln!(
+                "muster: this will {verb} {} {noun}: {}",
+                keys.len(),
+                confirm::some_of(&keys)
+            );
+            confirm::require("Continue?")?;
+        }
+        body["select"] = json!({"where": condition});
+        let call = Call::new(Method::POST, &["bulk", resource, verb]).newer();
+        let call = self.mode.of(forced(call.patience(PIECE_WAIT), force));
+        let (mut outcomes, mut failure) = (Vec::new(), None);
+        for piece in keys.chunks(PIECE_MAX) {
+            let mut left = piece
+                .iter()
+                .map(|key| json!({"key": key, "outcome": "left"}))
+                .collect();
+            if failure.is_none() {
+                failure = send(context, &call, &mut body, &mut left, &mut outcomes)
+                    .await
+                    .err();
+            }
+            outcomes.extend(left);
+        }
+        match failure {
+            Some(error) if outcomes.iter().all(|it| it["outcome"] == "left") => Err(error),
+            failure => self.report(context, outcomes, failure),
+        }
+    }
+
+    fn report(
+        &self,
+        context: &Context,
+        outcomes: Vec<Value>,
+        failure: Option<Error>,
+    ) -> Result<(), Error> {
+        let counts = ["done", "unchanged", "refused", "left"];
+        let [done, unchanged, refused, left] =
+            counts.map(|word| outcomes.iter().filter(|it| it["outcome"] == word).count());
+        for outcome in &outcomes {
+            tell_of_trial(outcome);
+            tell(outcome);
+        }
+        if context.printer.for_programs() {
+            context.printer.list(outcomes, &[])?;
+        } else if !outcomes.is_empty() {
+            let changes = outcomes
+                .iter()
+                .filter_map(|it| it["changes"].as_array())
+                .flatten();
+            context
+                .printer
+                .text(&changes.map(diff::lines).collect::<String>())?;
+            let rows = outcomes.iter().map(|item| {
+                let reason = item["reason"].as_str().map(|reason| format!(": {reason}"));
+                vec![
+                    plain(&item["key"]),
+                    plain(&item["outcome"]) + &reason.unwrap_or_default(),
+                ]
+            });
+            let header = vec!["KEY".to_owned(), "RESULT".to_owned()];
+            context
+                .printer
+                .text(&aligned(std::iter::once(header).chain(rows).collect()))?;
+        }
+        self.mode.remind();
+        let mut summary =
+            format!("{done} done, {unchanged} unchanged, {refused} refused, {left} left");
+        if let Some(error) = failure {
+            summary = format!("{error}\nmuster: {summary}");
+        }
+        if left > 0 {
+            summary += "; run the command again to go on";
+        }
+        match (done + unchanged, refused + left) {
+            (_, 0) => Ok(()),
+            (0, _) => Err(Error::Failed(summary)),
+            _ => Err(Error::PartlyDone(summary)),
+        }
+    }
+}
+
+/// Sends one piece until nothing of it is `left`, or it makes no progress.
+async fn send(
+    context: &Context,
+    call: &Call,
+    body: &mut Value,
+    left: &mut Vec<Value>,
+    outcomes: &mut Vec<Value>,
+) -> Result<(), Error> {
+    let mut in_vain = 0;
+    while !left.is_empty() && in_vain < ATTEMPTS {
+        body["select"]["keys"] = left.iter().map(|item| item["key"].clone()).collect();
+        let answer = context
+            .client
+            .json(call.clone().payload(Payload::Json(body.clone())))
+            .await?;
+        let (still, ended): (Vec<_>, Vec<_>) = items(answer)
+            .into_iter()
+            .partition(|it| it["outcome"] == "left");
+        in_vain = if ended.is_empty() { in_vain + 1 } else { 0 };
+        *left = still;
+        outcomes.extend(ended);
+    }
+    // Without a quorum the other pieces would only wait as long.
+    match left
+        .iter()
+        .any(|it| it["code"] == "unavailable" || it["code"] == "timeout")
+    {
+        true => Err(Error::NoQuorum),
+        false => Ok(()),
+    }
+}

@@ -1,0 +1,174 @@
+//! Supplies what an export leaves out: the values of secrets, and the bytes of artifacts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use muster_api::client::Error as ClientError;
+use muster_storage::model::{HIDDEN, ObjectKind, Sha256};
+use serde_json::{Value, json};
+
+use super::super::files::{self, Written};
+use super::super::output::yaml;
+use super::super::{Context, Error};
+use super::list::search;
+use super::requests::pages;
+use super::upload;
+use super::write::Mode;
+
+/// Local files, by the path of their artifact.
+pub type Sources = BTreeMap<String, PathBuf>;
+
+/// What is to say about artifacts that the cluster does not have.
+#[derive(Default)]
+pub struct Lacking {
+    /// A line for each one that has no source.
+    pub missing: Vec<String>,
+    /// In a dry run: the result for each one that would be uploaded.
+    pub uploads: Vec<Value>,
+}
+
+fn identity(object: &Value) -> Option<(ObjectKind, String)> {
+    let kind: ObjectKind = object["kind"].as_str()?.parse().ok()?;
+    Some((kind, object[kind.key_field()].as_str()?.to_owned()))
+}
+
+/// Puts the secrets of a file where the objects have none. Objects that are not applied now are skipped, so one file
+/// serves for all parts of a site.
+pub fn fill_in(written: &mut Written, path: &Path) -> Result<Sources, Error> {
+    let given = files::secrets(path)?;
+    let objects = written.objects.iter_mut();
+    let mut objects: BTreeMap<_, _> = objects.filter_map(|it| Some((identity(it)?, it))).collect();
+    let (mut sources, mut errors) = (Sources::new(), Vec::new());
+    for (index, secrets) in given.objects.iter().enumerate() {
+        let mut refuse = |field: &str, problem: &str| {
+            errors.push(given.error_at(index, field, &format!("{field}: {problem}")))
+        };
+        let Some((kind, key)) = identity(secrets) else {
+            refuse(
+                "kind",
+                "each entry needs the kind and the key of its object",
+            );
+            continue;
+        };
+        let Some(object) = objects.get_mut(&(kind, key.clone())) else {
+            continue;
+        };
+        let unmarked = format!("the applied files must have `{HIDDEN}` in this place");
+        for (field, value) in secrets.as_object().into_iter().flatten() {
+            match (kind, field.as_str(), value) {
+                // An entry that is not filled in stays missing.
+                (_, "kind", _) | (_, _, Value::Null) => {}
+                _ if field == kind.key_field() => {}
+                (ObjectKind::Artifact, "file", Value::String(file)) => {
+                    sources.insert(key.clone(), path.parent().unwrap_or(path).join(file));
+                }
+                (ObjectKind::User, "password", _) => object[field] = value.clone(),
+                (_, "params", Value::Object(params)) => {
+                    for (name, value) in params.iter().filter(|(_, value)| !value.is_null()) {
+                        match object.get_mut(field).and_then(|it| it.get_mut(name)) {
+                            Some(place) if *place == HIDDEN => *place = value.clone(),
+                            _ => refuse(&format!("params.{name}"), &unmarked),
+                        }
+                    }
+                }
+                _ if object[field] == HIDDEN => object[field] = value.clone(),
+                _ => refuse(field, &unmarked),
+            }
+        }
+    }
+    match errors.is_empty() {
+        true => Ok(sources),
+        false => Err(Error::Usage(files::lines(&errors))),
+    }
+}
+
+/// Uploads the artifacts that the cluster does not have, if they have a source. The others are taken out of
+/// `written`. A path that has other bytes is left to the node, which refuses it: an apply replaces no file.
+pub async fn supply_files(
+    context: &Context,
+    written: &mut Written,
+    sources: &Sources,
+    mode: Mode,
+) -> Result<Lacking, Error> {
+    let artifact = |object: &Value| match identity(object)? {
+        (ObjectKind::Artifact, path) => {
+            Some((path, object["sha256"].as_str()?.parse::<Sha256>().ok()?))
+        }
+        _ => None,
+    };
+    let mut lacking = Lacking::default();
+    if !written
+        .objects
+        .iter()
+        .any(|object| artifact(object).is_some())
+    {
+        return Ok(lacking);
+    }
+    // A search, because a node of 0.2.0 would take the uploads and then refuse the apply.
+    let stored = pages(
+        context,
+        &search("artifacts", None).query("fields", "path"),
+        None,
+    )
+    .await?;
+    let mut stored: BTreeSet<String> = stored
+        .iter()
+        .filter_map(|it| Some(it["path"].as_str()?.to_owned()))
+        .collect();
+    for (index, object) in written.objects.iter().enumerate() {
+        let Some((path, sha256)) = artifact(object).filter(|(path, _)| !stored.contains(path))
+        else {
+            continue;
+        };
+        match sources.get(&path) {
+            Some(_) if mode.dry_run => lacking
+                .uploads
+                .push(json!({"kind": "artifact", "key": path, "created": true,
+                "result": "created", "fields": [], "before": null, "after": object})),
+            Some(file) => {
+                upload::one(context, file, &path, sha256).await?;
+                eprintln!("muster: artifact {path} is uploaded");
+                stored.insert(path);
+            }
+            None => {
+                let advice = format!(
+                    "the file is missing; run `muster artifacts upload FILE --path {path}`, or name it with --secrets"
+                );
+                lacking
+                    .missing
+                    .push(written.error_at(index, "path", &advice));
+            }
+        }
+    }
+    written.retain(|object| artifact(object).is_none_or(|(path, _)| stored.contains(&path)));
+    Ok(lacking)
+}
+
+/// Adds the missing files to a refusal. If secrets are missing, also adds a file for `--secrets` to fill in.
+pub fn with_advice(mut error: Error, missing: &[String]) -> Error {
+    let Error::Api(ClientError::Problem { detail, body, .. }) = &mut error else {
+        return error;
+    };
+    if !missing.is_empty() {
+        *detail += &format!("\nmuster: {}", files::lines(missing));
+    }
+    let mut form: BTreeMap<(&str, &str), Value> = BTreeMap::new();
+    for problem in body["problems"].as_array().into_iter().flatten() {
+        let [kind, key, field, text] = ["kind", "key", "field", "detail"]
+            .map(|name| problem[name].as_str().unwrap_or_default());
+        if text.contains(HIDDEN) || field == "password" && text.ends_with("is missing") {
+            let entry = form
+                .entry((kind, key))
+                .or_insert_with(|| json!({"kind": kind, "name": key}));
+            match field.split_once('.') {
+                Some(("params", name)) => entry["params"][name] = Value::Null,
+                _ => entry[field] = Value::Null,
+            }
+        }
+    }
+    if !form.is_empty() {
+        *detail += "\nmuster: to supply the secrets, fill in this file and add --secrets FILE:\n";
+        *detail += yaml(&form.into_values().collect()).trim_end();
+    }
+    error
+}

@@ -1,0 +1,86 @@
+//! Sets: which objects an apply is responsible for, and which of them it may delete.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+use super::row::RowKey;
+use super::table::{Context, State};
+use crate::command::{Effect, Rejection};
+use crate::{Applied, Machine, ObjectKind, SetName};
+
+impl State {
+    /// What each set has written into each object, by kind and key.
+    pub fn all_applied(&self) -> impl Iterator<Item = &Arc<Applied>> {
+        self.applied.values().flat_map(BTreeMap::values)
+    }
+
+    /// What each set has written into one object.
+    pub fn sets_of<'a>(
+        &'a self,
+        kind: ObjectKind,
+        key: &'a str,
+    ) -> impl Iterator<Item = &'a Arc<Applied>> {
+        let from = (Bound::Included(key), Bound::Unbounded);
+        let rows = self.applied.get(&kind).into_iter();
+        rows.flat_map(move |rows| rows.range::<str, _>(from))
+            .map(|(_, applied)| applied)
+            .take_while(move |applied| applied.key == key)
+    }
+
+    /// Why an object is in use, so that no apply deletes it. Only machines can be.
+    pub fn why_in_use(&self, kind: ObjectKind, key: &str) -> Option<String> {
+        let machine: &Machine = self.get(key).filter(|_| kind == ObjectKind::Machine)?;
+        if self.lock(machine.uuid).is_some() {
+            return Some("it is locked".to_owned());
+        }
+        if self.active_install(machine.uuid).is_some() {
+            return Some("it is being installed".to_owned());
+        }
+        let lease = self.bound_leases(machine).next()?;
+        Some(format!("it holds a lease for {}", lease.address))
+    }
+
+    pub(super) fn prune(
+        &mut self,
+        context: Context<'_>,
+        kind: ObjectKind,
+        key: &str,
+        set: &SetName,
+    ) -> Result<Effect, Rejection> {
+        let is_own = self.sets_of(kind, key).map(|it| &it.set).eq([set]);
+        if !is_own || self.why_in_use(kind, key).is_some() {
+            // This changed after the node had planned the apply. It plans again.
+            let current = self.revision_of(kind, key);
+            return Err(Rejection::Stale { current });
+        }
+        self.delete_object(context, kind, key)
+    }
+
+    pub(super) fn leave_set(&mut self, kind: ObjectKind, key: &str, set: &SetName) {
+        if self.applied(kind, key, set).is_some() {
+            self.put(RowKey::Applied(kind, set.row_key(key)), None);
+        }
+    }
+
+    pub(super) fn leave_all_sets(&mut self, kind: ObjectKind, key: &str) {
+        for applied in self.sets_of(kind, key).cloned().collect::<Vec<_>>() {
+            self.leave_set(kind, key, &applied.set);
+        }
+    }
+
+    pub(super) fn forget_set(&mut self, set: &SetName) -> Result<Effect, Rejection> {
+        let members = self.all_applied().filter(|it| it.set == *set);
+        let members: Vec<_> = members.cloned().collect();
+        if members.is_empty() {
+            return Err(Rejection::NotFound {
+                kind: "set".to_owned(),
+                key: set.to_string(),
+            });
+        }
+        for applied in members {
+            self.leave_set(applied.kind, &applied.key, set);
+        }
+        Ok(Effect::Done)
+    }
+}
