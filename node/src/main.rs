@@ -2,7 +2,6 @@
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
 use muster_node::cli::{self, Cli, Command};
 use muster_node::serve;
 
@@ -14,10 +13,10 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 fn main() -> ExitCode {
     // One provider for TLS in the whole program; an error means that it is installed already.
     let _ = muster_raft::crypto().install_default();
-    let arguments = Cli::parse();
+    let arguments = Cli::read();
     let code = match arguments.command {
         Command::Serve(options) => serve::main(&arguments.connection.data_dir, &options),
-        command => cli::main(&arguments.connection, command),
+        command => cli::main(arguments.connection, command),
     };
     ExitCode::from(code)
 }

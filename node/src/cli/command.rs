@@ -2,12 +2,15 @@
 
 use std::path::PathBuf;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use super::backup::{BackupOptions, RestoreOptions};
 use super::cluster::ClusterCommand;
+use super::completion::CompletionOptions;
 use super::connection::Connection;
+use super::contexts::ContextCommand;
 use super::doctor::DoctorOptions;
+use super::login::LoginOptions;
 use super::offline::NodeCommand;
 use super::resource::kinds::ObjectCommand;
 use super::resource::leases::LeaseVerb;
@@ -35,11 +38,35 @@ pub struct Cli {
     pub command: Command,
 }
 
+impl Cli {
+    /// Reads the arguments of this process. Ends it if they are wrong or ask for help.
+    pub fn read() -> Self {
+        let matches = Self::command().get_matches();
+        let read = Connection::read(&matches).and_then(|connection| {
+            let command = Command::from_arg_matches(&matches)?;
+            Ok(Self {
+                connection,
+                command,
+            })
+        });
+        read.unwrap_or_else(|error| error.format(&mut Self::command()).exit())
+    }
+}
+
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Run a node.
     Serve(Box<ServeOptions>),
+    /// Log in to a cluster, so that later commands go to it.
+    ///
+    /// On first contact the command shows the fingerprint of the cluster's authority, and asks before
+    /// it sends any credentials. Scripts give `--ca-file` or `--fingerprint`. The endpoints, the
+    /// authority and a token become the current context, which `--context` can name.
+    Login(LoginOptions),
+    /// Switch between the sites that you have logged in to.
+    #[command(subcommand)]
+    Context(ContextCommand),
     /// Manage the cluster: its nodes, keys and upgrades.
     #[command(subcommand)]
     Cluster(ClusterCommand),
@@ -133,6 +160,18 @@ pub enum Command {
     /// Show what changed in the cluster.
     #[command(subcommand)]
     Events(EventVerb),
+    /// Print the script with which a shell completes commands, flags and names.
+    ///
+    /// Load it by `source <(muster completion bash)`, `source <(muster completion zsh)` or
+    /// `muster completion fish | source`. The Debian package installs all three.
+    Completion(CompletionOptions),
+    /// Write the man pages.
+    #[command(hide = true)]
+    Manual {
+        /// Write the pages to this directory.
+        #[arg(long)]
+        dir: PathBuf,
+    },
     /// Pause the parent process for a while.
     #[command(hide = true)]
     PauseParent {

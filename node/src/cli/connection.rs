@@ -1,19 +1,27 @@
 //! How commands reach a node and log in.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, FromArgMatches as _};
 use muster_api::client::{Client, Credentials, Error as ClientError, Target};
 
 use super::Error;
+use super::contexts::choice::Chosen;
+use super::contexts::store::Site;
 use super::duration::duration;
 use super::output::Format;
 
 /// How to reach a node and log in, and how to print answers.
 #[derive(Clone, Debug, Args)]
 pub struct Connection {
+    /// Use this context of `muster login`, or `local` for the node on this host [default: the current
+    /// context, unless an endpoint, a socket or a data directory is given].
+    #[arg(long, global = true, value_name = "NAME", env = "MUSTER_CONTEXT")]
+    pub context: Option<String>,
     /// Use this data directory. `serve` keeps the node's data in it, and other commands reach the
     /// node on this host through a socket in it.
     #[arg(
@@ -82,17 +90,50 @@ pub struct Connection {
         default_value = "table"
     )]
     pub output: Format,
+    /// The context that the fields were filled from.
+    #[arg(skip)]
+    pub(super) chosen: Option<Chosen>,
+    /// How the arguments were given, by their ids.
+    #[arg(skip)]
+    sources: BTreeMap<String, ValueSource>,
 }
 
 impl Connection {
+    /// Reads the flags and variables, and notes which of them were given.
+    pub(super) fn read(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let sources = matches.ids().filter_map(|id| {
+            let source = matches.value_source(id.as_str())?;
+            let mut values = matches.try_get_raw(id.as_str()).ok()??;
+            let has_value = values.any(|value| !value.to_string_lossy().trim().is_empty());
+            (has_value && source != ValueSource::DefaultValue).then(|| (id.to_string(), source))
+        });
+        Ok(Self {
+            sources: sources.collect(),
+            ..Self::from_arg_matches(matches)?.without_empty_values()
+        })
+    }
+
+    /// Whether an argument was given by its flag or by its variable, if at all.
+    pub(super) fn source(&self, id: &str) -> Option<ValueSource> {
+        self.sources.get(id).copied()
+    }
+
+    /// Whose password is meant: the user that is given, or else the last one at this site.
+    pub(super) fn user_at<'a>(&'a self, site: Option<&'a Site>) -> &'a str {
+        let last = site.and_then(|site| site.user.as_deref());
+        last.filter(|_| self.source("username").is_none())
+            .unwrap_or(&self.username)
+    }
+
     /// The same without empty values: an environment variable that is set but empty counts as not set.
-    pub(super) fn without_empty_values(&self) -> Self {
+    fn without_empty_values(&self) -> Self {
         let text = |text: &Option<String>| text.clone().filter(|text| !text.trim().is_empty());
         let path =
             |path: &Option<PathBuf>| path.clone().filter(|path| !path.as_os_str().is_empty());
         let endpoint = self.endpoint.iter().map(|endpoint| endpoint.trim());
         let endpoint = endpoint.filter(|endpoint| !endpoint.is_empty());
         Self {
+            context: text(&self.context),
             socket: path(&self.socket),
             endpoint: endpoint.map(str::to_owned).collect(),
             ca_file: path(&self.ca_file),
@@ -124,15 +165,19 @@ impl Connection {
                 ca_pem: self.ca_file.as_ref().map(read).transpose()?,
             }
         };
-        let credentials = match (&self.token, &self.password) {
+        Ok(Client::new(target, self.credentials(), self.timeout)?)
+    }
+
+    /// The token, or else the password.
+    pub(super) fn credentials(&self) -> Option<Credentials> {
+        match (&self.token, &self.password) {
             (Some(token), _) => Some(Credentials::Token(token.clone())),
             (None, Some(password)) => Some(Credentials::Password {
                 username: self.username.clone(),
                 password: password.clone(),
             }),
             (None, None) => None,
-        };
-        Ok(Client::new(target, credentials, self.timeout)?)
+        }
     }
 }
 

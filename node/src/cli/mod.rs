@@ -3,14 +3,18 @@
 mod backup;
 mod cluster;
 mod command;
+mod completion;
 mod confirm;
 mod connection;
+mod contexts;
 mod doctor;
 mod drill;
 mod duration;
 mod explain;
 mod fields;
 mod files;
+mod login;
+mod manual;
 mod offline;
 mod output;
 mod recover;
@@ -96,16 +100,15 @@ impl Error {
 }
 
 /// Runs a command; the exit code.
-pub fn main(connection: &Connection, command: Command) -> u8 {
-    let connection = &connection.without_empty_values();
+pub fn main(mut connection: Connection, command: Command) -> u8 {
     let is_diff = matches!(command, Command::Diff(_));
-    match execute(connection, command) {
+    match execute(&mut connection, command) {
         Ok(()) => 0,
         Err(Error::Differs) => 1,
         // The reader of our output has closed it, as `head` does. That is no error.
         Err(Error::Output(error)) if error.kind() == io::ErrorKind::BrokenPipe => u8::from(is_diff),
         Err(error) => {
-            eprintln!("muster: {}", error_text(&error, connection));
+            eprintln!("muster: {}", error_text(&error, &connection));
             // For `diff`, 1 says that something differs.
             error.exit_code().max(1 + u8::from(is_diff))
         }
@@ -115,6 +118,9 @@ pub fn main(connection: &Connection, command: Command) -> u8 {
 /// The text of an error on a terminal. If the login failed, it names flags and commands, where the
 /// API names headers.
 fn error_text(error: &Error, connection: &Connection) -> String {
+    if let Some(text) = connection.chosen.as_ref().and_then(|it| it.explain(error)) {
+        return text;
+    }
     let Error::Api(ClientError::Problem {
         status: 401,
         detail,
@@ -138,13 +144,15 @@ fn error_text(error: &Error, connection: &Connection) -> String {
         }
         (None, None) => {
             "you are not logged in: give --token or --password, or set MUSTER_TOKEN or \
-                         MUSTER_PASSWORD; `muster users token NAME` on a node prints a token"
+             MUSTER_PASSWORD; `muster users token NAME` on a node prints a token. Or run \
+             `muster login URL` once, and give no endpoint after that"
                 .to_owned()
         }
     }
 }
 
-fn execute(connection: &Connection, command: Command) -> Result<(), Error> {
+/// Leaves in `connection` what was really used, for [`error_text`].
+fn execute(connection: &mut Connection, command: Command) -> Result<(), Error> {
     let printer = Printer::new(connection.output);
     match command {
         Command::Node(command) => return offline::run(printer, &connection.data_dir, &command),
@@ -162,11 +170,16 @@ fn execute(connection: &Connection, command: Command) -> Result<(), Error> {
         }
         Command::RenderWorker => return Ok(muster_api::template::work()?),
         Command::Reference { dir } => return Ok(reference::write(&dir)?),
+        Command::Manual { dir } => return Ok(manual::write(&dir)?),
+        Command::Completion(options) => return completion::run(printer, &options),
+        Command::Context(command) => return contexts::run(printer, connection, &command),
+        Command::Login(options) => {
+            return runtime()?.block_on(login::run(printer, connection, &options));
+        }
         _ => {}
     }
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
+    *connection = contexts::choice::resolve(connection)?;
+    let runtime = runtime()?;
     let context = Context {
         client: connection.client()?,
         printer,
@@ -181,6 +194,12 @@ fn execute(connection: &Connection, command: Command) -> Result<(), Error> {
         }
         command => runtime.block_on(online(&context, command)),
     }
+}
+
+fn runtime() -> io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
 }
 
 /// Makes new files readable only by their owner, as `muster serve` does.
@@ -233,6 +252,10 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Events(verb) => resource::run_events(context, verb).await,
         Command::Backup(options) => backup::make(context, &options).await,
         Command::Serve(_)
+        | Command::Login(_)
+        | Command::Context(_)
+        | Command::Completion(_)
+        | Command::Manual { .. }
         | Command::Doctor(_)
         | Command::Explain { .. }
         | Command::Support(_)

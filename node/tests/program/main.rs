@@ -6,8 +6,11 @@ mod process;
 
 mod apply;
 mod backup;
+mod completion;
+mod contexts;
 mod diff;
 mod doctor;
+mod explain;
 mod files;
 mod login;
 mod offered;

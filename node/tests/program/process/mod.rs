@@ -1,6 +1,8 @@
 //! The program as processes.
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used)]
 
+pub mod workstation;
+
 use std::fs::{self, File};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
@@ -41,6 +43,7 @@ pub fn muster() -> Command {
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("MUSTER_")) {
         command.env_remove(name);
     }
+    command.env("MUSTER_CONTEXT", "local");
     command
 }
 

@@ -1,0 +1,88 @@
+//! Asks the cluster for the keys that begin with some letters. A person waits, so it gives up soon and silently.
+
+use std::time::Duration;
+
+use futures::future::select_ok;
+use muster_api::client::{Call, Client, Error as ClientError};
+use muster_api::query::{Resource, quoted};
+use reqwest::Method;
+use serde_json::Value;
+
+use crate::cli::Connection;
+use crate::cli::contexts::choice;
+
+/// How long a press of Tab may wait for the cluster.
+const WAIT: Duration = Duration::from_millis(1500);
+
+/// How many keys are read. Nobody looks through more.
+const KEYS_MAX: usize = 1000;
+
+/// The keys with a prefix, or nothing if no node answers.
+pub fn keys(connection: &Connection, resource: Resource, prefix: &str) -> Option<Vec<String>> {
+    let runtime = crate::cli::runtime().ok()?;
+    // All nodes at once: there is no time to wait for a dead one.
+    let nodes = choice::resolve(connection).ok()?.client().ok()?.each();
+    let asked = nodes
+        .iter()
+        .map(|node| Box::pin(page(node, resource, prefix)));
+    let page = runtime.block_on(async {
+        Some(
+            tokio::time::timeout(WAIT, select_ok(asked))
+                .await
+                .ok()?
+                .ok()?
+                .0,
+        )
+    });
+    // A lookup of a host name may still hang.
+    runtime.shutdown_background();
+    let page = page?;
+    let items = page.get("items")?.as_array()?.iter();
+    let keys = items.filter_map(|item| item.get(key_field(resource))?.as_str());
+    let mut keys: Vec<String> = keys.map(str::to_owned).collect();
+    // The shell would fill in what these keys have in common, although later keys differ.
+    let has_more = page.get("next").is_some_and(|next| !next.is_null());
+    if has_more && keys.last().is_some_and(|last| last.starts_with(prefix)) {
+        keys.push(prefix.to_owned());
+    }
+    Some(keys)
+}
+
+async fn page(node: &Client, resource: Resource, prefix: &str) -> Result<Value, ClientError> {
+    let (plural, key) = (resource.plural(), key_field(resource));
+    let get = |path: &[&str]| {
+        Call::new(Method::GET, path)
+            .once()
+            .query("limit", KEYS_MAX.to_string())
+    };
+    let search = get(&["search", plural])
+        .query("where", format!("{key}~{}", quoted(&format!("{prefix}*"))))
+        .query("fields", key);
+    match node.json(search).await {
+        // Nodes of 0.2.0 cannot search, but lists that are sorted as text can begin just before the prefix.
+        Err(ClientError::Problem { status: 404, .. }) => {
+            let list = get(&[plural]);
+            match just_before(prefix).filter(|_| key != "address" && resource != Resource::Nodes) {
+                Some(after) => node.json(list.query("after", after)).await,
+                None => node.json(list).await,
+            }
+        }
+        answer => answer,
+    }
+}
+
+fn key_field(resource: Resource) -> &'static str {
+    match resource {
+        Resource::Objects(kind) => kind.key_field(),
+        Resource::Leases => "address",
+        Resource::Nodes => "name",
+    }
+}
+
+/// A text that is sorted after all keys that come before the prefix.
+fn just_before(prefix: &str) -> Option<String> {
+    let mut text = prefix.to_owned();
+    let lower = char::from_u32(u32::from(text.pop()?).checked_sub(1)?)?;
+    text.extend([lower, char::MAX]);
+    Some(text)
+}
