@@ -101,7 +101,7 @@ documented() {
 }
 
 ready() { on "$1" 'muster cluster status >/dev/null'; }
-voters() { on "$1" 'muster cluster status -o json' | grep -cE '"role": "(leader|voter)"'; }
+voters() { on "$1" 'MUSTER_CONTEXT=local muster cluster status -o json' | grep -cE '"role": "(leader|voter)"'; }
 pid() { on "$1" 'systemctl show --property MainPID --value muster'; }
 property() { on "$1" "systemctl show --property $2 --value muster"; }
 
@@ -129,6 +129,26 @@ check_files() {
     on "$1" 'systemd-analyze verify muster.service' || fail "the unit is not right"
     on "$1" 'systemd-analyze security --offline=true --threshold=20 muster.service >/dev/null' ||
         fail "the unit lets the service do more than before"
+}
+
+check_help() {
+    local file
+    for file in bash-completion/completions/muster zsh/vendor-completions/_muster \
+        fish/vendor_completions.d/muster.fish man/man1/muster{,-login,-machines-list}.1.gz; do
+        equal "$file" "$(on "$1" "stat -c %a:%U:%G /usr/share/$file")" 644:root:root
+    done
+    equal "the completion of nodes" "$(on "$1" '. /usr/share/bash-completion/completions/muster
+        COMP_LINE="muster nodes get n" COMP_POINT=18 _muster muster n
+        echo "${COMPREPLY[*]}"')" "node1 node2 node3"
+    say "completion and man pages are installed"
+}
+
+# log_in_elsewhere NODE: gives root a current context that does not work.
+log_in_elsewhere() {
+    on "$1" 'mkdir -p .config/muster && cat >.config/muster/contexts.yaml' <<'CONTEXTS'
+current: elsewhere
+contexts: {elsewhere: {endpoints: ["https://127.0.0.1:1"], token: none}}
+CONTEXTS
 }
 
 check_process() {
@@ -179,7 +199,13 @@ inside() {
     say "three nodes, with the capabilities of the unit alone"
 
     upgrade
+    check_help node1
+    # The package and the playbook must talk to the node on each host all the same.
+    for node in 1 2 3; do log_in_elsewhere "node$node"; done
+    ! ready node1 2>/dev/null || fail "the context of root is not used"
+    take node1 || fail "an upgrade while root has a context"
     play
+    for node in 1 2 3; do on "node$node" 'muster context remove elsewhere' >/dev/null; done
     boot
     hang
     purge
@@ -238,7 +264,8 @@ play() {
             --extra-vars "version=$new package=$(echo "$work/new"/*.deb)" >"$work/said" 2>&1 </dev/null ||
             fail "the playbook"
         until_so "a cluster of three voters" eval "[ \$(voters node1) = 3 ]"
-        equal "versions" "$(on node1 "muster cluster status -o json" | grep -o '"version": "[^"]*"' | sort | uniq -c | xargs)" \
+        equal "versions" "$(on node1 "muster --context local cluster status -o json" |
+            grep -o '"version": "[^"]*"' | sort | uniq -c | xargs)" \
             "3 version: $new"
     done
     grep -q 'changed=0 ' "$work/said" || fail "the playbook changes something when all is done"

@@ -9,6 +9,9 @@
   hosts: muster
   gather_facts: false
   become: true
+  # Talk to the node on each host, even if root has logged in to another site there.
+  environment: &local_node
+    MUSTER_CONTEXT: local
   tasks:
     - name: Look at the upgrade
       ansible.builtin.command:
@@ -28,6 +31,7 @@
   hosts: muster_left
   gather_facts: false
   become: true
+  environment: *local_node
   serial: 1
   any_errors_fatal: true
   vars:
