@@ -1,4 +1,4 @@
-//! Ends requests whose body arrives too slowly.
+//! Ends requests whose body arrives too slowly, and connections whose last body was not read.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::Request;
-use axum::http::header;
+use axum::http::{Version, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use hyper::body::{Frame, SizeHint};
@@ -24,25 +24,35 @@ pub async fn keep(request: Request, next: Next) -> Response {
     if request.body().is_end_stream() {
         return next.run(request).await;
     }
-    let given_up = Arc::new(AtomicBool::new(false));
-    let paced = |body| Body::new(Paced::new(body, Arc::clone(&given_up)));
+    let version = request.version();
+    let ending = Arc::new(Ending::default());
+    let paced = |body| Body::new(Paced::new(body, Arc::clone(&ending)));
     let response = next.run(request.map(paced)).await;
-    if !given_up.load(Ordering::Relaxed) {
-        return response;
+    let closing = [(header::CONNECTION, "close")];
+    if !ending.given_up.load(Ordering::Relaxed) {
+        // An unread body can end the connection. Say so, or the client loses its next request (RFC 9112 §9.6).
+        let closes = version == Version::HTTP_11 && !ending.read.load(Ordering::Relaxed);
+        return (closes.then_some(closing), response).into_response();
     }
     let (octets, time) = PACE;
     let detail = format!(
         "the body arrives too slowly: less than {octets} bytes came in {} seconds",
         time.as_secs()
     );
-    let closing = [(header::CONNECTION, "close")];
     (closing, Problem::new("too_slow", detail)).into_response()
+}
+
+/// What became of a body.
+#[derive(Default)]
+struct Ending {
+    read: AtomicBool,
+    given_up: AtomicBool,
 }
 
 /// A body that ends with an error when it is too slow. Time that its reader takes does not count.
 struct Paced {
     body: Body,
-    given_up: Arc<AtomicBool>,
+    ending: Arc<Ending>,
     /// Bytes that must arrive in the remaining time.
     owed: u64,
     left: Duration,
@@ -51,11 +61,11 @@ struct Paced {
 }
 
 impl Paced {
-    fn new(body: Body, given_up: Arc<AtomicBool>) -> Self {
+    fn new(body: Body, ending: Arc<Ending>) -> Self {
         let (owed, left) = PACE;
         Self {
             body,
-            given_up,
+            ending,
             owed,
             left,
             waiting: None,
@@ -77,10 +87,13 @@ impl HttpBody for Paced {
             let begin = || (Instant::now(), Box::pin(sleep(left)));
             let (_, until) = this.waiting.get_or_insert_with(begin);
             return until.as_mut().poll(context).map(|()| {
-                this.given_up.store(true, Ordering::Relaxed);
+                this.ending.given_up.store(true, Ordering::Relaxed);
                 Some(Err(axum::Error::new("the body arrives too slowly")))
             });
         };
+        if frame.is_none() || this.body.is_end_stream() {
+            this.ending.read.store(true, Ordering::Relaxed);
+        }
         if let Some((since, _)) = this.waiting.take() {
             this.left = this.left.saturating_sub(since.elapsed());
         }
