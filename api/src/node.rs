@@ -6,6 +6,7 @@ use futures::future::BoxFuture;
 use muster_raft::Error;
 use muster_storage::command::DhcpClient;
 use muster_storage::{Mac, NodeId, Timestamp};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -40,7 +41,7 @@ pub enum Question {
 }
 
 /// How a node fails on order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "failure", deny_unknown_fields)]
 pub enum Failure {
     /// Its process ends at once, by SIGKILL.

@@ -5,6 +5,8 @@ use serde_json::Value;
 
 use crate::input::{Form, shapes};
 use crate::nearest::advice;
+use crate::rest::openapi::records::searchable;
+use crate::rest::openapi::types::Type;
 
 /// Fields of a machine that follow from its leases, its install and its timeline. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
@@ -19,17 +21,6 @@ pub const DERIVED: [(&str, &str); 3] = [
         "When it last booted, reported or was given a lease",
     ),
 ];
-
-const OF_RECORDS: &str = "kind revision created_at updated_at";
-const OF_LEASES: &str = "address subnet mac client_id hostname machine state bound_at promised_until expires_at \
-                         held_until free node rule";
-const OF_NODES: &str = "id name address peer_port api_port boot_port version min_schema max_schema identifiers role \
-                        applied_revision lag last_contact_ms live fault draining transfers";
-const OF_INSTALLS: &str = "machine uuid order bootenv phase attempt attempts started ordered_at ordered_by served_at \
-                           served_by ended_at why";
-const OF_LOCKS: &str = "machine uuid reason at by";
-const PHASES: &str = "armed open installed failed cancelled";
-const LEASE_STATES: &str = "bound released declined expired";
 
 /// What a list has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,6 +52,15 @@ impl Resource {
         }
     }
 
+    /// The field that has the key of an item.
+    pub fn key_field(self) -> &'static str {
+        match self {
+            Self::Objects(kind) => kind.key_field(),
+            Self::Leases => "address",
+            Self::Nodes => "name",
+        }
+    }
+
     /// The word in paths and commands.
     pub fn plural(self) -> &'static str {
         match self {
@@ -68,20 +68,6 @@ impl Resource {
             Self::Leases => "leases",
             Self::Nodes => "nodes",
         }
-    }
-
-    /// The fields that nobody writes.
-    fn added(self) -> Vec<&'static str> {
-        let own = match self {
-            Self::MACHINES => "available problems install locked",
-            Self::Objects(ObjectKind::Artifact) => "available problems holders missing",
-            Self::Objects(_) => "available problems",
-            Self::Leases => OF_LEASES,
-            Self::Nodes => OF_NODES,
-        };
-        let derived = DERIVED.iter().filter(|_| self == Self::MACHINES);
-        let names = own.split(' ').chain(OF_RECORDS.split(' '));
-        names.chain(derived.map(|(name, _)| *name)).collect()
     }
 }
 
@@ -114,7 +100,7 @@ impl Field {
             _ => &[],
         };
         let written = written.iter().filter(|(name, _)| name != "password");
-        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
+        let added = searchable(resource);
         let choices = if let Some((_, shape)) = written.clone().find(|(name, _)| name == top) {
             let inside = names.try_fold(&shape.form, |form, name| {
                 enter(form, name).map_err(|known| unknown(name, &known))
@@ -123,28 +109,21 @@ impl Field {
                 Form::Word(choices) => choices.clone(),
                 _ => Vec::new(),
             }
-        } else if resource.added().contains(&top) {
-            let inner: Vec<&str> = match top {
-                "install" => OF_INSTALLS.split(' ').collect(),
-                "locked" => OF_LOCKS.split(' ').collect(),
-                _ => Vec::new(),
-            };
-            if let Some((_, rest)) = path
-                .split_once('.')
-                .filter(|(_, rest)| !inner.contains(rest))
-            {
-                return Err(unknown(rest, &inner));
-            }
-            match path {
-                "phase" | "install.phase" => words(PHASES),
-                "state" => words(LEASE_STATES),
+        } else if let Some((_, holds, _)) = added.iter().find(|(name, ..)| *name == top) {
+            let inside = names.try_fold(*holds, |holds, name| {
+                enter_added(holds, name).map_err(|known| unknown(name, &known))
+            });
+            match inside?.present() {
+                Type::Word(words) => words.iter().map(ToString::to_string).collect(),
                 _ => Vec::new(),
             }
         } else {
             let known = written.map(|(name, _)| name.as_str());
             return Err(unknown(
                 top,
-                &known.chain(resource.added()).collect::<Vec<_>>(),
+                &known
+                    .chain(added.iter().map(|(name, ..)| *name))
+                    .collect::<Vec<_>>(),
             ));
         };
         let path = path.to_owned();
@@ -177,6 +156,17 @@ fn enter<'a>(form: &'a Form, name: &str) -> Result<&'a Form, Vec<&'a str>> {
         Form::Any => Ok(form),
         Form::Text | Form::Number | Form::Bool | Form::Word(_) => Err(Vec::new()),
     }
+}
+
+/// As [`enter`], for a field that nobody writes.
+fn enter_added(holds: Type, name: &str) -> Result<Type, Vec<&'static str>> {
+    let Type::Of(record) = holds.present() else {
+        return Err(Vec::new());
+    };
+    let found = record.members().find(|(known, ..)| *known == name);
+    found
+        .map(|(_, inner, _)| *inner)
+        .ok_or_else(|| record.members().map(|(known, ..)| *known).collect())
 }
 
 /// The value at a path, or null. A path through a list gives a list, unless it has the number of one item.

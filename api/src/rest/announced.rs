@@ -12,6 +12,7 @@ use axum::http::{Method, StatusCode};
 use muster_raft::UPLOAD_KEPT;
 use muster_storage::model::{Sha256, Token};
 use muster_storage::{Actor, Command};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use sha2::Digest as _;
 
@@ -86,16 +87,21 @@ pub async fn keep_going<'a>(
     Ok(())
 }
 
-#[derive(Deserialize)]
+/// Uploads that will follow.
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Announced {
+pub struct Announced {
+    /// The files.
     files: Vec<File>,
 }
 
-#[derive(Deserialize)]
+/// A file to upload.
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct File {
+    /// The path of its artifact.
     path: String,
+    /// Its length in bytes.
     size: u64,
 }
 

@@ -76,9 +76,11 @@ async fn render(
     rendered(&app, job).await
 }
 
+/// A draft of a template.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Contents {
+pub struct Contents {
+    /// The text to render in place of the stored one.
     contents: String,
 }
 

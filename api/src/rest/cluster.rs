@@ -58,9 +58,12 @@ async fn status(State(app): State<Shared>) -> axum::Json<Value> {
     }))
 }
 
+/// An order for a join token.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct NewJoinToken {
+pub struct NewJoinToken {
+    /// How long it is valid, in seconds.
+    #[schemars(range(min = 1, max = TTL_SECS_MAX))]
     ttl_secs: u64,
 }
 
@@ -96,9 +99,11 @@ async fn revoke_join_tokens(
     Ok(DONE)
 }
 
+/// The node that an order is for.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Which {
+pub struct Which {
+    /// Its name or id.
     #[serde(default)]
     node: Option<String>,
 }
@@ -116,10 +121,13 @@ async fn transfer(
     Ok(DONE)
 }
 
+/// Which node takes the place of which.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Replacement {
+pub struct Replacement {
+    /// The node to remove.
     dead: String,
+    /// The node that takes its place.
     new: String,
 }
 
@@ -213,9 +221,10 @@ async fn finalize(
     Ok(axum::Json(json!({"schema": schema})))
 }
 
+/// An empty object.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Nothing {}
+pub struct Nothing {}
 
 /// The certificate of the cluster's authority. It is no secret, and a client needs it before it can log in.
 pub async fn authority(State(app): State<Shared>) -> Result<Response, Problem> {

@@ -43,10 +43,13 @@ fn object(app: &App, key: &str) -> Result<(Uuid, (ObjectKind, String)), Problem>
     })
 }
 
+/// An order to install a machine.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Order {
+pub struct Order {
+    /// The bootenv that installs it.
     bootenv: String,
+    /// How many times it may boot the installer. Default: the setting `install_attempts`.
     attempts: Option<u32>,
 }
 
@@ -107,9 +110,11 @@ async fn cancel(
     Ok(DONE)
 }
 
+/// An order to lock a machine.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Why {
+pub struct Why {
+    /// Why it is locked, for people.
     #[serde(default)]
     reason: String,
 }

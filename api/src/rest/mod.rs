@@ -27,8 +27,9 @@ mod named;
 mod negotiate;
 mod nodes;
 mod objects;
-mod openapi;
+pub(crate) mod openapi;
 mod pace;
+mod page;
 mod patch;
 mod problems;
 mod routes;
@@ -56,7 +57,7 @@ pub(crate) use backup::BACKUPS_MAX;
 pub use body::{BODY_MAX, JSON_PATCH};
 pub use bulk::PIECE_MAX;
 pub use bundle::DELETIONS_DEFAULT;
-pub use openapi::document as openapi_document;
+pub use openapi::{document as openapi_document, resource_schema, routes};
 pub use search::{PAGE_DEFAULT, PAGE_MAX};
 pub use watch::event_kind;
 
@@ -135,6 +136,7 @@ pub fn router(app: Shared) -> Router {
         .route("/readyz", get(health::readyz))
         .route("/ca.pem", get(cluster::authority))
         .route("/openapi.json", get(openapi::get))
+        .merge(page::router())
         .merge(guarded)
         .layer(middleware::from_fn(pace::keep))
         .layer(middleware::from_fn_with_state(

@@ -1,189 +1,127 @@
-//! The OpenAPI description, generated from the table of routes.
+//! The OpenAPI document. It is generated from the table of routes, the kinds of objects and the types of requests.
+//!
+//! `make test-api` checks the answers of a real node against it.
 
-use axum::Json;
+mod answers;
+mod components;
+mod kinds;
+mod operations;
+mod parameters;
+pub(crate) mod records;
+mod requests;
+mod responses;
+pub(crate) mod types;
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use axum::http::header;
+use axum::response::IntoResponse;
 use muster_storage::model::ObjectKind;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use super::routes::{Form, ROOT, Route, TABLE};
-use crate::input::PASSWORD;
+use super::routes::{ROOT, Route, TABLE};
 use crate::rights::Who;
+use components::Components;
+use operations::Operation;
 
-/// Headers that many requests take: name, whether only writes of one object take it, and what it is for.
-const HEADERS: &[(&str, bool, &str)] = &[
+pub use kinds::schema as resource_schema;
+
+const INTRODUCTION: &str = "Muster provisions bare-metal servers. Any node of the cluster takes any request.\n\n\
+    Sign in with a user and a password, or with a token. Bodies are JSON or YAML, as `Content-Type` and `Accept` \
+    say, and may be packed with gzip. Each refusal is a `Problem` with a stable `code`. Later versions may add \
+    fields to answers.\n\n\
+    To see what a write would change without making it, put `/dry-run` after `/api/v1` in its path.";
+
+/// The tags besides those of the kinds.
+const TAGS: &[(&str, &str)] = &[
+    ("cluster", "status, membership, upgrades and backups"),
+    ("events", "changes, as streams or as history"),
+    ("leases", "addresses that DHCP has given to clients"),
+    ("nodes", "the members of the cluster"),
     (
-        "If-Match",
-        true,
-        "Write only if the object has one of these ETags",
+        "service",
+        "health, metrics and what a client needs before it signs in",
     ),
     (
-        "Idempotency-Key",
-        false,
-        "A write that is sent again with the same key within a day is applied only once",
+        "sets",
+        "many objects in one write, and who answers for them",
+    ),
+    (
+        "uploads",
+        "uploads that can be resumed, by the protocol of tus.io",
     ),
 ];
 
-pub async fn get() -> Json<Value> {
-    Json(document())
+pub async fn get() -> impl IntoResponse {
+    static TEXT: LazyLock<String> = LazyLock::new(|| document().to_string());
+    ([(header::CONTENT_TYPE, "application/json")], TEXT.as_str())
 }
 
 /// The OpenAPI document.
 pub fn document() -> Value {
-    let mut paths = Map::new();
+    let mut components = Components::new();
+    answers::define(&mut components);
+    kinds::define(&mut components);
+    let mut paths = json!({});
     for (path, methods) in TABLE.iter() {
-        let methods = methods.iter().map(|(method, route)| {
-            let operation = operation(method, path, route);
-            ((*method).to_owned(), operation)
-        });
-        paths.insert(format!("{ROOT}{path}"), Value::Object(methods.collect()));
+        for (method, route) in methods {
+            if let Some(operation) = operations::describe(method, path) {
+                paths[format!("{ROOT}{path}")][method] = render(&mut components, route, &operation);
+            }
+        }
     }
+    for (summary, operation) in operations::outside() {
+        let mut rendered = json!({
+            "operationId": operation.id,
+            "summary": summary,
+            "tags": ["service"],
+            "responses": responses::all(&mut components, &operation, BTreeSet::new()),
+        });
+        if !operation.refusals.contains(&401) {
+            rendered["security"] = json!([]);
+        }
+        paths[operation.path][operation.method] = rendered;
+    }
+    let of_kinds = ObjectKind::ALL.map(|kind| (kind.plural(), kind.summary()));
+    let tags = BTreeSet::from_iter(of_kinds.iter().chain(TAGS)).into_iter();
+    let tags =
+        tags.map(|(name, about)| json!({"name": name, "description": types::capitalized(about)}));
     json!({
         "openapi": "3.1.0",
-        "info": {"title": "Muster", "version": env!("CARGO_PKG_VERSION")},
+        "info": {"title": "Muster", "version": env!("CARGO_PKG_VERSION"), "description": INTRODUCTION},
         "servers": [{"url": "/"}],
         "security": [{"basic": []}, {"bearer": []}],
-        "components": {"securitySchemes": {
-            "basic": {"type": "http", "scheme": "basic"},
-            "bearer": {"type": "http", "scheme": "bearer"},
-        }, "schemas": schemas()},
+        "tags": Value::from_iter(tags),
         "paths": paths,
+        "components": components.into_value(),
     })
 }
 
-/// The schemas of all kinds of objects: as they are written, and as they are read.
-fn schemas() -> Map<String, Value> {
-    let both = ObjectKind::ALL.into_iter().flat_map(|kind| {
-        let mut written = kind.schema().to_value();
-        if let Some(Value::Array(required)) = written.get_mut("required") {
-            // Without a password, a user keeps the stored one.
-            required.retain(|name| name != PASSWORD);
-        }
-        let mut read = written.clone();
-        if let Some(fields) = written.get_mut("properties").and_then(Value::as_object_mut) {
-            fields.extend(
-                added()
-                    .into_iter()
-                    .filter(|(name, _)| name == "kind" || name == "revision"),
-            );
-        }
-        if let Some(fields) = read.as_object_mut() {
-            fields.remove("additionalProperties");
-        }
-        if let Some(fields) = read.get_mut("properties").and_then(Value::as_object_mut) {
-            fields.retain(|_, field| field.get("writeOnly").is_none());
-            fields.extend(added());
-        }
-        [(written_name(kind), written), (kind.to_string(), read)]
-    });
-    both.collect()
-}
-
-/// The fields that the cluster adds to each object.
-fn added() -> Map<String, Value> {
-    let time = |what: &str| json!({"type": "string", "format": "date-time", "description": what});
-    let fields = [
-        (
-            "kind",
-            json!({"type": "string", "description": "The kind of the object"}),
-        ),
-        (
-            "revision",
-            json!({"type": "integer", "description": "Revision of the last change. Send it back to write only \
-                if the object is unchanged"}),
-        ),
-        ("created_at", time("When the object was created")),
-        ("updated_at", time("When the object last changed")),
-        (
-            "available",
-            json!({"type": "boolean", "description": "Whether the object works now"}),
-        ),
-        (
-            "problems",
-            json!({"type": "array", "items": {"type": "string"}, "description": "Why it does not"}),
-        ),
-    ];
-    fields
-        .into_iter()
-        .map(|(name, field)| (name.to_owned(), field))
-        .collect()
-}
-
-fn written_name(kind: ObjectKind) -> String {
-    format!("{kind}_written")
-}
-
-fn content(name: &str) -> Value {
-    json!({"application/json": {"schema": {"$ref": format!("#/components/schemas/{name}")}}})
-}
-
-fn operation(method: &str, path: &str, route: &Route) -> Value {
-    let keys = path
-        .split('/')
-        .filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'))
-        .map(|name| json!({"name": name, "in": "path", "required": true, "schema": {"type": "string"}}));
-    let query = route.parameters().map(|parameter| {
-        json!({"name": parameter.name, "in": "query", "description": parameter.summary,
-            "schema": schema(parameter.value)})
-    });
-    let headers = HEADERS
-        .iter()
-        .filter(|(_, one, _)| method != "get" && (route.conditional || !one))
-        .map(|(name, _, summary)| {
-            json!({"name": name, "in": "header", "description": summary, "schema": {"type": "string"}})
-        });
-    let parameters: Vec<Value> = keys.chain(query).chain(headers).collect();
+fn render(components: &mut Components, route: &Route, operation: &Operation) -> Value {
     let who = match route.who {
         Who::Everyone => "",
         Who::Owner => ". Only for the user itself and `admin`",
         Who::Admin => ". Only for `admin`",
     };
-    let mut operation = json!({
+    let mut rendered = json!({
+        "operationId": operation.id,
         "summary": format!("{}{who}", route.summary),
-        "parameters": parameters,
-        "responses": {
-            "2XX": {"description": "Done"},
-            "default": {
-                "description": "A problem (RFC 9457)",
-                "content": {"application/problem+json": {"schema": {"type": "object"}}},
-            },
-        },
+        "tags": [operation.tag()],
+        "parameters": parameters::all(components, route, operation),
+        "responses": responses::all(components, operation, responses::usual_refusals(route, operation)),
     });
-    if let Some(kind) = route.object {
-        let is_list = method == "get" && !path.ends_with("{key}");
-        match method {
-            "post" | "put" => {
-                let content = content(&written_name(kind));
-                operation["requestBody"] = json!({"required": true, "content": content});
-            }
-            "patch" => {
-                // Any of the fields.
-                let content =
-                    json!({"application/merge-patch+json": {"schema": {"type": "object"}}});
-                operation["requestBody"] = json!({"required": true, "content": content});
-            }
-            _ => {}
-        }
-        if method != "delete" && !is_list {
-            operation["responses"]["2XX"]["content"] = content(kind.singular());
-        }
-        if is_list {
-            let one = json!({"$ref": format!("#/components/schemas/{kind}")});
-            let page = json!({"type": "object", "properties": {
-                "items": {"type": "array", "items": one},
-                "next": {"type": ["string", "null"], "description": "The key for `after` on the next page"},
-                "revision": {"type": "integer"},
-            }});
-            operation["responses"]["2XX"]["content"] =
-                json!({"application/json": {"schema": page}});
-        }
+    if let Some(body) = &operation.body {
+        rendered["requestBody"] = body.render(components);
     }
-    operation
+    rendered
 }
 
-fn schema(form: Form) -> Value {
-    match form {
-        Form::Flag => json!({"type": "boolean"}),
-        Form::Number => json!({"type": "integer", "minimum": 0}),
-        Form::Text => json!({"type": "string"}),
-        Form::Word(words) => json!({"type": "string", "enum": words}),
-    }
+/// The method and the whole path of each route in the table.
+pub fn routes() -> impl Iterator<Item = (&'static str, String)> {
+    TABLE.iter().flat_map(|(path, methods)| {
+        methods
+            .keys()
+            .map(move |method| (*method, format!("{ROOT}{path}")))
+    })
 }

@@ -20,12 +20,23 @@ pub const DRY_RUN: &str = "/dry-run";
 /// A parameter of the query.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Parameter {
+    /// Tells it from other parameters with the same name.
+    pub id: &'static str,
     /// Its name.
     pub name: &'static str,
     /// Which values it takes.
     pub value: Form,
     /// What it is for.
     pub summary: &'static str,
+    /// Values that it can have.
+    pub examples: &'static [&'static str],
+}
+
+impl Parameter {
+    /// Whether the requests that take it cannot do without it.
+    pub fn is_required(&self) -> bool {
+        [FOR, TEMPLATE].contains(&self)
+    }
 }
 
 /// Which values a parameter takes.
@@ -42,8 +53,10 @@ pub enum Form {
 }
 
 macro_rules! parameters {
-    ($($constant:ident = $name:literal, $form:expr, $summary:literal;)*) => {
-        $(const $constant: &Parameter = &Parameter { name: $name, value: $form, summary: $summary };)*
+    ($($constant:ident = $name:literal, $form:expr, $summary:literal $(, $example:literal)*;)*) => {
+        $(const $constant: &Parameter = &Parameter {
+            id: stringify!($constant), name: $name, value: $form, summary: $summary, examples: &[$($example),*],
+        };)*
     };
 }
 
@@ -58,27 +71,34 @@ parameters! {
         "`true`: write even if templates no longer render for some machines, or stored values do not fit a new schema";
     LIMIT = "limit", Form::Number, "Return at most this many items";
     AFTER = "after", Form::Text, "Start after this item: `next` of the previous page";
-    LABEL = "label", Form::Text, "Only machines with this label: `NAME` or `NAME=VALUE`";
-    WHERE = "where", Form::Text, "Only items that meet this condition, as in `labels.rack in (r1, r2) and not locked`";
-    SORT = "sort", Form::Text, "Sort by these fields, separated by commas. `-` before a field puts the largest value first";
-    FIELDS = "fields", Form::Text, "Return only these fields of each item, separated by commas, as in `name,labels.rack`";
+    LABEL = "label", Form::Text, "Only machines with this label: `NAME` or `NAME=VALUE`", "rack=r1";
+    WHERE = "where", Form::Text, "Only items that meet this condition, as in `labels.rack in (r1, r2) and not locked`",
+        "revision > 0";
+    SORT = "sort", Form::Text,
+        "Sort by these fields, separated by commas. `-` before a field puts the largest value first",
+        "-updated_at";
+    FIELDS = "fields", Form::Text,
+        "Return only these fields of each item, separated by commas, as in `name,labels.rack`",
+        "revision,updated_at";
     COUNT = "count", Form::Flag, "`true`: add `count`, the number of matches on this page and all later ones";
-    FOR = "for", Form::Text, "What to wait for: a condition as in a search, `exists` or `deleted`";
+    FOR = "for", Form::Text, "What to wait for: a condition as in a search, `exists` or `deleted`", "exists";
     TIMEOUT_SECS = "timeout_secs", Form::Number, "Give up after this many seconds, at most a week. Default: 1800";
-    KINDS = "kinds", Form::Text, "Only events of these kinds, separated by commas, as in `machine,install,step`";
+    KINDS = "kinds", Form::Text, "Only events of these kinds, separated by commas, as in `machine,install,step`",
+        "machine,step";
     LIST = "list", Form::Flag, "`true`: begin with all that exists, unless the stream is resumed";
     SINCE = "after", Form::Number, "Start after this revision";
     PRUNE = "prune", Form::Flag, "`true`: delete the objects that the set had and that are not in this request";
-    MAX_DELETIONS = "max_deletions", Form::Number, "Refuse the request if it would delete more objects than this. Default: 10";
-    KIND = "kind", Form::Text, "Only events of this kind, as in `machine`";
-    KEY = "key", Form::Text, "Only events of the object with this key";
+    MAX_DELETIONS = "max_deletions", Form::Number,
+        "Refuse the request if it would delete more objects than this. Default: 10";
+    KIND = "kind", Form::Text, "Only events of this kind, as in `machine`", "machine";
+    KEY = "key", Form::Text, "Only events of the object with this key", "m1";
     TO = "to", Form::Text, "The version to upgrade to. Default: the newest version that any node runs";
     ARTIFACTS = "artifacts", Form::Flag, "`true`: include the bytes of all artifacts";
     PROBE = "probe", Form::Flag, "`true`: nodes first search for other DHCP servers";
-    TEMPLATE = "template", Form::Text, "Name of the template";
+    TEMPLATE = "template", Form::Text, "Name of the template", "preseed";
     SHA256 = "sha256", Form::Text, "The expected SHA-256. A file with another one is refused";
-    MACHINE = "machine", Form::Text, "Name, UUID, MAC or address of the machine";
-    MAC = "mac", Form::Text, "MAC of the machine, instead of `machine`";
+    MACHINE = "machine", Form::Text, "Name, UUID, MAC or address of the machine", "m1";
+    MAC = "mac", Form::Text, "MAC of the machine, instead of `machine`", "52:54:00:00:00:50";
 }
 
 /// A request that the API serves.
@@ -90,8 +110,6 @@ pub struct Route {
     pub who: Who,
     /// Whether it supports `If-Match`.
     pub conditional: bool,
-    /// The kind of the objects that it reads or writes, if it is one of the routes that all kinds have.
-    pub object: Option<ObjectKind>,
     /// Whether it only creates new objects. `If-None-Match: *` then always holds.
     pub creates: bool,
     /// Its own parameters.
@@ -119,18 +137,18 @@ type Line = (
 #[rustfmt::skip]
 const ROUTES: &[Line] = &[
     ("get", "/cluster", Everyone, &[], "The state of the cluster, as this node sees it"),
-    ("post", "/cluster/join-tokens", Admin, &[], "Create a token that new nodes need to join: {ttl_secs}"),
+    ("post", "/cluster/join-tokens", Admin, &[], "Create a token that new nodes need to join"),
     ("delete", "/cluster/join-tokens", Admin, &[], "Revoke all join tokens"),
-    ("post", "/cluster/transfer", Admin, &[], "Hand leadership to another node: {node}"),
-    ("post", "/cluster/drain", Admin, &[], "Prepare a node to be stopped: {node}. Default: this node"),
+    ("post", "/cluster/transfer", Admin, &[], "Hand leadership to another node"),
+    ("post", "/cluster/drain", Admin, &[], "Prepare a node to be stopped. Default: this node"),
     ("get", "/cluster/upgrade", Everyone, &[TO],
         "Progress of an upgrade: which nodes are left, and why none can be taken down now"),
     ("post", "/cluster/finalize", Admin, &[],
         "Switch to the newest schema that all nodes support. Older versions cannot start after that"),
     ("post", "/cluster/replace", Admin, &[],
-        "Replace a dead node with a node that has joined: {dead, new}"),
+        "Replace a dead node with a node that has joined"),
     ("post", "/cluster/renew-certificates", Admin, &[],
-        "Renew the key and certificate of a node: {node}. Default: all nodes, one after the other"),
+        "Renew the key and certificate of a node. Default: all nodes, one after the other"),
     ("post", "/cluster/rotate-keys", Admin, &[],
         "Encrypt all secrets with a new key, and delete the older keys"),
     ("get", "/cluster/backup", Admin, &[ARTIFACTS],
@@ -143,7 +161,7 @@ const ROUTES: &[Line] = &[
     ("delete", "/leases/{key}", Everyone, &[], "End a lease"),
     ("get", "/leases/{key}/why", Everyone, &[],
         "History of an address, a MAC or a machine: its leases, what DHCP would answer now, and what it refused"),
-    ("get", "/events", Everyone, &[AFTER, KIND, KEY, LIMIT],
+    ("get", "/events", Everyone, &[SINCE, KIND, KEY, LIMIT],
         "Follow changes as server-sent events. With `Accept: application/json`: the history as JSON"),
     ("get", "/diagnosis", Everyone, &[PROBE],
         "Problems of the site, with the facts behind them"),
@@ -152,7 +170,7 @@ const ROUTES: &[Line] = &[
     ("get", "/nodes/{key}/metrics", Everyone, &[],
         "Metrics of a node, in the Prometheus text format"),
     ("post", "/nodes/{key}/fail", Admin, &[],
-        "Make a node fail, for a drill: {failure: kill, force} or {failure: pause, millis}"),
+        "Make a node fail, for a drill"),
     ("get", "/nodes/{key}/log", Everyone, &[], "The latest log lines of a node"),
     ("post", "/apply", Everyone, &[], "Write an array of objects: all of them, or none"),
     ("post", "/apply/preview", Everyone, &[],
@@ -167,32 +185,32 @@ const ROUTES: &[Line] = &[
     ("get", "/boot/explain", Everyone, &[MACHINE, MAC], "What a machine would boot now, and why"),
     ("get", "/machines/{key}/render", Everyone, &[TEMPLATE], "Render a template for a machine"),
     ("post", "/machines/{key}/install", Everyone, &[],
-        "Install a machine: {bootenv, attempts}"),
+        "Install a machine"),
     ("get", "/machines/{key}/install", Everyone, &[],
         "The latest install of a machine, and its progress"),
     ("delete", "/machines/{key}/install", Everyone, &[],
         "Cancel the install of a machine. It boots from its disk"),
     ("put", "/machines/{key}/lock", Everyone, &[],
-        "Lock a machine, so that nobody changes, installs or deletes it: {reason}"),
+        "Lock a machine, so that nobody changes, installs or deletes it"),
     ("delete", "/machines/{key}/lock", Everyone, &[], "Unlock a machine"),
     ("patch", "/machines/{key}/labels", Everyone, &[],
-        "Set labels of a machine: {name: value}. A value of null removes the label"),
+        "Set labels of a machine. A value of null removes the label"),
     ("get", "/machines/{key}/timeline", Everyone, &[],
         "The timeline of a machine: what nodes recorded of its latest boots"),
     ("post", "/machines/{key}/render", Everyone, &[TEMPLATE],
-        "Render other contents of a template for a machine, without a write: {contents}"),
+        "Render other contents of a template for a machine, without a write"),
     ("get", "/machines/{key}/params", Everyone, &[],
         "The params of a machine, each with its value and where that is set"),
-    ("post", "/users/{name}/tokens", Owner, &[], "Create a token for a user: {ttl_secs}"),
+    ("post", "/users/{name}/tokens", Owner, &[], "Create a token for a user"),
     ("delete", "/users/{name}/tokens", Owner, &[], "Revoke all tokens of a user"),
-    ("put", "/users/{name}/password", Owner, &[], "Set the password of a user: {password}"),
+    ("put", "/users/{name}/password", Owner, &[], "Set the password of a user"),
     ("put", "/artifacts/{key}", Everyone, &[SHA256], "Upload a file"),
     ("options", "/uploads", Everyone, &[],
         "The supported parts of tus.io, the protocol for resumable uploads"),
     ("post", "/uploads", Everyone, &[],
         "Begin an upload. Headers: Upload-Length, and Upload-Metadata with path and sha256"),
     ("post", "/uploads/announce", Everyone, &[],
-        "Announce files to upload: {files: [{path, size}]}. Their uploads continue even if the token expires"),
+        "Announce files to upload. Their uploads continue even if the token expires"),
     ("head", "/uploads/{id}", Everyone, &[], "Progress of an upload, in the header Upload-Offset"),
     ("patch", "/uploads/{id}", Everyone, &[],
         "Send bytes of an upload, starting at Upload-Offset. The last byte turns it into an artifact"),
@@ -233,7 +251,6 @@ pub static TABLE: LazyLock<Table> = LazyLock::new(|| {
             conditional: method == "get"
                 || path.contains('{') && of_one.iter().any(|end| path.ends_with(end)),
             creates: method == "post" && object.is_some(),
-            object,
             own,
             common,
         };

@@ -26,7 +26,7 @@ use crate::problem::Problem;
 use crate::{App, Shared};
 
 /// The only supported version.
-const VERSION: &str = "1.0.0";
+pub const VERSION: &str = "1.0.0";
 const RESUMABLE: HeaderName = HeaderName::from_static("tus-resumable");
 const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
 const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
@@ -34,7 +34,7 @@ const UPLOAD_METADATA: HeaderName = HeaderName::from_static("upload-metadata");
 const UPLOAD_EXPIRES: HeaderName = HeaderName::from_static("upload-expires");
 
 /// The content type for the bytes of an upload.
-const MEDIA_TYPE: &str = "application/offset+octet-stream";
+pub const MEDIA_TYPE: &str = "application/offset+octet-stream";
 
 pub fn router() -> Router<Shared> {
     Router::new()

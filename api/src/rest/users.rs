@@ -31,9 +31,12 @@ pub fn router() -> Router<Shared> {
         .route("/{name}/password", axum::routing::put(set_password))
 }
 
+/// An order for a token.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct NewToken {
+pub struct NewToken {
+    /// How long it is valid, in seconds.
+    #[schemars(range(min = 1, max = TTL_SECS_MAX))]
     ttl_secs: u64,
 }
 
@@ -77,9 +80,11 @@ async fn revoke_tokens(
     Ok(DONE)
 }
 
+/// A new password for a user.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct NewPassword {
+pub struct NewPassword {
+    /// The password, in plain text.
     password: String,
 }
 

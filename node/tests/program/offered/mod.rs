@@ -6,6 +6,7 @@
 
 mod answer;
 mod commands;
+mod openapi;
 mod package;
 mod stored;
 
@@ -105,7 +106,7 @@ fn argument(command: &std::process::Command, flag: &str) -> String {
 }
 
 /// `METHOD PATH [HEADER: VALUE]… BODY`; a body `text` of a GET says that the answer is one for people.
-fn exchange(mut stream: impl Read + Write, request: &str) -> Value {
+pub fn exchange(mut stream: impl Read + Write, request: &str) -> Value {
     let (method, rest) = request.split_once(' ').unwrap();
     let (path, mut rest) = rest.split_once(' ').unwrap_or((rest, ""));
     let mut head = format!("{method} {path} HTTP/1.1\r\nHost: muster\r\nConnection: close\r\n");
@@ -181,6 +182,7 @@ fn conversation() -> Vec<(&'static str, Value)> {
             let mut answer = site.ask(call);
             last = answer.to_string();
             site.names.insert("last", answer["body"].to_string());
+            openapi::as_in_0_2_0(&mut answer["body"]);
             answer::for_programs(&mut answer);
             told.push((call, answer));
         }

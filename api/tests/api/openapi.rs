@@ -1,0 +1,168 @@
+//! The OpenAPI document is complete, and true. `make test-api` also checks it with outside tools.
+
+use std::collections::BTreeSet;
+
+use muster_api::query::Resource;
+use muster_api::rest::{openapi_document, resource_schema, routes};
+use muster_storage::Command;
+use muster_storage::command::Bind;
+use muster_storage::model::ObjectKind;
+use serde_json::{Value, json};
+
+use crate::common::{Api, client};
+
+/// A value and all values in it.
+fn parts(value: &Value) -> Vec<&Value> {
+    let fields = value.as_object().into_iter().flat_map(|it| it.values());
+    let inner = fields.chain(value.as_array().into_iter().flatten());
+    inner.flat_map(parts).chain([value]).collect()
+}
+
+fn resolved<'a>(document: &'a Value, part: &'a Value) -> &'a Value {
+    part["$ref"]
+        .as_str()
+        .map_or(part, |target| document.pointer(&target[1..]).expect(target))
+}
+
+fn check(document: &Value, schema: &Value, value: &Value) {
+    let mut whole = schema.clone();
+    if schema.to_string().contains("$ref") {
+        whole["components"]["schemas"] = document["components"]["schemas"].clone();
+    }
+    let validator = jsonschema::options()
+        .should_validate_formats(true)
+        .build(&whole)
+        .unwrap();
+    if let Err(error) = validator.validate(value) {
+        panic!("{value} does not fit {schema}: {error}");
+    }
+}
+
+fn names(object: &Value) -> BTreeSet<&str> {
+    object
+        .as_object()
+        .unwrap()
+        .keys()
+        .map(String::as_str)
+        .collect()
+}
+
+#[test]
+fn every_route_is_described() {
+    let document = openapi_document();
+    let mut ids = BTreeSet::new();
+    for (method, path) in routes() {
+        let operation = &document["paths"][&path][method];
+        assert!(
+            operation.is_object(),
+            "describe {method} {path} in openapi/operations.rs"
+        );
+        assert!(
+            ids.insert(operation["operationId"].as_str().unwrap()),
+            "{method} {path}: its id is taken"
+        );
+        let mut tags = document["tags"].as_array().unwrap().iter();
+        assert!(
+            tags.any(|tag| tag["name"] == operation["tags"][0]),
+            "{path}: unknown tag"
+        );
+    }
+    for section in ["parameters", "headers"] {
+        for (name, part) in document["components"][section].as_object().unwrap() {
+            assert!(
+                part["description"].is_string() && part["schema"]["type"].is_string(),
+                "{name}"
+            );
+        }
+    }
+}
+
+#[test]
+fn references_resolve_and_examples_fit_their_schemas() {
+    let document = openapi_document();
+    for part in parts(&document) {
+        assert!(part.is_null() || !resolved(&document, part).is_null());
+        for example in part["examples"].as_array().into_iter().flatten() {
+            check(&document, part, example);
+        }
+        if let Some(example) = part.get("example") {
+            check(&document, &part["schema"], example);
+        }
+    }
+}
+
+#[tokio::test]
+async fn answers_have_the_fields_of_their_schemas_and_searches_know_them() {
+    let (api, document) = (Api::new().await, openapi_document());
+    api.call("PUT", "/api/v1/artifacts/debian/vmlinuz", &[], "kernel")
+        .await
+        .expect(201);
+    for kind in ObjectKind::ALL {
+        let mut example = resource_schema(Resource::Objects(kind))["examples"][0].take();
+        example["kind"] = json!(kind);
+        api.apply(&json!([example])).await.expect(200);
+    }
+    let bind = Bind {
+        client: client("52:54:00:00:00:50"),
+        address: [10, 77, 0, 50].into(),
+        node: api.cluster.node_id(),
+    };
+    api.propose(Command::Bind(Box::new(bind))).await;
+    api.put("/api/v1/machines/m1/lock", &json!({}))
+        .await
+        .expect(200);
+
+    let get = async |path: &str| {
+        let response = resolved(
+            &document,
+            &document["paths"][path]["get"]["responses"]["200"],
+        );
+        let answer = api
+            .get(&path.replace("{key}", "10.77.0.50"))
+            .await
+            .expect(200)
+            .json();
+        check(
+            &document,
+            &response["content"]["application/json"]["schema"],
+            &answer,
+        );
+        answer
+    };
+    for resource in Resource::all() {
+        let (all, schema) = (resource.plural(), resource_schema(resource));
+        let page = get(&format!("/api/v1/{all}")).await;
+        let (shown, mut known) = (names(&page["items"][0]), names(&schema["properties"]));
+        match resource {
+            Resource::Objects(_) => assert!(shown.is_subset(&known), "{all}: {shown:?}"),
+            Resource::Leases | Resource::Nodes => assert_eq!(shown, known),
+        }
+        known.remove("password");
+        let fields = Vec::from_iter(known).join(",");
+        api.get(&format!("/api/v1/search/{all}?fields={fields}"))
+            .await
+            .expect(200);
+    }
+    // The node of `make test-api` serves no DHCP, so it has no leases.
+    get("/api/v1/leases/{key}").await;
+    api.delete("/api/v1/leases/10.77.0.50").await.expect(204);
+    get("/api/v1/leases/{key}").await;
+    get("/api/v1/leases/{key}/why").await;
+}
+
+#[tokio::test]
+async fn the_page_needs_no_other_host() {
+    let api = Api::new().await;
+    let (mut wanted, mut seen) = (vec!["/docs".to_owned()], BTreeSet::new());
+    while let Some(path) = wanted.pop() {
+        let file = api.get(&path).await.expect(200);
+        assert!(
+            file.header("content-security-policy")
+                .starts_with("default-src 'none'")
+        );
+        assert!(!file.text.contains("://"), "{path}");
+        let texts = file.text.split('"').map(|it| it.replace("./", "/docs/"));
+        wanted.extend(texts.filter(|it| it.starts_with("/docs/") && seen.insert(it.clone())));
+    }
+    assert!(seen.contains("/docs/request.js"), "{seen:?}");
+}
