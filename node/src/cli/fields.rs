@@ -44,9 +44,29 @@ impl Field<'_> {
         match self.schema.get("default")? {
             _ if self.is_required => None,
             Value::String(text) if !text.is_empty() && !is_nil(text) => Some(text.clone()),
-            number @ Value::Number(_) => Some(number.to_string()),
+            value @ (Value::Number(_) | Value::Bool(true)) => Some(value.to_string()),
             _ => None,
         }
+    }
+
+    /// What it is if nobody sets it, also if that is nothing. Required and read-only fields have no default.
+    pub fn when_absent(&self) -> Option<String> {
+        let nothing = || match self.schema.get("type").and_then(Value::as_str) {
+            Some("boolean") => "false",
+            Some("array") => "[]",
+            Some("object") if self.inside().is_some() => "the defaults of its fields",
+            Some("object") => "{}",
+            Some("string") if self.schema.get("default").is_some() => "\"\"",
+            Some("string") => "chosen by the cluster",
+            _ => "not set",
+        };
+        let has_default = !self.is_required && !self.is_read_only();
+        has_default.then(|| self.default().unwrap_or_else(|| nothing().to_owned()))
+    }
+
+    /// Whether only the cluster sets it.
+    pub fn is_read_only(&self) -> bool {
+        self.schema.get("readOnly").is_some()
     }
 
     /// What it means.
@@ -83,13 +103,21 @@ pub fn said(schema: &Value) -> String {
     said.unwrap_or_default().replace('\n', " ")
 }
 
-/// The words that a schema allows, if each has a description.
+/// The words that a schema allows, with their descriptions if they have any.
 fn options(schema: &Value) -> impl Iterator<Item = (&str, String)> {
     let any = schema.get("anyOf").and_then(Value::as_array);
     let inner = any.and_then(|options| options.iter().find(|it| it.get("oneOf").is_some()));
     let options = inner.unwrap_or(schema).get("oneOf");
     let options = options.and_then(Value::as_array).into_iter().flatten();
-    options.filter_map(|option| Some((option.get("const")?.as_str()?, said(option))))
+    let words = schema
+        .get("enum")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
+    let words = words.filter_map(|word| Some((word.as_str()?, String::new())));
+    options
+        .filter_map(|option| Some((option.get("const")?.as_str()?, said(option))))
+        .chain(words)
 }
 
 fn sort(schema: &Value) -> String {
@@ -102,6 +130,7 @@ fn sort(schema: &Value) -> String {
     };
     let inside = |name: &str| schema.get(name).map_or("any JSON value".to_owned(), sort);
     match types.and_then(Value::as_str) {
+        Some("string") if schema["format"] == "date-time" => "time".to_owned(),
         Some("string") => "text".to_owned(),
         Some("integer") => "number".to_owned(),
         Some("boolean") => "`true` or `false`".to_owned(),

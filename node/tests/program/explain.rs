@@ -1,0 +1,254 @@
+//! `muster explain` and the OpenAPI document agree with what a node takes, field by field.
+
+use std::collections::BTreeSet;
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+
+use muster_storage::model::ObjectKind;
+use serde_json::{Value, json};
+
+use crate::offered::exchange;
+use crate::process::{muster, serve, started};
+
+fn explain(path: &str) -> String {
+    let output = muster().args(["explain", path]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn line<'a>(text: &'a str, start: &str) -> Option<&'a str> {
+    text.lines().find_map(|line| line.strip_prefix(start))
+}
+
+/// The names in the list with this title.
+fn listed<'a>(text: &'a str, title: &str) -> BTreeSet<&'a str> {
+    let lines = text.lines().skip_while(|line| !line.starts_with(title));
+    lines
+        .skip(1)
+        .map_while(|line| line.split_whitespace().next())
+        .collect()
+}
+
+fn ask(dir: &Path, request: &str) -> Value {
+    exchange(
+        UnixStream::connect(dir.join("muster.sock")).unwrap(),
+        request,
+    )["body"]
+        .take()
+}
+
+/// A valid object, and a map in it whose fields are checked.
+struct Sample<'a> {
+    dir: &'a Path,
+    kind: ObjectKind,
+    object: Value,
+    pointer: String,
+}
+
+impl Sample<'_> {
+    /// The object with another value for a field. Null leaves the field out.
+    fn with(&self, name: &str, value: &Value) -> Value {
+        let mut object = self.object.clone();
+        let fields = object
+            .pointer_mut(&self.pointer)
+            .unwrap()
+            .as_object_mut()
+            .unwrap();
+        if self.kind == ObjectKind::Reservation && !["address", "description"].contains(&name) {
+            // It needs exactly one client.
+            fields.remove("machine");
+            if value.is_null() {
+                fields.insert(
+                    if name == "circuit_id" {
+                        "remote_id"
+                    } else {
+                        "circuit_id"
+                    }
+                    .to_owned(),
+                    "x".into(),
+                );
+            }
+        }
+        fields.insert(name.to_owned(), value.clone());
+        // Artifacts can only be patched, and there null does the same.
+        fields.retain(|_, value| !value.is_null() || self.kind == ObjectKind::Artifact);
+        object
+    }
+
+    /// The value that the node would store for the field, or its problem.
+    fn stored(&self, name: &str, value: &Value) -> Result<Value, Value> {
+        let mut object = self.with(name, value);
+        let request = match self.kind {
+            ObjectKind::Artifact => "PATCH /api/v1/dry-run/artifacts/debian/vmlinuz".to_owned(),
+            ObjectKind::Settings => "PUT /api/v1/dry-run/settings/cluster".to_owned(),
+            kind => format!("POST /api/v1/dry-run/{}", kind.plural()),
+        };
+        if name != "description" {
+            object["description"] = "A dry run shows only objects that change".into();
+        }
+        if self.pointer == "/artifacts" && name == "grace_secs" {
+            // The map is not shown while all its fields have their defaults.
+            object["artifacts"]["verify_secs"] = 1.into();
+        }
+        let answer = ask(self.dir, &format!("{request} {object}"));
+        let field = answer.pointer(&format!("/items/0/after{}/{name}", self.pointer));
+        match answer.get("items") {
+            Some(_) => Ok(field.cloned().unwrap_or_default()),
+            None => Err(answer),
+        }
+    }
+
+    fn check_fields(&self, path: &str, schema: &Value) {
+        let text = explain(path);
+        let explained = listed(&text, "Fields:");
+        let described = schema["properties"]
+            .as_object()
+            .unwrap()
+            .keys()
+            .map(String::as_str);
+        assert_eq!(
+            explained,
+            described
+                .filter(|it| !["kind", "revision"].contains(it))
+                .collect(),
+            "{path}"
+        );
+
+        let refusal = self.stored("zzzzzz", &json!(1)).unwrap_err();
+        let (_, taken) = refusal["detail"]
+            .as_str()
+            .unwrap()
+            .split_once("expected")
+            .unwrap();
+        let taken = taken.split('`').skip(1).step_by(2);
+        // The node names stored forms of secrets too, but does not take them.
+        let taken = taken
+            .filter(|it| !it.ends_with("sealed"))
+            .map(|it| it.trim_end_matches("_hash"));
+        assert_eq!(explained, taken.collect(), "{path}");
+
+        for name in explained {
+            let path = format!("{path}.{name}");
+            let text = explain(&path);
+            self.check_absent(name, &text, schema);
+            self.check_present(&path, name, &text, &schema["properties"][name]);
+        }
+    }
+
+    fn check_present(&self, path: &str, name: &str, text: &str, schema: &Value) {
+        let example = line(text, &format!("Example: {name}: ")).expect(text);
+        let example: Value = serde_json::from_str(example).unwrap();
+        assert_eq!(example, schema["examples"][0], "{path}");
+        let stored = self.stored(name, &example).expect(path);
+        let inner = schema.get("items").unwrap_or(schema);
+        if inner.get("properties").is_some() {
+            let pointer = format!(
+                "{}/{name}{}",
+                self.pointer,
+                if example.is_array() { "/0" } else { "" }
+            );
+            Self {
+                object: self.with(name, &example),
+                pointer,
+                ..*self
+            }
+            .check_fields(path, inner);
+        } else if schema["writeOnly"] != true {
+            assert_eq!(stored, example, "{path}");
+        }
+        for choice in listed(text, "Choices:") {
+            assert_eq!(
+                self.stored(name, &choice.into()),
+                Ok(choice.into()),
+                "{path}"
+            );
+        }
+        let wrong = match line(text, "Value:   ").unwrap() {
+            "any JSON value" => return,
+            "number" | "true or false" | "choice" => json!("many"),
+            _ => json!([[[1], [2]], [[3], [4]]]),
+        };
+        let refusal = self.stored(name, &wrong).expect_err(path);
+        assert!(
+            refusal["field"]
+                .as_str()
+                .is_some_and(|it| it.contains(name)),
+            "{path}: {refusal}"
+        );
+    }
+
+    fn check_absent(&self, name: &str, text: &str, parent: &Value) {
+        let is_required = line(text, "Value:").unwrap().ends_with("required");
+        let required = parent["required"].as_array();
+        // The same schema is for users that exist. They keep their password.
+        assert_eq!(
+            is_required,
+            required.is_some_and(|it| it.contains(&name.into())) || name == "password",
+            "{text}"
+        );
+        let stored = self.stored(name, &Value::Null);
+        if is_required {
+            let is_in_path = (self.kind, name) == (ObjectKind::Artifact, "path");
+            assert!(stored.is_err() || is_in_path, "{text}");
+            return;
+        }
+        let stored = stored.expect(text);
+        if let Some(default) = parent["properties"][name].get("default") {
+            assert_eq!(stored, *default, "{text}");
+        }
+        let stated = match line(text, "Default: ").expect(text) {
+            "chosen by the cluster" => return assert!(stored.is_string(), "{text}"),
+            "the defaults of its fields" => json!({}),
+            "not set" => Value::Null,
+            other => serde_json::from_str(other).unwrap_or_else(|_| other.into()),
+        };
+        assert_eq!(self.stored(name, &stated), Ok(stored), "{text}");
+    }
+}
+
+#[test]
+fn every_field_is_explained_as_the_node_takes_it() {
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = &scratch.path().join("n1");
+    let _node = started(serve(dir).arg("--found"), dir);
+    ask(dir, "PUT /api/v1/artifacts/debian/vmlinuz kernel");
+    let document = ask(dir, "GET /openapi.json");
+    for kind in ObjectKind::ALL {
+        let text = explain(kind.singular());
+        let object = serde_yaml_ng::from_str(text.split_once("Example:\n").unwrap().1).unwrap();
+        let sample = Sample {
+            dir,
+            kind,
+            object,
+            pointer: String::new(),
+        };
+        sample.check_fields(
+            kind.singular(),
+            &document["components"]["schemas"][format!("{kind:?}Write")],
+        );
+        // The examples of later kinds name this one.
+        let applied = ask(dir, &format!("POST /api/v1/apply [{}]", sample.object));
+        assert!(applied["items"].is_array(), "{applied}");
+    }
+}
+
+#[test]
+fn read_only_fields_are_explained_with_examples() {
+    for (path, one) in [
+        ("machine", "last_seen"),
+        ("machine.install", "phase"),
+        ("lease", "state"),
+        ("node", "live"),
+    ] {
+        let text = explain(path);
+        let names = listed(&text, "Read-only");
+        assert!(names.contains(one), "{text}");
+        for name in names {
+            let text = explain(&format!("{path}.{name}"));
+            assert!(
+                text.contains("read-only") && text.contains("Example: "),
+                "{text}"
+            );
+        }
+    }
+}
