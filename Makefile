@@ -15,7 +15,7 @@ checked := $(cargo_target)/debug/muster
 # An error says what was done and why it failed; the stack under it says nothing more.
 export RUST_LIB_BACKTRACE ?= 0
 
-.PHONY: build demo demo-stop deb release test test-long test-package test-firmware test-upgrade rules sim chaos fuzz bench bench-dhcp bench-boot e2e-debian lint fmt clean setup setup-build setup-bench payload
+.PHONY: build demo demo-stop deb release test test-api test-long test-package test-firmware test-upgrade rules sim chaos fuzz bench bench-dhcp bench-boot e2e-debian lint fmt clean setup setup-build setup-bench payload
 
 build: setup-build
 	$(cargo) build $(LOCKED) --release --workspace --bins
@@ -52,7 +52,14 @@ test: setup payload
 	deploy/previous.sh
 	$(build_checked)
 	$(cargo) test $(LOCKED) --workspace
+	deploy/test-api.sh $(MUSTER_BIN)
 	deploy/test-package.sh "$$(deploy/previous.sh --kept)" $(MUSTER_BIN)
+
+# The OpenAPI document alone, with a generated client and schemathesis. Longer: `make test-api EXAMPLES=100 SEED=7`.
+test-api:
+	@deploy/setup.sh api
+	$(build_checked)
+	deploy/test-api.sh $(checked)
 
 # The package alone: installed in clean Debians, upgraded, removed.
 test-package: export MUSTER_BIN := $(checked)
@@ -134,7 +141,9 @@ bench-dhcp: setup-bench build
 bench-boot: setup-bench build
 	$(cargo_target)/release/muster-bench-boot $(BENCH)
 
-lint: setup-build
+lint:
+	@deploy/setup.sh lint
+	tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 api/src/rest/page/*.js
 	cargo fmt --all --check
 	$(cargo) clippy $(LOCKED) --workspace --all-targets -- -D warnings
 

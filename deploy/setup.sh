@@ -4,6 +4,7 @@
 # Says what apt-get will do before it does it, and does nothing when all is there.
 # `setup.sh build` installs only what compiling needs, `setup.sh demo` also what the demo needs, `setup.sh`
 # what the tests need besides; `setup.sh bench` what compiling needs and what Muster is measured beside.
+# `setup.sh lint` and `setup.sh api` add to `build` what `make lint` and `make test-api` need.
 set -euo pipefail
 
 build=(
@@ -40,6 +41,12 @@ tests=(
     systemd-container # starts them
     ansible-core    # upgrades them
 )
+lint=(
+    node-typescript # checks the types in the scripts of the page at /docs
+)
+api=(
+    python3-venv    # holds the tools that check the OpenAPI document
+)
 bench=(
     etcd-server     # three of them, on ports of their own
     kea-dhcp4-server # alone and as a pair, in namespaces
@@ -52,9 +59,11 @@ bench=(
 case "${1:-all}" in
     build) wanted=("${build[@]}") ;;
     bench) wanted=("${build[@]}" "${bench[@]}") ;;
+    lint) wanted=("${build[@]}" "${lint[@]}") ;;
+    api) wanted=("${build[@]}" "${api[@]}") ;;
     demo) wanted=("${build[@]}" "${demo[@]}") ;;
-    all) wanted=("${build[@]}" "${demo[@]}" "${tests[@]}") ;;
-    *) echo "usage: $0 [build|demo|bench|all]" >&2; exit 2 ;;
+    all) wanted=("${build[@]}" "${demo[@]}" "${tests[@]}" "${api[@]}") ;;
+    *) echo "usage: $0 [build|lint|api|demo|bench|all]" >&2; exit 2 ;;
 esac
 
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }

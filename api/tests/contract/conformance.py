@@ -1,0 +1,188 @@
+"""Checks each operation with schemathesis: first its examples, then generated requests, both valid and invalid."""
+
+import collections
+import json
+
+import hypothesis
+import jsonschema_rs
+import schemathesis
+from hypothesis import strategies
+from schemathesis.checks import not_a_server_error
+from schemathesis.core.failures import FailureGroup
+from schemathesis.specs.openapi import checks
+
+from node import API, FILE
+
+schemathesis.serializer.alias("application/offset+octet-stream", "application/octet-stream")
+
+CHECKS = [
+    not_a_server_error,
+    checks.status_code_conformance,
+    checks.content_type_conformance,
+    checks.response_headers_conformance,
+    checks.response_schema_conformance,
+]
+# These would end the node or keep it busy, so they get only their examples.
+NOT_GENERATED = {"drain_node", "fail_node", "delete_node", "renew_certificates", "get_backup"}
+# These examples need a lease or a second node. All others must succeed.
+REFUSED = {"get_lease", "delete_lease", "wait_for_lease", "delete_node", "fail_node", "replace_node"}
+# Other values make the node wait, or probe the network.
+BOUNDED = {"min_revision": 1, "timeout_secs": 0, "probe": "false"}
+STREAMS = {"watch": "list=true", "get_events": "after=0&limit=20"}
+
+INSTALL = ("POST", "machines/m1/install", {"bootenv": "debian"})
+UNRESERVE = ("DELETE", "reservations/10.77.0.50", None)
+UNUSE = ("PUT", "bootenvs/debian", {})
+# What must be done before an example can succeed, or has something to show.
+BEFORE = {
+    **dict.fromkeys(["get_install", "cancel_install", "explain_boot", "get_machine"], [INSTALL]),
+    "get_timeline": [INSTALL, ("DELETE", "machines/m1/install", None)],
+    "unlock_machine": [("PUT", "machines/m1/lock", {})],
+    "delete_machine": [UNRESERVE],
+    "delete_profile": [("PATCH", "machines/m1", {"profiles": []})],
+    "delete_param": [("PATCH", "machines/m1", {"params": None})],
+    "delete_template": [UNUSE],
+    "delete_artifact": [UNUSE],
+}
+
+
+def strict(document):
+    """The document without its room for later versions. So a status or a field that it does not name is a failure."""
+    # Both mean the same here, and schemathesis generates lists from `items`.
+    document = json.loads(json.dumps(document).replace('"unevaluatedItems"', '"items"'))
+    for methods in document["paths"].values():
+        for operation in methods.values():
+            del operation["responses"]["default"]
+    for schema in document["components"]["schemas"].values():
+        if "properties" in schema:
+            schema.setdefault("additionalProperties", False)
+    return document
+
+
+class Tester:
+    def __init__(self, node, examples, seed):
+        self.node, self.examples, self.seed = node, examples, seed
+        self.document = strict(node.document)
+        self.schema = schemathesis.openapi.from_dict(self.document)
+        self.schema.config.update(base_url=node.url, tls_verify=node.ca_file, request_timeout=60)
+        # Without this, most invalid requests would only have wrong credentials.
+        self.schema.config.generation.update(with_security_parameters=False)
+        self.statuses = collections.Counter()
+
+    def run(self):
+        """Returns whether all answers fit."""
+        operations = [it.ok() for it in self.schema.get_all_operations()]
+        # A drained node does not become ready again.
+        operations.sort(key=lambda it: name_of(it) == "drain_node")
+        failed = 0
+        for operation in operations:
+            try:
+                self.check(operation)
+            except (FailureGroup, Exception) as error:
+                failed += 1
+                print(f"FAILED {operation.label}: {type(error).__name__}: {error}", flush=True)
+        print(f"schemathesis: {len(operations)} operations, {failed} failed, seed {self.seed}")
+        print(f"schemathesis: {self.statuses.total()} answers: {dict(sorted(self.statuses.items()))}")
+        return not failed
+
+    def check(self, operation):
+        name, described = name_of(operation), operation.definition.raw
+        if name in STREAMS:
+            self.check_stream(operation)
+        if name == "watch":
+            return
+        content = self.node.resolve(described.get("requestBody", {})).get("content", {})
+        bodies = [{"media_type": it, "body": media.get("example", FILE)} for it, media in content.items()]
+        for body in bodies or [{}]:
+            parameters = self.prepare(operation)
+            answer = self.send(operation.Case(**parameters, **body))
+            assert (answer.status_code >= 400) == (name in REFUSED), f"example: {answer.status_code} {answer.text}"
+        if name not in NOT_GENERATED:
+            self.generate(operation, self.prepare(operation), body.get("body"))
+
+    def prepare(self, operation):
+        """Gets the node ready for the example of an operation, and returns its parameters."""
+        name, node = name_of(operation), self.node
+        node.restore()
+        for method, path, body in BEFORE.get(name.replace("create_", "delete_"), []):
+            node.call(method, f"{API}/{path}", json=body)
+        kinds = operation.definition.raw["tags"][0]
+        if name.startswith("create_") and operation.path.endswith(kinds):
+            node.call("DELETE", node.example_path(kinds))
+        parameters = self.example_parameters(operation)
+        if "id" in parameters["path_parameters"]:
+            headers = self.example_parameters(self.schema[f"{API}/uploads"]["POST"])["headers"]
+            location = node.call("POST", f"{API}/uploads", headers=headers).headers["Location"]
+            parameters["path_parameters"]["id"] = location.split("/")[-1]
+        return parameters
+
+    def example_parameters(self, operation):
+        found = {"path": {}, "query": {}, "header": {}}
+        for it in map(self.node.resolve, operation.definition.raw.get("parameters", [])):
+            if it["required"] or it["in"] == "query" and "examples" in it["schema"]:
+                found[it["in"]][it["name"]] = str(it["schema"]["examples"][0])
+        return {"path_parameters": found["path"], "query": found["query"], "headers": found["header"]}
+
+    def generate(self, operation, example, example_body):
+        cases = strategies.one_of(operation.as_strategy(generation_mode=it) for it in schemathesis.GenerationMode)
+
+        @hypothesis.seed(f"{self.seed} {operation.label}")
+        @hypothesis.settings(
+            max_examples=self.examples,
+            database=None,
+            deadline=None,
+            phases=[hypothesis.Phase.generate],
+            suppress_health_check=list(hypothesis.HealthCheck),
+        )
+        @hypothesis.given(cases, strategies.sampled_from([3, 2, 1, 0]))
+        def attempt(case, share):
+            # Random keys and conditions are nearly always refused at once. So a share comes from the example.
+            if share or "admin" in case.path_parameters.values():
+                case.path_parameters = dict(example["path_parameters"])
+            if share > 1:
+                case.headers.clear()
+                case.headers.update(example["headers"])
+            if share > 2 and isinstance(case.body, dict) and isinstance(example_body, dict):
+                own = {name: value for name, value in case.body.items() if name not in ("name", "revision")}
+                case.body, case.query = {**own, **example_body}, dict(example["query"])
+            try:
+                self.send(case)
+            except FailureGroup as failure:
+                # The request has changed the node, so hypothesis cannot repeat it.
+                failures.append(failure)
+
+        failures = []
+        attempt()
+        if failures:
+            raise failures[0]
+
+    def send(self, case):
+        if "/wait/" in case.path:
+            case.query["timeout_secs"] = 0
+        case.query.update({name: value for name, value in BOUNDED.items() if name in case.query})
+        answer = case.call(session=self.node.session, headers={"Accept": "application/json"})
+        self.statuses[answer.status_code] += 1
+        case.validate_response(answer, checks=CHECKS)
+        return answer
+
+    def check_stream(self, operation):
+        """A stream does not end, so this reads only its beginning."""
+        self.node.restore()
+        content = operation.definition.raw["responses"]["200"]["content"]
+        with self.node.call("GET", f"{operation.path}?{STREAMS[name_of(operation)]}", stream=True) as answer:
+            schema = content[answer.headers["Content-Type"]]["x-data-schema"]
+            validator = jsonschema_rs.validator_for({**schema, "components": self.document["components"]})
+            event = None
+            for line in answer.iter_lines(chunk_size=None):
+                assert not line.startswith(b":"), "the stream is idle before its end"
+                if line.startswith(b"data:"):
+                    event = json.loads(line.removeprefix(b"data:"))
+                    validator.validate(event)
+                    if event["action"] == "synced":
+                        break
+            assert event, "the stream has no events"
+
+
+def name_of(operation):
+    """A dry run is treated like its write."""
+    return operation.definition.raw["operationId"].removeprefix("dry_run_")

@@ -1,0 +1,94 @@
+"""A throw-away node on loopback, with the example object of every kind."""
+
+import contextlib
+import os
+import socket
+import subprocess
+import time
+from urllib.parse import quote
+
+import requests
+
+START_SECS = 60
+API = "/api/v1"
+# The bytes of the example artifact.
+FILE = b"kernel"
+
+
+@contextlib.contextmanager
+def started(binary, directory):
+    command = [binary, "serve", "--found", "--node-name", "n1", "--advertise", "127.0.0.1"]
+    command += ["--dhcp-interfaces", "none", "--data-dir", directory / "n1"]
+    with contextlib.ExitStack() as held:
+        for service in ["boot", "peer", "tftp", "api"]:
+            port = held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+            command += [f"--{service}-port", str(port)]
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("MUSTER_")}
+    log = directory / "log"
+    with log.open("w") as out, subprocess.Popen(command, env=environment, stdout=out, stderr=out) as process:
+        try:
+            deadline = time.monotonic() + START_SECS
+            node = None
+            while node is None:
+                try:
+                    node = Node(f"https://127.0.0.1:{port}", directory / "n1")
+                except OSError as error:
+                    if process.poll() is not None or time.monotonic() > deadline:
+                        raise SystemExit(f"the node did not start: {error}\n{log.read_text()}") from error
+                    time.sleep(0.1)
+            yield node
+        finally:
+            process.kill()
+
+
+class Node:
+    def __init__(self, url, data):
+        self.url, self.ca_file = url, str(data / "ca.pem")
+        self.session = requests.Session()
+        self.session.verify, self.session.trust_env = self.ca_file, False
+        self.document = self.call("GET", "/openapi.json").json()
+        admin = ("admin", (data / "admin-password").read_text().strip())
+        created = self.call("POST", f"{API}/users/admin/tokens", json={"ttl_secs": 86400}, auth=admin)
+        self.token = created.json()["token"]
+        self.session.headers["Authorization"] = f"Bearer {self.token}"
+        self.restored_at = None
+
+    def call(self, method, path, check=True, **more):
+        answer = self.session.request(method, self.url + path, timeout=60, **more)
+        if check and not answer.ok:
+            raise OSError(f"{method} {path}: {answer.text}")
+        return answer
+
+    def resolve(self, part):
+        if "$ref" not in part:
+            return part
+        section, name = part["$ref"].split("/")[2:]
+        return self.document["components"][section][name]
+
+    def example_path(self, kinds):
+        key = self.document["components"]["parameters"][f"{kinds}_key"]["schema"]["examples"][0]
+        return f"{API}/{kinds}/{quote(key)}"
+
+    def restore(self):
+        """Undoes what earlier requests did to the example objects."""
+        if self.call("GET", "/healthz").headers["Muster-Revision"] == self.restored_at:
+            return
+        for path in ["machines/m1/lock", "machines/m1/install"]:
+            self.call("DELETE", f"{API}/{path}", check=False)
+        # A larger upload is refused for its size, whatever room the disk has.
+        self.call("PUT", f"{API}/settings/cluster", json={"artifacts": {"max_bytes": 1 << 20}})
+        self.call("PUT", self.example_path("artifacts"), data=FILE)
+        schemas = self.document["components"]["schemas"]
+        written = (schema for name, schema in schemas.items() if name.endswith("Write"))
+        site = {it["properties"]["kind"]["const"]: dict(it["examples"][0]) for it in written}
+        site["bootenv"].update(kernel="debian/vmlinuz", initrds=[], kernel_args="quiet", installs=True)
+        site["bootenv"].update(files=[{"path": "preseed.cfg", "template": "preseed"}])
+        site["machine"].update(bootenv="local", profiles=["web"], params={"timezone": "UTC"}, labels={"rack": "r1"})
+        site["param"].update(schema=None)
+        site["reservation"].update(dict.fromkeys(["mac", "client_id", "uuid", "circuit_id", "remote_id"]))
+        site["subnet"].update(pools=["10.77.0.100-10.77.0.199"], classes=[{"name": "all"}])
+        if self.call("GET", self.example_path("users"), check=False).ok:
+            # Checking a password takes long.
+            del site["user"]
+        applied = self.call("POST", f"{API}/apply?force=true", json=[{"kind": kind, **it} for kind, it in site.items()])
+        self.restored_at = applied.headers["Muster-Revision"]
