@@ -39,6 +39,10 @@ tests=(
     debootstrap     # clean Debians to install the package in, or to install on machines
     openssh-client  # reaches them
     systemd-container # starts them
+    jq              # the examples of the API use it
+    openssl         # prints the fingerprint that a login must show
+    zsh             # shells whose completion is tested
+    fish
     ansible-core    # upgrades them
 )
 lint=(

@@ -18,6 +18,28 @@ pub fn nearest<T: AsRef<str> + Ord>(name: &str, known: impl IntoIterator<Item = 
     near.min().map(|(_, known)| known)
 }
 
+/// The names that differ by one character that is swapped, left out, added or replaced. None for a name that is too
+/// long for anybody to type.
+pub fn one_slip_from(name: &str) -> impl Iterator<Item = String> {
+    const LENGTH_MAX: usize = 40;
+    let places = (0..=name.len()).filter(|_| name.len() <= LENGTH_MAX);
+    places
+        .filter_map(|at| name.split_at_checked(at))
+        .flat_map(|(start, rest)| {
+            let (first, after) = rest.split_at_checked(1).unwrap_or(("", rest));
+            let (second, end) = after.split_at_checked(1).unwrap_or(("", after));
+            let typed = ('a'..='z').chain('0'..='9').chain(['-', '.', '_']);
+            let others =
+                typed.flat_map(move |c| [rest, after].map(|end| format!("{start}{c}{end}")));
+            [
+                [start, second, first, end].concat(),
+                [start, after].concat(),
+            ]
+            .into_iter()
+            .chain(others)
+        })
+}
+
 /// Advice for a name that does not exist: the most similar one, or else all of them.
 pub fn advice<T: AsRef<str>>(name: &str, known: &[T]) -> String {
     let known: Vec<&str> = known.iter().map(AsRef::as_ref).collect();

@@ -10,13 +10,13 @@ use muster_storage::model::{
 };
 
 use super::objects;
-use crate::nearest::{advice, nearest};
+use crate::nearest::{advice, nearest, one_slip_from};
 use crate::problem::Problem;
 use crate::query::{Item, Resource};
 use crate::{App, view};
 
-/// How many objects are searched for a similar name. If there are more, none is suggested, because the search
-/// blocks all writes.
+/// How many objects are searched for a similar name. The search blocks all writes. So if there are more, only
+/// names with a single slip are looked up.
 const COMPARED_MAX: usize = 1000;
 
 /// The record of a machine.
@@ -37,7 +37,12 @@ pub fn not_found(state: &State, kind: ObjectKind, key: &str) -> Problem {
             Some("no machine has this address, and it is not reserved for one".to_owned())
         }
         (ObjectKind::Machine, _, Ok(_)) => Some("no machine has this MAC".to_owned()),
-        _ if known.len() > COMPARED_MAX => None,
+        _ if known.len() > COMPARED_MAX => {
+            let mut slips = one_slip_from(key);
+            slips
+                .find(|it| state.object(kind, it).is_some())
+                .map(|near| format!("did you mean `{near}`?"))
+        }
         _ => nearest(key, known).map(|near| format!("did you mean `{near}`?")),
     };
     match advice {

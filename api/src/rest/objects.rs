@@ -230,13 +230,8 @@ pub async fn delete(
             .as_ref(),
     );
     let command = Command::Delete { kind, key: known };
-    match write(&app, caller, conditions.revision, command).await {
-        Err(problem) if problem.code == "not_found" => {
-            let told = |state: &_| named::not_found(state, kind, &key);
-            Err(app.cluster.read(told))
-        }
-        done => done.map(|_| DONE),
-    }
+    write(&app, caller, conditions.revision, command).await?;
+    Ok(DONE)
 }
 
 /// The name of a machine that is given by UUID, MAC or address. Other keys stay as they are.

@@ -167,7 +167,7 @@ struct Watch {
 impl Watch {
     /// Sends events until the client is gone, or has fallen too far behind.
     async fn run(&mut self, after: Revision, list: bool) -> Option<()> {
-        self.select().await?;
+        self.select(after).await?;
         let mut first = Event::default().id(after.to_string());
         if list {
             for resource in Resource::all().filter(|it| self.kinds.contains(it.singular())) {
@@ -197,7 +197,7 @@ impl Watch {
         }
     }
 
-    async fn select(&mut self) -> Option<()> {
+    async fn select(&mut self, after: Revision) -> Option<()> {
         if !self.selector.is_empty() {
             let cluster = &self.app.cluster;
             let mut scan = Scan::new(
@@ -211,7 +211,22 @@ impl Watch {
                 self.selected
                     .extend(matches.iter().filter_map(|(_, item)| machine_of_item(item)));
             }
-            self.selected_at = cluster.read(muster_storage::State::revision);
+            // Machines that were deleted since then have events in the history too.
+            let deleted: Vec<_> = cluster.read(|state| {
+                self.selected_at = state.revision();
+                let changes = state.events_after(after).into_iter().flatten();
+                changes
+                    .filter(|it| it.action == Action::Deleted)
+                    .cloned()
+                    .collect()
+            });
+            for change in deleted {
+                if let Subject::Object(Object::Machine(machine)) = &change.subject
+                    && self.reselect(&change, machine).1
+                {
+                    self.selected.insert(machine.uuid);
+                }
+            }
         }
         Some(())
     }

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use muster_storage::model::Sha256;
-use muster_storage::{Actor, Command, Outcome, Proposal, Remember, RequestId, Revision};
+use muster_storage::{Actor, Command, Outcome, Proposal, Rejection, Remember, RequestId, Revision};
 use sha2::Digest as _;
 use uuid::{Builder, Uuid};
 
 use super::dry_run::DryRun;
+use super::named;
 use super::trial::Report;
 use crate::problem::Problem;
 use crate::{App, rights};
@@ -109,6 +110,10 @@ pub async fn write(
     })??;
     match &outcome.result {
         Ok(_) => Ok(outcome),
+        Err(Rejection::NotFound { kind, key }) => Err(match kind.parse() {
+            Ok(kind) => app.cluster.read(|state| named::not_found(state, kind, key)),
+            Err(_) => Problem::not_found(kind, key),
+        }),
         Err(rejection) => Err(rejection.clone().into()),
     }
 }

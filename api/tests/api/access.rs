@@ -43,7 +43,6 @@ async fn health_is_open_and_all_else_is_not() {
     }
     for path in [
         "/metrics",
-        "/openapi.json",
         "/api/v1/machines",
         "/api/v1/cluster",
         "/nonsense",
@@ -55,7 +54,11 @@ async fn health_is_open_and_all_else_is_not() {
         api.send(request(path, None, stranger)).await.problem(401);
     }
     api.get("/metrics").await.expect(200);
-    let document = api.get("/openapi.json").await.expect(200).json();
+    let document = api
+        .send(request("/openapi.json", None, Peer::Remote))
+        .await
+        .expect(200)
+        .json();
     assert!(document["paths"]["/api/v1/machines/{key}"]["patch"].is_object());
 }
 

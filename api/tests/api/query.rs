@@ -12,7 +12,8 @@ async fn what_a_query_does_not_know_prevents_all() {
     let machine = json!({"name": "m1", "macs": ["52:54:00:00:00:50"]});
     api.post("/api/v1/machines", &machine).await.expect(201);
     let document = api.get("/openapi.json").await.expect(200).json();
-    for (path, methods) in document["paths"].as_object().unwrap() {
+    let paths = document["paths"].as_object().unwrap().iter();
+    for (path, methods) in paths.filter(|(path, _)| path.starts_with("/api/")) {
         let path = path.replace("{key}", "m1").replace("{name}", "admin");
         let path = path.replace("{id}", "none");
         for method in methods.as_object().unwrap().keys() {
@@ -35,7 +36,6 @@ async fn what_a_query_does_not_know_prevents_all() {
     api.post("/api/v1/cluster/rotate-keys", &json!({"dryRun": true}))
         .await
         .problem(400);
-    api.get("/openapi.json?x=1").await.problem(400);
 }
 
 #[tokio::test]

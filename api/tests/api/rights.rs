@@ -13,6 +13,8 @@ const REFUSED: &[&str] = &[
     "delete /api/v1/users/{name}/tokens",
     "get /api/v1/cluster/backup",
     "patch /api/v1/users/{key}",
+    "post /api/v1/bulk/users/delete",
+    "post /api/v1/bulk/users/patch",
     "post /api/v1/cluster/drain",
     "post /api/v1/cluster/finalize",
     "post /api/v1/cluster/join-tokens",
@@ -62,7 +64,9 @@ async fn a_user_is_refused_what_gives_rights_and_nothing_else() {
             let asked = path
                 .replace("{key}", "admin")
                 .replace("{name}", "admin")
-                .replace("{id}", "none");
+                .replace("{id}", "none")
+                // A stream would never end.
+                .replace("/watch", "/watch?kinds=none");
             let answer = eve.call(&method.to_uppercase(), &asked, &json!({})).await;
             let status = answer.status.as_u16();
             // What is described is served.
@@ -79,7 +83,13 @@ async fn a_user_is_refused_what_gives_rights_and_nothing_else() {
             }
         }
     }
-    let expected: BTreeSet<String> = REFUSED.iter().map(ToString::to_string).collect();
+    let of_users = REFUSED.iter().filter(|route| route.contains("/users"));
+    let dry_runs = of_users.map(|route| route.replace("/v1", "/v1/dry-run"));
+    let expected: BTreeSet<String> = REFUSED
+        .iter()
+        .map(ToString::to_string)
+        .chain(dry_runs)
+        .collect();
     assert_eq!(refused, expected);
     eve.call("HEAD", "/api/v1/cluster/backup", &json!({}))
         .await

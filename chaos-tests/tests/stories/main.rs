@@ -45,6 +45,7 @@ mod trace;
 mod unknown;
 mod upgrade;
 mod versions;
+mod waiting;
 mod why;
 
 use std::time::Duration;

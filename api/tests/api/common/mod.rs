@@ -1,6 +1,9 @@
 //! A node of one behind the API's router, without sockets.
 #![allow(dead_code)]
 
+pub mod rack;
+pub mod stream;
+
 use axum::Router;
 use axum::body::Body;
 use axum::http::{HeaderMap, Method, Request, StatusCode};
@@ -25,6 +28,7 @@ pub struct Answer {
     pub status: StatusCode,
     pub headers: HeaderMap,
     pub text: String,
+    pub bytes: Vec<u8>,
 }
 
 /// A client on the link of 10.77.0.1.
@@ -110,6 +114,7 @@ impl Api {
             status: parts.status,
             headers: parts.headers,
             text: String::from_utf8_lossy(&bytes).into_owned(),
+            bytes: bytes.into(),
         }
     }
 

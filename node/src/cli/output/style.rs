@@ -68,7 +68,8 @@ pub fn localise(field: &str, value: &mut Value) {
                 "%Y-%m-%dT%H:%M:%S%:z"
             };
             if let Ok(time) = text.parse::<Timestamp>() {
-                *text = time.to_zoned_datetime(ZONE.clone())
+                *text = time
+                    .to_zoned_datetime(ZONE.clone())
                     .strftime(form)
                     .to_string();
             }

@@ -1,0 +1,123 @@
+//! Changes of many objects by a selector.
+
+use muster_storage::Command;
+use muster_storage::model::{Attempt, Status, Verdict};
+use serde_json::{Value, json};
+
+use crate::common::Api;
+use crate::common::rack::column;
+
+/// How many are done, unchanged, refused and left.
+async fn counts(api: &Api, path: &str, body: &Value) -> [u64; 4] {
+    let answer = api
+        .post(&format!("/api/v1/{path}"), body)
+        .await
+        .expect(200)
+        .json();
+    ["done", "unchanged", "refused", "left"].map(|name| answer[name].as_u64().unwrap())
+}
+
+#[tokio::test]
+async fn the_same_call_goes_on_with_the_rest() {
+    let api = Api::with_machines(600).await;
+    api.lock("m1").await;
+    for (verb, mut body, condition) in [
+        (
+            "patch",
+            json!({"patch": {"params": {"secret": "x"}}}),
+            "not params.secret",
+        ),
+        ("label", json!({"labels": {"slot": null}}), "labels.slot"),
+        ("delete", json!({}), "name"),
+    ] {
+        body["select"] = json!({"label": "rack=r1"});
+        let path = format!("bulk/machines/{verb}");
+        assert_eq!(
+            counts(&api, &format!("dry-run/{path}"), &body).await,
+            [256, 0, 1, 43],
+            "{verb}"
+        );
+        assert_eq!(counts(&api, &path, &body).await, [256, 0, 1, 43], "{verb}");
+        let unchanged = if verb == "delete" { 0 } else { 256 };
+        assert_eq!(
+            counts(&api, &path, &body).await,
+            [43, unchanged, 1, 0],
+            "{verb}"
+        );
+        assert_eq!(
+            api.names(&format!("labels.rack=r1 and {condition}")).await,
+            "m1"
+        );
+        assert_eq!(
+            api.names(&format!("labels.rack=r0 and {condition}"))
+                .await
+                .split(' ')
+                .count(),
+            300
+        );
+    }
+}
+
+#[tokio::test]
+async fn each_object_has_its_outcome_and_a_selector_is_required() {
+    let api = Api::with_machines(5).await;
+    api.lock("m3").await;
+    let path = "/api/v1/bulk/machines/delete";
+    for body in [
+        json!({}),
+        json!({"select": {}}),
+        json!({"select": {"where": ""}}),
+        json!({"select": {"label": ""}}),
+        json!({"select": {"where": "name"}, "dry_run": true}),
+    ] {
+        assert!(
+            api.post(path, &body).await.status.is_client_error(),
+            "{body}"
+        );
+    }
+    let body = json!({"select": {"label": "rack=r1", "keys": ["m1", "m2", "m3", "m9"]}});
+    let answer = api.post(path, &body).await.expect(200).json();
+    assert_eq!(column(&answer, "outcome"), "done refused refused unchanged");
+    assert_eq!(column(&answer, "code"), "- conflict locked -");
+    assert_eq!(api.names("name").await, "m2 m3 m4 m5");
+}
+
+#[tokio::test]
+async fn a_repeated_order_does_not_wipe_a_machine_that_has_finished() {
+    let api = Api::with_machines(3).await;
+    let path = "bulk/machines/install";
+    let mut body = json!({"select": {"label": "rack=r1"}, "bootenv": "deb"});
+    assert_eq!(counts(&api, path, &body).await, [2, 0, 0, 0]);
+    let install = api
+        .cluster
+        .read(|state| state.install(state.machine("m1")?.uuid).cloned())
+        .unwrap();
+    let (machine, node) = (install.machine, api.cluster.node_id());
+    let attempt = |number| Attempt {
+        order: install.order,
+        number,
+    };
+    api.propose(Command::OpenAttempt {
+        machine,
+        read: attempt(0),
+        started: false,
+        node,
+    })
+    .await;
+    let verdict = Some(Verdict {
+        attempt: attempt(1),
+        status: Status::Done,
+    });
+    api.propose(Command::Report {
+        machine,
+        body: String::new(),
+        verdict,
+        node: None,
+    })
+    .await;
+
+    assert_eq!(counts(&api, path, &body).await, [0, 2, 0, 0]);
+    assert_eq!(api.names("phase=installed").await, "m1");
+    body["reinstall"] = true.into();
+    assert_eq!(counts(&api, path, &body).await, [1, 1, 0, 0]);
+}

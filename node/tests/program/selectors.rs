@@ -1,0 +1,102 @@
+//! Lists, changes of many objects, and what tables look like.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::site_files::{logged_in, machines};
+
+#[test]
+fn many_machines_are_listed_and_changed() {
+    let (user, _site) = logged_in();
+    fs::write(user.path("site.yaml"), machines(1..=1100)).unwrap();
+    user.done("apply -f site.yaml");
+    let json: Vec<Value> = serde_json::from_str(&user.done("machines list -o json")).unwrap();
+    let yaml: Vec<Value> = serde_yaml_ng::from_str(&user.done("machines list -o yaml")).unwrap();
+    assert_eq!((json.len(), json == yaml), (1101, true));
+    assert_eq!(user.done("machines list -o json -l none"), "[]\n");
+    let table = user
+        .done("machines list -l rack=r0 --where name>m7 --sort -name --fields name,labels.rack");
+    assert_eq!(table, "NAME  LABELS.RACK\nm9    r0\nm8    r0\n");
+
+    user.done("machines lock m1");
+    let patch = r#"machines patch -l rack -p {"description":"new"}"#;
+    user.check(patch, 2, "--yes");
+    user.check(&format!("{patch} --dry-run"), 6, "+description: new");
+    user.check(
+        &format!("{patch} --yes"),
+        6,
+        "1099 done, 0 unchanged, 1 refused, 0 left",
+    );
+    user.check(
+        "machines delete --where locked --yes",
+        1,
+        "refused: machine `m1` is locked",
+    );
+    user.done("machines install -l rack=r1 --bootenv deb --yes");
+    assert_eq!(
+        user.done("machines list --where phase=armed --count"),
+        "10\n"
+    );
+    user.check(
+        "machines wait m10 --for phase=installed --timeout 1s",
+        7,
+        "armed",
+    );
+    user.check(
+        r#"machines patch m2 -p [{"op":"add","path":"/labels/a","value":"b"}]"#,
+        0,
+        "a: b",
+    );
+
+    // A machine that begins to match while the question is open was not agreed to.
+    let mut terminal = user.terminal("muster machines delete -l rack=r2");
+    terminal.shows("delete 10 machines");
+    user.done("machines label m2 rack=r2");
+    terminal.press("y\n");
+    assert_eq!(terminal.exit_code(), 0);
+    assert_eq!(
+        user.done("machines list -l rack=r2 --fields name"),
+        "NAME\nm2\n"
+    );
+}
+
+#[test]
+fn tables_are_for_people() {
+    let (user, _site) = logged_in();
+    user.done("machines install a-1 --bootenv deb");
+    let table = user.check("TERM=xterm machines list", 0, " armed ");
+    for heading in ["ADDRESS", "BOOTENV", "PHASE", "LOCKED", "LAST SEEN"] {
+        assert!(table.contains(heading), "{table}");
+    }
+    user.terminal("env TERM=xterm muster machines list")
+        .shows("\x1b[33marmed");
+    user.terminal("env TERM=xterm NO_COLOR=1 muster machines list")
+        .shows(" armed ");
+    user.check("TZ=IST-5:30 users list", 0, "+05:30");
+    user.check("TZ=IST-5:30 users list -o json", 0, "Z\"");
+    for resource in muster_api::query::Resource::all() {
+        user.done(&format!("{} list", resource.plural()));
+    }
+}
+
+#[test]
+fn a_typo_is_answered_with_the_nearest_name() {
+    let (user, _site) = logged_in();
+    fs::write(user.path("typo.yaml"), "kind: machnie\nname: m1").unwrap();
+    fs::write(user.path("site.yaml"), machines(1..=2000)).unwrap();
+    user.done("apply -f site.yaml");
+    for (line, code, meant) in [
+        ("machnies list", 2, "'machines'"),
+        ("apply -f typo.yaml", 1, "`machine`?"),
+        ("machines list --sort nmae", 1, "`name`?"),
+        ("machines get n1999", 3, "`m1999`?"),
+        ("machines install m1 --bootenv dbe", 3, "`deb`?"),
+        ("nodes get m1", 3, "`n1`?"),
+        ("sets get defualt", 3, "`default`?"),
+        ("users token admni", 3, "`admin`?"),
+        ("events watch --kind stpe", 1, "`step`?"),
+    ] {
+        user.check(line, code, meant);
+    }
+}
