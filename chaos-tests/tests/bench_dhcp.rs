@@ -25,6 +25,6 @@ fn the_dhcp_benchmark_fills_its_tables() -> Result<()> {
         ensure!(rate > 0.0, "{title}: {line}");
     }
     let rows = text.lines().filter(|line| line.contains("| **")).count();
-    ensure!(rows == 2, "pools and leases: {text}");
+    ensure!(rows == 5, "pools, leases and searches: {text}");
     Ok(())
 }

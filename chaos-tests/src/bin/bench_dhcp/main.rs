@@ -5,6 +5,7 @@
 
 mod kea;
 mod scale;
+mod search;
 mod site;
 mod table;
 
@@ -36,7 +37,7 @@ struct Flags {
     #[arg(long)]
     quick: bool,
     /// Only these.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Sites, Part::Scale])]
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Sites, Part::Scale, Part::Search])]
     parts: Vec<Part>,
     /// Only these sites.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Kind::ALL)]
@@ -44,6 +45,9 @@ struct Flags {
     /// Leases that are there already when it is measured whether they matter.
     #[arg(long, default_value_t = 1_000_000)]
     leases: u32,
+    /// Machines that are searched.
+    #[arg(long, default_value_t = 100_000)]
+    machines: u32,
     /// Times that everything is measured, in turns.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
@@ -62,6 +66,8 @@ enum Part {
     Sites,
     /// Muster with large pools and many leases beside Muster with small ones and none
     Scale,
+    /// Searches among many machines, and DHCP with and without them
+    Search,
 }
 
 impl Flags {
@@ -72,6 +78,7 @@ impl Flags {
             self.seconds = 0.3;
             self.in_flight = vec![8];
             self.leases = 2000;
+            self.machines = 200;
         }
         self
     }
@@ -111,6 +118,9 @@ fn main() -> Result<()> {
     }
     if flags.parts.contains(&Part::Scale) {
         println!("{}", scale::run(&flags.scale())?);
+    }
+    if flags.parts.contains(&Part::Search) {
+        println!("{}", search::run(&flags)?);
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use dhcproto::v4::relay::RelayInfo;
 use muster_chaos::cluster::Cluster;
-use muster_chaos::crowd::{self, Arrivals, Errand, Patience};
+use muster_chaos::crowd::{self, Arrivals, Errand, Outcome, Patience};
 use muster_chaos::dhcp::{Client, Port};
 use muster_chaos::lab::{Host, Lab};
 use muster_chaos::summary::{Ratios, median};
@@ -27,7 +27,7 @@ const SMALL_CLIENTS: u32 = 500;
 /// Links by a relay's selection (RFC 3527): the small pools', one after the other, and the large one's.
 const SMALL_LINKS: u32 = u32::from_be_bytes([172, 16, 0, 0]);
 const SMALL_SIZE: u32 = 1024;
-const LARGE_LINK: Ipv4Addr = Ipv4Addr::new(10, 64, 0, 1);
+pub const LARGE_LINK: Ipv4Addr = Ipv4Addr::new(10, 64, 0, 1);
 
 /// What is to be measured.
 pub struct Plan {
@@ -40,15 +40,15 @@ pub struct Plan {
 }
 
 /// A cluster with a pool of two million addresses, whose clients are behind a relay.
-struct Place {
-    cluster: Cluster,
+pub struct Place {
+    pub cluster: Cluster,
     relay: Host,
     /// The number of the next client that was never seen.
     next: u32,
 }
 
 impl Place {
-    fn new(more: &str) -> Result<Self> {
+    pub fn new(more: &str) -> Result<Self> {
         let lab = Lab::new()?;
         let relay = lab.host("relay", Some(RELAY))?;
         let cluster = Cluster::found_in(lab, 3)?;
@@ -65,6 +65,16 @@ impl Place {
 
     /// Has so many new clients on a link find an address; how long it took.
     fn seek(&mut self, link: Ipv4Addr, clients: u32, in_flight: usize) -> Result<Duration> {
+        Ok(self.serve(link, clients, Arrivals::InFlight(in_flight))?.0)
+    }
+
+    /// As [`Place::seek`], with what each client got.
+    pub fn serve(
+        &mut self,
+        link: Ipv4Addr,
+        clients: u32,
+        arrivals: Arrivals,
+    ) -> Result<(Duration, Outcome)> {
         let nodes = self.cluster.nodes().iter();
         let servers: Vec<Ipv4Addr> = nodes.map(|node| node.address()).collect();
         let selection = vec![RelayInfo::LinkSelection(link)];
@@ -77,7 +87,6 @@ impl Place {
         self.next = numbers.end;
         let errands = numbers.map(|number| Errand::seek(Client::numbered(1, number)));
         let begin = Instant::now();
-        let arrivals = Arrivals::InFlight(in_flight);
         let outcome = crowd::run(&port, errands, arrivals, &patience, |_| false)?;
         let took = begin.elapsed();
         ensure!(
@@ -87,7 +96,7 @@ impl Place {
             self.cluster.logs()
         );
         crowd::one_owner(&outcome.given)?;
-        Ok(took)
+        Ok((took, outcome))
     }
 
     /// New clients a second on the large pool.

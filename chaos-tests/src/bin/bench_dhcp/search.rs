@@ -1,0 +1,176 @@
+//! How long searches among many machines take, how much memory they need, and whether DHCP notices them.
+
+use std::fmt::Write as _;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+use muster_chaos::crowd::Arrivals;
+use muster_chaos::socket::Call;
+use muster_chaos::summary::{Latency, Ratios, Summary, median};
+use serde_json::Value;
+
+use crate::Flags;
+use crate::scale::{LARGE_LINK, Place};
+
+/// New DHCP clients a second, and searches that run at the same time.
+const ARRIVALS: f64 = 500.0;
+const SEARCHES: usize = 10;
+
+/// Machines in one apply, and requests of each query in one round.
+const BUNDLE: usize = 5000;
+const REQUESTS: usize = 20;
+
+const FINDING: [(&str, &str); 5] = [
+    ("all, in pages of 1,000", "limit=1000"),
+    ("one rack of 40, by its label", "label=rack=r3"),
+    (
+        "count by a param",
+        "where=params.cores%3E32&count=true&limit=1",
+    ),
+    ("sorted by a param, in pages of 1,000", "sort=-params.cores"),
+    (
+        "sorted, two fields, in pages of 5,000",
+        "sort=labels.rack&fields=name,address&limit=5000",
+    ),
+];
+
+/// One for each way in which a node reads a field.
+const IN_VAIN: [(&str, &str); 3] = [
+    ("nothing found, by a label", "label=rack=none"),
+    (
+        "nothing found, by a pattern on the description",
+        "where=description~none",
+    ),
+    (
+        "nothing found, by the phase of the install",
+        "where=phase=failed",
+    ),
+];
+
+pub fn run(flags: &Flags) -> Result<String> {
+    let mut place = Place::new("")?;
+    for first in (0..flags.machines).step_by(BUNDLE) {
+        place.cluster.apply(
+            &(first..flags.machines)
+                .take(BUNDLE)
+                .map(machine)
+                .collect::<String>(),
+        )?;
+    }
+    let leader = place.cluster.node(place.cluster.leader()?);
+    let (socket, pid) = (
+        leader.socket(),
+        leader.pid().context("the leader has ended")?,
+    );
+    let mut text = format!(
+        "### Searches among {} machines\n\n| request | p50 ms | p99 ms | node MiB before | at most |\n|---|---|---|---|---|\n",
+        flags.machines
+    );
+    for (what, query) in FINDING.iter().chain(&IN_VAIN) {
+        // Resets the peak of the process.
+        std::fs::write(format!("/proc/{pid}/clear_refs"), "5")?;
+        let (before, mut after, mut times) = (peak_mib(pid)?, String::new(), Vec::new());
+        for _ in 0..flags.rounds * REQUESTS {
+            let begin = Instant::now();
+            let page = search(&socket, &format!("{query}{after}"))?;
+            times.push(begin.elapsed());
+            let page: Value = serde_json::from_str(&page)?;
+            after = page["next"]
+                .as_str()
+                .map(|it| format!("&after={it}"))
+                .unwrap_or_default();
+        }
+        let Latency { p50_ms, p99_ms, .. } = Latency::of(times.into_iter())?;
+        writeln!(
+            text,
+            "| {what} | {p50_ms:.0} | {p99_ms:.0} | {before} | {} |",
+            peak_mib(pid)?
+        )?;
+    }
+    text += "\n| ten searches at a time | DHCP p99 ms | without them | ratio | rounds |\n|---|---|---|---|---|\n";
+    for (what, query) in IN_VAIN {
+        let (mut with, mut without) = (Vec::new(), Vec::new());
+        for _ in 0..flags.rounds {
+            without.push(dhcp_p99(&mut place, flags)?);
+            with.push(while_searching(&socket, query, || {
+                dhcp_p99(&mut place, flags)
+            })?);
+        }
+        let ratios = Ratios::of(&with, &without);
+        let [with, without] = [with, without].map(|it| median(&it).unwrap_or(f64::NAN));
+        writeln!(
+            text,
+            "| {what} | {with:.1} | {without:.1} | {} | {} |",
+            ratios.median(),
+            ratios.rounds()
+        )?;
+    }
+    Ok(text)
+}
+
+fn machine(number: u32) -> String {
+    let [_, a, b, c] = number.to_be_bytes();
+    format!(
+        "- {{kind: machine, name: m{number}, macs: ['06:00:00:{a:02x}:{b:02x}:{c:02x}'], description: a server, \
+         labels: {{rack: r{}}}, params: {{cores: {}}}}}\n",
+        number / 40,
+        number % 64
+    )
+}
+
+fn search(socket: &Path, query: &str) -> Result<String> {
+    let path = &format!("/api/v1/search/machines?{query}");
+    let call = Call {
+        method: "GET",
+        path,
+        ..Call::default()
+    };
+    let answer = call
+        .ask(socket, Duration::from_secs(120))
+        .map_err(|failed| failed.error)?;
+    ensure!(answer.status == 200, "{path}: {}", answer.body);
+    Ok(answer.body)
+}
+
+fn peak_mib(pid: u32) -> Result<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
+    let kib = status
+        .split_whitespace()
+        .skip_while(|word| *word != "VmHWM:")
+        .nth(1);
+    Ok(kib.context("no VmHWM")?.parse::<u64>()? / 1024)
+}
+
+fn dhcp_p99(place: &mut Place, flags: &Flags) -> Result<f64> {
+    let begin = Instant::now();
+    let clients = (ARRIVALS * flags.seconds) as u32;
+    let (_, outcome) = place.serve(LARGE_LINK, clients, Arrivals::PerSecond(ARRIVALS))?;
+    Ok(Summary::of(&outcome, &(begin..Instant::now()))?
+        .latency
+        .p99_ms)
+}
+
+fn while_searching(
+    socket: &Path,
+    query: &str,
+    measure: impl FnOnce() -> Result<f64>,
+) -> Result<f64> {
+    let done = AtomicBool::new(false);
+    let keep_searching = || {
+        while !done.load(Ordering::Relaxed) {
+            search(socket, query)?;
+        }
+        anyhow::Ok(())
+    };
+    std::thread::scope(|scope| {
+        let searches = [(); SEARCHES].map(|()| scope.spawn(keep_searching));
+        let figure = measure();
+        done.store(true, Ordering::Relaxed);
+        for search in searches {
+            search.join().map_err(|_| anyhow!("a search panicked"))??;
+        }
+        figure
+    })
+}
