@@ -3,10 +3,10 @@
 use muster_storage::model::ObjectKind;
 use serde_json::Value;
 
+use super::records::searchable;
+use super::types::Type;
 use crate::input::{Form, shapes};
 use crate::nearest::advice;
-use crate::rest::openapi::records::searchable;
-use crate::rest::openapi::types::Type;
 
 /// Fields of a machine that follow from its leases, its install and its timeline. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
@@ -76,8 +76,23 @@ impl Resource {
 pub struct Field {
     /// The whole name.
     pub path: String,
-    /// The only values that it can have. Empty if it can have any.
-    pub(super) choices: Vec<String>,
+    pub(super) holds: Holds,
+}
+
+/// The most parts of the name of a field.
+const PARTS_MAX: usize = 32;
+
+/// Which values a field can have.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Holds {
+    Anything,
+    /// True or false. A part such as the lock counts as true if it is there.
+    Flag,
+    Number,
+    Time,
+    Address,
+    Mac,
+    Words(Vec<String>),
 }
 
 impl Field {
@@ -101,21 +116,31 @@ impl Field {
         };
         let written = written.iter().filter(|(name, _)| name != "password");
         let added = searchable(resource);
-        let choices = if let Some((_, shape)) = written.clone().find(|(name, _)| name == top) {
+        if names.clone().count() >= PARTS_MAX {
+            return Err(format!(
+                "the name of a field can have at most {PARTS_MAX} parts"
+            ));
+        }
+        let holds = if let Some((_, shape)) = written.clone().find(|(name, _)| name == top) {
             let inside = names.try_fold(&shape.form, |form, name| {
                 enter(form, name).map_err(|known| unknown(name, &known))
             });
             match inside? {
-                Form::Word(choices) => choices.clone(),
-                _ => Vec::new(),
+                Form::Word(choices) => Holds::Words(choices.clone()),
+                Form::Bool => Holds::Flag,
+                Form::Number => Holds::Number,
+                _ => Holds::Anything,
             }
         } else if let Some((_, holds, _)) = added.iter().find(|(name, ..)| *name == top) {
             let inside = names.try_fold(*holds, |holds, name| {
                 enter_added(holds, name).map_err(|known| unknown(name, &known))
             });
             match inside?.present() {
-                Type::Word(words) => words.iter().map(ToString::to_string).collect(),
-                _ => Vec::new(),
+                Type::Word(words) => Holds::Words(words.iter().map(ToString::to_string).collect()),
+                Type::Flag | Type::Of(_) => Holds::Flag,
+                Type::Number(_) => Holds::Number,
+                Type::Time => Holds::Time,
+                _ => Holds::Anything,
             }
         } else {
             let known = written.map(|(name, _)| name.as_str());
@@ -126,8 +151,13 @@ impl Field {
                     .collect::<Vec<_>>(),
             ));
         };
+        let holds = match top {
+            "address" if resource != Resource::Nodes => Holds::Address,
+            "mac" | "macs" => Holds::Mac,
+            _ => holds,
+        };
         let path = path.to_owned();
-        Ok(Self { path, choices })
+        Ok(Self { path, holds })
     }
 
     /// The first part of the name, and the rest.

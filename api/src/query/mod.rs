@@ -6,8 +6,10 @@ mod condition;
 mod field;
 mod order;
 mod parse;
+pub(crate) mod records;
 mod row;
 mod scan;
+pub(crate) mod types;
 
 pub use condition::Condition;
 pub use field::{DERIVED, Field, Resource, lookup};

@@ -1,12 +1,13 @@
 //! Reads a condition such as `labels.rack in (r1, r2) and not locked`.
 
 use std::cmp::Ordering;
+use std::net::Ipv4Addr;
 
 use muster_storage::model::Mac;
 use regex::RegexBuilder;
 
 use super::condition::{Bound, Condition, Test, number, time};
-use super::field::{Field, Resource};
+use super::field::{Field, Holds, Resource};
 use crate::nearest::advice;
 use crate::problem::Problem;
 
@@ -158,8 +159,10 @@ impl Parser<'_> {
         loop {
             let value = self.value("]")?;
             let network = value.0.parse().map(Test::Within);
+            if network.is_err() || field.holds != Holds::Address {
+                parts.push(equals(field, value)?);
+            }
             parts.extend(network.map(|test| Condition::Test(field.clone(), test)));
-            parts.push(equals(field, value)?);
             match end {
                 Some(_) if self.sign(",") => {}
                 Some(end) if !self.sign(end) => {
@@ -203,19 +206,14 @@ impl Parser<'_> {
 
     fn bound(&mut self, field: &Field, is_wanted: fn(Ordering) -> bool) -> Parsed<Test> {
         let (text, _) = self.value("")?;
-        let is_free = matches!(field.split().0, "labels" | "params");
-        let mut endings = ["_at", ".at", "_until", "_seen"].iter();
-        let bound = if !is_free && endings.any(|it| field.path.ends_with(it)) {
-            let wrong =
-                || format!("`{text}` is not a time; write 2026-12-24 or 2026-12-24T18:00:00+01:00");
-            Bound::Time(time(&text).ok_or_else(wrong)?)
-        } else {
-            let known = number(&text).map(Bound::Number);
-            let known = known.or_else(|| text.parse().ok().map(Bound::Address));
-            let known = known.or_else(|| time(&text).map(Bound::Time));
-            known.unwrap_or(Bound::Text(text))
-        };
-        Ok(Test::Compares(bound, is_wanted))
+        let text = checked(field, text)?;
+        let known = number(&text).map(Bound::Number);
+        let known = known.or_else(|| text.parse().ok().map(Bound::Address));
+        let known = known.or_else(|| time(&text).map(Bound::Time));
+        Ok(Test::Compares(
+            known.unwrap_or(Bound::Text(text)),
+            is_wanted,
+        ))
     }
 
     fn value(&mut self, also_ends: &str) -> Parsed<(String, bool)> {
@@ -278,19 +276,52 @@ impl Parser<'_> {
 }
 
 fn equals(field: &Field, (text, quoted): (String, bool)) -> Parsed<Condition> {
-    let is_null = text == "null" && !quoted;
-    if !field.choices.is_empty() && !field.choices.contains(&text) && !is_null {
-        let advice = advice(&text, &field.choices);
-        return Err(format!("`{}` is never `{text}`; {advice}", field.path));
+    let test = |test| Condition::Test(field.clone(), test);
+    if !quoted && text.contains('*') {
+        return Err(format!(
+            "`{text}` looks like a pattern; use ~ or !~, or put it in quotes to mean a real `*`"
+        ));
     }
-    let text = match (field.path.as_str(), text.as_str()) {
+    if !quoted && text == "null" {
+        return Ok(test(Test::Is { text, quoted }));
+    }
+    let text = checked(field, text)?;
+    Ok(match (&field.holds, time(&text)) {
         // A machine without a lock has no such field.
-        ("locked", "false" | "no") => {
-            return Ok(Condition::Test(field.clone(), Test::IsSet).negated());
-        }
-        ("mac" | "macs", mac) => mac.parse::<Mac>().map_or(text, |mac| mac.to_string()),
-        ("uuid", uuid) => uuid.to_lowercase(),
-        _ => text,
+        (Holds::Flag, _) if text == "false" => test(Test::IsSet).negated(),
+        (Holds::Time, Some(time)) => test(Test::Compares(Bound::Time(time), Ordering::is_eq)),
+        _ => test(Test::Is { text, quoted }),
+    })
+}
+
+/// A value as the API spells it. One that the field can never have is refused, or `!=` would select everything.
+fn checked(field: &Field, text: String) -> Parsed<String> {
+    let lower = text.to_lowercase();
+    let (value, advice) = match &field.holds {
+        Holds::Anything if field.path == "uuid" => return Ok(lower),
+        Holds::Anything => return Ok(text),
+        Holds::Flag => match lower.as_str() {
+            "true" | "yes" => return Ok(true.to_string()),
+            "false" | "no" => return Ok(false.to_string()),
+            _ => (None, "write true or false"),
+        },
+        Holds::Words(words) => (
+            words.contains(&lower).then_some(lower),
+            &*advice(&text, words),
+        ),
+        Holds::Number => (number(&text).map(|it| it.to_string()), "write a number"),
+        Holds::Mac => (
+            text.parse::<Mac>().ok().map(|it| it.to_string()),
+            "write a whole MAC, or use ~ for a part",
+        ),
+        Holds::Address => (
+            text.parse::<Ipv4Addr>().ok().map(|_| lower),
+            "write an address, or use `in` for a network",
+        ),
+        Holds::Time => (
+            time(&text).map(|it| it.to_string()),
+            "this is not a time such as 2026-12-24 or 2026-12-24T18:00:00+01:00",
+        ),
     };
-    Ok(Condition::Test(field.clone(), Test::Is { text, quoted }))
+    value.ok_or_else(|| format!("`{}` is never `{text}`; {advice}", field.path))
 }

@@ -3,6 +3,7 @@
 
 use std::net::Ipv4Addr;
 use std::sync::{Arc, LazyLock, mpsc};
+use std::time::{Duration, Instant};
 
 use muster_raft::Cluster;
 use tokio::sync::{Mutex, oneshot};
@@ -15,6 +16,9 @@ use crate::view;
 /// How many records are taken at a time, and how many if some of their fields have to be read from the state.
 const SLICE: usize = 1024;
 const JOINED_SLICE: usize = 128;
+
+/// After this time on the thread, the next search gets its turn.
+const TURN: Duration = Duration::from_millis(2);
 
 /// How much lower the priority of searches is. On a busy core they still get a tenth of the time.
 const NICENESS: i32 = 10;
@@ -44,6 +48,8 @@ pub struct Scan<'a> {
     reader: Reader,
     query: Arc<(Condition, Order)>,
     after: Option<String>,
+    /// Records that were taken, but not compared in the last turn.
+    rest: Vec<Row>,
 }
 
 impl<'a> Scan<'a> {
@@ -62,6 +68,7 @@ impl<'a> Scan<'a> {
             reader: Reader::new(cluster, resource, fields),
             query: Arc::new((condition, order)),
             after,
+            rest: Vec::new(),
         }
     }
 
@@ -75,7 +82,11 @@ impl<'a> Scan<'a> {
             if self.after.is_some() {
                 tokio::task::yield_now().await;
             }
-            return Ok(self.rows()?.map(|rows| matches(&query, rows)));
+            return Ok(self.rows()?.map(|rows| {
+                rows.into_iter()
+                    .filter_map(|row| ranked(&query, row))
+                    .collect()
+            }));
         }
         let thread = THREAD.lock().await;
         let Some(rows) = self.rows()? else {
@@ -83,17 +94,22 @@ impl<'a> Scan<'a> {
         };
         let (done, found) = oneshot::channel();
         // If the job cannot be sent, `done` is dropped with it.
-        let _ = thread.send(Box::new(move || drop(done.send(matches(&query, rows)))));
+        let _ = thread.send(Box::new(move || drop(done.send(take_turn(&query, rows)))));
         let failed = |_| {
             Problem::new(
                 "internal",
                 "the thread for searches has ended; restart the node",
             )
         };
-        found.await.map(Some).map_err(failed)
+        let matches;
+        (matches, self.rest) = found.await.map_err(failed)?;
+        Ok(Some(matches))
     }
 
     fn rows(&mut self) -> Result<Option<Vec<Row>>, Problem> {
+        if !self.rest.is_empty() {
+            return Ok(Some(std::mem::take(&mut self.rest)));
+        }
         let (cluster, after) = (self.cluster, self.after.as_deref());
         let size = if self.reader.needs_state() {
             JOINED_SLICE
@@ -138,14 +154,24 @@ impl<'a> Scan<'a> {
     }
 }
 
-fn matches((condition, order): &(Condition, Order), rows: Vec<Row>) -> Vec<(Rank, Item)> {
-    let rank = |row: &Row| {
+/// The matches among the rows for which there was time, and the other rows.
+fn take_turn(query: &(Condition, Order), rows: Vec<Row>) -> (Vec<(Rank, Item)>, Vec<Row>) {
+    let (begun, mut rows, mut matches) = (Instant::now(), rows.into_iter(), Vec::new());
+    for row in rows.by_ref() {
+        matches.extend(ranked(query, row));
+        if begun.elapsed() > TURN {
+            break;
+        }
+    }
+    (matches, rows.collect())
+}
+
+fn ranked((condition, order): &(Condition, Order), row: Row) -> Option<(Rank, Item)> {
+    let rank = {
         let values = row.values();
         condition
             .holds(&values)
-            .then(|| order.rank(row.item.key(), &values))
+            .then(|| order.rank(row.item.key(), &values))?
     };
-    rows.into_iter()
-        .filter_map(|row| Some((rank(&row)?, row.item)))
-        .collect()
+    Some((rank, row.item))
 }

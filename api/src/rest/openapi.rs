@@ -7,10 +7,8 @@ mod components;
 mod kinds;
 mod operations;
 mod parameters;
-pub(crate) mod records;
 mod requests;
 mod responses;
-pub(crate) mod types;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -21,6 +19,7 @@ use muster_storage::model::ObjectKind;
 use serde_json::{Value, json};
 
 use super::routes::{ROOT, Route, TABLE};
+use crate::query::types;
 use crate::rights::Who;
 use components::Components;
 use operations::Operation;

@@ -6,12 +6,14 @@ use muster_storage::model::schema_of;
 use serde_json::{Value, json};
 
 use super::components::{Components, named};
-use super::records::{MACHINE, REVISION};
-use super::types::Type::{
+use crate::problem::CODES;
+use crate::query::records::{MACHINE, REVISION};
+use crate::query::types::Type::{
     self, Any, Either, Flag, List, Map, Named, Number, Of, Optional, OrNull, Text, Time, Word,
 };
-use super::types::{Member, Nesting, Record, add_members, add_required, list, object, or_null};
-use crate::problem::CODES;
+use crate::query::types::{
+    Member, Nesting, Record, add_members, add_required, list, object, or_null,
+};
 use crate::rest::bulk::Outcome;
 
 pub use site::OF_ONE_LEASE;

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::types::inner_schemas;
+use crate::query::types::inner_schemas;
+pub use crate::query::types::{named, reference};
 
 pub struct Components(Value);
 
@@ -32,15 +33,6 @@ impl Components {
     pub fn into_value(self) -> Value {
         self.0
     }
-}
-
-fn reference(section: &str, name: &str) -> Value {
-    json!({"$ref": format!("#/components/{section}/{name}")})
-}
-
-/// A reference to a schema.
-pub fn named(name: &str) -> Value {
-    reference("schemas", name)
 }
 
 /// Rewrites a derived schema in the forms that generators of clients know best.

@@ -6,14 +6,14 @@ use uuid::Uuid;
 
 use super::answers::{OF_ONE_LEASE, OF_SEARCHES, OF_WRITES, page};
 use super::components::{Components, named, plain};
-use super::records::{self, REVISION};
-use super::types::Nesting::{ByReference, Inline};
-use super::types::{
+use crate::input::PASSWORD;
+use crate::query::Resource;
+use crate::query::records::{self, REVISION};
+use crate::query::types::Nesting::{ByReference, Inline};
+use crate::query::types::{
     Member, Type, add_members, add_required, capitalized, inner_schemas, object, or_null, property,
     require,
 };
-use crate::input::PASSWORD;
-use crate::query::Resource;
 use crate::rest::bundle::Expectation;
 
 const READ_AT: Member = (

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::components::{Components, named};
 use super::kinds::{self, name};
-use super::types::{add_required, capitalized, list};
 use crate::query::Resource;
+use crate::query::types::{add_required, capitalized, list};
 use crate::rest::JSON_PATCH;
 use crate::rest::bulk::{InstallAll, LabelAll, Selector, Verb};
 

@@ -1,13 +1,13 @@
 //! The schemas of answers that report on the cluster, on boots and on DHCP.
 
-use crate::rest::openapi::records::{
+use crate::query::records::{
     ADDRESS, INSTALL, LOCK, MAC, MACHINE, NODE, NODE_IDENTITY, NODE_STATUS, OF_LEASES, PHASE,
     REVISION,
 };
-use crate::rest::openapi::types::Type::{
+use crate::query::types::Type::{
     Any, Flag, List, Map, Named, Number, Of, Optional, OrNull, Text, Time, Word,
 };
-use crate::rest::openapi::types::{Member, Record};
+use crate::query::types::{Member, Record};
 
 pub const RECORDS: &[&Record] = &[
     &INSTALL,

@@ -2,7 +2,14 @@
 
 use serde_json::{Map, Value, json};
 
-use super::components::named;
+pub fn reference(section: &str, name: &str) -> Value {
+    json!({"$ref": format!("#/components/{section}/{name}")})
+}
+
+/// A reference to a schema.
+pub fn named(name: &str) -> Value {
+    reference("schemas", name)
+}
 
 /// Name, type and meaning of a field.
 pub type Member = (&'static str, Type, &'static str);

@@ -5,7 +5,7 @@ use muster_storage::model::ObjectKind;
 
 use super::types::Type::{self, Flag, List, Number, Of, Optional, OrNull, Text, Time, Word};
 use super::types::{Member, Record};
-use crate::query::{DERIVED, Resource};
+use super::{DERIVED, Resource};
 
 pub const ADDRESS: Type = Text("10.77.0.50");
 pub const MAC: Type = Text("52:54:00:00:00:50");
