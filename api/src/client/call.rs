@@ -153,7 +153,12 @@ impl Call {
 
     /// Whether it is safe to send it twice.
     pub(super) fn repeatable(&self) -> bool {
-        self.method != Method::POST || self.has_key()
+        self.method != Method::POST || self.has_key() || self.is_bulk()
+    }
+
+    /// A bulk request skips what is done, so it needs no key. The cluster would have to remember one for each object.
+    fn is_bulk(&self) -> bool {
+        self.path.first().is_some_and(|part| part == "bulk")
     }
 
     fn reads(&self) -> bool {
@@ -173,7 +178,7 @@ impl Call {
             .is_some_and(|part| part == "cluster" || part == "nodes");
         match self.payload {
             Payload::Part(_) => self,
-            _ if self.reads() || order || self.has_key() => self,
+            _ if self.reads() || order || self.is_bulk() || self.has_key() => self,
             _ => self.header(KEY, uuid::Uuid::new_v4().to_string()),
         }
     }

@@ -186,6 +186,8 @@ impl Applying {
         }
         name_options_alike(&mut file, &fields);
         merge(&mut fields, &file, Some(&own));
+        // An edited copy is a change by hand. It must not bring its object into a set, which could then prune it.
+        let is_by_hand = read_at.is_some() && known.is_some() && last.is_none() && set.is_default();
         let said = text(&file, BOOTENV).filter(|_| kind == ObjectKind::Machine);
         let mut applying = Self {
             bootenv: said.map(|said| AppliedBootenv {
@@ -196,8 +198,8 @@ impl Applying {
             known,
             set: set.clone(),
             last,
-            others,
-            remembers: state.schema() >= REMEMBERED_SINCE,
+            others: if is_by_hand { Vec::new() } else { others },
+            remembers: state.schema() >= REMEMBERED_SINCE && !is_by_hand,
             was_read: read_at.is_some(),
             by_install: false,
             warning: None,

@@ -88,9 +88,10 @@ fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
             documents.retain(|document| !document.is_nothing());
             Ok(match <[Node; 1]>::try_from(documents) {
                 Ok([one]) => one,
+                Err(none) if none.is_empty() => return Err(unreadable("it is empty".to_owned())),
                 Err(all) => Node {
                     line: 1,
-                    content: Content::List(all),
+                    content: Content::List(all.into_iter().flat_map(items).collect()),
                 },
             })
         }
@@ -99,6 +100,13 @@ fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
         ))),
         json if json.ends_with("json") => Err(unreadable(fault.to_string())),
         other => Err(unsupported(other, accepted(parts).1)),
+    }
+}
+
+fn items(document: Node) -> Vec<Node> {
+    match document.content {
+        Content::List(items) => items,
+        _ => vec![document],
     }
 }
 

@@ -89,8 +89,7 @@ async fn change(
     )?;
     let mut work = Work {
         app: &app,
-        // The key belongs to one write, and this request makes many. It can be repeated without one.
-        caller: caller.without_key(),
+        caller,
         action: Action::read(resource, verb, body)?,
         force,
         until: Instant::now() + WORK_TIME,
@@ -170,6 +169,7 @@ impl Work<'_> {
             return self.answer.add(key, Outcome::Left, json!({}));
         }
         let plan = match item {
+            _ if self.caller.for_object(&key).repeats(self.app) => Ok(None),
             Ok(Some(item)) => self.action.plan(self.app, &item, self.force).await,
             other => other.map(|_| None),
         };
@@ -183,7 +183,9 @@ impl Work<'_> {
         let (app, caller) = (self.app, &self.caller);
         let writes = self.pending.drain(..).map(|(key, plan)| async move {
             let written = match plan {
-                Ok(Some(plan)) => carry_out(app, caller, plan).await.map(Some),
+                Ok(Some(plan)) => carry_out(app, &caller.for_object(&key), plan)
+                    .await
+                    .map(Some),
                 other => other.map(|_| None),
             };
             (key, written)

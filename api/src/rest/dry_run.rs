@@ -29,6 +29,8 @@ struct Progress {
     /// Made at the first write.
     copy: Option<Rehearsal>,
     changes: BTreeMap<Revision, Vec<Arc<Change>>>,
+    /// What changes without an event.
+    unrecorded: Option<Value>,
     trial: Option<Value>,
 }
 
@@ -57,7 +59,7 @@ pub async fn report(
         input::warnings(copy.state(), written)
     });
     let mut answer = json!({
-        "items": progress.differences(&app, changes()),
+        "items": Vec::from_iter(progress.differences(&app, changes()).into_iter().chain(progress.unrecorded.clone())),
         "revision": app.cluster.read(State::revision).0,
         view::WARNINGS: input::told(&warnings.collect::<Vec<_>>()),
     });
@@ -71,6 +73,7 @@ impl DryRun {
     /// Applies a proposal to the copy.
     pub fn apply(&self, app: &App, proposal: Proposal) -> Result<Outcome, Problem> {
         let mut progress = self.0.lock();
+        progress.unrecorded = unrecorded(&proposal.command);
         let copy = progress
             .copy
             .get_or_insert_with(|| app.cluster.read(State::rehearse));
@@ -141,6 +144,16 @@ impl Progress {
         };
         changes.filter_map(of).collect()
     }
+}
+
+fn unrecorded(command: &Command) -> Option<Value> {
+    let (kind, key, result) = match command {
+        Command::ForgetSet { set } => ("set", set.to_string(), "deleted"),
+        Command::AddToken(token) => ("token", token.user.clone(), "created"),
+        Command::RevokeTokens { user } => ("token", user.clone(), "deleted"),
+        _ => return None,
+    };
+    Some(json!({"kind": kind, "key": key, "result": result, "fields": []}))
 }
 
 /// The subject of a change in the real state and in the copy.

@@ -170,8 +170,12 @@ impl Watch {
         self.select(after).await?;
         let mut first = Event::default().id(after.to_string());
         if list {
-            for resource in Resource::all().filter(|it| self.kinds.contains(it.singular())) {
-                self.list(resource).await?;
+            let whole = Resource::all().map(|resource| (resource, resource.singular()));
+            let parts = ["install", "lock"].map(|kind| (Resource::MACHINES, kind));
+            for (resource, kind) in whole.chain(parts) {
+                if self.kinds.contains(kind) {
+                    self.list(resource, kind).await?;
+                }
             }
             first = first.data(json!({"action": "synced", "revision": after.0}).to_string());
         }
@@ -232,8 +236,8 @@ impl Watch {
     }
 
     /// These events have no id. So a client that loses the stream here gets the whole list again.
-    async fn list(&self, resource: Resource) -> Option<()> {
-        let (cluster, kind) = (&self.app.cluster, resource.singular());
+    async fn list(&self, resource: Resource, kind: &str) -> Option<()> {
+        let cluster = &self.app.cluster;
         let reader = Reader::new(cluster, resource, []);
         let mut scan = Scan::new(
             cluster,
@@ -245,9 +249,18 @@ impl Watch {
         while let Some(items) = scan.next().await.ok()? {
             for (_, item) in items {
                 if self.wants(kind, machine_of_item(&item)) {
-                    let object = cluster.read(|state| reader.show(state, &item));
-                    let listed = json!({"action": "listed", "kind": kind, "key": item.key(),
-                        "revision": object["revision"], "at": object["updated_at"], "object": object});
+                    let whole = cluster.read(|state| reader.show(state, &item));
+                    let (key, object) = match kind {
+                        "install" => (whole["uuid"].clone(), &whole[view::INSTALL]),
+                        "lock" => (whole["uuid"].clone(), &whole[view::LOCKED]),
+                        _ => (item.key().into(), &whole),
+                    };
+                    if object.is_null() {
+                        tokio::task::coop::consume_budget().await;
+                        continue;
+                    }
+                    let listed = json!({"action": "listed", "kind": kind, "key": key,
+                        "revision": whole["revision"], "at": whole["updated_at"], "object": object});
                     self.client
                         .send(Event::default().data(listed.to_string()))
                         .await

@@ -43,6 +43,15 @@ impl Caller {
         Self { key: None, ..self }
     }
 
+    /// The caller for one of the many writes of a request. Each write has its own idempotency key.
+    pub fn for_object(&self, object: &str) -> Self {
+        let mut caller = self.clone();
+        if let Some(IdempotencyKey { key, asked }) = &mut caller.key {
+            *key = format!("{key}\0{asked}\0{object}");
+        }
+        caller
+    }
+
     /// Whether a request with this idempotency key was applied. Then its conditions must not be checked again: the
     /// write itself may have made them false.
     pub fn repeats(&self, app: &App) -> bool {

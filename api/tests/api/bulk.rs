@@ -121,3 +121,21 @@ async fn a_repeated_order_does_not_wipe_a_machine_that_has_finished() {
     body["reinstall"] = true.into();
     assert_eq!(counts(&api, path, &body).await, [1, 1, 0, 0]);
 }
+
+#[tokio::test]
+async fn with_an_idempotency_key_each_object_is_changed_once() {
+    let api = Api::with_machines(1).await;
+    let body = json!({"select": {"where": "name"}, "bootenv": "deb"}).to_string();
+    let order = || {
+        api.call(
+            "POST",
+            "/api/v1/bulk/machines/install",
+            &["idempotency-key: a"],
+            body.clone(),
+        )
+    };
+    order().await.expect(200);
+    api.delete("/api/v1/machines/m1/install").await.expect(204);
+    assert_eq!(column(&order().await.json(), "outcome"), "unchanged");
+    assert_eq!(api.names("phase=cancelled").await, "m1");
+}

@@ -62,6 +62,7 @@ async fn each_write_has_a_dry_run() {
             json!({"password": "hunter2"}),
             "user: changed",
         ),
+        ("DELETE", "sets/default", none(), "set: deleted"),
         ("POST", "apply", json!([machine(7)]), "machine: created"),
     ] {
         let before = api.revision();

@@ -176,3 +176,50 @@ async fn a_bundle_is_written_only_if_all_its_conditions_hold() {
     }
     api.apply(&met).await.problem(412);
 }
+
+#[tokio::test]
+async fn pruning_deletes_nothing_that_the_set_only_added_to() {
+    let api = Api::new().await;
+    api.post("/api/v1/machines", &machine(1)).await.expect(201);
+    prune(&api, "site", json!([machine(2)])).await.expect(200);
+    api.post("/api/v1/machines", &machine(3)).await.expect(201);
+    for name in ["m2", "m3"] {
+        let mut copy = api.get(&format!("/api/v1/machines/{name}")).await.json();
+        copy["labels"]["rack"] = "edited".into();
+        copy["macs"] = json!([mac(name.as_bytes()[1].into())]);
+        api.apply(&json!([copy])).await.expect(200);
+    }
+    api.apply(&labelled(json!({"owner": "db"})))
+        .await
+        .expect(200);
+    api.apply(&json!([{"kind": "settings", "lease_secs": 999}]))
+        .await
+        .expect(200);
+    api.patch("/api/v1/settings/cluster", &json!({"install_attempts": 7}))
+        .await
+        .expect(200);
+
+    prune(&api, "default", json!([machine(4)]))
+        .await
+        .expect(200);
+    assert_eq!(api.names("not labels.owner").await, "m1 m2 m3 m4");
+    let settings = api.get("/api/v1/settings/cluster").await.json();
+    assert_eq!(
+        [&settings["lease_secs"], &settings["install_attempts"]],
+        [3600, 7]
+    );
+}
+
+#[tokio::test]
+async fn a_machine_that_stays_keeps_its_subnet_until_another_one_takes_over() {
+    let api = Api::with_machines(1).await;
+    api.lease(1, 100).await;
+    let answer = prune(&api, "default", json!([machine(2)]))
+        .await
+        .expect(200)
+        .json();
+    assert_eq!(with(&answer, "kept"), "lab m1");
+    let renamed = json!([{"kind": "subnet", "name": "new", "cidr": "10.77.0.0/24"}]);
+    let answer = prune(&api, "default", renamed).await.expect(200).json();
+    assert_eq!(with(&answer, "deleted"), "lab m2");
+}

@@ -85,6 +85,8 @@ async fn a_rack_is_listed_followed_and_resumed() {
             ])
         );
     }
+    let mut locks = Stream::open(&api, "/api/v1/watch?kinds=install,lock&list=true", None).await;
+    expect(&mut locks, &["listed lock m1", "listed lock m2", "synced"]).await;
     let (_, detail) = api.get("/api/v1/watch?kinds=machnie").await.problem(400);
     assert!(detail.contains("did you mean `machine`?"), "{detail}");
 }

@@ -69,9 +69,18 @@ fn objects_in(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, E
     parse(contents, kind).inspect(Written::print_warnings)
 }
 
-/// As [`objects`], without the warnings, which quote values.
+/// As [`objects`], without the messages that quote values.
 pub fn secrets(path: &Path) -> Result<Written, Error> {
-    parse(contents(path)?, None)
+    let contents = contents(path)?;
+    let unread = contents
+        .iter()
+        .find_map(|(file, bytes)| Some((file, read::all(bytes).1.first()?.line)));
+    if let Some((file, line)) = unread {
+        return Err(Error::Usage(format!(
+            "{file}:{line}: this is not valid YAML in UTF-8 or UTF-16; indent with spaces, and put secrets in quotes"
+        )));
+    }
+    parse(contents, None)
 }
 
 fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
@@ -336,16 +345,50 @@ fn files(path: &Path) -> Result<Vec<PathBuf>, Error> {
         return Ok(vec![path.to_owned()]);
     }
     let all = listed(path).map_err(|source| unreadable(path, source))?;
-    for folder in all.iter().filter(|entry| entry.is_dir()) {
-        let has_objects = listed(folder).is_ok_and(|inner| inner.iter().any(|file| is_ours(file)));
-        if has_objects {
-            let folder = folder.display();
-            eprintln!(
-                "muster: {folder}: files in subdirectories are not read; apply this directory separately"
-            );
-        }
+    for folder in skipped(&all) {
+        let folder = folder.display();
+        eprintln!(
+            "muster: {folder}: files in subdirectories are not read; apply this directory separately"
+        );
     }
     Ok(all.into_iter().filter(|file| is_ours(file)).collect())
+}
+
+/// Directories among these entries that have files of objects. They are not read.
+fn skipped(entries: &[PathBuf]) -> impl Iterator<Item = &PathBuf> {
+    entries
+        .iter()
+        .filter(|entry| listed(entry).is_ok_and(|inner| inner.iter().any(|file| is_ours(file))))
+}
+
+/// Refuses a directory from which objects may be missing by mistake, because pruning would delete them.
+pub fn check_complete(path: &Path) -> Result<(), Error> {
+    let all = listed(path).unwrap_or_default();
+    let is_hidden = |entry: &Path| {
+        entry
+            .file_name()
+            .is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+    };
+    let folders = skipped(&all).filter(|folder| !is_hidden(folder));
+    let folders = folders.map(|it| {
+        (
+            it,
+            "files in subdirectories are not read; move them up, or out of this directory",
+        )
+    });
+    let empty = all
+        .iter()
+        .filter(|file| is_ours(file) && file.metadata().is_ok_and(|it| it.len() == 0));
+    match folders
+        .chain(empty.map(|it| (it, "the file is empty; delete it if you mean that")))
+        .next()
+    {
+        Some((entry, why)) => Err(Error::Usage(format!(
+            "{}: {why}. Nothing was applied or pruned",
+            entry.display()
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// What is in a directory, in order.
@@ -357,7 +400,7 @@ fn listed(path: &Path) -> std::io::Result<Vec<PathBuf>> {
 }
 
 /// Whether a file in a directory is read.
-fn is_ours(file: &Path) -> bool {
+pub fn is_ours(file: &Path) -> bool {
     let text = |part: Option<&std::ffi::OsStr>| {
         let part = part.unwrap_or_default().to_string_lossy();
         part.to_lowercase()

@@ -128,10 +128,29 @@ fn an_export_rebuilds_the_site_on_an_empty_cluster() {
     )
     .unwrap();
     user.check("apply -f out --secrets secrets.yaml", 6, "artifact vmlinuz");
+    user.check("apply -f out --prune", 1, "while files are missing");
+    for (from, to) in [
+        ("three", "abc,HUNTER2"),
+        ("two", "!HUNTER2 "),
+        ("base.yaml", "absent"),
+    ] {
+        fs::write(user.path("secrets.yaml"), SECRETS.replace(from, to)).unwrap();
+        let said = user.check("apply -f out --secrets secrets.yaml --dry-run", 2, "");
+        assert!(!said.contains("HUNTER2"), "{said}");
+    }
     fs::write(user.path("secrets.yaml"), SECRETS).unwrap();
     user.done("apply -f out --secrets secrets.yaml");
     assert_eq!(user.done("export"), exported);
     user.done("diff -f site.yaml");
+
+    fs::create_dir(user.path("out/more")).unwrap();
+    for (file, why) in [
+        ("out/empty.yaml", "is empty"),
+        ("out/more/a.yaml", "subdirectories"),
+    ] {
+        fs::write(user.path(file), "").unwrap();
+        user.check("apply -f out --prune --yes", 2, why);
+    }
 
     // The next export removes its own files, and replaces no others.
     user.done("templates delete t");

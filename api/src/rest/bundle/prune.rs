@@ -4,7 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_storage::model::{LeaseState, Machine, Object, ObjectKind, SetName};
+use muster_storage::model::{
+    Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet,
+};
 use muster_storage::state::Rehearsal;
 use muster_storage::{Command, Proposal, Rejection, RequestId, State};
 use serde_json::{Map, json};
@@ -14,7 +16,7 @@ use super::super::merged::merged;
 use super::super::write::Caller;
 use super::Prepared;
 use crate::App;
-use crate::input::{Became, Digests, Draft};
+use crate::input::{Became, Digests, Draft, PASSWORD, required};
 use crate::problem::Problem;
 use crate::query::{Condition, Item, Order, Resource, Scan};
 
@@ -60,7 +62,8 @@ impl<'a> Pruning<'a> {
         if shared.is_empty() && own.is_empty() {
             return Ok(());
         }
-        let mut in_use = in_use(app, &own).await?;
+        let subnets: Vec<&Subnet> = prepared.objects.iter().filter_map(Subnet::of).collect();
+        let mut in_use = in_use(app, &own, &subnets).await?;
         let copy = app.cluster.read(State::rehearse);
         let mut pruning = Self {
             app,
@@ -95,8 +98,7 @@ impl<'a> Pruning<'a> {
         }
         pruning.write(writes)?;
         let digests = Digests::new(app);
-        while let Some(((kind, key), other)) = shared.pop() {
-            let reason = format!("set `{other}` has it too");
+        while let Some(((kind, key), reason)) = shared.pop() {
             let became = match pruning.leave(kind, &key, &digests) {
                 Ok(became) if became.is_unchanged() => Became::kept(kind, key, reason),
                 Ok(became) => Became {
@@ -117,6 +119,14 @@ impl<'a> Pruning<'a> {
                 pruning.prepared.items.push(Became::kept(kind, key, reason));
             }
         }
+        if pruning.prepared.first.len() + pruning.prepared.writes.len() > Command::MANY_MAX {
+            let detail = format!(
+                "one apply can change and delete {} objects; apply the files without pruning first, and remove \
+                 fewer objects from them at a time",
+                Command::MANY_MAX
+            );
+            return Err(Problem::new("too_large", detail));
+        }
         Ok(())
     }
 
@@ -132,7 +142,7 @@ impl<'a> Pruning<'a> {
         Ok(())
     }
 
-    /// Takes the fields of this set out of an object that stays in another set.
+    /// Takes the fields of this set out of an object that stays.
     fn leave(&mut self, kind: ObjectKind, key: &str, digests: &Digests) -> Result<Became, Problem> {
         let empty = Draft::of_fields(kind, Map::new())?.with_key(key)?;
         let merged = self
@@ -173,29 +183,49 @@ impl<'a> Pruning<'a> {
     }
 }
 
-/// The objects of a set that are not `present`: those that another set has too, and those that none has.
+/// The objects of a set that are not `present`: those that it shares with others, with the reason, and its own.
 pub fn dropped(
     state: &State,
     set: &SetName,
     present: &BTreeSet<Key>,
-) -> (Vec<(Key, SetName)>, BTreeSet<Key>) {
+) -> (Vec<(Key, String)>, BTreeSet<Key>) {
     let (mut shared, mut own) = (Vec::new(), BTreeSet::new());
     for applied in state.all_applied().filter(|it| it.set == *set) {
         let key = (applied.kind, applied.key.clone());
-        match state
-            .sets_of(applied.kind, &applied.key)
-            .find(|it| it.set != *set)
-        {
-            _ if present.contains(&key) => {}
-            Some(other) => shared.push((key, other.set.clone())),
-            None => drop(own.insert(key)),
+        if !present.contains(&key) {
+            match why_shared(state, applied) {
+                Some(reason) => shared.push((key, reason)),
+                None => drop(own.insert(key)),
+            }
         }
     }
     (shared, own)
 }
 
-/// Those of these objects that are in use, with the reason: machines, and the reservations of these machines.
-async fn in_use(app: &App, objects: &BTreeSet<Key>) -> Result<BTreeMap<Key, String>, Problem> {
+fn why_shared(state: &State, applied: &Applied) -> Option<String> {
+    let kind = applied.kind;
+    if let Some(other) = state
+        .sets_of(kind, &applied.key)
+        .find(|it| it.set != applied.set)
+    {
+        return Some(format!("set `{}` has it too", other.set));
+    }
+    // Files that lack a required field cannot have created the object. Nobody keeps passwords in them, though.
+    let mut needed = required(kind)
+        .iter()
+        .filter(|it| *it != kind.key_field() && *it != PASSWORD);
+    let is_part = kind == ObjectKind::Settings || needed.any(|it| !applied.fields.contains_key(it));
+    is_part.then(|| "the set only had some of its fields".to_owned())
+}
+
+/// Those of these objects that are in use, with the reason: machines, their reservations, and their subnets unless
+/// a new subnet takes over.
+async fn in_use(
+    app: &App,
+    objects: &BTreeSet<Key>,
+    new_subnets: &[&Subnet],
+) -> Result<BTreeMap<Key, String>, Problem> {
+    let mut by_id = BTreeMap::new();
     let (mut found, mut cards) = (BTreeMap::new(), BTreeMap::new());
     app.cluster.read(|state| {
         for it @ (kind, key) in objects
@@ -228,6 +258,7 @@ async fn in_use(app: &App, objects: &BTreeSet<Key>) -> Result<BTreeMap<Key, Stri
                 && record.object.state == LeaseState::Bound
                 && let Some(machine) = record.object.mac.and_then(|mac| cards.get(&mac))
             {
+                by_id.insert(&machine.1, record.object.address);
                 found.insert(
                     (*machine).clone(),
                     format!("it holds a lease for {}", record.object.address),
@@ -235,21 +266,31 @@ async fn in_use(app: &App, objects: &BTreeSet<Key>) -> Result<BTreeMap<Key, Stri
             }
         }
     }
-    let reservations: Vec<_> = app.cluster.read(|state| {
-        let machines = found
+    let mut needed = BTreeMap::new();
+    app.cluster.read(|state| {
+        for machine in found
             .keys()
-            .filter_map(|(_, name)| state.get::<Machine>(name));
-        let reserved = machines.flat_map(|machine| {
-            let reason = format!("it is reserved for machine `{}`, which stays", machine.name);
-            state.kept_for(machine).map(move |address| {
-                (
-                    (ObjectKind::Reservation, address.to_string()),
-                    reason.clone(),
-                )
-            })
-        });
-        reserved.collect()
+            .filter_map(|(_, name)| state.get::<Machine>(name))
+        {
+            let reason = format!("machine `{}` stays and needs it", machine.name);
+            let reserved = state
+                .kept_for(machine)
+                .map(|it| (ObjectKind::Reservation, it.to_string()));
+            let leased = state.bound_leases(machine).map(|lease| lease.address);
+            let addresses = leased
+                .chain(by_id.get(&machine.name).copied())
+                .chain(state.kept_for(machine));
+            let subnets =
+                addresses.filter(|it| !new_subnets.iter().any(|new| new.cidr.contains(it)));
+            let subnets = subnets.filter_map(|it| {
+                Some((
+                    ObjectKind::Subnet,
+                    state.subnet_with(&[it], it)?.name.clone(),
+                ))
+            });
+            needed.extend(reserved.chain(subnets).map(|key| (key, reason.clone())));
+        }
     });
-    found.extend(reservations);
+    found.extend(needed);
     Ok(found)
 }

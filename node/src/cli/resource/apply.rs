@@ -53,7 +53,14 @@ pub struct ApplyOptions {
 /// `muster apply`: writes all objects or none, and prints the results or the errors.
 pub async fn apply_bundle(context: &Context, options: &ApplyOptions) -> Result<(), Error> {
     let (items, missing) = options.read_and_send(context).await?;
+    let deletions = items
+        .iter()
+        .filter(|item| item["result"] == "deleted")
+        .count();
     applied::print(context.printer, items)?;
+    if deletions > DELETIONS_DEFAULT && !options.yes {
+        eprintln!("muster: to delete these {deletions} objects, the apply will need --yes");
+    }
     options.mode.remind();
     match missing.is_empty() {
         true => Ok(()),
@@ -132,12 +139,37 @@ fn name(item: &Value) -> String {
 impl ApplyOptions {
     /// The result for each object, and a line for each file that the cluster lacks.
     async fn read_and_send(&self, context: &Context) -> Result<(Vec<Value>, Vec<String>), Error> {
-        let mut written = files::objects(&self.site.file.file, None)?;
+        let site = &self.site.file.file;
+        if self.site.prune {
+            files::check_complete(site)?;
+        }
+        let secrets = self
+            .site
+            .secrets
+            .as_ref()
+            .and_then(|it| it.canonicalize().ok());
+        if secrets
+            .zip(site.canonicalize().ok())
+            .is_some_and(|(file, dir)| file.parent() == Some(&dir) && files::is_ours(&file))
+        {
+            return Err(Error::Usage(
+                "the file of --secrets is among the site files; move it out of their directory"
+                    .to_owned(),
+            ));
+        }
+        let mut written = files::objects(site, None)?;
         let sources = match &self.site.secrets {
             Some(path) => secrets::fill_in(&mut written, path)?,
             None => secrets::Sources::new(),
         };
         let lacking = secrets::supply_files(context, &mut written, &sources, self.mode).await?;
+        if self.site.prune && !lacking.missing.is_empty() {
+            // The cluster may have the only copy, under a path that would be pruned.
+            return Err(Error::Failed(
+                files::lines(&lacking.missing)
+                    + "\nmuster: nothing is applied or pruned while files are missing",
+            ));
+        }
         match self.send(context, &written).await {
             Ok(items) => Ok(([lacking.uploads, items].concat(), lacking.missing)),
             Err(error) => Err(secrets::with_advice(error, &lacking.missing)),

@@ -97,7 +97,7 @@ impl Many {
         }
         match failure {
             Some(error) if outcomes.iter().all(|it| it["outcome"] == "left") => Err(error),
-            failure => self.report(context, outcomes, failure),
+            failure => self.report(context, outcomes, failure, body["reinstall"] != true),
         }
     }
 
@@ -106,6 +106,7 @@ impl Many {
         context: &Context,
         outcomes: Vec<Value>,
         failure: Option<Error>,
+        is_repeatable: bool,
     ) -> Result<(), Error> {
         let counts = ["done", "unchanged", "refused", "left"];
         let [done, unchanged, refused, left] =
@@ -143,7 +144,12 @@ impl Many {
             summary = format!("{error}\nmuster: {summary}");
         }
         if left > 0 {
-            summary += "; run the command again to go on";
+            summary += match is_repeatable {
+                true => "; run the command again to go on",
+                false => {
+                    "; select only those that are left, or finished machines are installed again"
+                }
+            };
         }
         match (done + unchanged, refused + left) {
             (_, 0) => Ok(()),

@@ -21,9 +21,9 @@ pub fn print(printer: Printer, changes: Vec<Value>) -> Result<(), Error> {
 pub fn lines(item: &Value) -> String {
     let name = format!("{} {}", plain(&item["kind"]), plain(&item["key"]));
     let (before, after) = (&item["before"], &item["after"]);
-    let note = match (before, after) {
-        (Value::Null, _) => " (created)",
-        (_, Value::Null) => " (deleted)",
+    let note = match item["result"].as_str() {
+        Some("created") => " (created)",
+        Some("deleted") => " (deleted)",
         _ => "",
     };
     let mut text = painted(BOLD, &format!("--- {name}\n+++ {name}{note}")) + "\n";

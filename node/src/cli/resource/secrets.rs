@@ -32,47 +32,64 @@ fn identity(object: &Value) -> Option<(ObjectKind, String)> {
     Some((kind, object[kind.key_field()].as_str()?.to_owned()))
 }
 
-/// Puts the secrets of a file where the objects have none. Objects that are not applied now are skipped, so one file
-/// serves for all parts of a site.
+/// Puts the secrets of a file where the objects have none. No message quotes the file, except for kinds and keys:
+/// what looks like the name of a field may be the rest of a secret.
 pub fn fill_in(written: &mut Written, path: &Path) -> Result<Sources, Error> {
     let given = files::secrets(path)?;
     let objects = written.objects.iter_mut();
     let mut objects: BTreeMap<_, _> = objects.filter_map(|it| Some((identity(it)?, it))).collect();
     let (mut sources, mut errors) = (Sources::new(), Vec::new());
+    let unmarked = format!(
+        "the applied files have no `{HIDDEN}` for a field of this entry; check its name, and put secrets in quotes"
+    );
     for (index, secrets) in given.objects.iter().enumerate() {
-        let mut refuse = |field: &str, problem: &str| {
-            errors.push(given.error_at(index, field, &format!("{field}: {problem}")))
-        };
+        let at = |field: &str, problem: &str| given.error_at(index, field, problem);
         let Some((kind, key)) = identity(secrets) else {
-            refuse(
+            errors.push(at(
                 "kind",
-                "each entry needs the kind and the key of its object",
+                "this entry needs a valid `kind`, and the `name` or `path` of its object",
+            ));
+            continue;
+        };
+        // One file may serve for several parts of a site.
+        let Some(object) = objects.get_mut(&(kind, key.clone())) else {
+            eprintln!(
+                "muster: {}",
+                at(
+                    "kind",
+                    "skipped, because the applied files do not have this object"
+                )
             );
             continue;
         };
-        let Some(object) = objects.get_mut(&(kind, key.clone())) else {
-            continue;
-        };
-        let unmarked = format!("the applied files must have `{HIDDEN}` in this place");
-        for (field, value) in secrets.as_object().into_iter().flatten() {
-            match (kind, field.as_str(), value) {
-                // An entry that is not filled in stays missing.
-                (_, "kind", _) | (_, _, Value::Null) => {}
-                _ if field == kind.key_field() => {}
-                (ObjectKind::Artifact, "file", Value::String(file)) => {
+        let fields = secrets.as_object().into_iter().flatten();
+        let fields = fields
+            .filter(|(name, _)| !["kind", "params", kind.key_field()].contains(&name.as_str()));
+        let params = secrets["params"].as_object().into_iter().flatten();
+        for (parent, (name, value)) in fields
+            .map(|it| ("", it))
+            .chain(params.map(|it| ("/params", it)))
+        {
+            let field = format!("{parent}/{name}");
+            let is_absent = matches!(
+                (kind, &*field),
+                (ObjectKind::Artifact, "/file") | (ObjectKind::User, "/password")
+            );
+            match (
+                object
+                    .pointer_mut(parent)
+                    .filter(|it| is_absent || it[name] == HIDDEN),
+                value,
+            ) {
+                (None, _) => errors.push(at(&field, &unmarked)),
+                (_, Value::Null) => eprintln!(
+                    "muster: {}",
+                    at(&field, &format!("`{name}` is empty, and is skipped"))
+                ),
+                (_, Value::String(file)) if kind == ObjectKind::Artifact => {
                     sources.insert(key.clone(), path.parent().unwrap_or(path).join(file));
                 }
-                (ObjectKind::User, "password", _) => object[field] = value.clone(),
-                (_, "params", Value::Object(params)) => {
-                    for (name, value) in params.iter().filter(|(_, value)| !value.is_null()) {
-                        match object.get_mut(field).and_then(|it| it.get_mut(name)) {
-                            Some(place) if *place == HIDDEN => *place = value.clone(),
-                            _ => refuse(&format!("params.{name}"), &unmarked),
-                        }
-                    }
-                }
-                _ if object[field] == HIDDEN => object[field] = value.clone(),
-                _ => refuse(field, &unmarked),
+                (Some(place), value) => place[name] = value.clone(),
             }
         }
     }
@@ -121,10 +138,13 @@ pub async fn supply_files(
             continue;
         };
         match sources.get(&path) {
-            Some(_) if mode.dry_run => lacking
-                .uploads
-                .push(json!({"kind": "artifact", "key": path, "created": true,
-                "result": "created", "fields": [], "before": null, "after": object})),
+            Some(file) if mode.dry_run => {
+                upload::verify(file, &path, sha256)?;
+                lacking
+                    .uploads
+                    .push(json!({"kind": "artifact", "key": path, "created": true,
+                "result": "created", "fields": [], "before": null, "after": object}));
+            }
             Some(file) => {
                 upload::one(context, file, &path, sha256).await?;
                 eprintln!("muster: artifact {path} is uploaded");

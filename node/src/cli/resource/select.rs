@@ -21,7 +21,12 @@ pub struct Selector {
 impl Selector {
     /// All flags as one condition, if there are any.
     pub fn condition(&self) -> Option<String> {
-        let labels = self.label.iter().map(|label| label_condition(label));
+        let labels = self.label.iter().map(|label| match label.split_once('=') {
+            Some((name, value)) if value.starts_with('=') => {
+                label_condition(&format!("{name}{value}"))
+            }
+            _ => label_condition(label),
+        });
         let all: Vec<String> = labels.chain(self.conditions.iter().cloned()).collect();
         match all.as_slice() {
             [] => None,

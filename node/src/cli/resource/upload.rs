@@ -77,7 +77,14 @@ pub async fn one(context: &Context, file: &Path, path: &str, sha256: Sha256) -> 
     upload(context, &Item { file, path }, Some(sha256)).await
 }
 
-async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Result<(), Error> {
+/// Checks that [`one`] would take this file.
+pub fn verify(file: &Path, path: &str, sha256: Sha256) -> Result<(), Error> {
+    let (file, path) = (file.to_owned(), path.to_owned());
+    measure(&Item { file, path }, Some(sha256)).map(drop)
+}
+
+/// The size and the SHA-256 of a file.
+fn measure(item: &Item, expected: Option<Sha256>) -> Result<(u64, Sha256), Error> {
     let size = item.size()?;
     let reading = bar(format!("reading {}", item.path), size);
     let sha256 = digest(&item.file, &reading).map_err(item.unreadable())?;
@@ -88,6 +95,11 @@ async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Res
             item.file.display()
         )));
     }
+    Ok((size, sha256))
+}
+
+async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Result<(), Error> {
+    let (size, sha256) = measure(item, expected)?;
     let upload = Upload {
         file: &item.file,
         path: &item.path,

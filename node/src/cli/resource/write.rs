@@ -127,6 +127,18 @@ pub async fn create(
             }
         }
     }
+    if mode.dry_run && created.len() > 1 {
+        // Each one is fine alone, but they may conflict with each other.
+        let mut all = written.objects.clone();
+        all.iter_mut()
+            .for_each(|object| object["kind"] = singular(resource).into());
+        let call = Call::new(Method::POST, &["apply"]).payload(Payload::Json(all.into()));
+        let together = context
+            .client
+            .json(forced(call, argument.force).dry_run())
+            .await;
+        together.map_err(|error| written.explain(None, error))?;
+    }
     print(created)
 }
 
