@@ -103,6 +103,7 @@ fn check_object(
         // Users change only their own password. A deleted user cannot create itself again.
         Object::User(user) if mode == PutMode::Replace => {
             let mut known = state.user(&user.name).cloned().unwrap_or_default();
+            known.name.clone_from(&user.name);
             known.password_hash.clone_from(&user.password_hash);
             let is_password_only = known == *user;
             let owner = Some(user.name.as_str()).filter(|_| is_password_only);
