@@ -56,7 +56,7 @@ pub struct Settings {
     pub artifacts: ArtifactSettings,
     /// The origins of web pages that may call the API from a browser. Pages of the cluster's own nodes always may.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(example = ["https://portal.example.org"])]
+    #[schemars(extend("examples" = [["https://portal.example.org"]]))]
     pub browser_origins: Vec<String>,
 }
 
