@@ -1,0 +1,277 @@
+# The patterns keep each value one word or one line in every answer file. The tests try each example with each system.
+kind: param
+name: install-disk
+description: >-
+  The disk to erase and install on: a path, or one of path, serial, wwn and size. For raid1, a list of two. Without it,
+  the machine must have exactly one disk.
+schema:
+  examples: [/dev/nvme0n1, {serial: S4EVNX0N}, {wwn: "0x5002538e40a1b2c3"}, {size: smallest}, {size: ">=1.5TB"}]
+  if: {type: array}
+  then: {minItems: 2, maxItems: 2, items: {$ref: "#/$defs/disk"}}
+  else: {$ref: "#/$defs/disk"}
+  $defs:
+    disk:
+      type: [string, object]
+      pattern: &path '^/dev/[A-Za-z0-9_.:/+=@-]+$'
+      minProperties: 1
+      maxProperties: 1
+      additionalProperties: false
+      properties:
+        path: {type: string, pattern: *path}
+        serial: {type: string, pattern: '^[!-~]([ -~]*[!-~])?$'}
+        wwn: {type: string, pattern: '^(0x|naa\.|eui\.)?[0-9A-Fa-f]{16,32}$'}
+        size: {type: string, pattern: '^(largest|smallest|(>=|<=)?[0-9]{1,6}(\.[0-9]{1,3})?[MGT]i?B)$'}
+---
+kind: param
+name: install-layout
+description: How the disk is divided. The default is plain.
+schema: {enum: [plain, lvm, raid1], examples: [lvm, raid1]}
+---
+kind: param
+name: install-passphrase
+description: >-
+  Encrypts the system with LUKS. Somebody has to type it at each boot. It has 8 to 256 ASCII characters, and no space at
+  either end.
+secure: true
+schema: {type: string, pattern: '^[!-~][ -~]{6,254}[!-~]$', examples: [seven-green-herons]}
+---
+kind: param
+name: root-password-hash
+description: The hash of the password of root, as `openssl passwd -6` prints it. Without it, root has no password login.
+secure: true
+schema:
+  type: string
+  format: crypt
+  pattern: '^\$(5|6|y|2[aby])\$[A-Za-z0-9./=$]+\$[A-Za-z0-9./]{43,86}$'
+  examples: [$5$example$rootrootrootrootrootrootrootrootrootrootroo]
+---
+kind: param
+name: admin-user
+description: A user who may use sudo. This user gets the SSH keys in place of root.
+schema: {type: string, pattern: '^[a-z][a-z0-9_-]{0,31}$', not: {const: root}, examples: [ops]}
+---
+kind: param
+name: admin-password-hash
+description: The hash of the password of admin-user. Without it, the user logs in by key and sudo asks for no password.
+secure: true
+schema:
+  type: string
+  format: crypt
+  pattern: '^\$(5|6|y|2[aby])\$[A-Za-z0-9./=$]+\$[A-Za-z0-9./]{43,86}$'
+  examples: [$5$example$adminadminadminadminadminadminadminadminadm]
+---
+kind: param
+name: ssh_authorized_keys
+description: The public SSH keys of those who may log in, as a list or as a text with one key on each line.
+schema:
+  type: [array, string]
+  examples: [[ssh-ed25519 AAAAC3Nz ana], "ssh-ed25519 AAAAC3Nz ana\nssh-rsa AAAAB3Nz ben\n"]
+---
+kind: param
+name: timezone
+description: The time zone. The default is UTC.
+schema: {type: string, pattern: '^[A-Z][A-Za-z0-9_+-]*(/[A-Z][A-Za-z0-9_+-]*){0,2}$', examples: [Europe/Berlin]}
+---
+kind: param
+name: locale
+description: The language and formats of the system. The default is en_US.UTF-8.
+schema: {type: string, pattern: '^([a-z]{2,3}_[A-Z]{2}|C)\.UTF-8$', examples: [de_DE.UTF-8]}
+---
+kind: param
+name: keyboard
+description: The layout of the keyboard, by its XKB name. The default is us.
+schema: {type: string, pattern: '^[a-z]{2,8}$', examples: [de]}
+---
+kind: param
+name: ntp-servers
+description: The time servers. Without it, the system uses those of its distribution.
+schema:
+  type: array
+  items: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9.:-]*$'}
+  examples: [[ntp1.example.org, 192.0.2.123]]
+---
+kind: param
+name: mirror
+description: For each system, the URL from which it takes packages. `muster media mirror SYSTEM URL` sets one.
+schema:
+  type: object
+  additionalProperties: {type: string, pattern: '^https?://[A-Za-z0-9_.:\[\]-]+(/[A-Za-z0-9_.~:/%+=-]*)?$'}
+  examples: [{SYSTEM: "http://packages.example.org/linux"}]
+---
+kind: param
+name: http-proxy
+description: The proxy through which the machine reaches its mirror. It cannot have a password.
+schema: {type: string, pattern: '^https?://[A-Za-z0-9_.:\[\]-]+/?$', examples: ["http://proxy.example.org:3128"]}
+---
+kind: param
+name: packages
+description: Packages to install beside the base system and the SSH server.
+schema:
+  type: array
+  items: {type: string, pattern: '^[A-Za-z0-9@][A-Za-z0-9_.:+=~^/-]*$'}
+  examples: [[tmux, rsync]]
+---
+kind: param
+name: network
+description: >-
+  The network of the installed system, in a subset of netplan version 2: ethernets, bonds and vlans. Without it, the
+  system uses DHCP.
+schema:
+  examples:
+    - ethernets:
+        lan:
+          match: {macaddress: "52:54:00:00:00:01"}
+          addresses: [192.0.2.10/24]
+          routes: [{to: default, via: 192.0.2.1}]
+          nameservers: {addresses: [192.0.2.53], search: [example.org]}
+    - ethernets:
+        left: {match: {macaddress: "52:54:00:00:00:01"}}
+        right: {match: {macaddress: "52:54:00:00:00:02"}}
+      bonds:
+        bond0: {interfaces: [left, right], parameters: {mode: 802.3ad, lacp-rate: fast}, mtu: 9000, dhcp4: true}
+      vlans:
+        storage:
+          id: 20
+          link: bond0
+          addresses: [198.51.100.10/24, "2001:db8::10/64"]
+          routes: [{to: 203.0.113.0/24, via: 198.51.100.1, metric: 50}, {to: default, via: "2001:db8::1"}]
+  type: object
+  required: [ethernets]
+  additionalProperties: false
+  properties:
+    version: {const: 2}
+    ethernets:
+      type: object
+      minProperties: 1
+      propertyNames: &name {type: string, pattern: '^[A-Za-z][A-Za-z0-9_.-]{0,14}$'}
+      additionalProperties:
+        $ref: "#/$defs/interface"
+        unevaluatedProperties: false
+        required: [match]
+        properties:
+          match:
+            type: object
+            required: [macaddress]
+            additionalProperties: false
+            properties:
+              macaddress: {type: string, pattern: '^[0-9A-Fa-f]{2}(:[0-9A-Fa-f]{2}){5}$'}
+    bonds:
+      type: object
+      propertyNames: *name
+      additionalProperties:
+        $ref: "#/$defs/interface"
+        unevaluatedProperties: false
+        required: [interfaces]
+        properties:
+          interfaces: {type: array, minItems: 1, uniqueItems: true, items: *name}
+          parameters:
+            type: object
+            additionalProperties: false
+            properties:
+              mode: {enum: [balance-rr, active-backup, balance-xor, broadcast, 802.3ad, balance-tlb, balance-alb]}
+              lacp-rate: {enum: [slow, fast]}
+              mii-monitor-interval: {type: integer, minimum: 0}
+              transmit-hash-policy: {enum: [layer2, layer2+3, layer3+4, encap2+3, encap3+4]}
+    vlans:
+      type: object
+      propertyNames: *name
+      additionalProperties:
+        $ref: "#/$defs/interface"
+        unevaluatedProperties: false
+        required: [id, link]
+        properties:
+          id: {type: integer, minimum: 1, maximum: 4094}
+          link: *name
+  $defs:
+    address: {type: string, pattern: '^((25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])(\.(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])){3}|([0-9A-Fa-f]{0,4}:){2,7}[0-9A-Fa-f]{0,4})$'}
+    prefix: {type: string, pattern: '^((25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])(\.(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])){3}/(3[0-2]|[12]?[0-9])|([0-9A-Fa-f]{0,4}:){2,7}[0-9A-Fa-f]{0,4}/(12[0-8]|(1[01]|[1-9])?[0-9]))$'}
+    interface:
+      type: object
+      properties:
+        dhcp4: {type: boolean}
+        mtu: {type: integer, minimum: 576, maximum: 65535}
+        addresses: {type: array, items: {$ref: "#/$defs/prefix"}}
+        routes:
+          type: array
+          items:
+            type: object
+            required: [to, via]
+            additionalProperties: false
+            properties:
+              to: {if: {const: default}, else: {$ref: "#/$defs/prefix"}}
+              via: {$ref: "#/$defs/address"}
+              metric: {type: integer, minimum: 0}
+        nameservers:
+          type: object
+          additionalProperties: false
+          properties:
+            addresses: {type: array, items: {$ref: "#/$defs/address"}}
+            search: {type: array, items: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9.-]*$'}}
+---
+kind: param
+name: domain
+description: The DNS domain of the machine, unless its name has one.
+schema: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9-]*(\.[A-Za-z0-9][A-Za-z0-9-]*)*$', examples: [lab.example.org]}
+---
+kind: param
+name: console
+description: The console of the installer and of the installed system. Without it, the kernel chooses.
+schema: {type: string, pattern: '^(tty[A-Za-z]*|hvc)[0-9]+(,[0-9]+([noe][5-8]?r?)?)?$', examples: ["ttyS1,115200n8"]}
+---
+kind: param
+name: kernel-args
+description: More kernel arguments for the installer and the installed system, separated by spaces.
+schema: {type: string, pattern: '^[A-Za-z0-9 _.,:=/@+!%\[\]-]*$', examples: [intel_iommu=on iommu=pt]}
+---
+kind: param
+name: boot-order
+description: What UEFI firmware tries first after the install. The default is network, so that Muster can install it again.
+schema: {enum: [network, disk], examples: [disk]}
+---
+kind: param
+name: registration
+description: The organization and the activation key with which the system registers with its vendor.
+secure: true
+schema:
+  type: object
+  required: [organization, key]
+  additionalProperties: false
+  properties:
+    organization: {type: [string, integer], pattern: '^[ -~]+$'}
+    key: {type: string, pattern: '^[ -~]+$'}
+  examples: [{organization: example-company, key: example-activation-key}]
+---
+kind: param
+name: architecture
+description: The processor architecture of the machine. Without it, Muster takes what the firmware said when it booted.
+schema: {enum: [x86_64, arm64], examples: [arm64]}
+---
+kind: param
+name: secure-boot
+description: Whether the machine boots through the signed shim and GRUB of its medium, as Secure Boot needs.
+schema: {type: boolean, examples: [true]}
+---
+kind: param
+name: install-medium
+description: The name of the medium to boot, if the site has several for a system.
+schema: {type: string, minLength: 1, examples: [SYSTEM-previous]}
+---
+kind: param
+name: install-layout-hook
+description: The name of a template that replaces the disk layout. It is written in the language of the installer.
+schema: {type: string, minLength: 1, examples: [my-layout]}
+---
+kind: param
+name: packages-hook
+description: The name of a template that adds to the choice of packages. It is written in the language of the installer.
+schema: {type: string, minLength: 1, examples: [my-packages]}
+---
+kind: param
+name: network-hook
+description: The name of a template that replaces the network settings. It is written in the language of the installer.
+schema: {type: string, minLength: 1, examples: [my-network]}
+---
+kind: param
+name: install-late
+description: The name of a template with a shell script. It runs as root in the new system, at the end of the install.
+schema: {type: string, minLength: 1, examples: [my-script]}

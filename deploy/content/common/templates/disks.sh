@@ -1,0 +1,71 @@
+{% include "common/disk-facts.sh" %}
+# muster_disks_with KEY [VALUE [UP_TO]]: the names of the disks that fit. Only a serial or a WWN finds a removable
+# disk, because a stick or the virtual drive of a BMC can have any size, and can be sda.
+muster_disks_with() (
+    best= found=
+    for disk in $(muster_all_disks); do
+        case $1 in serial | wwn) ;; *) if muster_is_removable "$disk"; then continue; fi ;; esac
+        size=$(muster_megabytes "$disk")
+        case $1 in
+            any) ;;
+            path) [ "$(readlink -f "$2")" = "/dev/$disk" ] || continue ;;
+            serial) muster_serials "$disk" | muster_has_line "$2" || continue ;;
+            wwn) muster_wwns "$disk" | muster_has_line "$2" || continue ;;
+            size) [ "$size" -ge "$2" ] && [ "$size" -le "${3:-$size}" ] || continue ;;
+            largest | smallest)
+                [ "$1" = largest ] || size=-$size
+                [ "$size" -ge "${best:-$size}" ] || continue
+                [ "$size" = "$best" ] || found=
+                best=$size
+                ;;
+            *) continue ;;
+        esac
+        found="$found $disk"
+    done
+    echo $found
+)
+
+# muster_no_disk REASON: lists all disks on the console and in a report of failure.
+muster_no_disk() (
+    text="$1. Nothing was erased. Name the disk: muster params set install-disk '{serial: \"SERIAL\"}' --machine "{{ machine.name | shell }}"
+$(muster_list_disks)"
+    printf '%s\n' "$text" >&2
+    muster_report failed "$text" >&2
+)
+
+{% set given = params["install-disk"] | default(value={}) -%}
+{% set wanted = [{"path": it} if it is string else it for it in (given if given is array else [given])] -%}
+{#- The same size twice stands for a pair of equal disks. -#}
+{% set count = 2 if wanted | length == 2 and wanted[0] == wanted[1] and wanted[0].size else 1 -%}
+{% set megabytes = {"MB": 1, "GB": 1000, "TB": 1000000, "MiB": 1.048576, "GiB": 1073.741824, "TiB": 1099511.627776} -%}
+# muster_disks: prints the devices to install on, one on each line. If there is any doubt, it prints none and fails.
+muster_disks() (
+    udevadm settle >/dev/null 2>&1 || true
+    chosen=
+{%- for it in (wanted[:1] if count == 2 else wanted) %}
+    set -- $(muster_disks_with {% if it.path %}path {{ it.path | shell }}
+    {%- elif it.serial %}serial {{ it.serial | shell }}
+    {%- elif it.wwn %}wwn {{ it.wwn | lower | split(pat=".") | last | trim_start(pat="0x") | shell }}
+    {%- elif not it %}any
+    {%- elif it.size in ["largest", "smallest"] %}{{ it.size }}
+    {%- else %}
+        {%- set unit = it.size[-3:] if "i" in it.size else it.size[-2:] %}
+        {%- set size = it.size | split(pat="=") | last | trim_end(pat=unit) | float * megabytes[unit] %}
+        {%- set limits = [size] if ">" in it.size else ([0, size * 1.01] if "<" in it.size else [size * 0.99, size * 1.01]) -%}
+        size {{ [limit | round(method="floor") | int for limit in limits] | join(sep=" ") }}
+    {%- endif %})
+    if [ $# -ne {{ count }} ]; then
+        muster_no_disk {% if it %}"$# disks fit "{{ it | json | shell }}" of param install-disk, but exactly {{ count }} must"
+        {%- else %}"The machine has $# disks, and param install-disk names none"{% endif %}
+        exit 1
+    fi
+    {%- if not loop.first %}
+    if [ "$chosen" = " $1" ]; then
+        muster_no_disk "Both items of param install-disk name /dev/$1"
+        exit 1
+    fi
+    {%- endif %}
+    chosen="$chosen $*"
+{%- endfor %}
+    printf '/dev/%s\n' $chosen
+)

@@ -1,0 +1,19 @@
+# muster_report done|failed|"" TEXT: tells the first node that answers. An end is repeated for two minutes, because the
+# nodes may be electing a leader.
+muster_report() (
+    unset http_proxy HTTP_PROXY all_proxy ALL_PROXY
+    token="Authorization: Bearer {{ machine.token }}"
+    for pause in 0 ${1:+1 2 4 8 15 30 30 30}; do
+        sleep "$pause"
+        for url in{% for url in machine.urls %} {{ url | shell }}{% endfor %}; do
+            url=$url/report${1:+?status=$1}
+            if type curl >/dev/null 2>&1; then
+                curl -fgsS -m 20 -o /dev/null -H "$token" --data-raw "${2:-}" "$url" && exit 0
+            else
+                wget -q -t 1 -T 20 -O /dev/null --header "$token" --post-data "${2:-}" "$url" && exit 0
+            fi
+        done
+    done
+    echo "muster: no node took the report" >&2
+    exit 1
+)
