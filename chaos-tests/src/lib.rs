@@ -9,6 +9,7 @@
 //! [`fleet`] of machines made of bytes boots meanwhile. [`chaos`] breaks everything by a seed and checks
 //! all that was seen.
 
+pub mod archive;
 pub mod chaos;
 pub mod client;
 pub mod cluster;
@@ -31,6 +32,7 @@ pub mod node;
 pub mod outage;
 pub mod payload;
 pub mod prometheus;
+pub mod proof;
 pub mod socket;
 pub mod summary;
 pub mod wall_clock;

@@ -57,6 +57,9 @@ pub fn make(lab: &Lab, firmware: Firmware) -> Result<Vec<String>> {
             fs::write(boot.join("BOOTX64.EFI"), application()).context("writing a loader")?;
             format!("fat:{}", place.display())
         }
+        Firmware::SecureBoot | Firmware::Arm64 => {
+            anyhow::bail!("{firmware} cannot start the loader of this disk")
+        }
     };
     Ok(arguments(&format!("{file},format=raw,readonly=on"), VIRTIO))
 }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display};
 use std::fs;
 use std::io::Read;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,6 +25,43 @@ pub enum Firmware {
     UefiHttp,
     /// OVMF that tries HTTP Boot first, then PXE.
     UefiHttpThenPxe,
+    /// OVMF with its own PXE client. It enforces Secure Boot, with the keys that servers are sold with.
+    SecureBoot,
+    /// The UEFI firmware of an arm64 machine, with its own PXE client. Linux calls its serial port `ttyAMA0`.
+    Arm64,
+}
+
+impl Firmware {
+    /// The emulator, and the board that it emulates.
+    fn board(self) -> (&'static str, &'static [&'static str]) {
+        const PC: &str = "qemu-system-x86_64";
+        /// Only the firmware may write its variables, and so its keys.
+        const LOCKED: &str = "driver=cfi.pflash01,property=secure,value=on";
+        match self {
+            // graphics=off makes SeaBIOS, and so the ROM's iPXE, write to the serial port.
+            Self::Bios => (PC, &["-machine", "pc,graphics=off"]),
+            Self::Uefi | Self::UefiHttp | Self::UefiHttpThenPxe => (PC, &["-machine", "q35"]),
+            Self::SecureBoot => (PC, &["-machine", "q35,smm=on", "-global", LOCKED]),
+            // Later processors sign pointers, which is slow to emulate.
+            Self::Arm64 => (
+                "qemu-system-aarch64",
+                &["-machine", "virt", "-cpu", "cortex-a57"],
+            ),
+        }
+    }
+
+    /// The files with the code of a UEFI firmware and with the variables that it starts with.
+    fn flash(self) -> Option<[PathBuf; 2]> {
+        let files = match self {
+            Self::Bios => return None,
+            Self::Uefi | Self::UefiHttp | Self::UefiHttpThenPxe => {
+                ["OVMF/OVMF_CODE_4M.fd", "OVMF/OVMF_VARS_4M.fd"]
+            }
+            Self::SecureBoot => ["OVMF/OVMF_CODE_4M.ms.fd", "OVMF/OVMF_VARS_4M.ms.fd"],
+            Self::Arm64 => ["AAVMF/AAVMF_CODE.fd", "AAVMF/AAVMF_VARS.fd"],
+        };
+        Some(files.map(|file| Path::new("/usr/share").join(file)))
+    }
 }
 
 impl Display for Firmware {
@@ -34,6 +71,8 @@ impl Display for Firmware {
             Self::Uefi => "UEFI PXE",
             Self::UefiHttp => "UEFI HTTP",
             Self::UefiHttpThenPxe => "UEFI HTTP, then PXE",
+            Self::SecureBoot => "UEFI PXE with Secure Boot",
+            Self::Arm64 => "arm64 UEFI PXE",
         })
     }
 }
@@ -101,7 +140,9 @@ impl Machine {
     ) -> Result<Self> {
         let tap = lab.tap()?;
         let mut device = format!("{card},netdev=net,mac={mac},bootindex=1");
-        let mut qemu = lab.on_switch("qemu-system-x86_64");
+        let (emulator, board) = firmware.board();
+        let mut qemu = lab.on_switch(emulator);
+        qemu.args(board);
         qemu.args([
             "-accel", "tcg", "-m", "512", "-display", "none", "-serial", "stdio", "-monitor",
             "none",
@@ -111,32 +152,25 @@ impl Machine {
             "-netdev",
             &format!("tap,id=net,ifname={tap},script=no,downscript=no"),
         ]);
-        match firmware {
-            // graphics=off makes SeaBIOS, and so the ROM's iPXE, write to the serial port.
-            Firmware::Bios => qemu.args(["-machine", "pc,graphics=off"]),
-            Firmware::Uefi | Firmware::UefiHttp | Firmware::UefiHttpThenPxe => {
-                let variables = lab.dir().join(format!("{tap}-vars.fd"));
-                let from = match firmware {
-                    Firmware::UefiHttpThenPxe => http_first(lab, mac)?,
-                    _ => PathBuf::from("/usr/share/OVMF/OVMF_VARS_4M.fd"),
-                };
-                fs::copy(&from, &variables)
-                    .with_context(|| format!("copying {}", from.display()))?;
-                // Without a ROM on the card it is OVMF's own driver that boots.
-                if card == VIRTIO {
-                    device.push_str(",romfile=");
-                }
-                qemu.args(["-machine", "q35"])
-                    .args([
-                        "-drive",
-                        "if=pflash,format=raw,readonly=on,file=/usr/share/OVMF/OVMF_CODE_4M.fd",
-                    ])
-                    .args([
-                        "-drive",
-                        &format!("if=pflash,format=raw,file={}", variables.display()),
-                    ])
+        if let Some([code, fresh]) = firmware.flash() {
+            let variables = lab.dir().join(format!("{tap}-vars.fd"));
+            let from = match firmware {
+                Firmware::UefiHttpThenPxe => http_first(lab, mac)?,
+                _ => fresh,
+            };
+            fs::copy(&from, &variables).with_context(|| format!("copying {}", from.display()))?;
+            // Without a ROM on the card it is OVMF's own driver that boots.
+            if card == VIRTIO {
+                device.push_str(",romfile=");
             }
-        };
+            for (file, readonly) in [(code, "on"), (variables, "off")] {
+                let file = file.display();
+                qemu.args([
+                    "-drive",
+                    &format!("if=pflash,format=raw,readonly={readonly},file={file}"),
+                ]);
+            }
+        }
         qemu.args(["-device", &device]);
         if firmware == Firmware::UefiHttp {
             qemu.args(["-fw_cfg", "name=opt/org.tianocore/IPv4PXESupport,string=n"]);
@@ -268,7 +302,8 @@ impl Machine {
         matches!(self.child.try_wait(), Ok(None))
     }
 
-    fn tail(&self) -> String {
+    /// The last lines that it wrote to its serial port.
+    pub fn tail(&self) -> String {
         let console = self.console();
         let lines: Vec<&str> = console
             .text
