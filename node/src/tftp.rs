@@ -38,6 +38,8 @@ pub struct Options {
     pub loader_dir: PathBuf,
     /// Where it is noted what machines fetch.
     pub recorder: boot::Recorder,
+    /// The tables of ISOs, shared with the boot service.
+    pub isos: boot::Isos,
 }
 
 /// Why the TFTP service could not start.
@@ -94,7 +96,7 @@ pub async fn serve(
     let mut servers = Servers {
         port: options.tftp_port,
         active: Active::told_to(cluster.transfers().clone()),
-        tree: Tree::new(cluster, &options.loader_dir, options.recorder),
+        tree: Tree::new(cluster, &options.loader_dir, options.recorder).sharing(&options.isos),
         workers: Worker::start_all().map_err(Error::Thread)?,
         running: BTreeMap::new(),
         refused: BTreeSet::new(),

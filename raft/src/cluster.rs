@@ -483,16 +483,16 @@ impl Cluster {
         self.parts.artifacts.arriving(sha, size, None)
     }
 
-    /// Streams an artifact that this node lacks from peers that have it.
+    /// Streams a part of an artifact that this node lacks from peers that have it.
     ///
     /// # Errors
     /// When no live peer has it.
     pub async fn fetch_blob(
         &self,
         sha: Sha256,
-        offset: u64,
+        range: std::ops::Range<u64>,
     ) -> Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static, Error> {
-        artifacts::fetch(&self.parts.node, sha, offset).await
+        artifacts::fetch(&self.parts.node, sha, range).await
     }
 
     /// Keeps an artifact's bytes on this node although nothing names them, for as long as what is
@@ -523,6 +523,11 @@ impl Cluster {
     /// many; else when the disk fails.
     pub fn begin_upload(&self, note: UploadNote) -> io::Result<Uuid> {
         self.parts.artifacts.uploads.begin(note, self.wall())
+    }
+
+    /// The longest upload of this kind that nobody is writing, and how many bytes it has.
+    pub fn interrupted_upload(&self, fits: impl Fn(&UploadNote) -> bool) -> Option<(Uuid, u64)> {
+        self.parts.artifacts.uploads.interrupted(fits)
     }
 
     /// The path of an unfinished upload; absent when there is no such upload.

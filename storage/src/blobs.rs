@@ -5,7 +5,7 @@
 
 mod partial;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt as _;
@@ -35,6 +35,8 @@ struct Shared {
     changing: Mutex<()>,
     /// The digests of all files here, as far as this process knows. Never locked while the disk works.
     held: Mutex<Arc<BTreeSet<Sha256>>>,
+    /// The files that are kept open. Never locked while the disk works.
+    open: Mutex<BTreeMap<Sha256, Arc<File>>>,
 }
 
 impl Shared {
@@ -44,6 +46,13 @@ impl Shared {
 
     fn held(&self) -> MutexGuard<'_, Arc<BTreeSet<Sha256>>> {
         self.held.lock()
+    }
+
+    /// Stops keeping a file open, because it is about to be removed or replaced.
+    fn close(&self, sha256: &Sha256) {
+        let file = self.open.lock().remove(sha256);
+        // Closing can take long, so the lock is released first.
+        drop(file);
     }
 }
 
@@ -67,6 +76,7 @@ impl Blobs {
                 next_temporary: AtomicU64::new(0),
                 changing: Mutex::default(),
                 held: Mutex::default(),
+                open: Mutex::default(),
             }),
         };
         blobs.list()?;
@@ -90,6 +100,25 @@ impl Blobs {
         let name = sha256.to_string();
         let fan = hex::encode([sha256.0[0]]);
         self.shared.root.join(fan).join(name)
+    }
+
+    /// Opens a file of `size` bytes, and keeps it open until it is removed, set aside or replaced.
+    ///
+    /// # Errors
+    /// When it cannot be opened, or has another length.
+    pub fn keep_open(&self, sha256: &Sha256, size: u64) -> io::Result<Arc<File>> {
+        let _changing = self.shared.changing();
+        let file = Arc::new(File::open(self.path(sha256))?);
+        if file.metadata()?.len() != size {
+            return Err(io::ErrorKind::InvalidData.into());
+        }
+        let mut open = self.shared.open.lock();
+        Ok(Arc::clone(open.entry(*sha256).or_insert(file)))
+    }
+
+    /// A file that is kept open. This does not read the disk.
+    pub fn kept_open(&self, sha256: &Sha256) -> Option<Arc<File>> {
+        self.shared.open.lock().get(sha256).cloned()
     }
 
     /// Begins a new file. Its digest is computed while its bytes are written.
@@ -137,6 +166,7 @@ impl Blobs {
         }
         // If another writer has stored the same bytes already, the rename replaces them with equal ones.
         let changing = self.shared.changing();
+        self.shared.close(&sha256);
         fs::rename(from, &path)?;
         Arc::make_mut(&mut self.shared.held()).insert(sha256);
         drop(changing);
@@ -175,6 +205,7 @@ impl Blobs {
     pub fn remove(&self, sha256: &Sha256) -> io::Result<()> {
         let path = self.path(sha256);
         let changing = self.shared.changing();
+        self.shared.close(sha256);
         let removed = fs::remove_file(&path);
         match &removed {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {}
@@ -200,6 +231,7 @@ impl Blobs {
         fs::create_dir_all(&dir)?;
         let (from, to) = (self.path(sha256), dir.join(format!("{sha256}.damaged")));
         let changing = self.shared.changing();
+        self.shared.close(sha256);
         match fs::rename(&from, &to) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => Arc::make_mut(&mut self.shared.held()).remove(sha256),

@@ -10,10 +10,10 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _};
 use muster_raft::{Arriving, Cluster};
-use muster_storage::model::Sha256;
 use tokio::io::AsyncRead;
 use tokio_util::io::StreamReader;
 
+use super::isos::Blob;
 use super::send_file::{self, Outbox};
 use super::tree::{Content, Problem, Source};
 use super::{disk, metrics};
@@ -67,6 +67,8 @@ impl Content {
         cluster: &Cluster,
         range: Range<u64>,
     ) -> Result<Chunks, Problem> {
+        let from =
+            |offset: u64| offset.saturating_add(range.start)..offset.saturating_add(range.end);
         match self.source {
             Source::Text(text) => {
                 let index = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(text.len());
@@ -77,16 +79,20 @@ impl Content {
                 let file = disk::open(path).await.map_err(Problem::Disk)?;
                 Ok(of_file(file, None, range, hand))
             }
-            Source::Peers(sha256) => match arriving(cluster, sha256, self.length, &range).await {
-                Some(arriving) => {
-                    let file = Arc::clone(arriving.file());
-                    Ok(of_file(file, Some(arriving), range, hand))
-                }
-                None => {
-                    let chunks = from_peers(cluster, sha256, range).await?;
-                    Ok(counted(chunks, &hand))
-                }
-            },
+            Source::Open { file, offset } => Ok(of_file(file, None, from(offset), hand)),
+            Source::Peers {
+                sha256,
+                size,
+                offset,
+            } => {
+                Box::pin(from_peers(
+                    cluster,
+                    Blob { sha256, size },
+                    from(offset),
+                    hand,
+                ))
+                .await
+            }
         }
     }
 }
@@ -150,43 +156,34 @@ fn of_file(file: Arc<File>, arriving: Option<Arriving>, range: Range<u64>, hand:
 
 /// An artifact that this node is pulling, if `range` is not far ahead of what has arrived. If the pull
 /// fails, there is none, and the artifact is streamed from a peer.
-async fn arriving(
-    cluster: &Cluster,
-    sha256: Sha256,
-    length: u64,
-    range: &Range<u64>,
-) -> Option<Arriving> {
-    let mut arriving = cluster.arriving_blob(sha256, length).ok()?;
+async fn arriving(cluster: &Cluster, blob: Blob, range: &Range<u64>) -> Option<Arriving> {
+    let mut arriving = cluster.arriving_blob(blob.sha256, blob.size).ok()?;
     if range.start > arriving.written().saturating_add(AHEAD) {
         return None;
     }
     // The first byte shows that some peer sends it.
-    let begun = arriving.wait(1.min(length)).await;
+    let begun = arriving.wait(1).await;
     begun.ok().map(|()| arriving)
 }
 
 /// A part of an artifact that this node lacks. If a peer fails, the next one goes on from there.
 async fn from_peers(
     cluster: &Cluster,
-    sha256: Sha256,
+    blob: Blob,
     range: Range<u64>,
+    hand: Hand,
 ) -> Result<Chunks, Problem> {
-    let chunks = cluster.fetch_blob(sha256, range.start).await;
+    if range.is_empty() {
+        return Ok(futures::stream::empty().boxed());
+    }
+    if let Some(arriving) = arriving(cluster, blob, &range).await {
+        let file = Arc::clone(arriving.file());
+        return Ok(of_file(file, Some(arriving), range, hand));
+    }
+    let chunks = cluster.fetch_blob(blob.sha256, range).await;
     let chunks = chunks.map_err(|error| {
-        tracing::debug!(%sha256, %error, "no peer sends the artifact");
+        tracing::debug!(sha256 = %blob.sha256, %error, "no peer sends the artifact");
         Problem::Peers
     })?;
-    let left = range.end.saturating_sub(range.start);
-    let step = |(mut chunks, left): (Chunks, u64)| async move {
-        if left == 0 {
-            return Ok(None);
-        }
-        let Some(mut chunk) = chunks.next().await.transpose()? else {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        };
-        chunk.truncate(usize::try_from(left).unwrap_or(usize::MAX));
-        let left = left.saturating_sub(chunk.len() as u64);
-        Ok(Some((chunk, (chunks, left))))
-    };
-    Ok(futures::stream::try_unfold((chunks.boxed(), left), step).boxed())
+    Ok(counted(chunks.boxed(), &hand))
 }

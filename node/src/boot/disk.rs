@@ -88,7 +88,8 @@ fn without_waiting(file: &File, octets: &mut [u8], at: u64) -> Option<usize> {
     .ok()
 }
 
-async fn on_thread<T: Send + 'static>(
+/// Does work that blocks or takes long on another thread.
+pub async fn on_thread<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     let _permit = WAITING.acquire().await.map_err(io::Error::other)?;

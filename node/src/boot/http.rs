@@ -1,20 +1,21 @@
-//! The tree on plain HTTP/1: exact lengths, ranges, no redirects, bounded connections.
+//! The tree on plain HTTP/1: exact lengths, ranges, bounded connections. Only folders of media redirect.
 
+use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::Router;
 use axum::body::Body;
-use axum::extract::{Extension, Request, State};
+use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt as _;
+use hyper::body::Incoming;
+use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
-use hyper_util::service::TowerToHyperService;
 use muster_api::server::{Shares, count_malformed};
 use socket2::SockRef;
 use tokio::net::{TcpListener, TcpStream};
@@ -24,9 +25,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::report::report;
 use super::send_file::{Connection, Outbox};
-use super::target::{Target, without_token};
+use super::target::{MEDIA, Target, without_token};
 use super::tree::{Content, Problem, Requester, Tree};
-use super::{DRAIN, metrics};
+use super::{DRAIN, listing, metrics};
 use crate::spans::{Protocol, Visit};
 
 /// Open connections; more are closed at once, so that the client goes on to the next node.
@@ -57,10 +58,11 @@ fn unsent_max(connections: usize) -> u32 {
 
 /// Serves until `stop`, then lets running requests end within [`DRAIN`].
 pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationToken) {
-    let router = Router::new().fallback(answer).with_state(tree.clone());
     let mut builder = hyper::server::conn::http1::Builder::new();
     builder
         .timer(TokioTimer::new())
+        // GRUB 2.06 reads `Content-Length` only in this spelling.
+        .title_case_headers(true)
         .header_read_timeout(IDLE)
         .max_buf_size(64 * 1024);
     let running = GracefulShutdown::new();
@@ -88,8 +90,14 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
         let address = peer.ip().to_canonical();
         let outbox = Outbox::default();
         let stream = TokioIo::new(Connection::new(stream, outbox.clone()));
-        let router = router.clone().layer(Extension((address, outbox)));
-        let connection = builder.serve_connection(stream, TowerToHyperService::new(router));
+        let tree = tree.clone();
+        let caller = Arc::new(Caller {
+            tree,
+            address,
+            outbox,
+        });
+        let service = service_fn(move |request| answer(Arc::clone(&caller), request));
+        let connection = builder.serve_connection(stream, service);
         let connection = running.watch(connection);
         let closed = open.clone();
         tokio::spawn(async move {
@@ -132,11 +140,15 @@ async fn accept(
     }
 }
 
-async fn answer(
-    State(tree): State<Tree>,
-    Extension((address, outbox)): Extension<(IpAddr, Outbox)>,
-    request: Request,
-) -> Response {
+/// What all requests of one connection share.
+struct Caller {
+    tree: Tree,
+    address: IpAddr,
+    outbox: Outbox,
+}
+
+async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Response, Infallible> {
+    let (tree, address) = (&caller.tree, caller.address);
     let began = Instant::now();
     let (head, body) = request.into_parts();
     let client = Requester {
@@ -156,30 +168,32 @@ async fn answer(
     let response = match target {
         None => refusal(StatusCode::NOT_FOUND, "there is nothing at this path"),
         Some(Target::Report { machine, token }) => {
-            report(&tree, machine, token.as_deref(), client, (&head, body)).await
+            let request = (&head, Body::new(body));
+            Box::pin(report(tree, machine, token.as_deref(), client, request)).await
         }
-        Some(target) => get(&tree, &target, client, &head, outbox).await,
+        Some(target) => get(tree, &target, client, &head, caller.outbox.clone()).await,
     };
     let status = response.status();
     metrics::answered(kind, status.as_u16(), began.elapsed());
-    log(client.address, &head.uri, status);
-    response
+    log(client.address, kind, &head.uri, status);
+    Ok(response)
 }
 
 /// The token in the header of a request (RFC 6750 §2.1).
-fn bearer(headers: &HeaderMap) -> Option<String> {
+pub(super) fn bearer(headers: &HeaderMap) -> Option<String> {
     let value = headers.get(header::AUTHORIZATION)?.to_str().ok()?;
     let (scheme, token) = value.trim().split_once(' ')?;
     let is_bearer = scheme.eq_ignore_ascii_case("bearer");
     is_bearer.then(|| token.trim().to_owned())
 }
 
-fn log(client: IpAddr, uri: &Uri, status: StatusCode) {
-    let (path, status) = (without_token(uri.path()), status.as_u16());
-    if status >= 500 {
-        tracing::warn!(address = %client, %path, status, "boot request failed");
+/// Failures below `/media/` are no warnings, because they come by the thousand. Their causes are in the log.
+fn log(client: IpAddr, kind: &str, uri: &Uri, status: StatusCode) {
+    let (path, status) = (|| without_token(uri.path()), status.as_u16());
+    if status >= 500 && kind != MEDIA {
+        tracing::warn!(address = %client, path = %path(), status, "boot request failed");
     } else {
-        tracing::debug!(address = %client, %path, status, "boot request");
+        tracing::debug!(address = %client, path = %path(), status, "boot request");
     }
 }
 
@@ -211,11 +225,23 @@ async fn get(
 pub(super) fn refused(problem: &Problem) -> Response {
     let status = match problem {
         Problem::NotFound(_) => StatusCode::NOT_FOUND,
-        Problem::Private | Problem::Token => StatusCode::FORBIDDEN,
+        Problem::Folder(path) => {
+            let location = [(header::LOCATION, format!("/{}/", listing::encoded(path)))];
+            return (
+                location,
+                refusal(StatusCode::MOVED_PERMANENTLY, &problem.to_string()),
+            )
+                .into_response();
+        }
+        Problem::Private | Problem::Token | Problem::HttpsOnly | Problem::Stranger(_) => {
+            StatusCode::FORBIDDEN
+        }
         Problem::Unconfirmed | Problem::Interrupted | Problem::Peers => {
             StatusCode::SERVICE_UNAVAILABLE
         }
-        Problem::Render(_) | Problem::Disk(_) => StatusCode::INTERNAL_SERVER_ERROR,
+        Problem::Render(_) | Problem::Iso(_) | Problem::Disk(_) => {
+            StatusCode::INTERNAL_SERVER_ERROR
+        }
     };
     if let Problem::Disk(error) = problem {
         tracing::error!(%error, "cannot read a boot file");
@@ -235,12 +261,15 @@ async fn content_response(
     request: &HeaderMap,
 ) -> Result<Response, Problem> {
     let length = content.length;
-    let etag = format!("\"{}\"", content.etag);
+    let etag = ["\"", &content.etag, "\""].concat();
     let mut response = Response::new(Body::empty());
     let headers = response.headers_mut();
-    set(headers, header::ACCEPT_RANGES, "bytes");
+    headers.insert(header::ACCEPT_RANGES, HeaderValue::from_static("bytes"));
     set(headers, header::ETAG, &etag);
-    set(headers, header::CONTENT_TYPE, content.media);
+    headers.insert(
+        header::CONTENT_TYPE,
+        HeaderValue::from_static(content.media),
+    );
     if let Some(provenance) = &content.provenance {
         set(headers, REVISION, &provenance.revision.to_string());
         set(headers, MADE_OF, &provenance.to_string());
@@ -266,11 +295,9 @@ async fn content_response(
         }
     };
     let octets = range.end.saturating_sub(range.start);
-    set(
-        response.headers_mut(),
-        header::CONTENT_LENGTH,
-        &octets.to_string(),
-    );
+    response
+        .headers_mut()
+        .insert(header::CONTENT_LENGTH, octets.into());
     if let Some(outbox) = outbox {
         let mut left = octets;
         let mut fact = content.fact.take().filter(|_| range.end == length);

@@ -4,10 +4,14 @@
 //! and [`crate::tftp`] on TFTP. Nothing in the tree is a file that was made for a machine: scripts
 //! and files are rendered when they are asked for.
 
+pub(crate) mod arch;
 mod content;
 mod disk;
 mod fence;
 mod http;
+pub mod https;
+mod isos;
+mod listing;
 pub mod loaders;
 mod metadata;
 pub mod metrics;
@@ -31,6 +35,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 pub use content::Reader;
+pub use isos::Isos;
 pub use recorder::Recorder;
 pub use target::{Target, without_token};
 pub use tree::{Content, Problem, Requester, Source, Tree};
@@ -46,6 +51,8 @@ pub struct Options {
     pub loader_dir: PathBuf,
     /// Where it is noted what machines fetch.
     pub recorder: Recorder,
+    /// The tables of ISOs. This service keeps them up to date.
+    pub isos: Isos,
 }
 
 /// Why the boot service could not start.
@@ -92,8 +99,11 @@ pub async fn serve_on(
         dir = %options.loader_dir.display(),
         "serving boot requests"
     );
-    let tree = Tree::new(cluster, &options.loader_dir, options.recorder);
-    http::serve(listener, tree, stop).await;
+    let tree = Tree::new(cluster.clone(), &options.loader_dir, options.recorder);
+    tokio::select! {
+        () = http::serve(listener, tree.sharing(&options.isos), stop) => {}
+        () = options.isos.keep_up(&cluster) => {}
+    }
 }
 
 /// A socket for IPv6 and IPv4, or for IPv4 alone where the system has no IPv6.

@@ -8,7 +8,7 @@ use std::collections::{HashMap, VecDeque};
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use muster_raft::{Cluster, Error};
 use muster_storage::model::{Seen, Step};
@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-use super::metrics;
+use super::{Requester, metrics};
 use crate::spans::{Span, Spans, TraceId, Visit};
 
 /// Facts that may wait to be taken; more are dropped and counted.
@@ -33,6 +33,9 @@ const EVERY: Duration = Duration::from_secs(1);
 /// If a machine repeats the same step, the step is written again only after this time, in milliseconds.
 const SAME_MILLIS: u64 = 30_000;
 
+/// How often it is noted that a machine reads from a medium, unless boots stall sooner than in three such times.
+const MEDIUM_EVERY: Duration = Duration::from_secs(60);
+
 /// For how many machines the last step is remembered, and for how many clients the machine.
 const KNOWN_MAX: usize = 4096;
 
@@ -45,6 +48,8 @@ pub struct Recorder {
     queue: mpsc::Sender<Noted>,
     /// Which machine asked for its script from which address: some have no lease in this cluster.
     askers: Arc<Mutex<HashMap<IpAddr, Uuid>>>,
+    /// Until when nothing is noted about the clients that read from media.
+    readers: Arc<Mutex<foldhash::HashMap<IpAddr, Instant>>>,
     cluster: Cluster,
 }
 
@@ -70,6 +75,7 @@ impl Recorder {
         Self {
             queue,
             askers: Arc::default(),
+            readers: Arc::default(),
             cluster,
         }
     }
@@ -77,6 +83,41 @@ impl Recorder {
     /// Notes a fact, if there is room.
     pub fn note(&self, machine: Uuid, step: Step, visit: Visit) {
         self.take(machine, step, visit, true);
+    }
+
+    /// Notes now and then that a client reads from a medium, if its boot is watched for progress. The step is the same
+    /// for all files, so that the timeline counts it in one line.
+    pub fn reads_medium(&self, client: Requester, name: &str) {
+        if !self.is_reader_due(client.address, client.visit.began) {
+            return;
+        }
+        let is_watched = |machine: &Uuid| {
+            self.cluster.read(|state| {
+                state
+                    .timeline(*machine)
+                    .is_some_and(|it| it.under_way.is_some())
+            })
+        };
+        if let Some(machine) = self.machine_at(client.address).filter(is_watched) {
+            let path = format!("media/{name}/");
+            self.note(machine, Step::File { path }, client.visit);
+        }
+    }
+
+    fn is_reader_due(&self, address: IpAddr, now: Instant) -> bool {
+        let mut readers = self.readers.lock();
+        if readers.get(&address).is_some_and(|until| now < *until) {
+            return false;
+        }
+        if readers.len() >= KNOWN_MAX {
+            readers.clear();
+        }
+        let pause = match self.cluster.read(|state| state.settings().boot_stall_secs) {
+            0 => MEDIUM_EVERY,
+            secs => MEDIUM_EVERY.min(Duration::from_secs(secs.into()) / 3),
+        };
+        readers.insert(address, now + pause);
+        true
     }
 
     /// Tells of a step that is written with something else.

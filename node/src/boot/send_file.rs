@@ -17,6 +17,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
+use nix::libc::{MSG_MORE, MSG_NOSIGNAL};
 use parking_lot::{Mutex, MutexGuard};
 use rustix::io::Errno;
 use socket2::SockRef;
@@ -28,6 +29,9 @@ use super::metrics;
 
 /// How many bytes of a file one chunk stands for at most.
 pub const CHUNK: usize = 1024 * 1024;
+
+/// The kernel sends a file of this size in one go, so two system calls for the cork would gain nothing.
+const UNCORKED_MAX: usize = 60 << 10;
 
 /// What chunks are parts of. It is never read nor written, so it takes no memory.
 static HOLE: [u8; CHUNK] = [0; CHUNK];
@@ -153,8 +157,28 @@ impl Connection {
         }
     }
 
+    /// Writes what comes before a file. The kernel holds it back, and sends it in one segment with the file's first bytes.
+    fn poll_head(
+        &mut self,
+        context: &mut Context<'_>,
+        head: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        loop {
+            ready!(self.stream.poll_write_ready(context))?;
+            let send = || {
+                SockRef::from(&self.stream).send_vectored_with_flags(head, MSG_MORE | MSG_NOSIGNAL)
+            };
+            match self.stream.try_io(Interest::WRITABLE, send) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                sent => return Poll::Ready(sent),
+            }
+        }
+    }
+
     fn poll_send(&mut self, context: &mut Context<'_>, length: usize) -> Poll<io::Result<usize>> {
-        self.cork(true);
+        if length > UNCORKED_MAX {
+            self.cork(true);
+        }
         loop {
             ready!(self.stream.poll_write_ready(context))?;
             let send = || self.outbox.send(&self.stream, length);
@@ -203,14 +227,10 @@ impl AsyncWrite for Connection {
     ) -> Poll<io::Result<usize>> {
         let empty = slices.iter().take_while(|slice| slice.is_empty()).count();
         let slices = slices.get(empty..).unwrap_or_default();
-        let written = match slices.first() {
-            Some(first) if is_hole(first) => self.poll_send(context, first.len()),
-            _ => {
-                // What comes before the hole goes first, all at once.
-                let octets = slices.iter().take_while(|slice| !is_hole(slice)).count();
-                let octets = slices.get(..octets).unwrap_or_default();
-                Pin::new(&mut self.stream).poll_write_vectored(context, octets)
-            }
+        let written = match slices.iter().position(|slice| is_hole(slice)) {
+            Some(0) => self.poll_send(context, slices[0].len()),
+            Some(hole) => self.poll_head(context, &slices[..hole]),
+            None => Pin::new(&mut self.stream).poll_write_vectored(context, slices),
         };
         self.pace.check(context, written)
     }

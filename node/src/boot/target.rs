@@ -5,6 +5,9 @@ use uuid::Uuid;
 
 use super::names::{self, Config, Named};
 
+/// The [`Target::kind`] of all that is below `/media/`.
+pub(super) const MEDIA: &str = "media";
+
 /// What a path names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
@@ -25,6 +28,22 @@ pub enum Target {
     Artifact {
         /// Path of the artifact.
         path: String,
+        /// `?sha256=`: these bytes and no others.
+        sha256: Option<Sha256>,
+    },
+    /// `/media/NAME/PATH`
+    Medium {
+        /// Name of the medium.
+        name: String,
+        /// Path in it. That of a folder's listing is empty or ends in a slash.
+        path: String,
+        /// `?sha256=`: only from the artifact with this digest.
+        sha256: Option<Sha256>,
+    },
+    /// `/media/NAME.iso`, and the folders `/media/NAME`, `/media/` and `/media`.
+    Media {
+        /// What follows `/media/`.
+        name: Option<String>,
         /// `?sha256=`: these bytes and no others.
         sha256: Option<Sha256>,
     },
@@ -60,19 +79,22 @@ impl Target {
     /// name that it was given.
     pub fn parse(path: &str, query: Option<&str>) -> Option<Self> {
         let path = plain(&name(path)?);
-        let leads_elsewhere = |segment: &str| matches!(segment, "" | "..");
-        if path.split('/').any(leads_elsewhere) || path.contains(|c: char| c.is_control()) {
+        if path.split('/').any(|segment| segment == "..") || path.contains(char::is_control) {
             return None;
         }
         let path = path.as_str();
+        let pinned = || parameter(query, "sha256").map(|it| it.parse()).transpose();
         match path.split_once('/') {
+            None if path == "media" => Some(Self::of_media(None, None)),
+            Some(("media", _)) if mac(query).is_some() && is_autoexec(path) => {
+                Self::of_loader(path, query)
+            }
+            Some(("media", rest)) => Some(Self::of_media(Some(rest), pinned().ok()?)),
+            _ if path.is_empty() || path.ends_with('/') => None,
             None if path == "boot.ipxe" => Some(Self::Script { mac: mac(query) }),
             Some(("artifacts", path)) => Some(Self::Artifact {
                 path: path.to_owned(),
-                sha256: match parameter(query, "sha256") {
-                    Some(text) => Some(text.parse().ok()?),
-                    None => None,
-                },
+                sha256: pinned().ok()?,
             }),
             Some(("machines", rest)) => {
                 let (uuid, path) = rest.split_once('/')?;
@@ -107,9 +129,41 @@ impl Target {
         self
     }
 
+    fn of_media(rest: Option<&str>, sha256: Option<Sha256>) -> Self {
+        match rest.and_then(|rest| rest.split_once('/')) {
+            Some((name, path)) => Self::Medium {
+                name: name.to_owned(),
+                path: path.to_owned(),
+                sha256,
+            },
+            None => Self::Media {
+                name: rest.map(str::to_owned),
+                sha256,
+            },
+        }
+    }
+
+    /// What a path below `/media` means if no medium has a file there. Loaders pin nothing.
+    pub(super) fn as_loader(&self) -> Option<Self> {
+        let path = match self {
+            Self::Medium {
+                name,
+                path,
+                sha256: None,
+            } => format!("media/{name}/{path}"),
+            Self::Media {
+                name: Some(name),
+                sha256: None,
+            } => format!("media/{name}"),
+            Self::Media { name: None, .. } => "media".to_owned(),
+            _ => return None,
+        };
+        Self::of_loader(&path, None).filter(|_| !path.ends_with('/'))
+    }
+
     /// What loaders ask for by names that they were built with.
     fn of_loader(path: &str, query: Option<&str>) -> Option<Self> {
-        if path == "autoexec.ipxe" || path.ends_with("/autoexec.ipxe") {
+        if is_autoexec(path) {
             return Some(Self::Autoexec { mac: mac(query) });
         }
         match names::parse(path) {
@@ -128,11 +182,16 @@ impl Target {
             Self::Script { .. } | Self::Autoexec { .. } => "script",
             Self::Config(_) => "config",
             Self::Artifact { .. } => "artifact",
+            Self::Medium { .. } | Self::Media { .. } => MEDIA,
             Self::File { .. } => "file",
             Self::Report { .. } => "report",
             Self::Loader { .. } => "loader",
         }
     }
+}
+
+fn is_autoexec(path: &str) -> bool {
+    path.rsplit('/').next() == Some("autoexec.ipxe")
 }
 
 /// The MAC that a client says it has. One that cannot be read is as good as none: the script asks for it.
@@ -203,6 +262,9 @@ fn decode(text: &str) -> Option<String> {
 
 /// Undoes percent-encoding (RFC 3986 §2.1): iPXE encodes more than it must.
 fn octets(text: &str) -> Option<Vec<u8>> {
+    if !text.contains('%') {
+        return Some(text.into());
+    }
     let mut decoded = Vec::with_capacity(text.len());
     let mut octets = text.bytes();
     while let Some(octet) = octets.next() {

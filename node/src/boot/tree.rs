@@ -1,9 +1,13 @@
 //! What is at a path for a client.
 
 mod addressee;
+mod fact;
 mod file;
 mod loader;
+mod media;
+mod plan;
 
+use std::fs::File;
 use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -11,39 +15,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use muster_api::kernel::Line;
-use muster_api::machine_token;
-use muster_api::template::trial::{self, Case, Overlay};
-use muster_api::template::{self, Job, NodeView, RenderContext};
-use muster_raft::{Cluster, Keyring, Placement};
-use muster_storage::model::{
-    Attempt, Bootenv, Install, LOCAL, LeaseState, Mac, Machine, Settings, Sha256, Step,
-};
-use muster_storage::state::{BootClient, BootTarget};
-use muster_storage::{Revision, State, Timestamp};
+use muster_api::template;
+use muster_raft::Cluster;
+use muster_storage::State;
+use muster_storage::model::{LeaseState, Mac, Sha256};
 use sha2::Digest as _;
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::fence;
+use super::isos::Isos;
 use super::provenance::Provenance;
 use super::recorder::{OnceSent, Recorder};
-use super::script::{self, File, Heading, Language, Places, Task};
+use super::script::Language;
 use super::target::Target;
 use crate::spans::Visit;
-use loader::{chained_ipxe, media_type};
+use loader::media_type;
 
 /// How long an answer waits for a quorum to confirm that it is made from the latest state.
 const CONFIRM: Duration = Duration::from_millis(200);
 
 /// How long to wait for it if this node does not know what the client asks for.
 const CATCH_UP: Duration = Duration::from_millis(500);
-
-/// How often a node starts again if what a machine is to do changes while the node finds out.
-const ROUNDS: usize = 4;
-
-/// Takes the place of the rule when the client does not send its MAC, and no lease has its address.
-const UNKNOWN: &str = "the MAC of this client is not known yet";
 
 /// Who asks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,8 +72,22 @@ pub enum Source {
     Text(Bytes),
     /// In a file on this node.
     File(PathBuf),
-    /// On some other node.
-    Peers(Sha256),
+    /// In a part of a file that is open.
+    Open {
+        /// The file.
+        file: Arc<File>,
+        /// Where in it they begin.
+        offset: u64,
+    },
+    /// In a blob on some other node.
+    Peers {
+        /// Its digest.
+        sha256: Sha256,
+        /// Its length.
+        size: u64,
+        /// Where in it they begin.
+        offset: u64,
+    },
 }
 
 /// Why there is nothing to give.
@@ -90,6 +96,12 @@ pub enum Problem {
     /// There is no such thing.
     #[error("{0}")]
     NotFound(String),
+    /// There is a folder at this path.
+    #[error("`{0}` is a folder")]
+    Folder(String),
+    /// The ISO of a medium is none, or is damaged.
+    #[error("the ISO of this medium cannot be read: {0}")]
+    Iso(String),
     /// This node does not know it, and could not ask the others.
     #[error(
         "this node cannot reach a quorum to check this request; try again, or ask another node"
@@ -104,6 +116,14 @@ pub enum Problem {
     /// A token was shown that is not good.
     #[error("the token is not valid for this machine, or it has expired")]
     Token,
+    /// It must not travel in clear text.
+    #[error("this file is served only by HTTPS; fetch the same path from the API port of a node")]
+    HttpsOnly,
+    /// A secret was asked for from an address that the machine does not hold.
+    #[error(
+        "{0} is not an address of this machine; ask from one that is leased to it or reserved for it"
+    )]
+    Stranger(IpAddr),
     /// A template could not be rendered.
     #[error("the template cannot be rendered: {0}")]
     Render(template::Problem),
@@ -124,6 +144,7 @@ pub struct Tree {
     cluster: Cluster,
     loader_dir: Arc<Path>,
     recorder: Recorder,
+    isos: Isos,
 }
 
 impl Tree {
@@ -133,7 +154,15 @@ impl Tree {
             cluster,
             loader_dir: loader_dir.into(),
             recorder,
+            isos: Isos::default(),
         }
+    }
+
+    /// The same tree with the tables of ISOs that other services use too.
+    #[must_use]
+    pub fn sharing(self, isos: &Isos) -> Self {
+        let isos = isos.clone();
+        Self { isos, ..self }
     }
 
     /// Where steps of boots are noted.
@@ -151,23 +180,43 @@ impl Tree {
     /// # Errors
     /// When there is nothing, or it cannot be had now.
     pub async fn find(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
+        match self.known(target, client).await {
+            Err(problem) if matches!(target, Target::Medium { .. } | Target::Media { .. }) => {
+                Box::pin(self.not_in_media(target, client, problem)).await
+            }
+            found => found,
+        }
+    }
+
+    /// What is at `target`, with the fact that it has been sent.
+    async fn known(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
         let content = self.content(target, client).await?;
         let fact = self.fact(target, client);
+        if let (Target::Medium { name, .. }, None) = (target, &fact) {
+            self.recorder.reads_medium(client, name);
+        }
         Ok(Content { fact, ..content })
     }
 
+    /// Large futures are boxed. Otherwise each request for a package would copy them.
     async fn content(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
         match target {
-            Target::Script { mac } => Ok(self.script(Language::Ipxe, "", *mac, client).await),
+            Target::Script { mac } => {
+                Ok(Box::pin(self.script(Language::Ipxe, "", *mac, client)).await)
+            }
             Target::Autoexec { mac } => self.autoexec(*mac, client),
-            Target::Config(config) => self.config(config, client).await,
-            Target::Artifact { path, sha256 } => self.artifact(path, *sha256).await,
+            Target::Config(config) => Box::pin(self.config(config, client)).await,
+            Target::Artifact { path, sha256 } => Box::pin(self.artifact(path, *sha256)).await,
             Target::File {
                 machine,
                 path,
                 token,
-            } => self.file(*machine, path, token.as_deref(), client).await,
-            Target::Loader { name } => self.loader(name, client).await,
+            } => Box::pin(self.file(*machine, path, token.as_deref(), client)).await,
+            Target::Loader { name } => Box::pin(self.loader(name, client)).await,
+            Target::Medium { name, path, sha256 } => {
+                self.known_in_medium(name, path, *sha256, client).await
+            }
+            Target::Media { name, sha256 } => self.known_in_media(name.as_deref(), *sha256, client),
             Target::Report { .. } => Err(Problem::NotFound("reports cannot be read".to_owned())),
         }
     }
@@ -193,200 +242,6 @@ impl Tree {
         match self.confirm(CATCH_UP).await {
             true => Ok(known()),
             false => Err(Problem::Unconfirmed),
-        }
-    }
-
-    async fn script(
-        &self,
-        language: Language,
-        directory: &str,
-        mac: Option<Mac>,
-        client: Requester,
-    ) -> Content {
-        let identify = |state: &State| {
-            let mac = mac.or_else(|| leased_to(state, client.address));
-            let known = mac.is_some_and(|mac| state.machine_with_mac(mac).is_some());
-            (mac, known)
-        };
-        let (_, known) = self.cluster.read(identify);
-        let confirmed = self.confirm(if known { CONFIRM } else { CATCH_UP }).await;
-        let (mac, known) = self.cluster.read(identify);
-        let (node, mut nodes) = template::nodes_for(&self.cluster, Some(client.address));
-        let placement = self.cluster.placement();
-        script::order(&mut nodes, mac);
-        let mut heading = Heading {
-            machine: None,
-            mac,
-            address: client.address,
-            node: node.name,
-            rule: UNKNOWN.to_owned(),
-            provenance: None,
-            revision: self.cluster.read(State::revision),
-            confirmed,
-            directory: directory.to_owned(),
-            chained_ipxe: self
-                .cluster
-                .read(|state| chained_ipxe(state, &placement, mac, client.address)),
-        };
-        let task = match mac {
-            Some(mac) if known || confirmed => {
-                let of = (mac, &placement);
-                self.task_of(of, client, &mut nodes, &mut heading).await
-            }
-            None if confirmed => Task::Identify,
-            // Others may know the client: this node is asked last.
-            mac => {
-                if nodes.len() > 1 {
-                    nodes.rotate_left(1);
-                }
-                match mac {
-                    None => Task::Identify,
-                    Some(_) => Task::Hold {
-                        lines: vec![
-                            "this node cannot reach a quorum, and does not know this MAC"
-                                .to_owned(),
-                        ],
-                        wait_secs: script::RETRY_SECS,
-                    },
-                }
-            }
-        };
-        text_content(script::render(language, &heading, &task, &nodes))
-    }
-
-    /// What the machine with this MAC is to do now. It gets what can destroy its data only if a
-    /// quorum has committed that an attempt is open.
-    async fn task_of(
-        &self,
-        (mac, placement): (Mac, &Placement),
-        client: Requester,
-        nodes: &mut [NodeView],
-        heading: &mut Heading,
-    ) -> Task {
-        let mut attempt = None;
-        let keyring = self.cluster.keyring().ok();
-        let keyring = keyring.as_ref();
-        let now = self.cluster.now();
-        for _ in 0..ROUNDS {
-            let planned = self.cluster.read(|state| {
-                let at = (now, placement);
-                let work = plan(at, state, mac, nodes, attempt, keyring, heading);
-                // If the client's address is leased to another machine, this step was not this
-                // machine's.
-                let holder = leased_to(state, client.address);
-                let is_its = |it: &&Machine| holder.is_none_or(|holder| it.macs.contains(&holder));
-                let machine = state.machine_with_mac(mac).filter(is_its);
-                (work, machine.map(|machine| machine.uuid))
-            });
-            match planned {
-                (Err(Unopened(install)), _) => match fence::open(&self.cluster, &install).await {
-                    Ok(opened) => attempt = opened,
-                    Err(error) => {
-                        nodes.rotate_left(1.min(nodes.len()));
-                        return Task::Hold {
-                            lines: vec![format!(
-                                "the install cannot start without a quorum: {error}"
-                            )],
-                            wait_secs: script::RETRY_SECS,
-                        };
-                    }
-                },
-                (Ok(work), machine) => {
-                    if let Some(machine) = machine {
-                        self.recorder.asked(client.address, machine);
-                        let step = work.step(heading.revision);
-                        match attempt {
-                            None => self.recorder.note(machine, step, client.visit),
-                            // It is written with the attempt.
-                            Some(_) => self.recorder.tell(machine, step, client.visit),
-                        }
-                    }
-                    return self.task(work).await;
-                }
-            }
-        }
-        Task::Hold {
-            lines: vec!["the install order of this machine keeps changing".to_owned()],
-            wait_secs: script::RETRY_SECS,
-        }
-    }
-
-    /// What is known of the client's machine once it has all that is at `target`.
-    fn fact(&self, target: &Target, client: Requester) -> Option<OnceSent> {
-        let step: Box<dyn FnOnce(&Bootenv) -> Step> = match target {
-            Target::Artifact { path, .. } => {
-                let path = path.clone();
-                Box::new(move |bootenv| match bootenv {
-                    it if it.kernel.as_ref() == Some(&path) => Step::Kernel { path },
-                    it if it.initrds.contains(&path) => Step::Initrd { path },
-                    _ => Step::File { path },
-                })
-            }
-            Target::File { path, .. } => {
-                let path = path.clone();
-                Box::new(move |_| Step::File { path })
-            }
-            Target::Loader { name } => {
-                let name = name.clone();
-                Box::new(move |_| Step::Loader { name })
-            }
-            Target::Script { .. }
-            | Target::Autoexec { .. }
-            | Target::Config(_)
-            | Target::Report { .. } => return None,
-        };
-        let machine = match target {
-            Target::File { machine, .. } => *machine,
-            _ => self.recorder.machine_at(client.address)?,
-        };
-        let step = self.cluster.read(|state| {
-            let found = state.machine_with_uuid(machine)?;
-            let none = Bootenv::default();
-            Some(step(state.bootenv(&found.bootenv).unwrap_or(&none)))
-        })?;
-        Some(OnceSent::new(&self.recorder, machine, step, client.visit))
-    }
-
-    /// Does the part that does not need the state. If a template is wrong, its machines wait and
-    /// say so.
-    async fn task(&self, work: Work) -> Task {
-        let (kernel, initrds, jobs, case) = match work {
-            Work::Ready(task) => return task,
-            Work::Kernel {
-                kernel,
-                initrds,
-                args,
-                case,
-                ..
-            } => (kernel, initrds, args, case),
-        };
-        let hold = |line: String| Task::Hold {
-            lines: vec![line],
-            wait_secs: script::HOLD_SECS,
-        };
-        let tried = template::on_pool(|| trial::run_with(case.into_iter().collect(), jobs)).await;
-        let (tried, args) = match tried {
-            Ok(tried) => tried,
-            Err(_) => return hold(format!("kernel arguments: {}", Problem::Interrupted)),
-        };
-        if let Some(failure) = tried.failures.first() {
-            return hold(failure.for_machine());
-        }
-        let args: Result<Vec<String>, _> = args.into_iter().collect();
-        let args = match args {
-            Ok(args) => args,
-            Err(problem) => {
-                let problem = Problem::Render(problem);
-                return hold(format!("kernel arguments: {problem}"));
-            }
-        };
-        match args.iter().map(|args| Line::read(args)).collect() {
-            Ok(args) => Task::Kernel {
-                kernel,
-                initrds,
-                args,
-            },
-            Err(problem) => hold(problem),
         }
     }
 
@@ -421,7 +276,11 @@ impl Tree {
                 let source = if blobs.size(&sha256) == Some(length) {
                     Source::File(blobs.path(&sha256))
                 } else {
-                    Source::Peers(sha256)
+                    Source::Peers {
+                        sha256,
+                        size: length,
+                        offset: 0,
+                    }
                 };
                 (sha256, length, source)
             }
@@ -441,124 +300,6 @@ impl Tree {
             provenance: None,
         })
     }
-}
-
-/// What is to be done, as far as the state says.
-enum Work {
-    Ready(Task),
-    Kernel {
-        /// Its name.
-        bootenv: String,
-        kernel: File,
-        initrds: Vec<File>,
-        /// Renders the arguments, one for each node.
-        args: Vec<Job>,
-        /// What the machine will fetch.
-        case: Option<Case>,
-    },
-}
-
-/// No attempt is open yet. One has to be opened before the machine gets anything.
-struct Unopened(Box<Install>);
-
-impl Work {
-    /// The fact that it is served.
-    fn step(&self, revision: Revision) -> Step {
-        let boots = match self {
-            Self::Ready(Task::Local(_)) => LOCAL.to_owned(),
-            Self::Kernel { bootenv, .. } => bootenv.clone(),
-            Self::Ready(_) => Settings::hold(),
-        };
-        Step::Script {
-            boots,
-            revision,
-            attempt: None,
-        }
-    }
-}
-
-/// What the machine with this MAC is to do, for each of the nodes, `attempt` to install it being
-/// open; completes the heading.
-fn plan(
-    (now, placement): (Timestamp, &Placement),
-    state: &State,
-    mac: Mac,
-    nodes: &[NodeView],
-    attempt: Option<Attempt>,
-    keyring: Option<&Keyring>,
-    heading: &mut Heading,
-) -> Result<Work, Unopened> {
-    let plan = state.boot_plan(&BootClient { mac });
-    heading.machine = plan.machine.map(|machine| machine.name.clone());
-    heading.provenance = Provenance::of_script(state, &plan);
-    heading.rule = plan.rule;
-    heading.revision = state.revision();
-    let machine = plan.machine;
-    let own = machine.is_some_and(|it| addressee::is_of(state, it, heading.address));
-    let hold = |reason: &str| {
-        Work::Ready(Task::Hold {
-            lines: reason.lines().map(str::to_owned).collect(),
-            wait_secs: script::HOLD_SECS,
-        })
-    };
-    let bootenv = match plan.target {
-        BootTarget::Local => return Ok(Work::Ready(Task::Local(state.local_boot(plan.machine)))),
-        BootTarget::Hold { reason } => return Ok(hold(&reason)),
-        BootTarget::Install { .. } if !own => {
-            let line = format!(
-                "an install is ordered, but {} is not an address of this machine: it needs one that is \
-                 leased to it or reserved for it, or, in a subnet of mode proxy, one from the other DHCP \
-                 server",
-                heading.address
-            );
-            return Ok(Work::Ready(Task::Readdress { lines: vec![line] }));
-        }
-        BootTarget::Install { install, bootenv } => {
-            if !attempt.is_some_and(|attempt| install.admits(attempt)) {
-                return Err(Unopened(Box::new(install.clone())));
-            }
-            bootenv
-        }
-        BootTarget::Bootenv(bootenv) => bootenv,
-    };
-    let pin = |path: &String| {
-        let sha256 = state.artifact(path)?.sha256;
-        Some(File {
-            path: path.clone(),
-            sha256,
-            places: Places::of(placement, &sha256),
-        })
-    };
-    let kernel = bootenv.kernel.as_ref().and_then(pin);
-    let initrds: Option<Vec<File>> = bootenv.initrds.iter().map(pin).collect();
-    let (Some(kernel), Some(initrds)) = (kernel, initrds) else {
-        // `boot_plan` gives no such bootenv; if it did, saying so is better than silence.
-        let reason = format!("an artifact of bootenv {} is missing", bootenv.name);
-        return Ok(hold(&reason));
-    };
-    let token = machine
-        .zip(keyring)
-        .filter(|_| own)
-        .and_then(|(machine, keyring)| machine_token::issue(state, keyring, machine.uuid, now));
-    let argument = |node: &NodeView| {
-        let context = RenderContext {
-            machine: plan.machine,
-            node: node.clone(),
-            nodes: nodes.to_vec(),
-            token: token.clone(),
-        };
-        Job::text(state, &context, &bootenv.kernel_args)
-    };
-    Ok(Work::Kernel {
-        bootenv: bootenv.name.clone(),
-        kernel,
-        initrds,
-        args: nodes.iter().map(argument).collect(),
-        case: plan.machine.zip(nodes.first()).and_then(|(machine, node)| {
-            let case = Overlay::none(state).case(machine, node, nodes, keyring);
-            case.map(Case::files)
-        }),
-    })
 }
 
 /// The hardware address behind a leased address.

@@ -72,7 +72,9 @@ pub fn start(
     let failed = |error: &dyn std::error::Error| Error::Service(muster_api::client::chain(error));
     let mut services = JoinSet::new();
 
+    let isos = boot::Isos::default();
     let boot_options = boot::Options {
+        isos: isos.clone(),
         boot_port: options.boot_port,
         advertise: settings.advertise,
         loader_dir: options.loader_dir.clone(),
@@ -86,6 +88,7 @@ pub fn start(
     });
 
     let tftp_options = tftp::Options {
+        isos,
         tftp_port: options.tftp_port,
         boot_port: options.boot_port,
         advertise: settings.advertise,

@@ -4,8 +4,12 @@
 
 mod support;
 
+mod firmware;
 mod hostile;
+mod https;
 mod install;
+mod iso_serving;
+mod iso_tables;
 mod loaders;
 mod metadata;
 mod replay;

@@ -1,6 +1,7 @@
 //! Streaming the bytes of artifacts: from this node's disk to a peer, and from peers to this node.
 
 use std::io::{self, SeekFrom};
+use std::ops::Range;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,17 +21,19 @@ use crate::wire::proto;
 /// A peer that sends nothing for as long as this is left for another.
 const STALL: Duration = Duration::from_secs(10);
 
-/// Bytes of an artifact that is on this node, from `offset` on.
+/// Bytes of an artifact that is on this node, from `offset` on, and at most `length`.
 pub async fn read(
     blobs: &Blobs,
     sha: Sha256,
     offset: u64,
+    length: u64,
 ) -> io::Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static> {
     let mut file = tokio::fs::File::open(blobs.path(&sha)).await?;
     file.seek(SeekFrom::Start(offset)).await?;
+    let file = file.take(length);
     Ok(futures::stream::try_unfold(file, |mut file| async move {
-        let mut chunk = Vec::with_capacity(CHUNK_BYTES);
-        let limit = CHUNK_BYTES as u64;
+        let limit = file.limit().min(CHUNK_BYTES as u64);
+        let mut chunk = Vec::with_capacity(limit as usize);
         (&mut file).take(limit).read_to_end(&mut chunk).await?;
         Ok((!chunk.is_empty()).then(|| (Bytes::from(chunk), file)))
     }))
@@ -39,12 +42,19 @@ pub async fn read(
 /// Bytes as they arrive.
 pub type Pieces = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 
-/// Bytes of an artifact from one peer.
-pub async fn read_from(node: &Node, peer: u64, sha: Sha256, offset: u64) -> io::Result<Pieces> {
+/// A part of an artifact from one peer. It is an error if the peer has less.
+pub async fn read_from(
+    node: &Node,
+    peer: u64,
+    sha: Sha256,
+    range: Range<u64>,
+) -> io::Result<Pieces> {
+    let length = range.end.saturating_sub(range.start);
     let mut bulk = node.links.to(peer).map_err(io::Error::other)?.bulk;
     let call = bulk.fetch(proto::FetchRequest {
         sha256: sha.0.to_vec().into(),
-        offset,
+        offset: range.start,
+        length,
     });
     let stalled = || io::Error::new(io::ErrorKind::TimedOut, "the peer stopped sending");
     let pieces = tokio::time::timeout(STALL, call)
@@ -53,13 +63,23 @@ pub async fn read_from(node: &Node, peer: u64, sha: Sha256, offset: u64) -> io::
         .map_err(io::Error::other)?
         .into_inner();
     Ok(Box::pin(futures::stream::try_unfold(
-        pieces,
-        move |mut pieces| async move {
+        (pieces, length),
+        move |(mut pieces, left)| async move {
+            if left == 0 {
+                return Ok(None);
+            }
             let piece = tokio::time::timeout(STALL, pieces.message())
                 .await
                 .map_err(|_| stalled())?
                 .map_err(io::Error::other)?;
-            Ok(piece.map(|piece| (piece.bytes, pieces)))
+            let mut bytes = piece.ok_or(io::ErrorKind::UnexpectedEof)?.bytes;
+            bytes.truncate(usize::try_from(left).unwrap_or(usize::MAX));
+            let left = left - bytes.len() as u64;
+            if left == 0 {
+                // A stream that is dropped before its end is reset, and HTTP/2 takes many resets for an attack.
+                let _ = tokio::time::timeout(STALL, pieces.message()).await;
+            }
+            Ok(Some((bytes, (pieces, left))))
         },
     )))
 }
@@ -76,26 +96,26 @@ pub fn sources(node: &Node, first: Option<u64>) -> Vec<u64> {
 struct Fetching {
     node: Arc<Node>,
     sha: Sha256,
-    offset: u64,
+    range: Range<u64>,
     pieces: Pieces,
     left: Vec<u64>,
 }
 
-/// Bytes of an artifact from any live peer that has it. If one fails, the next one goes on from there.
+/// A part of an artifact from any live peer that has it. If one fails, the next one goes on from there.
 pub async fn fetch(
     node: &Arc<Node>,
     sha: Sha256,
-    offset: u64,
+    range: Range<u64>,
 ) -> Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static, Error> {
     let mut left = sources(node, None);
     left.reverse();
-    let (pieces, left) = open_next(node, sha, offset, left)
+    let (pieces, left) = open_next(node, sha, range.clone(), left)
         .await
         .ok_or_else(|| Error::NoSuchArtifact(sha.to_string()))?;
     let fetching = Fetching {
         node: Arc::clone(node),
         sha,
-        offset,
+        range,
         pieces,
         left,
     };
@@ -105,13 +125,14 @@ pub async fn fetch(
             loop {
                 match fetching.pieces.try_next().await {
                     Ok(Some(bytes)) => {
-                        fetching.offset += bytes.len() as u64;
+                        fetching.range.start += bytes.len() as u64;
                         return Ok(Some((bytes, fetching)));
                     }
                     Ok(None) => return Ok(None),
                     Err(error) => {
                         let left = std::mem::take(&mut fetching.left);
-                        let next = open_next(&fetching.node, fetching.sha, fetching.offset, left);
+                        let next =
+                            open_next(&fetching.node, fetching.sha, fetching.range.clone(), left);
                         let (pieces, left) = next.await.ok_or(error)?;
                         fetching.pieces = pieces;
                         fetching.left = left;
@@ -125,11 +146,11 @@ pub async fn fetch(
 async fn open_next(
     node: &Node,
     sha: Sha256,
-    offset: u64,
+    range: Range<u64>,
     mut left: Vec<u64>,
 ) -> Option<(Pieces, Vec<u64>)> {
     while let Some(peer) = left.pop() {
-        match read_from(node, peer, sha, offset).await {
+        match read_from(node, peer, sha, range.clone()).await {
             Ok(pieces) => return Some((pieces, left)),
             Err(error) => tracing::debug!(peer, sha256 = %sha, %error, "cannot fetch an artifact"),
         }

@@ -173,7 +173,7 @@ async fn pull(
         if written == size {
             break;
         }
-        let mut pieces = match read_from(node, peer, sha, written).await {
+        let mut pieces = match read_from(node, peer, sha, written..size).await {
             Ok(pieces) => pieces,
             Err(error) => {
                 last = error;
@@ -190,12 +190,6 @@ async fn pull(
                 }
             };
             written += bytes.len() as u64;
-            if written > size {
-                return Err(io::Error::new(
-                    ErrorKind::InvalidData,
-                    "a peer sent more bytes than the artifact has",
-                ));
-            }
             writer = tokio::task::spawn_blocking(move || writer.write(&bytes).map(|()| writer))
                 .await
                 .map_err(io::Error::other)??;

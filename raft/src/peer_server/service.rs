@@ -402,7 +402,11 @@ impl proto::peer_server::Peer for Service {
     async fn fetch(&self, request: Request<proto::FetchRequest>) -> Reply<Self::FetchStream> {
         let (_, request) = self.guard(request)?;
         let sha = digest(&request.sha256)?;
-        let pieces = artifacts::read(&self.parts.artifacts.blobs, sha, request.offset)
+        let length = match request.length {
+            0 => u64::MAX,
+            length => length,
+        };
+        let pieces = artifacts::read(&self.parts.artifacts.blobs, sha, request.offset, length)
             .await
             .map_err(|error| match error.kind() {
                 std::io::ErrorKind::NotFound => {

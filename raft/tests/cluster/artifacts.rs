@@ -18,9 +18,12 @@ async fn artifacts_are_spread_pulled_and_streamed() {
     let mut writer = three.nodes[0].blobs().writer().unwrap();
     writer.write(&bytes).unwrap();
     let (sha, size) = writer.finish(None).unwrap();
-    let streamed = three.nodes[1].fetch_blob(sha, 1000).await.unwrap();
+    let streamed = three.nodes[1].fetch_blob(sha, 1000..size).await.unwrap();
     let pieces: Vec<bytes::Bytes> = streamed.try_collect().await.unwrap();
     assert!(pieces.concat() == bytes[1000..]);
+    let part = three.nodes[1].fetch_blob(sha, 7..600_000).await.unwrap();
+    let pieces: Vec<bytes::Bytes> = part.try_collect().await.unwrap();
+    assert!(pieces.concat() == bytes[7..600_000]);
     // However many ask for it, it is pulled once, and read while it arrives.
     let mut one = three.nodes[1].arriving_blob(sha, size).unwrap();
     let mut other = three.nodes[1].arriving_blob(sha, size).unwrap();
@@ -75,7 +78,7 @@ async fn artifacts_are_spread_pulled_and_streamed() {
     }
     assert!(
         three.nodes[0]
-            .fetch_blob(muster_storage::model::Sha256([1; 32]), 0)
+            .fetch_blob(muster_storage::model::Sha256([1; 32]), 0..1)
             .await
             .is_err()
     );

@@ -3,6 +3,7 @@
 #![allow(dead_code, missing_docs, clippy::unwrap_used, clippy::expect_used)]
 
 pub mod http;
+pub mod iso;
 pub mod pcap;
 pub mod tftp;
 
@@ -37,6 +38,7 @@ pub struct Site {
     pub stop: CancellationToken,
     pub dir: tempfile::TempDir,
     pub recorder: boot::Recorder,
+    pub isos: boot::Isos,
     service: tokio::task::JoinHandle<()>,
 }
 
@@ -58,7 +60,9 @@ impl Site {
         let address = listener.local_addr().unwrap();
         let stop = CancellationToken::new();
         let recorder = boot::Recorder::start(cluster.clone(), Spans::default(), stop.clone());
+        let isos = boot::Isos::default();
         let options = boot::Options {
+            isos: isos.clone(),
             boot_port: address.port(),
             advertise: IpAddr::V4(Ipv4Addr::LOCALHOST),
             loader_dir: loaders,
@@ -73,6 +77,7 @@ impl Site {
             stop,
             dir,
             recorder,
+            isos,
             service,
         }
     }
