@@ -20,11 +20,14 @@ demo=(
     iproute2        # namespaces, bridge, taps
 )
 tests=(
+    qemu-system-arm # arm64 machines, and their firmware
+    qemu-efi-aarch64
     pxelinux        # another loader for BIOS, and the modules that it loads
     syslinux-common
     grub-efi-amd64-signed # another loader for UEFI, as it is
     nftables        # faults: cut links, silenced services
     libfaketime     # faults: wall clocks of nodes that jump
+    wget            # fetches secrets as installers do
     curl            # an HTTP and TFTP client
     atftp           # a TFTP client that negotiates block and window size
     netbase         # /etc/services, without which atftp does not know its port
@@ -36,6 +39,15 @@ tests=(
     grub-pc-bin
     dosfstools      # EFI system partitions of such images
     mtools
+    xorriso         # make the ISOs that tests serve
+    genisoimage
+    gpg             # sign the mirrors of the tests
+    gpg-agent
+    gpgv            # check those signatures
+    sqv
+    fdisk           # partitions an image of the tests
+    squashfs-tools  # packs the rescue system
+    qemu-utils      # converts images
     debootstrap     # clean Debians to install the package in, or to install on machines
     openssh-client  # reaches them
     systemd-container # starts them
@@ -57,6 +69,7 @@ bench=(
     nginx-light     # of the files that machines fetch, by HTTP
     tftpd-hpa       # the same by TFTP
     dnsmasq-base    # the same
+    xorriso         # makes the ISO that Muster serves
     iproute2        # the namespaces
 )
 

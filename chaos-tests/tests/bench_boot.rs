@@ -14,6 +14,7 @@ fn the_boot_benchmark_fills_its_tables() -> Result<()> {
     let text = String::from_utf8_lossy(&output.stdout);
     let said = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "{said}");
+    ensure!(text.contains("### 50 packages"), "{text}");
     // Beginnings of rows, and the column that must be a figure above nothing.
     for (row, column) in [
         ("| 1 client | Muster |", 3),

@@ -20,20 +20,19 @@ const PIECE: usize = 1 << 20;
 /// So long without an octet, and the benchmark fails.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Fetches the same file on one connection until the time is over. What is in it is thrown away in
+/// Fetches files of known sizes on one connection until the time is over. What is in them is thrown away in
 /// the kernel.
-pub fn fetch_again_and_again(
+pub fn fetch_again_and_again<'a>(
     client: &Client,
     (server, port): (Ipv4Addr, u16),
-    path: &str,
-    expected: usize,
+    files: impl Iterator<Item = &'a (String, usize)>,
 ) -> Result<()> {
     let mut stream = connect(client.address, server, port)?;
-    while !client.is_over() {
+    for (path, expected) in files.take_while(|_| !client.is_over()) {
         ask(&mut stream, server, path, "keep-alive")?;
         let (length, beginning) = head(&mut stream)?;
         ensure!(
-            length == expected,
+            length == *expected,
             "{path} has {length} octets, not {expected}"
         );
         client.took(beginning.len());

@@ -5,6 +5,7 @@
 
 mod crowd;
 mod http;
+mod media;
 mod servers;
 mod table;
 mod tftp;
@@ -53,6 +54,9 @@ struct Flags {
     /// Mebibytes of the file that is fetched by HTTP; TFTP clients fetch one of a sixteenth.
     #[arg(long, default_value_t = 64)]
     mebibytes: usize,
+    /// Small packages in the ISO.
+    #[arg(long, default_value_t = 10_000)]
+    packages: usize,
     /// Machines that there are.
     #[arg(long, default_value_t = 1000)]
     machines: usize,
@@ -70,10 +74,12 @@ enum Part {
     Tftp,
     /// Boot scripts and rendered files by HTTP
     Rendered,
+    /// A large file and small packages out of an ISO by HTTP
+    Media,
 }
 
 impl Part {
-    const ALL: [Self; 3] = [Self::Http, Self::Tftp, Self::Rendered];
+    const ALL: [Self; 4] = [Self::Http, Self::Tftp, Self::Rendered, Self::Media];
 }
 
 impl Flags {
@@ -85,6 +91,7 @@ impl Flags {
             self.clients = vec![1, 4];
             self.windows = vec![1, 4];
             self.mebibytes = 16;
+            self.packages = 50;
             self.machines = 8;
             self.booting = 8;
         }
@@ -105,6 +112,11 @@ impl Flags {
                         works.extend(clients.map(|&clients| Work::Tftp { clients, window }));
                     }
                 }
+                Part::Media => {
+                    for &clients in &self.clients {
+                        works.extend([Work::Image { clients }, Work::Packages { clients }]);
+                    }
+                }
                 Part::Rendered => {
                     let clients = self.booting;
                     works.extend([Work::Scripts { clients }, Work::Files { clients }]);
@@ -120,6 +132,10 @@ impl Flags {
 enum Work {
     /// Each fetches the large file again and again, on one connection.
     Http { clients: usize },
+    /// The same with the large file of the medium.
+    Image { clients: usize },
+    /// Each fetches one package of the medium after the other, on one connection.
+    Packages { clients: usize },
     /// Each fetches the small file again and again, each time from a port of its own.
     Tftp { clients: usize, window: u16 },
     /// Each fetches the script of one machine after the other, each on a connection of its own.
@@ -132,7 +148,9 @@ impl Work {
     /// Whether this server can do it.
     fn suits(self, kind: Kind) -> bool {
         match self {
-            Self::Http { .. } => matches!(kind, Kind::Muster | Kind::Nginx),
+            Self::Http { .. } | Self::Image { .. } | Self::Packages { .. } => {
+                matches!(kind, Kind::Muster | Kind::Nginx)
+            }
             Self::Tftp { window: 1, .. } => kind != Kind::Nginx,
             // Neither tftpd-hpa 5.2 nor dnsmasq knows RFC 7440.
             Self::Tftp { .. } | Self::Scripts { .. } | Self::Files { .. } => kind == Kind::Muster,
@@ -195,14 +213,18 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
         measured: Duration::from_secs_f64(flags.seconds),
     };
     let server = servers.address(kind);
+    let (port, artifact) = servers.artifact_url(kind);
+    let large = |path: &str| vec![(path.to_owned(), flags.mebibytes << 20)];
+    let fetch = |clients: usize, files: Vec<(String, usize)>| {
+        crowd.run(clients, |client| {
+            let first = client.number * files.len() / clients;
+            http::fetch_again_and_again(client, (server, port), files.iter().cycle().skip(first))
+        })
+    };
     let outcome = match work {
-        Work::Http { clients } => {
-            let (port, path) = servers.artifact_url(kind);
-            let expected = flags.mebibytes << 20;
-            crowd.run(clients, |client| {
-                http::fetch_again_and_again(client, (server, port), path, expected)
-            })
-        }
+        Work::Http { clients } => fetch(clients, large(artifact)),
+        Work::Image { clients } => fetch(clients, large(media::LARGE)),
+        Work::Packages { clients } => fetch(clients, media::packages(flags.packages)),
         Work::Tftp { clients, window } => {
             let request = tftp::Request {
                 path: servers.tftp_path(kind),
@@ -221,7 +243,9 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
         }),
     }?;
     let counted = match work {
-        Work::Http { .. } | Work::Tftp { .. } => outcome.octets as f64,
+        Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {
+            outcome.octets as f64
+        }
         Work::Scripts { .. } | Work::Files { .. } => outcome.answered.len() as f64,
     };
     ensure!(counted > 0.0, "nothing came");

@@ -12,7 +12,7 @@ use muster_chaos::cluster::Cluster;
 use muster_chaos::lab::{Host, Lab, run, wait_until};
 use serde_json::Value;
 
-use crate::{Flags, Part, http, tftp};
+use crate::{Flags, Part, http, media, tftp};
 
 /// Where Muster's boot service is.
 pub const BOOT_PORT: u16 = 8091;
@@ -20,7 +20,8 @@ pub const BOOT_PORT: u16 = 8091;
 /// Of machines, as they are created.
 const FILE: &str = "host.cfg";
 
-const PATIENCE: Duration = Duration::from_secs(30);
+/// How long a server may take to be ready.
+pub const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Who answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -122,6 +123,9 @@ impl Servers {
             let call = ["artifacts", "upload", &file, "--path", &path];
             self.cluster.cli(&call)?.ok()?;
         }
+        if flags.parts.contains(&Part::Media) {
+            media::provide(&self.cluster, root, flags.packages, &self.large)?;
+        }
         let mut documents = String::from(OBJECTS);
         for number in 0..flags.machines {
             let mac = mac(number);
@@ -189,6 +193,10 @@ impl Servers {
                             http::get(from, server, port, path).map(Some)
                         })?;
                         ensure!(large == self.large, "{} gives other octets", kind.name());
+                    }
+                    if wanted(Part::Media) && matches!(kind, Kind::Muster | Kind::Nginx) {
+                        let (port, _) = self.artifact_url(kind);
+                        media::verify((server, port), flags.packages, &self.large)?;
                     }
                     if wanted(Part::Tftp) && kind != Kind::Nginx {
                         let request = tftp::Request {
@@ -317,7 +325,7 @@ fn nginx(host: &Host, dir: &Path, root: &Path) -> Result<Command> {
          http {{\n  sendfile on;\n  tcp_nopush on;\n  access_log off;\n\
          client_body_temp_path {place}/body;\n  proxy_temp_path {place}/proxy;\n\
          fastcgi_temp_path {place}/fastcgi;\n  uwsgi_temp_path {place}/uwsgi;\n\
-         scgi_temp_path {place}/scgi;\n  keepalive_requests 100000;\n\
+         scgi_temp_path {place}/scgi;\n  keepalive_requests 100000000;\n\
          server {{ listen 80; root {}; }}\n}}\n",
         root.display()
     );

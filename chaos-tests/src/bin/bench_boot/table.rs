@@ -6,7 +6,7 @@ use anyhow::Result;
 use muster_chaos::summary::{Ratios, median};
 
 use crate::servers::Kind;
-use crate::{Cell, Flags, Part, Work};
+use crate::{Cell, Flags, Part, Work, media};
 
 const MEBIBYTE: f64 = 1_048_576.0;
 
@@ -42,6 +42,7 @@ pub fn all(flags: &Flags, cells: &[Cell]) -> Result<String> {
                 cells,
                 |work| matches!(work, Work::Tftp { .. }),
             ),
+            Part::Media => out_of_an_iso(flags, cells),
             Part::Rendered => rendered(flags, cells),
         };
     }
@@ -51,7 +52,9 @@ pub fn all(flags: &Flags, cells: &[Cell]) -> Result<String> {
 /// One figure in one line, as it is measured.
 pub fn line(cell: &Cell) -> String {
     let rate = match cell.work {
-        Work::Http { .. } | Work::Tftp { .. } => format!("{:.1} MiB/s", cell.rate / MEBIBYTE),
+        Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {
+            format!("{:.1} MiB/s", cell.rate / MEBIBYTE)
+        }
         Work::Scripts { .. } | Work::Files { .. } => {
             let latency = &cell.latency;
             format!(
@@ -99,6 +102,19 @@ fn transfers(title: &str, flags: &Flags, cells: &[Cell], chosen: impl Fn(Work) -
     text
 }
 
+fn out_of_an_iso(flags: &Flags, cells: &[Cell]) -> String {
+    let how = "out of an ISO (nginx: unpacked), on kept connections";
+    let image = format!("### A file of {} MiB {how}", flags.mebibytes);
+    let packages = format!("### {} packages of {} {how}", flags.packages, media::SIZES);
+    let image = transfers(&image, flags, cells, |work| {
+        matches!(work, Work::Image { .. })
+    });
+    let packages = transfers(&packages, flags, cells, |work| {
+        matches!(work, Work::Packages { .. })
+    });
+    format!("{image}\n{packages}")
+}
+
 fn rendered(flags: &Flags, cells: &[Cell]) -> String {
     let mut text = format!(
         "### Scripts and rendered files of {} machines, a connection for each\n\n\
@@ -109,7 +125,9 @@ fn rendered(flags: &Flags, cells: &[Cell]) -> String {
         let (what, clients) = match work {
             Work::Scripts { clients } => ("scripts", clients),
             Work::Files { clients } => ("rendered files", clients),
-            Work::Http { .. } | Work::Tftp { .. } => continue,
+            Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {
+                continue;
+            }
         };
         if !flags.servers.contains(&Kind::Muster) {
             continue;
@@ -136,7 +154,11 @@ fn who(work: Work) -> String {
         Work::Tftp { clients, window } => {
             format!("{clients} {}, window {window}", plural(clients))
         }
-        Work::Http { clients } | Work::Scripts { clients } | Work::Files { clients } => {
+        Work::Http { clients }
+        | Work::Image { clients }
+        | Work::Packages { clients }
+        | Work::Scripts { clients }
+        | Work::Files { clients } => {
             format!("{clients} {}", plural(clients))
         }
     }
