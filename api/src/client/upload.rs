@@ -46,13 +46,25 @@ impl Client {
     /// # Errors
     /// When one is refused, or no node answers in time.
     pub async fn announce(&self, files: &[(String, u64)]) -> Result<(), Error> {
+        self.announce_with(files, json!({})).await
+    }
+
+    /// As [`Client::announce`], and each live node must have room for all files.
+    ///
+    /// # Errors
+    /// As [`Client::announce`].
+    pub async fn announce_everywhere(&self, files: &[(String, u64)]) -> Result<(), Error> {
+        self.announce_with(files, json!({"everywhere": true})).await
+    }
+
+    async fn announce_with(&self, files: &[(String, u64)], mut body: Value) -> Result<(), Error> {
         for part in files.chunks(ANNOUNCED_MAX) {
-            let files: Vec<Value> = part
+            body["files"] = part
                 .iter()
                 .map(|(path, size)| json!({"path": path, "size": size}))
                 .collect();
             let call = Call::new(Method::POST, &["uploads", "announce"]);
-            let call = call.payload(Payload::Json(json!({"files": files})));
+            let call = call.payload(Payload::Json(body.clone()));
             match self.send(call).await {
                 // A node of an older version needs no announcement.
                 Err(Error::Problem {
@@ -76,6 +88,7 @@ impl Client {
         let at: Arc<dyn Fn(u64) + Send + Sync> = Arc::new(at);
         let mut nodes = self.each();
         let (began, mut begun) = (Instant::now(), false);
+        let mut untried = nodes.len();
         // A new upload starts at the first byte: at another node, or at one that has forgotten the last one.
         loop {
             let patience = match nodes.len() {
@@ -86,16 +99,18 @@ impl Client {
                 return Err(no_endpoint());
             };
             let done = match node.begin_upload(upload).await {
-                Ok(id) => {
+                Ok((id, offset)) => {
                     begun = true;
-                    node.send_upload(&id, upload, patience, &at).await
+                    node.send_upload(&id, offset, upload, patience, &at).await
                 }
                 Err(error) => Err(error),
             };
             // Before the first upload has begun, the usual time limit applies.
             let patience = if begun { PATIENCE } else { Duration::ZERO };
+            untried = untried.saturating_sub(1);
+            let goes_on = begun && untried > 0 || began.elapsed() < patience.max(self.timeout);
             match done {
-                Err(error) if may_pass(&error) && began.elapsed() < patience.max(self.timeout) => {
+                Err(error) if may_pass(&error) && goes_on => {
                     nodes.rotate_left(1);
                     tokio::time::sleep(PAUSE).await;
                 }
@@ -108,11 +123,13 @@ impl Client {
     async fn send_upload(
         &self,
         id: &str,
+        mut offset: u64,
         upload: &Upload<'_>,
         patience: Duration,
         at: &Arc<dyn Fn(u64) + Send + Sync>,
     ) -> Result<(), Error> {
-        let (mut offset, mut progress) = (0, Instant::now());
+        // Counted from the first failure, because sending a large file takes longer than any patience.
+        let mut stuck_since = None;
         loop {
             let error = match self.append(id, upload, offset, at).await {
                 Ok(()) => return Ok(()),
@@ -126,14 +143,14 @@ impl Client {
             };
             // Ask how much the node has, as soon as it answers.
             loop {
-                if progress.elapsed() >= patience {
+                if stuck_since.get_or_insert_with(Instant::now).elapsed() >= patience {
                     return Err(error);
                 }
                 tokio::time::sleep(PAUSE).await;
                 match self.offset(id).await {
                     Ok(reached) => {
                         if reached > offset {
-                            progress = Instant::now();
+                            stuck_since = None;
                         }
                         offset = reached;
                         break;
@@ -147,18 +164,24 @@ impl Client {
         }
     }
 
-    async fn begin_upload(&self, upload: &Upload<'_>) -> Result<String, Error> {
+    /// The id of the upload, and how many bytes the node has from an earlier attempt.
+    async fn begin_upload(&self, upload: &Upload<'_>) -> Result<(String, u64), Error> {
         let path = STANDARD.encode(upload.path);
         let sha256 = STANDARD.encode(upload.sha256.to_string());
         let call = Call::new(Method::POST, &["uploads"])
             .header(RESUMABLE.0, RESUMABLE.1)
             .header("upload-length", upload.size.to_string())
-            .header("upload-metadata", format!("path {path},sha256 {sha256}"))
+            .header(
+                "upload-metadata",
+                format!("path {path},sha256 {sha256},resume"),
+            )
             .once();
         let response = self.send(call).await?;
         let location = header(&response, "location").unwrap_or_default();
         match location.rsplit('/').next() {
-            Some(id) if !id.is_empty() => Ok(id.to_owned()),
+            Some(id) if !id.is_empty() => {
+                Ok((id.to_owned(), offset_in(&response).unwrap_or_default()))
+            }
             _ => Err(Error::Setup(
                 "the node did not say where to send the file".to_owned(),
             )),
@@ -197,11 +220,14 @@ impl Client {
             .query("consistency", "local")
             .once();
         let response = self.send(call).await?;
-        let offset = header(&response, "upload-offset").and_then(|text| text.parse().ok());
-        offset.ok_or_else(|| {
+        offset_in(&response).ok_or_else(|| {
             Error::Setup("the node did not say how much of the file it has".to_owned())
         })
     }
+}
+
+fn offset_in(response: &Response) -> Option<u64> {
+    header(response, "upload-offset")?.parse().ok()
 }
 
 fn header<'r>(response: &'r Response, name: &str) -> Option<&'r str> {

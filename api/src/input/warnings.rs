@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use muster_storage::State;
-use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings};
+use muster_storage::model::{LOCAL, Medium, Object, ObjectKind, Reference, Settings};
 use serde_json::Value;
 
 use super::size::too_large;
@@ -35,7 +35,7 @@ type Rule = fn(&State, &Object) -> Vec<String>;
 
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
 /// finds.
-const RULES: &[Rule] = &[odd::warnings, dhcp::warnings, is_too_large];
+const RULES: &[Rule] = &[odd::warnings, dhcp::warnings, is_too_large, is_outdated];
 
 /// Similar names for names that do not exist. Cached, because many objects may use the same wrong name.
 type Meant = BTreeMap<(ObjectKind, String), Option<String>>;
@@ -54,6 +54,23 @@ pub fn warnings<'a>(state: &State, objects: impl IntoIterator<Item = &'a Object>
         texts.into_iter().map(warning).collect::<Vec<_>>()
     };
     objects.into_iter().flat_map(of_one).collect()
+}
+
+fn is_outdated(_: &State, object: &Object) -> Vec<String> {
+    let Object::Medium(medium) = object else {
+        return Vec::new();
+    };
+    let reasons = medium.outdated.iter();
+    reasons
+        .map(|why| format!("it {}", outdated_advice(medium, why)))
+        .collect()
+}
+
+/// Ends a sentence about a medium that does not fit its mirror, with the command that fetches a newer one.
+pub fn outdated_advice(medium: &Medium, why: &str) -> String {
+    let Medium { name, arch, .. } = medium;
+    let system = medium.system.as_deref().unwrap_or("SYSTEM");
+    format!("is outdated: {why}; run `muster media add {system} --arch {arch} --name {name}`")
 }
 
 /// Warnings for an answer: the first ones, and how many more there are.

@@ -43,7 +43,14 @@ impl Field {
             (resource, self.split().0),
             (
                 Resource::Objects(_),
-                "available" | "problems" | "holders" | "missing" | "machine"
+                "available"
+                    | "problems"
+                    | view::OWNED_BY
+                    | "holders"
+                    | "missing"
+                    | "total_bytes"
+                    | "uploaded_at"
+                    | "machine"
             ) | (
                 Resource::MACHINES,
                 "install" | "locked" | "address" | "phase" | "last_seen"
@@ -95,7 +102,7 @@ impl Reader {
         match item {
             Item::Object(record) => {
                 let shown = view::object(state, &self.checks, record);
-                view::placed(shown, &record.object, &self.placement)
+                view::placed(state, shown, &record.object, &self.placement)
             }
             Item::Lease(record) => view::lease(state, record),
             Item::Node(node) => node.1.clone(),

@@ -9,7 +9,8 @@ use axum::Extension;
 use axum::extract::{FromRequestParts as _, State};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
-use muster_raft::UPLOAD_KEPT;
+use futures::future::join_all;
+use muster_raft::{NodeStatus, UPLOAD_KEPT, room_for_artifacts};
 use muster_storage::model::{Sha256, Token};
 use muster_storage::{Actor, Command};
 use schemars::JsonSchema;
@@ -22,6 +23,7 @@ use super::extract::{Key, On};
 use super::uploads::metadata;
 use super::write::{Caller, write};
 use crate::auth::{self, Bearer};
+use crate::node::Question;
 use crate::problem::Problem;
 use crate::{App, Shared, input};
 
@@ -93,6 +95,9 @@ pub async fn keep_going<'a>(
 pub struct Announced {
     /// The files.
     files: Vec<File>,
+    /// Refuse them unless each live node has room for all of them.
+    #[serde(default)]
+    everywhere: bool,
 }
 
 /// A file to upload.
@@ -112,7 +117,7 @@ pub async fn announce(
     bearer: Option<Extension<Bearer>>,
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
-    let Announced { files } = input::parse(body.into())?;
+    let Announced { files, everywhere } = input::parse(body.into())?;
     if files.len() > Command::MANY_MAX {
         let detail = format!(
             "at most {} files can be announced in one request",
@@ -126,8 +131,57 @@ pub async fn announce(
             taken.map_err(|error| Problem::from(error).inside(&file.path))
         })
     })?;
+    if everywhere {
+        check_room(&app, &caller, &files).await?;
+    }
     let bearer = bearer.map(|Extension(bearer)| bearer);
     let paths = files.iter().map(|file| file.path.as_str());
     keep_going(&app, &caller, bearer, paths).await?;
     Ok(DONE)
+}
+
+/// Names each node that has too little room. A node that does not answer fetches the files later, if it can.
+async fn check_room(app: &App, caller: &Caller, files: &[File]) -> Result<(), Problem> {
+    let nodes = app.cluster.status().nodes;
+    let live: Vec<_> = nodes.iter().filter(|node| node.live).collect();
+    let rooms = join_all(live.iter().map(|node| room(app, node))).await;
+    let mut full = Vec::new();
+    for (node, room) in live.iter().zip(rooms) {
+        let is_here = node.id == app.cluster.node_id();
+        let lacking = files.iter().map(|file| {
+            let begun = app.cluster.interrupted_upload(|it| {
+                is_here && it.path == file.path && it.actor == caller.actor.0
+            });
+            file.size
+                .saturating_sub(begun.map_or(0, |(_, length)| length))
+        });
+        let needed = lacking.fold(0, u64::saturating_add);
+        if let Some(room) = room.filter(|room| *room < needed) {
+            let (name, needed, room) = (&node.name, needed.div_ceil(1 << 20), room >> 20);
+            full.push(format!(
+                "node `{name}` needs {needed} MiB, but has room for {room} MiB"
+            ));
+        }
+    }
+    if full.is_empty() {
+        return Ok(());
+    }
+    let advice = "make room on the disk of the data directory, or remove media or artifacts";
+    Err(Problem::new(
+        "no_space",
+        format!("{}; {advice}", full.join("; ")),
+    ))
+}
+
+async fn room(app: &App, node: &NodeStatus) -> Option<u64> {
+    let facts = app
+        .node
+        .ask(node.id, Question::Facts { probe: false })
+        .await
+        .ok()?;
+    let disk = &facts["host"]["disk"];
+    Some(room_for_artifacts(
+        disk["size"].as_u64()?,
+        disk["free"].as_u64()?,
+    ))
 }

@@ -95,7 +95,7 @@ pub fn metadata(headers: &HeaderMap, name: &str) -> Result<String, Problem> {
     String::from_utf8(value).map_err(|_| bad())
 }
 
-/// Begins an upload.
+/// Begins an upload. With `resume` in its metadata, an interrupted upload of the same file and user is continued.
 async fn begin(
     State(app): State<Shared>,
     On(caller): On,
@@ -118,12 +118,17 @@ async fn begin(
     let bearer = bearer.map(|Extension(bearer)| bearer);
     announced::keep_going(&app, &caller, bearer, [note.path.as_str()]).await?;
     let cluster = app.cluster.clone();
-    let begun = tokio::task::spawn_blocking(move || cluster.begin_upload(note)).await;
+    let resumes = metadata(&headers, "resume").is_ok();
+    let begin = move || match cluster.interrupted_upload(|it| resumes && *it == note) {
+        Some(interrupted) => Ok(interrupted),
+        None => cluster.begin_upload(note).map(|id| (id, 0)),
+    };
+    let begun = tokio::task::spawn_blocking(begin).await;
     let begun = begun.map_err(|_| thread_failed())?;
-    let id = begun.map_err(|error| disk(&error))?;
+    let (id, offset) = begun.map_err(|error| disk(&error))?;
     let location = format!("/api/v1/uploads/{id}");
     let mut response = (StatusCode::CREATED, [(header::LOCATION, location)]).into_response();
-    describe(response.headers_mut(), 0, None);
+    describe(response.headers_mut(), offset, None);
     Ok(response)
 }
 

@@ -107,6 +107,15 @@ impl Uploads {
         open.get(&id).map(|session| session.note.path.clone())
     }
 
+    /// The longest upload of this kind that nobody is writing, and how many bytes it has.
+    pub fn interrupted(&self, fits: impl Fn(&UploadNote) -> bool) -> Option<(Uuid, u64)> {
+        let open = self.lock();
+        open.iter()
+            .filter(|(_, session)| fits(&session.note) && session.writing.try_lock().is_ok())
+            .map(|(id, session)| (*id, session.length.load(Ordering::Relaxed)))
+            .max_by_key(|(_, length)| *length)
+    }
+
     fn session(&self, id: Uuid, actor: &str) -> Option<Arc<Session>> {
         let session = self.lock().get(&id).cloned();
         session.filter(|session| session.note.actor == actor)

@@ -15,7 +15,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::host::Host;
 
 use room::Room;
-pub use room::{check_for_artifact, check_for_start};
+pub use room::{check_for_artifact, check_for_start, room_for_artifacts};
 use stall::Pending;
 
 /// Between two looks.

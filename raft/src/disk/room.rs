@@ -116,6 +116,11 @@ fn spared(all: u64) -> u64 {
     (all / SPARED_SHARE).clamp(SPARED_MIN, SPARED_MAX)
 }
 
+/// How many more bytes of artifacts fit on a disk of this size.
+pub fn room_for_artifacts(size: u64, free: u64) -> u64 {
+    free.saturating_sub(spared(size))
+}
+
 /// Refuses so many more bytes of an artifact if the log may need the room.
 ///
 /// # Errors

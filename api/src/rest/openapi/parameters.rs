@@ -44,7 +44,8 @@ const HEADERS: &[Member] = &[
     ("Upload-Metadata",
         Text("path YS5pbWc=,sha256 \
               NjkyM2RkMWJjMDQ2MDA4MmM1ZDU1YTgzMTkwOGMyNGEyODI4NjBiN2YxY2Q2YzJiNzljZjFiYzg4NTdjNjM5Yw=="),
-        "The path of the artifact and its hexadecimal SHA-256, as `path BASE64,sha256 BASE64`"),
+        "The path of the artifact and its hexadecimal SHA-256, as `path BASE64,sha256 BASE64`. With `,resume` the \
+         answer can name an interrupted upload of the same file, and its Upload-Offset"),
 ];
 
 /// Describes a header of a request or an answer.

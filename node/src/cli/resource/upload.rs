@@ -1,5 +1,6 @@
 //! `muster artifacts upload`: sends files, and all files in directories, with a progress bar.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
@@ -79,12 +80,13 @@ pub async fn one(context: &Context, file: &Path, path: &str, sha256: Sha256) -> 
 
 /// Checks that [`one`] would take this file.
 pub fn verify(file: &Path, path: &str, sha256: Sha256) -> Result<(), Error> {
-    let (file, path) = (file.to_owned(), path.to_owned());
-    measure(&Item { file, path }, Some(sha256)).map(drop)
+    measure(file, path, Some(sha256)).map(drop)
 }
 
 /// The size and the SHA-256 of a file.
-fn measure(item: &Item, expected: Option<Sha256>) -> Result<(u64, Sha256), Error> {
+pub fn measure(file: &Path, path: &str, expected: Option<Sha256>) -> Result<(u64, Sha256), Error> {
+    let (file, path) = (file.to_owned(), path.to_owned());
+    let item = Item { file, path };
     let size = item.size()?;
     let reading = bar(format!("reading {}", item.path), size);
     let sha256 = digest(&item.file, &reading).map_err(item.unreadable())?;
@@ -99,18 +101,23 @@ fn measure(item: &Item, expected: Option<Sha256>) -> Result<(u64, Sha256), Error
 }
 
 async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Result<(), Error> {
-    let (size, sha256) = measure(item, expected)?;
+    let (size, sha256) = measure(&item.file, &item.path, expected)?;
     let upload = Upload {
         file: &item.file,
         path: &item.path,
         sha256,
         size,
     };
-    let sending = bar(format!("sending {}", item.path), size);
+    send(context, &upload).await
+}
+
+/// Uploads a file that is already measured.
+pub async fn send(context: &Context, upload: &Upload<'_>) -> Result<(), Error> {
+    let sending = bar(format!("sending {}", upload.path), upload.size);
     let shown = sending.clone();
     let uploaded = context
         .client
-        .upload(&upload, move |at| shown.set_position(at))
+        .upload(upload, move |at| shown.set_position(at))
         .await;
     sending.finish_and_clear();
     Ok(uploaded?)
@@ -119,7 +126,7 @@ async fn upload(context: &Context, item: &Item, expected: Option<Sha256>) -> Res
 /// A progress bar for one pass over a file of `size` octets. It is shown on standard error, if that
 /// is a terminal. Each pass needs a new bar: one that was drawn often is not drawn again for a
 /// while.
-fn bar(message: String, size: u64) -> ProgressBar {
+pub fn bar(message: String, size: u64) -> ProgressBar {
     let template = "{msg} {wide_bar} {bytes}/{total_bytes} {bytes_per_sec} {eta}";
     let style =
         ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
@@ -171,6 +178,14 @@ fn items(files: &[PathBuf], path: &str) -> Result<Vec<Item>, Error> {
         )));
     }
     Ok(items)
+}
+
+/// All files in a directory, by their paths in it.
+pub fn files_in(dir: &Path) -> Result<BTreeMap<String, PathBuf>, Error> {
+    let mut items = Vec::new();
+    walk(dir, "", &mut items)?;
+    let entry = |item: Item| (item.path.trim_start_matches('/').to_owned(), item.file);
+    Ok(items.into_iter().map(entry).collect())
 }
 
 fn walk(dir: &Path, path: &str, items: &mut Vec<Item>) -> Result<(), Error> {

@@ -54,6 +54,9 @@ fn next(object: &Unavailable) -> String {
         Ok(ObjectKind::Reservation) if problems.iter().any(of_nobody) => format!(
             "run `muster reservations delete {key}`, then reserve the address for an existing machine"
         ),
+        Ok(ObjectKind::Medium) => {
+            format!("add or import it again, or run `muster media remove {key}`")
+        }
         _ => format!("see `muster {resource} get {key}`; fix the object and apply it again"),
     }
 }

@@ -1,0 +1,11 @@
+like: el
+vars:
+  product: CentOS Stream
+  release: '9'
+  volume: '^CentOS-Stream-(9)-.*${arch}'
+fetch:
+  listed:
+    folder: BaseOS/${arch}/iso
+    sums: SHA256SUM
+    signatures: [.sig, .asc]
+    iso: CentOS-Stream-9-*-${arch}-boot.iso

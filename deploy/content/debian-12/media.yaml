@@ -1,0 +1,2 @@
+like: debian
+vars: {release: "12", suite: bookworm}

@@ -1,0 +1,2 @@
+like: debian
+vars: {release: "13", suite: trixie}

@@ -1,0 +1,233 @@
+//! ISOs and folders: recognised, served, replaced and removed.
+
+use serde_json::json;
+
+use super::{EL_BOOT, Lab};
+use crate::process::workstation::Workstation;
+use crate::process::{serve, started};
+
+const CASPER: &str = "casper/vmlinuz casper/initrd";
+
+/// Volume id and boot files; then the name and the version of the medium.
+#[rustfmt::skip]
+const KNOWN: &[(&str, &str, &str, &str)] = &[
+    ("RHEL-9-6-0-BaseOS-x86_64", EL_BOOT, "rhel-9", "9.6"),
+    ("RHEL-10-0-BaseOS-aarch64", EL_BOOT, "rhel-10-arm64", "10.0"),
+    ("Rocky-9-6-x86_64-dvd", EL_BOOT, "rocky-9", "9.6"),
+    ("Rocky-10-1-x86_64-dvd", EL_BOOT, "rocky-10", "10.1"),
+    ("AlmaLinux-9-4-aarch64-dvd", EL_BOOT, "alma-9-arm64", "9.4"),
+    ("AlmaLinux-10-0-x86_64-dvd", EL_BOOT, "alma-10", "10.0"),
+    ("CentOS-Stream-9-BaseOS-x86_64", EL_BOOT, "centos-stream-9", "9"),
+    ("CentOS-Stream-10-BaseOS-x86_64", EL_BOOT, "centos-stream-10", "10"),
+    ("Fedora-S-dvd-x86_64-42", EL_BOOT, "fedora", "42"),
+    ("Ubuntu-Server 22.04.5 LTS arm64", CASPER, "ubuntu-22.04-arm64", "22.04.5"),
+    ("Ubuntu-Server 24.04.3 LTS amd64", CASPER, "ubuntu-24.04", "24.04.3"),
+    ("Debian 12.5.0 amd64 n", "install.amd/vmlinuz install.amd/initrd.gz", "debian-12-amd64-cd", "12.5.0"),
+    ("Debian 13.1.0 arm64 1", "install.a64/vmlinuz install.a64/initrd.gz", "debian-13-arm64-cd", "13.1.0"),
+];
+
+#[test]
+fn an_iso_of_each_system_is_recognised_and_served_from_within() {
+    let lab = Lab::new();
+    for (volume, files, name, version) in KNOWN {
+        lab.iso("some.iso", volume, files);
+        let medium = lab.json("media import some.iso");
+        assert_eq!([&medium["name"], &medium["version"]], [name, version]);
+        let kernel = medium["boot"]["kernel"].as_str().unwrap();
+        assert_eq!(
+            lab.served(&format!("{name}/{kernel}")),
+            format!("{kernel} of {volume}")
+        );
+        assert_eq!(
+            lab.json(&format!("bootenvs get {}", medium["system"]))["system"],
+            medium["system"]
+        );
+    }
+    assert_eq!(lab.artifacts(), KNOWN.len());
+    let list = lab.done("media list --where system=rocky-9");
+    assert_eq!(list.lines().count(), 2);
+    for part in ["x86_64", "9.6", "KiB", "AGE", "n1"] {
+        assert!(list.contains(part), "no {part} in {list}");
+    }
+}
+
+#[test]
+fn a_rebuilt_iso_is_recognised_by_its_files() {
+    let lab = Lab::new();
+    lab.write("tree/.treeinfo", "[header]\nversion = 1.2\n\n[release]\nname = Rocky Linux\nversion = 9.5\n\n[tree]\narch = aarch64\n");
+    lab.shell("mkdir -p tree/images/pxeboot; echo plain | gzip >tree/images/pxeboot/vmlinuz");
+    let files = "images/pxeboot/initrd.img EFI/BOOT/BOOTAA64.EFI BaseOS/repodata/repomd.xml AppStream/repodata/repomd.xml";
+    lab.iso("my dvd (1).iso", "OURS", files);
+    let medium = lab.json("media import my*.iso");
+    assert_eq!(medium["version"], "9.5");
+    assert_eq!(medium["facts"]["repositories"], "AppStream BaseOS");
+    assert_eq!(medium["boot"]["shim"], "EFI/BOOT/BOOTAA64.EFI");
+    assert_eq!(
+        lab.served(&format!("rocky-9-arm64/{}", medium["boot"]["kernel"])),
+        "plain"
+    );
+
+    lab.write(
+        "tree/.disk/info",
+        "Ubuntu-Server 24.04.1 LTS \"Noble Numbat\" - Release amd64 (20240827)",
+    );
+    lab.write(
+        "package/usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed",
+        "for networks",
+    );
+    lab.package("tree/pool/main/g/grub2-signed/grub-efi-amd64-signed_1.202+2.12_amd64.deb");
+    lab.iso("u.iso", "OURS", CASPER);
+    lab.check("media import u.iso --arch arm64", 2, "is for x86_64");
+    let medium = lab.json("media import u.iso");
+    assert_eq!(
+        lab.served(&format!("ubuntu-24.04/{}", medium["boot"]["grub"])),
+        "for networks"
+    );
+}
+
+#[test]
+fn an_unknown_iso_is_served_and_can_be_told_what_it_is() {
+    let lab = Lab::new();
+    lab.iso("next.iso", "Next", EL_BOOT);
+    lab.check("media import next.iso", 0, "--as SYSTEM");
+    lab.check("media import next.iso --as roky-9", 2, "rocky-9");
+    lab.check(
+        "media import next.iso --as ubuntu-24.04",
+        2,
+        "no casper/vmlinuz",
+    );
+    lab.check(
+        "media import next.iso --as own --kernel none",
+        2,
+        "no file `none`",
+    );
+    lab.check("media import password", 2, "cannot import password");
+    lab.served("next/images/pxeboot/vmlinuz");
+    lab.check(
+        "media import next.iso --as rocky-9",
+        0,
+        "muster machines install MACHINE --bootenv rocky-9",
+    );
+    assert_eq!(lab.artifacts(), 1, "the ISO is stored once");
+    lab.done("media remove next");
+    lab.served("rocky-9/images/pxeboot/vmlinuz");
+    lab.done("media remove rocky-9");
+    assert_eq!(lab.artifacts(), 0);
+}
+
+#[test]
+fn another_build_replaces_a_medium_only_on_request() {
+    let lab = Lab::new();
+    lab.iso("old.iso", "Rocky-9-5-x86_64-dvd", EL_BOOT);
+    lab.iso("new.iso", "Rocky-9-6-x86_64-dvd", EL_BOOT);
+    lab.check("media import old.iso --dry-run", 0, "would be uploaded");
+    lab.check("media import old.iso --name a/b", 1, "name");
+    lab.check(
+        &format!("media import old.iso --sha256 {}", lab.digest("new.iso")),
+        1,
+        "nothing was uploaded",
+    );
+    assert_eq!((lab.artifacts(), lab.json("media list")), (0, json!([])));
+    let first = lab.json("media import old.iso");
+    lab.check("media import old.iso", 0, "unchanged");
+    lab.check("media import new.iso", 4, "--replace");
+    assert_eq!(lab.json("media get rocky-9")["revision"], first["revision"]);
+    let mut terminal = lab.terminal("muster media import new.iso");
+    terminal.shows("Replace it? [y/N] ");
+    terminal.press("y\n");
+    terminal.shows("version 9.6");
+    assert_eq!(terminal.exit_code(), 0);
+    lab.check("media import old.iso --replace", 0, "version 9.5");
+    assert_eq!(lab.artifacts(), 1);
+}
+
+#[test]
+fn a_folder_of_an_own_system_stays_while_it_is_needed() {
+    let lab = Lab::new();
+    lab.write("own/boot/k", "kernel");
+    lab.write("own/i", "initrd");
+    lab.check(
+        "media import own --as own --kernel boot/k --initrd i",
+        0,
+        "system: own",
+    );
+    assert_eq!(lab.served("own/boot/k"), "kernel");
+    assert_eq!(lab.json("media get own")["total_bytes"], 12);
+    lab.done("artifacts upload password --path media/own/notes");
+    lab.shell("echo '{kind: bootenv, name: mine, system: own}' | muster apply -f -");
+    lab.check("media remove own", 4, "bootenv `mine`");
+    lab.done("bootenvs delete mine");
+    lab.done("media remove own --dry-run");
+    assert_eq!(lab.artifacts(), 3);
+    lab.done("media remove own");
+    assert_eq!(lab.artifacts(), 1, "the user's own artifact stays");
+    lab.check("media remove own", 3, "own");
+}
+
+const API: &str = "curl -sS --unix-socket a/muster.sock -H 'Tus-Resumable: 1.0.0' http://localhost";
+
+#[test]
+fn a_second_run_continues_an_interrupted_upload() {
+    let lab = Lab::new();
+    lab.iso("x.iso", "X", "file");
+    let digest = lab.digest("x.iso");
+    let upload = lab.shell(&format!(
+        "{API}/api/v1/uploads -f -X POST -w '%header{{location}}' -H \"Upload-Length: $(wc -c <x.iso)\" -H \
+         \"Upload-Metadata: path $(printf media/x/{digest:.12}/x.iso | base64),sha256 $(printf {digest} | base64 -w0)\""
+    ));
+    lab.shell(&format!(
+        "head -c 40000 x.iso | {API}{upload} -f -X PATCH --data-binary @- -H 'Upload-Offset: 0' \
+         -H 'Content-Type: application/offset+octet-stream'"
+    ));
+    lab.done("--data-dir a media import x.iso");
+    assert!(
+        lab.shell(&format!("{API}{upload} -I"))
+            .starts_with("HTTP/1.1 404"),
+        "it is finished"
+    );
+    assert_eq!(lab.served("x/file"), "file of X");
+}
+
+#[test]
+fn a_node_without_room_is_named() {
+    let lab = Lab::new();
+    let files: Vec<_> = (0..2000)
+        .map(|it| json!({"path": format!("f{it}"), "size": 64_u64 << 30}))
+        .collect();
+    lab.write(
+        "files.json",
+        &json!({"files": files, "everywhere": true}).to_string(),
+    );
+    let answer = lab.shell(&format!("{API}/api/v1/uploads/announce --json @files.json"));
+    assert!(
+        answer.contains("node `n1` needs 131072000 MiB, but has room for"),
+        "{answer}"
+    );
+}
+
+#[test]
+fn nothing_is_uploaded_before_an_upgrade_is_finalized() {
+    let user = Workstation::new();
+    let mut lab = Lab {
+        site: user.old_site("a"),
+        user,
+    };
+    lab.iso("x.iso", "X", "file");
+    for verb in [
+        "import x.iso",
+        "add rocky-9",
+        "list",
+        "get x",
+        "remove x",
+        "mirror rocky-9 --unset",
+        "check",
+    ] {
+        lab.check(&format!("--data-dir a media {verb}"), 1, "older version");
+    }
+    lab.site.node.take().unwrap().stop();
+    lab.site.node = Some(started(&mut serve(&lab.site.dir), &lab.site.dir));
+    for verb in ["import x.iso", "add rocky-9"] {
+        lab.check(&format!("--data-dir a media {verb}"), 4, "finalize");
+    }
+    assert_eq!(lab.json("--data-dir a artifacts list"), json!([]));
+}
