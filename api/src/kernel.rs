@@ -6,11 +6,15 @@
 //! put the quotes of a value around the whole word. Kernels and programs read both forms alike. If a loader
 //! cannot pass the line on unchanged, the machine is held.
 
+mod files;
+
 use std::fmt;
 use std::iter;
 use std::net::IpAddr;
 
-use muster_storage::model::Sha256;
+use muster_storage::model::{Mac, Sha256};
+
+pub use files::{in_medium, loaded, pinned};
 
 /// Longest line that every loader passes on completely, in bytes. Kernels take 2048 with the 0 at the end,
 /// and iPXE drops one more.
@@ -64,12 +68,12 @@ impl Language {
                         _ => format!("{position}-{name}"),
                     }
                 }
-                (Self::Pxelinux, node) => format!("{node}::/{}", artifact(path, sha256)),
+                (Self::Pxelinux, node) => format!("{node}::/{}", pinned(path, sha256)),
                 (Self::Grub, IpAddr::V4(node)) => {
-                    format!("(tftp,{node})/{}", artifact(path, sha256))
+                    format!("(tftp,{node})/{}", pinned(path, sha256))
                 }
                 (Self::Grub, IpAddr::V6(node)) => {
-                    format!("(tftp,[{node}])/{}", artifact(path, sha256))
+                    format!("(tftp,[{node}])/{}", pinned(path, sha256))
                 }
             })
             .collect()
@@ -100,11 +104,6 @@ impl fmt::Display for Language {
             Self::Grub => "GRUB",
         })
     }
-}
-
-/// The path of an artifact on each node, pinned to its SHA-256.
-pub fn artifact(path: &str, sha256: &Sha256) -> String {
-    format!("artifacts/{path}?sha256={sha256}")
 }
 
 /// The arguments of a kernel.
@@ -154,6 +153,15 @@ impl Line {
     /// The same without the words that name initrds for iPXE. Other loaders would look for such files.
     pub fn words_without_initrds(&self) -> impl Iterator<Item = &str> {
         self.words().filter(|word| !word.starts_with(INITRD))
+    }
+
+    /// With this card in `BOOTIF=01-…`, if the line has such a word. Installers set up the card that it names.
+    #[must_use]
+    pub fn booted_from(mut self, card: Mac) -> Self {
+        for word in self.words.iter_mut().filter(|word| word.starts_with(BOOTIF)) {
+            *word = format!("{BOOTIF}{}", card.to_string().replace(':', "-"));
+        }
+        self
     }
 
     /// Its length in bytes.
@@ -230,6 +238,12 @@ impl fmt::Display for Line {
 
 /// Comes before the name of an initrd.
 const INITRD: &str = "initrd=";
+
+/// Comes before the MAC of the Ethernet card from which a machine has booted.
+const BOOTIF: &str = "BOOTIF=01-";
+
+/// Installers copy the words after this one to the system that they install.
+pub const KEPT_AFTER: &str = "---";
 
 /// What to do about a line that is too long.
 const SHORTER: &str = "move some of them into a file that the machine fetches";

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
+use axum::extract::ConnectInfo;
 use axum::http::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
@@ -97,7 +98,8 @@ pub async fn serve_tls(listener: TcpListener, serving: Serving, stop: Cancellati
                         Some(b"h2") => Http::Two,
                         _ => Http::One,
                     };
-                    serve(stream, version, Peer::Remote, serving, watcher).await;
+                    let peer = (Peer::Remote, Some(ConnectInfo(peer)));
+                    serve(stream, version, peer, serving, watcher).await;
                 }
                 Ok(Err(error)) => {
                     metrics::counter!(MALFORMED, "service" => "api").increment(1);
@@ -121,7 +123,7 @@ pub async fn serve_unix(listener: UnixListener, serving: Serving, stop: Cancella
             match stream.peer_cred() {
                 Ok(peer) => {
                     let peer = Peer::Local { uid: peer.uid() };
-                    serve(stream, Http::One, peer, serving, watcher).await;
+                    serve(stream, Http::One, (peer, None), serving, watcher).await;
                 }
                 Err(error) => tracing::debug!(%error, "no credentials of a socket's peer"),
             }
@@ -310,7 +312,7 @@ enum Http {
 async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     version: Http,
-    peer: Peer,
+    (peer, address): (Peer, Option<ConnectInfo<SocketAddr>>),
     serving: Serving,
     watcher: Watcher,
 ) {
@@ -320,6 +322,9 @@ async fn serve(
         let served = counted.begin();
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(peer);
+        if let Some(address) = address {
+            request.extensions_mut().insert(address);
+        }
         let answer = serving.router().oneshot(request);
         async move { answer.await.map(|response| served.until_sent(response)) }
     });
@@ -390,7 +395,7 @@ mod tests {
         let (client, server) = tokio::io::duplex(4096);
         tokio::spawn(async move {
             let graceful = GracefulShutdown::new();
-            serve(server, Http::One, peer, serving, graceful.watcher()).await;
+            serve(server, Http::One, (peer, None), serving, graceful.watcher()).await;
         });
         client
     }

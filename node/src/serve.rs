@@ -25,7 +25,7 @@ use node_api::NodeApi;
 pub(crate) use services::interfaces;
 use settings::Settings;
 
-use crate::boot::Recorder;
+use crate::boot::{Recorder, Tree, https};
 use crate::config::ServeOptions;
 use crate::doctor::site::Inspector;
 use crate::minority::Minority;
@@ -196,8 +196,9 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     };
     cluster.answer_with(node_api.answerer());
     let app = App::new(cluster.clone(), node_api, stopping.clone());
-    api.serving
-        .set(rest::router(app.clone()), cluster.api_tls());
+    let tree = Tree::new(cluster.clone(), &options.loader_dir, recorder.clone());
+    let router = rest::router(app.clone()).merge(https::router(tree));
+    api.serving.set(router, cluster.api_tls());
     let mut services = services::start(
         &cluster, options, &settings, dhcp, minority, recorder, &stopping,
     );

@@ -50,6 +50,8 @@ pub enum Protocol {
     Tftp,
     /// HTTP.
     Http,
+    /// HTTPS.
+    Https,
 }
 
 impl fmt::Display for Protocol {
@@ -58,6 +60,7 @@ impl fmt::Display for Protocol {
             Self::Dhcp => "dhcp",
             Self::Tftp => "tftp",
             Self::Http => "http",
+            Self::Https => "https",
         })
     }
 }

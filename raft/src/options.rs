@@ -124,6 +124,7 @@ impl Options {
             node,
             name: &self.node_name,
             address: self.advertise,
+            others: &[],
         }
     }
 

@@ -114,6 +114,7 @@ pub fn refound(
         node: member.id.0,
         name: &member.name,
         address: member.address,
+        others: &[],
     };
     files.set_sealer(&sealer)?;
     files.set_node_key(&key.pem())?;

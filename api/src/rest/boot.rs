@@ -8,9 +8,9 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use muster_storage::model::{
-    Bootenv, ClientKey, HIDDEN, Mac, Machine, Object, ObjectKind, Sha256, Template,
+    Arch, ClientKey, HIDDEN, Mac, Machine, Medium, Object, ObjectKind, Platform, Sha256, Subnet, Template,
 };
-use muster_storage::state::{BootClient, BootTarget, Kept};
+use muster_storage::state::{BootClient, BootTarget, Kept, UsualLoader};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -19,7 +19,7 @@ use super::body::Document;
 use super::extract::{Key, Params};
 use super::{named, trial};
 use crate::input;
-use crate::kernel::Line;
+use crate::kernel::{Line, loaded};
 use crate::param_schemas::Declared;
 use crate::problem::Problem;
 use crate::template::trial::Overlay;
@@ -39,6 +39,20 @@ pub fn machine_router() -> Router<Shared> {
 #[derive(Deserialize, JsonSchema)]
 struct Which {
     template: String,
+    bootenv: Option<String>,
+}
+
+/// A machine, as if it booted this bootenv.
+fn booting(state: &muster_storage::State, key: &str, bootenv: Option<String>) -> Result<Machine, Problem> {
+    let mut machine = named::machine(state, key)?.clone();
+    if let Some(name) = bootenv {
+        let bootenv = state.bootenv(&name).ok_or_else(|| named::not_found(state, ObjectKind::Bootenv, &name))?;
+        if let Some(system) = &bootenv.system {
+            state.medium_for(system, Some(&machine)).map_err(|why| Problem::new("not_found", why))?;
+        }
+        machine.bootenv = name;
+    }
+    Ok(machine)
 }
 
 /// This node and all nodes, with the addresses at which the machine reaches them.
@@ -57,11 +71,11 @@ fn nodes_of(
 async fn render(
     State(app): State<Shared>,
     Key(key): Key,
-    Params(Which { template }): Params<Which>,
+    Params(Which { template, bootenv }): Params<Which>,
 ) -> Result<Response, Problem> {
     let (node, nodes) = nodes_of(&app, |state| named::machine(state, &key).ok());
     let job = app.cluster.read(|state| {
-        let machine = named::machine(state, &key)?;
+        let machine = &booting(state, &key, bootenv)?;
         if state.template(&template).is_none() {
             return Err(named::not_found(state, ObjectKind::Template, &template));
         }
@@ -88,7 +102,7 @@ pub struct Contents {
 async fn render_draft(
     State(app): State<Shared>,
     Key(key): Key,
-    Params(Which { template }): Params<Which>,
+    Params(Which { template, bootenv }): Params<Which>,
     Document(body): Document,
 ) -> Result<Response, Problem> {
     let Contents { contents } = input::read_as(body)?;
@@ -102,7 +116,7 @@ async fn render_draft(
     let check = app.cluster.read(|state| input::check(state, &draft));
     check(&draft)?;
     let job = app.cluster.read(|state| {
-        let machine = named::machine(state, &key)?;
+        let machine = &booting(state, &key, bootenv)?;
         let overlay = Overlay::new(state, &draft, &[]);
         Ok::<_, Problem>(overlay.template(machine, node, nodes, &template))
     })?;
@@ -262,6 +276,14 @@ fn explain_in(
         .collect();
     add("loaders", loaders.into());
     add("local_boot", json!(state.local_boot(plan.machine)));
+    let medium = match plan.target {
+        BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => state.medium_of(&bootenv.name, plan.machine),
+        BootTarget::Local | BootTarget::Hold { .. } => None,
+    };
+    let named = medium.map(|medium| ("medium", json!(medium.name)));
+    for (name, value) in firmware(state, mac, subnet, medium).into_iter().chain(named) {
+        add(name, value);
+    }
     let mut arguments = None;
     let fenced = matches!(plan.target, BootTarget::Install { .. });
     match plan.target {
@@ -273,9 +295,9 @@ fn explain_in(
             add("reason", reason.into());
         }
         BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
-            let artifact = |path: &String| {
-                let found = state.artifact(path);
-                json!({"path": path, "sha256": found.map(|a| a.sha256.to_string()), "size": found.map(|a| a.size)})
+            let files = loaded(state, bootenv, medium, false);
+            let file = |(path, sha256): &(String, Sha256)| {
+                json!({"path": path, "sha256": sha256.to_string(), "size": state.artifact(path).map(|it| it.size)})
             };
             let text_of = |node: &NodeView| {
                 let context = RenderContext {
@@ -291,22 +313,42 @@ fn explain_in(
             let target = if fenced { "install" } else { "bootenv" };
             add("target", target.into());
             add("bootenv", bootenv.name.clone().into());
-            add("kernel", bootenv.kernel.as_ref().map(artifact).into());
-            add("initrds", bootenv.initrds.iter().map(artifact).collect());
+            add("kernel", files.first().map(file).into());
+            add("initrds", files.iter().skip(1).map(file).collect());
             add("files", json!(bootenv.files));
             arguments = Some(Arguments {
                 nodes: std::iter::once(node).chain(others).map(text_of).collect(),
-                files: loaded(state, bootenv),
+                files,
             });
         }
     }
     (answer, arguments)
 }
 
-/// The kernel and the initrds of a bootenv, without missing ones.
-pub(super) fn loaded(state: &muster_storage::State, bootenv: &Bootenv) -> Vec<(String, Sha256)> {
-    let paths = bootenv.kernel.iter().chain(&bootenv.initrds);
-    paths
-        .filter_map(|path| Some((path.clone(), state.artifact(path)?.sha256)))
-        .collect()
+/// The architecture of a machine and its signed loader, each with the reason.
+fn firmware(state: &muster_storage::State, mac: Mac, subnet: Option<&Subnet>, medium: Option<&Medium>) -> Vec<(&'static str, Value)> {
+    let machine = state.machine_with_mac(mac);
+    let (arch, by) = match (state.arch_by_param(machine), state.arch_of(machine)) {
+        (Some(arch), _) => (arch, "param `architecture`"),
+        (None, Some(arch)) => (arch, "its firmware said so"),
+        (None, None) => (medium.map(|it| it.arch).unwrap_or_default(), "assumed until its firmware asks"),
+    };
+    let platform = match arch {
+        Arch::X86_64 => Platform::UefiX64,
+        Arch::Arm64 => Platform::UefiArm64,
+    };
+    // Nodes differ in their loader directories, so the reason says when a missing iPXE matters.
+    let (usual, loader, why) = match state.chosen_loaders(mac, subnet).remove(&platform) {
+        Some((by, loader)) => (UsualLoader::Chosen, loader.into(), format!("chosen by {by}")),
+        None => (UsualLoader::Missing, "iPXE".to_owned(), "the default".to_owned()),
+    };
+    let signed = state.signed_loader(mac, arch, usual);
+    let (loader, why) = signed.map_or((loader, why), |it| (it.loader.into(), it.why));
+    vec![
+        ("architecture", json!(arch)),
+        ("architecture_reason", by.into()),
+        ("secure_boot", state.wants_secure_boot(machine).into()),
+        ("uefi_loader", loader.into()),
+        ("uefi_loader_reason", why.into()),
+    ]
 }

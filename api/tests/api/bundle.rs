@@ -323,3 +323,30 @@ async fn a_reservation_names_a_machine_of_its_file_by_whatever_it_has() {
         assert_eq!(kept["machine"], "m2");
     }
 }
+
+#[tokio::test]
+async fn medium_architecture_and_signed_loader_are_explained() {
+    let api = Api::new().await;
+    api.call("PUT", "/api/v1/artifacts/iso", &[], "bytes")
+        .await
+        .expect(201);
+    let site = json!([
+        {"kind": "medium", "name": "arm", "system": "os", "arch": "arm64", "iso": "iso",
+            "boot": {"kernel": "linux", "shim": "shim", "grub": "grub"}},
+        {"kind": "bootenv", "name": "os", "system": "os"},
+        {"kind": "machine", "name": "m1", "macs": ["52:54:00:00:00:50"], "bootenv": "os",
+            "params": {"secure-boot": true, "architecture": "arm64"}},
+    ]);
+    api.apply(&site).await.expect(200);
+    let explained = api.get("/api/v1/boot/explain?machine=m1").await.json();
+    let why = "param `secure-boot` is true: `shim` of medium `arm`, which the machine boots";
+    for (field, value) in [
+        ("/medium", "arm"),
+        ("/kernel/path", "/media/arm/linux"),
+        ("/architecture_reason", "param `architecture`"),
+        ("/uefi_loader", "signed/arm/shimaa64.efi"),
+        ("/uefi_loader_reason", why),
+    ] {
+        assert_eq!(explained.pointer(field), Some(&json!(value)), "{field}");
+    }
+}

@@ -7,6 +7,9 @@ use muster_storage::State;
 use muster_storage::model::Machine;
 use serde_json::{Map, Value, json};
 
+/// The file that has all params.
+pub const PARAMS: &str = "params.json";
+
 /// The files that there are.
 pub const NAMES: [&str; 6] = [
     "meta-data",
@@ -14,7 +17,7 @@ pub const NAMES: [&str; 6] = [
     "vendor-data",
     "network-config",
     "ignition.json",
-    "params.json",
+    PARAMS,
 ];
 
 /// Param with the SSH keys of whoever may log in: a list of texts, or a text of lines.
@@ -57,7 +60,7 @@ pub fn text(
         "vendor-data" => cloud_config(json!({})),
         "network-config" => document(&network(state, machine, on_disk.is_some())),
         "ignition.json" => document(&ignition(machine, ssh_keys(params))),
-        "params.json" => document(&Value::Object(params.clone())),
+        PARAMS => document(&Value::Object(params.clone())),
         _ => return None,
     })
 }

@@ -3,7 +3,7 @@
 //! pxelinux asks for `pxelinux.cfg/` with the UUID of the firmware, `01-` and the MAC, its address in
 //! hexadecimal, shorter and shorter, and `default`; GRUB for `grub.cfg-` with the MAC and the address
 //! likewise, and `grub.cfg`. Both put before it the directory that they were loaded from, or one that
-//! they were built with.
+//! they were built with. iPXE asks for `boot.ipxe-` and the MAC when a script tells it to.
 
 use std::net::Ipv4Addr;
 
@@ -71,6 +71,9 @@ fn split(path: &str) -> Option<(Language, &str, Option<&str>)> {
     {
         let name = Some(name).filter(|name| *name != "default");
         return Some((Language::Pxelinux, directory, name));
+    }
+    if let Some(name) = name.strip_prefix("boot.ipxe-") {
+        return Some((Language::Ipxe, directory, Some(name)));
     }
     match name.strip_prefix("grub.cfg")? {
         "" => Some((Language::Grub, directory, None)),

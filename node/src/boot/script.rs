@@ -1,28 +1,23 @@
-//! The scripts for iPXE: a pure function from what a machine is to boot to the text of a script.
-//!
-//! The scripts work with iPXE of 2019 and later. It splits lines at white space only and has no quotes.
-//! It goes on after a failed command only if `||` follows. Without `--timeout` it waits for a silent
-//! server for ever. It does not run a script again that has ended, so every path through a script ends
-//! in `boot`, in `exit`, or in a jump to the part that reads the script again from all nodes.
+//! Boot scripts: a pure function from what a machine is to boot to the text for its loader.
 
+mod build;
 mod grub;
+mod ipxe;
 mod pxelinux;
 
-use std::fmt::Write as _;
 use std::net::IpAddr;
 
-use muster_api::kernel::{Line, artifact};
+use muster_api::kernel::Line;
 use muster_api::template::NodeView;
 use muster_raft::Placement;
 use muster_storage::model::{Loader, LocalBoot, Mac, Platform, Revision, Sha256};
 use sha2::Digest as _;
 
 use super::provenance::Provenance;
+use build::FOR;
 
+pub use build::Build;
 pub use muster_api::kernel::Language;
-
-/// How long a server may be silent, in milliseconds, before iPXE turns to the next.
-const SILENCE_MS: u32 = 4000;
 
 /// How long a machine that has nothing to boot waits before it asks again, in seconds.
 pub const HOLD_SECS: u32 = 10;
@@ -54,6 +49,15 @@ pub struct Heading {
     pub directory: String,
     /// Other builds of iPXE that are loaded first.
     pub chained_ipxe: Vec<ChainedIpxe>,
+    /// The builds of the loader that can start the kernel. This is known only for a medium.
+    pub fitting: Option<&'static [Build]>,
+}
+
+impl Heading {
+    /// Whether the loader has named its build. Then it does so again when it asks again.
+    fn names_build(&self) -> bool {
+        self.directory.starts_with(FOR)
+    }
 }
 
 /// A build of iPXE that another one loads before it boots anything.
@@ -98,12 +102,12 @@ pub enum Task {
     },
 }
 
-/// An artifact, pinned to its bytes.
+/// An artifact or a file of a medium, pinned to its bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct File {
-    /// Path below `/artifacts/`.
+    /// Path below `/artifacts/`, or `/media/NAME/PATH`.
     pub path: String,
-    /// Digest of the bytes.
+    /// Digest of the artifact that has the bytes.
     pub sha256: Sha256,
     /// Where they are.
     pub places: Places,
@@ -180,7 +184,7 @@ pub fn render(language: Language, heading: &Heading, task: &Task, nodes: &[NodeV
     });
     let task = held.as_ref().unwrap_or(task);
     match language {
-        Language::Ipxe => text(heading, task, nodes),
+        Language::Ipxe => ipxe::text(heading, task, nodes),
         Language::Pxelinux => pxelinux::text(heading, task, nodes),
         Language::Grub => grub::text(heading, task, nodes),
     }
@@ -207,229 +211,6 @@ fn problem(language: Language, task: &Task, nodes: &[NodeView]) -> Option<String
 fn names(language: Language, node: &NodeView, files: &[File]) -> Vec<String> {
     let files = files.iter().map(|file| (file.path.as_str(), file.sha256));
     language.names(node.address, &files.collect::<Vec<_>>())
-}
-
-/// The script for iPXE.
-fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String {
-    let mut script = Script::new(heading, nodes);
-    match task {
-        Task::Identify => script.identify(heading),
-        Task::Local(how) => script.local(heading, *how),
-        Task::Hold { lines, wait_secs } => script.hold(heading, lines, *wait_secs),
-        Task::Readdress { lines } => script.readdress(heading, lines),
-        Task::Kernel {
-            kernel,
-            initrds,
-            args,
-        } => script.kernel(heading, kernel, initrds, args),
-    }
-    script.text
-}
-
-struct Script<'a> {
-    text: String,
-    nodes: &'a [NodeView],
-    /// `?mac=…` for URLs of scripts.
-    query: String,
-}
-
-impl<'a> Script<'a> {
-    fn new(heading: &Heading, nodes: &'a [NodeView]) -> Self {
-        let mut script = Self {
-            text: "#!ipxe\n".to_owned(),
-            nodes,
-            query: match heading.mac {
-                Some(mac) => format!("?mac={mac}"),
-                // netX is the card that iPXE opened last: the one that it boots from.
-                None => "?mac=${netX/mac}".to_owned(),
-            },
-        };
-        script.text.push_str(&about(heading));
-        script
-    }
-
-    fn line(&mut self, line: &str) {
-        self.text.push_str(line);
-        self.text.push('\n');
-    }
-
-    fn echo(&mut self, words: &str) {
-        let words = plain(words);
-        let _ = writeln!(self.text, "echo muster: {words}");
-    }
-
-    fn identify(&mut self, heading: &Heading) {
-        self.line("goto again");
-        self.again(heading, RETRY_SECS);
-    }
-
-    /// On BIOS, iPXE boots the disk itself, because many ROMs cannot go on after iPXE has exited. UEFI
-    /// goes on with its next entry only after an error; after a success it stops at its menu.
-    fn local(&mut self, heading: &Heading, how: LocalBoot) {
-        let machine = named(heading);
-        self.echo(&format!("{machine} boots its local disk"));
-        if how == LocalBoot::Auto {
-            self.line("iseq ${platform} efi && goto firmware ||");
-        }
-        if matches!(how, LocalBoot::Auto | LocalBoot::Sanboot) {
-            self.line("sanboot --no-describe --drive 0x80 ||");
-        }
-        if how == LocalBoot::Auto {
-            self.line(":firmware");
-        }
-        self.line("exit 1");
-    }
-
-    /// Loads the iPXE that was chosen, unless it is the one that runs. Both ask for this script in the
-    /// same way, but the name of the network card's driver differs. If the chosen one cannot be loaded,
-    /// the script goes on without it.
-    fn chained_ipxe(&mut self, heading: &Heading) {
-        for (position, chained) in heading.chained_ipxe.iter().enumerate() {
-            let loader = &chained.loader;
-            let (Some(architecture), Some(chips)) =
-                (architecture(chained.platform), loader.ipxe_chips())
-            else {
-                continue;
-            };
-            let next = format!("own-{position}");
-            self.line(&format!("{architecture} || goto {next}"));
-            for chip in chips {
-                self.line(&format!("iseq ${{netX/chip}} {chip} && goto {next} ||"));
-            }
-            let urls: Vec<String> = match loader.is_url() {
-                true => vec![loader.as_str().to_owned()],
-                false => chained
-                    .places
-                    .givers(self.nodes)
-                    .into_iter()
-                    .map(|(_, node)| format!("{}/{}", node.url(), loader.as_str()))
-                    .collect(),
-            };
-            for url in urls {
-                self.line(&format!("chain --autofree --timeout {SILENCE_MS} {url} ||"));
-            }
-            self.line(&format!(":{next}"));
-        }
-    }
-
-    fn hold(&mut self, heading: &Heading, lines: &[String], wait_secs: u32) {
-        self.say(heading, lines);
-        self.again(heading, wait_secs);
-    }
-
-    fn readdress(&mut self, heading: &Heading, lines: &[String]) {
-        self.say(heading, lines);
-        self.line("ifconf -c dhcp ||");
-        self.again(heading, RETRY_SECS);
-    }
-
-    fn say(&mut self, heading: &Heading, lines: &[String]) {
-        self.echo(&waiting(heading));
-        for line in lines {
-            self.echo(line);
-        }
-    }
-
-    /// The kernel comes last, because its command line may name a node: this node has just answered
-    /// then.
-    fn kernel(&mut self, heading: &Heading, kernel: &File, initrds: &[File], args: &[Line]) {
-        let machine = named(heading);
-        self.chained_ipxe(heading);
-        self.echo(&format!("{machine} boots {}", kernel.path));
-        self.line("imgfree");
-        let names = match self.nodes.first() {
-            Some(node) => names(Language::Ipxe, node, initrds),
-            None => Vec::new(),
-        };
-        for (position, (initrd, name)) in initrds.iter().zip(&names).enumerate() {
-            let next = format!("initrd-{position}");
-            for (_, node) in initrd.givers(self.nodes) {
-                let url = artifact_url(node, initrd);
-                self.line(&format!(
-                    "initrd --name {name} --timeout {SILENCE_MS} {url} && goto {next} ||"
-                ));
-            }
-            self.line("goto failed");
-            self.line(&format!(":{next}"));
-        }
-        for (position, node) in kernel.givers(self.nodes) {
-            let Some(args) = args.get(position) else {
-                continue;
-            };
-            let url = artifact_url(node, kernel);
-            let mut words: Vec<&str> = args.words().collect();
-            // EFI kernels look for these files; others ignore the names.
-            let added: Vec<String> = names.iter().map(|name| format!("initrd={name}")).collect();
-            if !words.iter().any(|word| word.starts_with("initrd=")) {
-                words.extend(added.iter().map(String::as_str));
-            }
-            let line = format!(
-                "kernel --name vmlinuz --timeout {SILENCE_MS} {url} {} && goto boot ||",
-                words.join(" ")
-            );
-            self.line(&line);
-        }
-        self.line("goto failed");
-        self.line(":boot");
-        self.line("boot ||");
-        self.line(":failed");
-        self.line("imgfree");
-        self.echo(&format!("{machine} could not boot {}", kernel.path));
-        self.again(heading, RETRY_SECS);
-    }
-
-    /// Waits, then tries to read the script again from one node after the other. If none answers, all
-    /// nodes that are known here may be gone: it asks for an address again, and reads the script that
-    /// DHCP names.
-    fn again(&mut self, heading: &Heading, wait_secs: u32) {
-        self.line(":wait");
-        self.line(&format!("sleep {wait_secs} ||"));
-        self.line(":again");
-        self.line("isset ${netX/mac} || goto closed");
-        for node in self.nodes {
-            let chain = format!(
-                "chain --replace --autofree --timeout {SILENCE_MS} {}/boot.ipxe{} ||",
-                node.url(),
-                self.query
-            );
-            self.line(&chain);
-        }
-        self.echo("no node answers");
-        self.line("ifconf -c dhcp ||");
-        self.line(&format!(
-            "chain --replace --autofree --timeout {SILENCE_MS} ${{filename}} ||"
-        ));
-        self.line("goto wait");
-        self.open(heading);
-    }
-
-    /// Opens a network card if none is open: the one that the firmware booted from, or else any
-    /// that gets an address. UEFI builds since 2022 run their first script before they have opened
-    /// one.
-    ///
-    /// When this iPXE has loaded another one and that one gave up, the network card cannot be used
-    /// any more: the PXE stack is unloaded and does not come back. Then only a restart helps. If
-    /// this iPXE has no command for that, it exits, and the firmware tries its next entry.
-    fn open(&mut self, heading: &Heading) {
-        self.line(":closed");
-        self.line("set card:int32 0");
-        self.line(":card");
-        self.line("isset ${net${card}/mac} || goto any");
-        self.line(&match heading.mac {
-            Some(mac) => format!("iseq ${{net${{card}}/mac}} {mac} && goto own ||"),
-            // The card that the firmware booted from has an address already.
-            None => "isset ${net${card}/ip} && goto own ||".to_owned(),
-        });
-        self.line("inc card && goto card || goto any");
-        self.line(":own");
-        self.line("ifconf -c dhcp net${card} && goto again ||");
-        self.line(":any");
-        self.line("ifconf -c dhcp && goto again ||");
-        self.echo("no network card gets an address; the machine restarts");
-        self.line(&format!("sleep {RETRY_SECS} ||"));
-        self.line("reboot ||");
-        self.line("exit 1");
-    }
 }
 
 /// The first lines of the text, as comments that all three languages understand.
@@ -461,23 +242,8 @@ fn waiting(heading: &Heading) -> String {
     )
 }
 
-/// A command that succeeds in iPXE on a platform, and nowhere else.
-fn architecture(platform: Platform) -> Option<&'static str> {
-    Some(match platform {
-        Platform::IpxeBios => "iseq ${platform} pcbios",
-        Platform::IpxeX64 => "iseq ${platform}-${buildarch} efi-x86_64",
-        Platform::IpxeIa32 => "iseq ${platform}-${buildarch} efi-i386",
-        Platform::IpxeArm64 => "iseq ${platform}-${buildarch} efi-arm64",
-        _ => return None,
-    })
-}
-
 fn named(heading: &Heading) -> &str {
     heading.machine.as_deref().unwrap_or("this machine")
-}
-
-fn artifact_url(node: &NodeView, file: &File) -> String {
-    format!("{}/{}", node.url(), artifact(&file.path, &file.sha256))
 }
 
 /// Text that iPXE shows unchanged: one line of printable ASCII without characters that mean

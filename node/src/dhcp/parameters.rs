@@ -5,12 +5,13 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use muster_api::options::{self, BadOption, is_template};
 use muster_storage::State;
-use muster_storage::model::{Member, Subnet};
+use muster_storage::model::{Member, Sha256, Subnet};
+use muster_storage::state::{SignedLoader, UsualLoader};
 
 use super::decide::PeerView;
 use super::firmware::{self, Boot, Overrides};
 use super::request::{Firmware, Request};
-use crate::boot::loaders::names;
+use crate::boot::loaders::{names, standard};
 
 const ROUTERS: u8 = 3;
 const HOST_NAME: u8 = 12;
@@ -42,17 +43,36 @@ pub fn boot(
         let (key, value) = special.filter(is(VENDOR_OPTIONS)).last()?;
         written(key, value, view).ok().map(|(_, value)| value)
     };
+    let chosen = firmware::platform_of(request)
+        .and_then(|platform| state.loader(client.mac, subnet, platform));
+    let signed = signed_loader(state, request, view, chosen.is_some());
+    let in_medium = signed.as_ref().and_then(|signed| signed.sha256);
     let overrides = Overrides {
         next_server: state.next_server_of(client, subnet),
         server_name: text(BOOT_SERVER_NAME),
         file: text(BOOT_FILE),
-        loader: firmware::platform_of(request)
-            .and_then(|platform| state.loader(client.mac, subnet, platform))
-            .cloned(),
+        loader: signed.map(|it| it.loader).or_else(|| chosen.cloned()),
         vendor_options: vendor_options(),
     };
-    let (address, boot_port) = giver(state, request, subnet, view, &overrides);
+    let (address, boot_port) = giver(state, request, subnet, view, &overrides, in_medium.as_ref());
     firmware::boot(request, address, boot_port, &overrides, proxy)
+}
+
+/// The shim or GRUB of a medium, if the client is to load that.
+fn signed_loader(
+    state: &State,
+    request: &Request,
+    view: &PeerView<'_>,
+    is_chosen: bool,
+) -> Option<SignedLoader> {
+    let platform = firmware::platform_of(request).filter(|it| it.is_uefi64())?;
+    let is_missing = |name| (view.lacks)(name) && state.artifact(name).is_none();
+    let usual = match is_chosen {
+        true => UsualLoader::Chosen,
+        false if names(standard(platform).name).all(is_missing) => UsualLoader::Missing,
+        false => UsualLoader::Ipxe,
+    };
+    state.signed_loader(request.client.mac?, platform.arch(), usual)
 }
 
 /// Where a client fetches its loader: from this node, if it has the file. Otherwise from another
@@ -64,6 +84,7 @@ fn giver(
     subnet: &Subnet,
     view: &PeerView<'_>,
     overrides: &Overrides,
+    in_medium: Option<&Sha256>,
 ) -> (Ipv4Addr, u16) {
     let own = (view.address, view.boot_port);
     let loads = overrides.file.is_none() && request.firmware != Some(Firmware::Ipxe);
@@ -72,7 +93,7 @@ fn giver(
     };
     let loader = firmware::loader(platform, overrides.loader.as_ref());
     let mut artifacts = names(loader).filter_map(|name| state.artifact(name));
-    let artifact = artifacts.next().map(|artifact| &artifact.sha256);
+    let artifact = in_medium.or_else(|| Some(&artifacts.next()?.sha256));
     let is_file = !loader.contains('/');
     let is_here = match artifact {
         _ if is_file && names(loader).any(|name| !(view.lacks)(name)) => true,

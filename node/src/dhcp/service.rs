@@ -522,6 +522,7 @@ impl Service {
         notices.push(Notice::Exchange(exchange.hash, Progress::Answered));
         metrics::answered(request.kind, reply, commit, exchange.received.elapsed());
         self.note_boot(request, reply, exchange.received);
+        self.note_arch(request);
         if let Some(nak) = reply.nak {
             self.note_refusal(exchange, Refused::Nak(nak));
         }

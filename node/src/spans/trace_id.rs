@@ -160,6 +160,7 @@ mod tests {
             step: step.clone(),
         });
         let timeline = Timeline {
+            arch: None,
             machine: MACHINE,
             facts: facts.collect(),
             under_way: None,

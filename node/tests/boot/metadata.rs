@@ -371,3 +371,16 @@ async fn report_with_the_token_of_a_boot_is_kept_and_ends_nothing() {
     assert_eq!(site.report().await.unwrap(), "up=1");
     assert_eq!(site.get(&path("mbt_1_2", "report")).await.status, 403);
 }
+
+#[tokio::test]
+async fn plain_params_have_no_secrets_if_a_file_is_only_for_https() {
+    let site = site().await;
+    let token = token(&site).await.unwrap();
+    let live = json!({"bootenv": {"name": "live", "kernel": "live/vmlinuz",
+        "files": [{"path": "secret", "template": "secret", "https_only": true}]}});
+    site.apply(&live.to_string()).await;
+    for name in ["params.json", "var/lib/cloud/seed/nocloud/params.json"] {
+        let text = site.get(&path(&token, name)).await.ok_text();
+        assert!(text.contains("rack") && !text.contains("hunter2"), "{text}");
+    }
+}

@@ -102,10 +102,10 @@ async fn every_url_that_was_asked_for_is_given_or_refused() {
                 false => "HTTP/1.1 200 ",
             };
             assert!(answer.starts_with(expected), "{capture}: {text}{answer}");
-            assert!(answer.contains("content-length: "), "{answer}");
+            assert!(answer.contains("Content-Length: "), "{answer}");
             if text.contains("UefiHttpBoot") {
                 assert!(
-                    answer.contains("content-type: application/efi\r\n"),
+                    answer.contains("Content-Type: application/efi\r\n"),
                     "{answer}"
                 );
                 let (_, body) = answer.split_once("\r\n\r\n").unwrap();

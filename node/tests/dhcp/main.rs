@@ -17,4 +17,5 @@ mod reconcile;
 mod replay;
 mod reply;
 mod service;
+mod signed;
 mod takeover;

@@ -14,7 +14,7 @@ use muster_node::dhcp::{self, Interfaces};
 use muster_node::spans::Spans;
 use muster_raft::Cluster;
 use muster_storage::command::PutMode;
-use muster_storage::model::{LeaseState, Object};
+use muster_storage::model::{Arch, LeaseState, Object};
 use muster_storage::{Actor, Command, Proposal, RequestId, State};
 use nix::sched::{CloneFlags, unshare};
 use socket2::{Domain, Protocol, Socket, Type};
@@ -72,6 +72,15 @@ fn with_service(
     client: impl FnOnce(&dyn Fn()),
     until: impl Fn(&State) -> bool + Send + Sync + 'static,
 ) {
+    with_objects(vec![Object::Subnet(Box::new(subnet()))], client, until);
+}
+
+/// The same for a site with these objects.
+fn with_objects(
+    objects: Vec<Object>,
+    client: impl FnOnce(&dyn Fn()),
+    until: impl Fn(&State) -> bool + Send + Sync + 'static,
+) {
     unshare(CloneFlags::CLONE_NEWNET).expect("root, to make a network namespace");
     run("ip link set lo up");
     let client_thread = nix::unistd::gettid();
@@ -87,14 +96,10 @@ fn with_service(
             .unwrap();
         runtime.block_on(async move {
             let cluster = solo().await;
-            propose(
-                &cluster,
-                Command::Put {
-                    object: Object::Subnet(Box::new(subnet())),
-                    mode: PutMode::Apply,
-                },
-            )
-            .await;
+            for object in objects {
+                let mode = PutMode::Apply;
+                propose(&cluster, Command::Put { object, mode }).await;
+            }
             let stop = CancellationToken::new();
             let options = dhcp::Options {
                 interfaces: Interfaces::All,
@@ -306,5 +311,25 @@ fn an_interface_that_comes_back_is_served_again() {
             assert_eq!(first.address(16), again.address(16));
         },
         |_| true,
+    );
+}
+
+#[test]
+fn the_architecture_of_a_machine_is_stored_even_without_a_lease() {
+    let objects = serde_json::json!([
+        {"subnet": {"name": "lab", "cidr": "10.77.0.0/24", "mode": "proxy"}},
+        {"machine": {"name": "m1", "macs": ["52:54:00:00:00:50"]}},
+    ]);
+    with_objects(
+        serde_json::from_value(objects).unwrap(),
+        |_| {
+            let socket = client_socket(Ipv4Addr::UNSPECIFIED, 68);
+            ask(
+                &socket,
+                &Packet::discover(MAC).broadcast_flag().pxe(11),
+                Ipv4Addr::BROADCAST,
+            );
+        },
+        |state| state.arch_of(state.machine("m1")) == Some(Arch::Arm64),
     );
 }

@@ -5,6 +5,7 @@
 //! The old key signs for the new one, so all peers accept the new key at once, even before they
 //! have applied the member record with it. See ADR 10.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -80,6 +81,8 @@ pub struct Credentials {
     files: Option<Files>,
     ca_pem: String,
     own: Mutex<Credential>,
+    /// The other addresses of this node when its certificate was last renewed.
+    certified: Mutex<Vec<Ipv4Addr>>,
     /// What new connections show.
     holder: Arc<CertificateHolder>,
     key_hash: watch::Sender<Sha256>,
@@ -105,6 +108,7 @@ impl Credentials {
             holder,
             key_hash: watch::Sender::new(own.key.hash()),
             own: Mutex::new(own),
+            certified: Mutex::default(),
         }))
     }
 
@@ -138,7 +142,8 @@ impl Credentials {
         self.key_hash.subscribe()
     }
 
-    /// Makes a new certificate well before the present one ends. Runs as long as the node.
+    /// Makes a new certificate well before the present one ends, and when the addresses of the node have changed.
+    /// Runs as long as the node.
     pub async fn keep_valid(self: Arc<Self>) {
         loop {
             let now = self.node.memory.now();
@@ -151,7 +156,9 @@ impl Credentials {
 
     async fn renew_if_due(&self, now: Timestamp) -> Result<(), Error> {
         let mut own = self.own.lock().await;
-        if !is_due(own.certificate.until, now) {
+        let mut certified = self.certified.lock().await;
+        let others = self.other_addresses();
+        if !is_due(own.certificate.until, now) && *certified == others {
             return Ok(());
         }
         // A node without the state cannot make a certificate, and keeps the one that it got when it joined.
@@ -164,13 +171,26 @@ impl Credentials {
         tracing::info!(until = ?certificate.until.map(|until| until.to_string()), "renewed the certificate");
         note_end(certificate.until);
         own.certificate = certificate;
+        *certified = others;
         self.holder.renew(&own)
+    }
+
+    /// Where machines in other networks reach this node. They check its certificate when they fetch secrets.
+    fn other_addresses(&self) -> Vec<Ipv4Addr> {
+        let node = &self.node;
+        node.memory.read(|state| {
+            let all = state.member(node.id).into_iter().flat_map(|own| &own.identifiers);
+            all.copied().filter(|it| *it != node.options.advertise).collect()
+        })
     }
 
     /// A certificate for a key of this node; absent before this node has the state.
     fn certify(&self, key: &NodeKey, now: Timestamp) -> Result<Option<Certificate>, Error> {
         let node = &self.node;
-        let names = node.options.names(node.cluster_id, node.id.0);
+        let names = Names {
+            others: &self.other_addresses(),
+            ..node.options.names(node.cluster_id, node.id.0)
+        };
         self.secrets.certify(&names, key, now)
     }
 

@@ -103,6 +103,7 @@ impl Membership {
             node: id.0,
             name: &member.name,
             address: member.address,
+            others: &[],
         };
         let certificate = authority.sign_request(&names, &csr, node.memory.now())?;
         Ok(proto::JoinReply {

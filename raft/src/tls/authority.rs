@@ -88,6 +88,8 @@ pub struct Names<'a> {
     pub name: &'a str,
     /// What peers and machines reach.
     pub address: IpAddr,
+    /// Its addresses in other networks, where machines reach it too.
+    pub others: &'a [Ipv4Addr],
 }
 
 /// The name by which peers check that they reached this very node.
@@ -237,6 +239,7 @@ fn node_params(names: &Names<'_>, until: Timestamp) -> Result<CertificateParams,
         IpAddr::V6(Ipv6Addr::LOCALHOST),
         names.address,
     ];
+    addresses.extend(names.others.iter().copied().map(IpAddr::V4));
     addresses.dedup();
     params
         .subject_alt_names

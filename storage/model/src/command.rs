@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::{
-    Alert, AppliedBootenv, AppliedFields, Attempt, JoinToken, Lock, Mac, Member, NodeId, Object,
+    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, JoinToken, Lock, Mac, Member, NodeId, Object,
     ObjectKind, Octets, Revision, SealedKey, Seen, SetName, Sha256, Timestamp, Token, Verdict,
 };
 
@@ -345,6 +345,13 @@ pub enum Command {
         machine: Uuid,
         /// The leader.
         node: NodeId,
+    },
+    /// Stores the architecture that the firmware or loader of a machine says. Since schema 3.
+    SawArch {
+        /// The machine. If it does not exist, nothing is stored.
+        machine: Uuid,
+        /// Its architecture.
+        arch: Arch,
     },
 }
 

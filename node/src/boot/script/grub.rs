@@ -1,18 +1,25 @@
 //! The same scripts for GRUB 2.
 //!
-//! GRUB fetches files by TFTP, from the server in their name, `(tftp,10.77.0.11)/path`. Releases
-//! before 2.12 can use HTTP only on port 80. A failed command does not end a script, so every path
+//! GRUB fetches files by TFTP, from the server in their name, `(tftp,10.77.0.11)/path`. For a medium it
+//! tries HTTP first, which is faster; a GRUB that has no HTTP fails at once.
+//!
+//! A failed command does not end a script, so every path
 //! through a script ends in `boot`, or in a loop that reads the script again from all nodes. A
 //! script that was read by that loop does not start another loop.
 
 use std::fmt::Write as _;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
-use muster_api::kernel::Line;
+use muster_api::kernel::{Line, pinned};
 use muster_api::template::NodeView;
 use muster_storage::model::LocalBoot;
 
-use super::{File, Heading, Language, RETRY_SECS, Task, about, named, names, plain, waiting};
+use super::{
+    Build, FOR, File, Heading, Language, RETRY_SECS, Task, about, named, names, plain, waiting,
+};
+
+/// What GRUB replaces with the name of its build.
+const BUILD: &str = "${grub_cpu}-${grub_platform}";
 
 /// Where operating systems put their loader on the EFI system partition of a disk, with the name of the
 /// processor in it. The fall-back name (UEFI 2.10 §3.5.1.1) comes last.
@@ -39,6 +46,7 @@ pub(super) fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String
         Task::Local(how) => local(&mut script, heading, *how),
         Task::Hold { lines, wait_secs } => {
             say(&mut script, heading, lines);
+            line(&mut script, "set muster_held=yes");
             again(&mut script, heading, nodes, *wait_secs);
         }
         Task::Readdress { lines } => {
@@ -51,15 +59,22 @@ pub(super) fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String
             initrds,
             args,
         } => {
+            let mut body = String::new();
+            let machine = named(heading);
+            let ways: &[Way] = match heading.fitting {
+                Some(_) => &[by_http, by_tftp],
+                None => &[by_tftp],
+            };
+            echo(&mut body, &format!("{machine} boots {}", kernel.path));
+            boot(&mut body, (nodes, ways), kernel, initrds, args);
             echo(
-                &mut script,
-                &format!("{} boots {}", named(heading), kernel.path),
+                &mut body,
+                &format!("{machine} could not boot {}", kernel.path),
             );
-            boot(&mut script, nodes, kernel, initrds, args);
-            echo(
-                &mut script,
-                &format!("{} could not boot {}", named(heading), kernel.path),
-            );
+            match heading.fitting {
+                Some(builds) => only_for(&mut script, heading, nodes, builds, &body),
+                None => script.push_str(&body),
+            }
             again(&mut script, heading, nodes, RETRY_SECS);
         }
     }
@@ -96,20 +111,73 @@ fn on(node: &NodeView, path: &str) -> String {
     format!("(tftp,{server})/{path}")
 }
 
-fn artifact(node: &NodeView, file: &File) -> String {
+/// Runs `body` in these builds, and makes all others read a script of their own.
+fn only_for(
+    script: &mut String,
+    heading: &Heading,
+    nodes: &[NodeView],
+    builds: &[Build],
+    body: &str,
+) {
+    // A machine that has waited may run the shim of another distribution, which would refuse the kernel.
+    line(
+        script,
+        "if [ \"$muster_held\" = yes -a \"$shim_lock\" = y ]; then",
+    );
+    line(
+        script,
+        "  echo 'muster: the machine restarts to load the shim of its medium'",
+    );
+    line(script, "  reboot");
+    line(script, "fi");
+    let names = builds.iter().flat_map(|it| it.names(Language::Grub));
+    let tests: Vec<String> = names.map(|name| format!("\"{BUILD}\" = {name}")).collect();
+    let _ = writeln!(script, "if [ {} ]; then", tests.join(" -o "));
+    for text in body.lines() {
+        let _ = writeln!(script, "    {text}");
+    }
+    line(script, "else");
+    read_again(script, heading, nodes, true);
+    line(script, "fi");
+}
+
+/// Gives the name by which GRUB fetches a file from a node.
+type Way = fn(&NodeView, &File) -> String;
+
+fn by_http(node: &NodeView, file: &File) -> String {
+    let server = SocketAddr::new(node.address, node.boot_port);
+    quoted(&format!(
+        "(http,{server})/{}",
+        pinned(&file.path, &file.sha256)
+    ))
+}
+
+fn by_tftp(node: &NodeView, file: &File) -> String {
     quoted(&names(Language::Grub, node, std::slice::from_ref(file)).concat())
 }
 
 /// The kernel from the first node that sends it, then the initrds. Once a kernel is loaded, the
 /// script does not try another one: that would get no arguments (`linux` of 2.06 frees those of the
 /// first too late).
-fn boot(script: &mut String, nodes: &[NodeView], kernel: &File, initrds: &[File], args: &[Line]) {
+fn boot(
+    script: &mut String,
+    (nodes, ways): (&[NodeView], &[Way]),
+    kernel: &File,
+    initrds: &[File],
+    args: &[Line],
+) {
     let mut condition = "if";
-    for (position, node) in kernel.givers(nodes) {
+    let givers = |way| {
+        kernel
+            .givers(nodes)
+            .into_iter()
+            .map(move |giver| (way, giver))
+    };
+    for (way, (position, node)) in ways.iter().flat_map(givers) {
         let Some(args) = args.get(position) else {
             continue;
         };
-        let mut words = vec!["linux".to_owned(), artifact(node, kernel)];
+        let mut words = vec!["linux".to_owned(), way(node, kernel)];
         // GRUB itself puts quotes around words with a space, and would escape quotes that are there.
         let args = args.words_without_initrds();
         words.extend(args.map(|word| quoted(word.trim_matches('"'))));
@@ -125,8 +193,9 @@ fn boot(script: &mut String, nodes: &[NodeView], kernel: &File, initrds: &[File]
     if initrds.is_empty() {
         line(script, "  boot");
     } else {
-        for position in 0..nodes.len() {
-            let giver = |file: &File| Some(artifact(file.giver(nodes, position)?, file));
+        let turns = |way| (0..nodes.len()).map(move |position| (way, position));
+        for (way, position) in ways.iter().flat_map(turns) {
+            let giver = |file: &File| Some(way(file.giver(nodes, position)?, file));
             let initrds: Vec<String> = initrds.iter().filter_map(giver).collect();
             let _ = writeln!(script, "  if initrd {}; then", initrds.join(" "));
             line(script, "    boot");
@@ -175,22 +244,31 @@ fn local(script: &mut String, heading: &Heading, how: LocalBoot) {
 
 /// Waits, then reads the script again from the first node that sends it.
 fn again(script: &mut String, heading: &Heading, nodes: &[NodeView], wait_secs: u32) {
-    let name = match heading.mac {
-        Some(mac) => format!("grub/grub.cfg-01-{}", mac.to_string().replace(':', "-")),
-        // GRUB writes it with colons.
-        None => "grub/grub.cfg-01-$net_default_mac".to_owned(),
-    };
     let _ = writeln!(script, "set muster_wait={wait_secs}");
     line(script, "if [ \"$muster_loop\" != yes ]; then");
     line(script, "  set muster_loop=yes");
     line(script, "  while true; do");
     line(script, "    sleep $muster_wait");
+    read_again(script, heading, nodes, heading.names_build());
+    line(script, "  done");
+    line(script, "fi");
+}
+
+/// Runs the script of the first node that sends one.
+fn read_again(script: &mut String, heading: &Heading, nodes: &[NodeView], names_build: bool) {
+    let mac = match heading.mac {
+        Some(mac) => mac.to_string().replace(':', "-"),
+        // GRUB writes it with colons.
+        None => "$net_default_mac".to_owned(),
+    };
+    let name = match names_build {
+        true => format!("{FOR}{BUILD}/grub.cfg-01-{mac}"),
+        false => format!("grub/grub.cfg-01-{mac}"),
+    };
     line(script, "    set muster_read=no");
     for node in nodes {
         line(script, "    if [ \"$muster_read\" = no ]; then");
         let _ = writeln!(script, "      source \"{}\"", on(node, &name));
         line(script, "    fi");
     }
-    line(script, "  done");
-    line(script, "fi");
 }

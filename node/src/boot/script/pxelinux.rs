@@ -6,7 +6,7 @@
 
 use std::fmt::Write as _;
 
-use muster_api::kernel::{Line, PXELINUX_NAME_MAX};
+use muster_api::kernel::{KEPT_AFTER, Line, PXELINUX_NAME_MAX};
 use muster_api::template::NodeView;
 use muster_storage::model::LocalBoot;
 
@@ -134,11 +134,19 @@ fn entry(nodes: &[NodeView], kernel: &File, initrds: &[File], args: Option<&Line
     };
     let mut entry = format!("KERNEL {}\n", name(kernel));
     let initrds: Vec<String> = initrds.iter().map(name).collect();
-    if !initrds.is_empty() {
-        let _ = writeln!(entry, "INITRD {}", initrds.join(","));
+    let initrds = initrds.join(",");
+    let word = format!("initrd={initrds}");
+    let mut words: Vec<&str> = args
+        .into_iter()
+        .flat_map(Line::words_without_initrds)
+        .collect();
+    match words.iter().position(|word| *word == KEPT_AFTER) {
+        _ if initrds.is_empty() => {}
+        // INITRD would add this word at the end.
+        Some(end) => words.insert(end, &word),
+        None => line(&mut entry, &format!("INITRD {initrds}")),
     }
-    let args = args.map(|args| args.words_without_initrds().collect::<Vec<_>>().join(" "));
-    let args = args.unwrap_or_default();
+    let args = words.join(" ");
     if !args.is_empty() {
         let _ = writeln!(entry, "APPEND {args}");
     }

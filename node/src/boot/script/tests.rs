@@ -24,6 +24,7 @@ fn heading(machine: Option<&str>) -> Heading {
         confirmed: true,
         directory: "bios/".to_owned(),
         chained_ipxe: Vec::new(),
+        fitting: None,
     }
 }
 

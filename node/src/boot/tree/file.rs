@@ -1,16 +1,19 @@
 //! What is below `/machines/UUID/`: the rendered files of the machine's bootenv, and data about the
-//! machine. Files with secrets need the machine's token.
+//! machine. Files with secrets need the machine's token. By HTTPS every file needs it, and an address of the machine.
 
 use muster_api::machine_token;
 use muster_api::template::{self, Job, NodeView, RenderContext};
 use muster_raft::Keyring;
 use muster_storage::State;
-use muster_storage::model::Machine;
+use muster_storage::model::{Machine, RenderedFile};
+use muster_storage::state::Kept;
+use serde_json::{Map, Value};
 use uuid::Uuid;
 
-use super::{CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, text_content};
+use super::{CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, text_content};
 use crate::boot::metadata;
 use crate::boot::provenance::Provenance;
+use crate::spans::Protocol;
 
 /// What there is at a path.
 enum Found {
@@ -18,6 +21,8 @@ enum Found {
     File { open: Job, whole: Job },
     /// What every machine is told.
     Told(String),
+    /// Something that this client does not get, whatever its token.
+    Refused(Problem),
 }
 
 impl Tree {
@@ -29,11 +34,14 @@ impl Tree {
         token: Option<&str>,
         client: Requester,
     ) -> Result<Content, Problem> {
+        if client.visit.protocol == Protocol::Https && token.is_none() {
+            return Err(Problem::Private);
+        }
         let confirmed = self.confirm(CONFIRM).await;
         let keyring = self.cluster.keyring().map_err(|_| Problem::Interrupted)?;
         let is_good = |token| machine_token::is_good(&self.cluster, machine, token);
         let (node, nodes) = template::nodes_for(&self.cluster, Some(client.address));
-        let found_now = || self.found(machine, path, token, &keyring, (&node, &nodes));
+        let found_now = || self.found(machine, path, (client, token), &keyring, (&node, &nodes));
         let mut found = found_now();
         // This node may not know yet what others know.
         if !confirmed && (found.is_none() || !token.is_none_or(is_good)) {
@@ -53,6 +61,7 @@ impl Tree {
         }
         let private = token.is_some();
         let text = match found {
+            Found::Refused(problem) => return Err(problem),
             Found::Told(_) if !private => return Err(Problem::Private),
             _ if !private && metadata::NAMES.contains(&path) => return Err(Problem::Private),
             Found::Told(text) => text,
@@ -69,20 +78,32 @@ impl Tree {
         &self,
         uuid: Uuid,
         path: &str,
-        token: Option<&str>,
+        (client, token): (Requester, Option<&str>),
         keyring: &Keyring,
         (node, nodes): (&NodeView, &[NodeView]),
     ) -> Option<(Found, Provenance)> {
         self.cluster.read(|state| {
             let machine = state.machine_with_uuid(uuid)?;
-            let Some((bootenv, template)) = file_of(state, machine, path) else {
-                let params = template::params(state, machine, keyring);
+            let is_https = client.visit.protocol == Protocol::Https;
+            let refused = |problem| Some((Found::Refused(problem), Provenance::default()));
+            if is_https && !addressee::is_of(state, machine, client.address) {
+                return refused(Problem::Stranger(client.address));
+            }
+            let Some((bootenv, file)) = file_of(state, machine, path) else {
+                let mut params = template::params(state, machine, keyring);
+                if !is_https && path.ends_with(metadata::PARAMS) {
+                    withhold_secrets(state, machine, &mut params);
+                }
                 let text = metadata::text(state, machine, &params, path)?;
                 return Some((
                     Found::Told(text),
                     Provenance::of(state, Some(machine), None, []),
                 ));
             };
+            if file.https_only && !is_https {
+                return refused(Problem::HttpsOnly);
+            }
+            let template = file.template.as_str();
             let job = |token| {
                 let context = RenderContext {
                     machine: Some(machine),
@@ -102,6 +123,19 @@ impl Tree {
             let provenance = Provenance::of(state, Some(machine), Some(bootenv), [template]);
             Some((found, provenance))
         })
+    }
+}
+
+/// Removes the secrets if the machine's bootenv sends some only by HTTPS. Otherwise its token, which travels in clear
+/// text, would be enough to read them.
+fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
+    let bootenv = state.bootenv(&machine.bootenv);
+    if bootenv.is_some_and(|it| it.files.iter().any(|file| file.https_only)) {
+        for (name, found) in state.params(Some(machine)) {
+            if matches!(found.value, Kept::Sealed(_)) || state.is_secure(name) {
+                params.remove(name);
+            }
+        }
     }
 }
 
@@ -126,9 +160,13 @@ async fn for_everybody(open: Job, whole: Job) -> Result<String, Problem> {
     }
 }
 
-/// The bootenv that a machine boots, if it has a file at this path, and the file's template.
-fn file_of<'a>(state: &'a State, machine: &Machine, path: &str) -> Option<(&'a str, &'a str)> {
+/// The bootenv that a machine boots, if it has a file at this path, and this file.
+fn file_of<'a>(
+    state: &'a State,
+    machine: &Machine,
+    path: &str,
+) -> Option<(&'a str, &'a RenderedFile)> {
     let bootenv = state.bootenv(&machine.bootenv)?;
     let file = bootenv.files.iter().find(|file| file.path == path)?;
-    Some((&bootenv.name, &file.template))
+    Some((&bootenv.name, file))
 }

@@ -12,7 +12,8 @@ use muster_storage::state::{BootClient, BootTarget};
 
 use super::super::loaders;
 use super::super::names::{self, Config, Who};
-use super::{CONFIRM, Content, Problem, Requester, Source, Tree, UNKNOWN, leased_to, text_content};
+use super::plan::UNKNOWN;
+use super::{CONFIRM, Content, Problem, Requester, Source, Tree, leased_to, text_content};
 use crate::boot::script::{self, ChainedIpxe, Heading, Language, Places, Task};
 use crate::spans::Protocol;
 
@@ -65,6 +66,7 @@ impl Tree {
                 confirmed: false,
                 directory: String::new(),
                 chained_ipxe: Vec::new(),
+                fitting: None,
             }
         });
         script::order(&mut nodes, heading.mac);
@@ -86,7 +88,9 @@ impl Tree {
             Who::Uuid(uuid) => self.cluster.read(|state| {
                 let machine = |uuid| state.machine_with_uuid(uuid);
                 let machine = machine(uuid).or_else(|| machine(names::swapped(uuid)));
-                machine.and_then(|machine| machine.macs.first().copied())
+                let cards = &machine?.macs;
+                let asking = leased_to(state, client.address).filter(|mac| cards.contains(mac));
+                asking.or(cards.first().copied())
             }),
             Who::Address(address) => self.cluster.read(|state| leased_to(state, address.into())),
         };
@@ -106,6 +110,17 @@ impl Tree {
     pub(super) async fn loader(&self, name: &str, client: Requester) -> Result<Content, Problem> {
         if let Some(machine) = self.refuses_loaders(client).await {
             return Err(Problem::NotFound(format!("{machine} boots its local disk")));
+        }
+        let signed = self.cluster.read(|state| {
+            let (medium, path) = state.signed_file(name)?;
+            Some((medium.name.clone(), path.to_owned()))
+        });
+        if let Some((medium, path)) = signed {
+            let content = self.medium(&medium, &path, None).await?;
+            return Ok(Content {
+                media: EFI,
+                ..content
+            });
         }
         let mut problem = Problem::NotFound(format!("there is no loader `{name}`"));
         let mut content = None;

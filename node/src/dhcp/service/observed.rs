@@ -1,15 +1,38 @@
-//! Relays and foreign DHCP servers that this node has observed, for `muster doctor`.
+//! What this node has observed: the architectures of machines, and for `muster doctor` relays and foreign DHCP servers.
 
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use std::time::Instant;
 
 use muster_storage::state::State;
 
 use super::{Exchange, Service};
+use crate::boot::arch;
+use crate::dhcp::firmware;
 use crate::dhcp::foreign::Intruder;
 use crate::dhcp::relays::Seen;
+use crate::dhcp::request::Request;
 
 impl Service {
+    /// Stores the architecture that the firmware of a machine says (RFC 4578 §2.1), if it is new. No reply waits for
+    /// that: a loader whose script was made too early asks for another one.
+    pub(super) fn note_arch(&self, request: &Request) {
+        let platform = request.architecture.and(firmware::platform_of(request));
+        let Some((platform, mac)) = platform.zip(request.client.mac) else {
+            return;
+        };
+        let news = |state: &State| state.arch_news(state.machine_with_mac(mac)?, platform.arch());
+        if let Some(news) = self.cluster.read(news)
+            && let Ok(place) = Arc::clone(&self.waiting).try_acquire_owned()
+        {
+            let cluster = self.cluster.clone();
+            tokio::spawn(async move {
+                arch::store(&cluster, news).await;
+                drop(place);
+            });
+        }
+    }
+
     /// Remembers the relays by which packets came.
     pub(super) fn note_relays(&self, state: &State, exchanges: &[Exchange]) {
         let relayed = || exchanges.iter().filter(|it| it.request.relayed());

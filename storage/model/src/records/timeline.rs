@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{InstallPhase, NodeId, Revision, Timestamp};
+use crate::{Arch, InstallPhase, NodeId, Revision, Timestamp};
 
 /// How many facts are kept for one machine.
 pub const FACTS_MAX: usize = 64;
@@ -21,6 +21,9 @@ pub struct Timeline {
     /// The boot that is running now, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub under_way: Option<UnderWay>,
+    /// The architecture that its firmware or loader said last. Since schema 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub arch: Option<Arch>,
 }
 
 /// A boot that has not finished: its kernel was not sent yet, or its install has not ended.

@@ -178,6 +178,7 @@ impl State {
                 remove,
             } => self.label_machine(context, *machine, set, remove),
             Command::Saw { node, seen } => self.saw(context, *node, seen),
+            Command::SawArch { machine, arch } => Ok(self.saw_arch(*machine, *arch)),
             Command::BootStalled { machine, node } => self.boot_stalled(context, *machine, *node),
         }
     }

@@ -270,10 +270,11 @@ impl State {
     }
 }
 
-fn empty(machine: Uuid) -> Timeline {
+pub(super) fn empty(machine: Uuid) -> Timeline {
     Timeline {
         machine,
         facts: Vec::new(),
+        arch: None,
         under_way: None,
     }
 }

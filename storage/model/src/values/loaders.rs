@@ -6,6 +6,8 @@ use std::fmt;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
+use super::Arch;
+
 /// What loads the first file: a kind of firmware with its processor and protocol, or the iPXE in a ROM.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
@@ -45,6 +47,22 @@ impl Platform {
         !matches!(
             self,
             Self::Bios | Self::UefiX64 | Self::UefiIa32 | Self::UefiArm64
+        )
+    }
+
+    /// The architecture of the systems that it boots.
+    pub fn arch(self) -> Arch {
+        match self {
+            Self::UefiArm64 | Self::HttpArm64 | Self::IpxeArm64 => Arch::Arm64,
+            _ => Arch::X86_64,
+        }
+    }
+
+    /// Whether it is 64-bit UEFI firmware, which can start the shim and GRUB of a medium.
+    pub fn is_uefi64(self) -> bool {
+        matches!(
+            self,
+            Self::UefiX64 | Self::HttpX64 | Self::UefiArm64 | Self::HttpArm64
         )
     }
 

@@ -239,6 +239,12 @@ const BOOT_PLAN: Record = Record {
         ("locked", Optional(&Of(&LOCK)), "Its lock"),
         ("loaders", Map(&Map(&Any)), "For each platform, the `loader` and the object `by` which it is set"),
         ("local_boot", Text("auto"), "How it continues to its own disk"),
+        ("architecture", Word(&["x86_64", "arm64"]), "Its processor architecture"),
+        ("architecture_reason", Text("its firmware said so"), "How this is known"),
+        ("secure_boot", Flag, "Whether its param `secure-boot` is true"),
+        ("uefi_loader", Text("signed/debian-12/shimx64.efi"), "What it loads first if it boots by UEFI and PXE"),
+        ("uefi_loader_reason", Text("the default"), "Why it loads this"),
+        ("medium", Optional(&Text("debian-12")), "The medium that it boots"),
         ("bootenv", Optional(&Text("debian")), "The bootenv"),
         ("kernel", Optional(&OrNull(&Of(&BOOT_FILE))), "The kernel"),
         ("initrds", Optional(&List(&Of(&BOOT_FILE))), "The initrds"),
@@ -253,11 +259,11 @@ const BOOT_PLAN: Record = Record {
 #[rustfmt::skip]
 const BOOT_FILE: Record = Record {
     name: "BootFile",
-    about: "An artifact that a machine loads.",
+    about: "An artifact, or a file of a medium, that a machine loads.",
     groups: &[&[
         ("path", Text("debian/vmlinuz"), "Its path"),
         ("sha256", OrNull(&Text("6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c")),
-            "Its SHA-256, or null if it is missing"),
-        ("size", OrNull(&Number(6)), "Its length in bytes, or null if it is missing"),
+            "The SHA-256 of the artifact that has it"),
+        ("size", OrNull(&Number(6)), "Its length in bytes, or null for a file of a medium"),
     ]],
 };

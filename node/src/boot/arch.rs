@@ -1,0 +1,62 @@
+//! Learns the architecture of a machine, and gives a loader only a medium that it can start.
+
+use std::time::Duration;
+
+use muster_raft::Cluster;
+use muster_storage::model::{Machine, Medium};
+use muster_storage::{Actor, Command, Proposal, RequestId, State};
+use tokio::time::timeout;
+use uuid::Uuid;
+
+use super::script::Build;
+
+/// How long a script waits for the write. With an attempt to open after it, this stays below iPXE's four seconds.
+const COMMIT: Duration = Duration::from_secs(1);
+
+/// Writes what [`State::arch_news`] gave, and waits until this node has applied it. If that fails, the machine says
+/// it again with its next request.
+pub async fn store(cluster: &Cluster, command: Command) {
+    let proposal = Proposal {
+        request: RequestId(Uuid::new_v4()),
+        actor: Actor(format!("node:{}", cluster.node_name())),
+        if_match: None,
+        remember: None,
+        command,
+    };
+    let applied = async {
+        match cluster.propose(proposal).await {
+            Ok(outcome) => cluster.applied(outcome.revision).await,
+            Err(error) => tracing::debug!(%error, "cannot store the architecture of a machine"),
+        }
+    };
+    let _ = timeout(COMMIT, applied).await;
+}
+
+/// The medium of a system for a machine, or an unknown one, whose loader may have named its build. The error is for the
+/// screen of the machine.
+pub(super) fn medium<'a>(
+    state: &'a State,
+    system: &str,
+    machine: Option<&Machine>,
+    build: Option<Build>,
+) -> Result<&'a Medium, String> {
+    let Some(build) = build else {
+        return state.medium_for(system, machine);
+    };
+    let Some(arch) = build.arch() else {
+        return Err("media are for x86_64 and arm64, and this machine is neither; give it a bootenv with a kernel of its own".to_owned());
+    };
+    let medium = state.medium_for_arch(system, machine, Some(arch))?;
+    // Its answer files are rendered for the medium that the state gives it.
+    let Some(known) = machine.filter(|_| state.medium_for(system, machine) != Ok(medium)) else {
+        return Ok(medium);
+    };
+    let problem = match state.arch_by_param(machine) {
+        Some(other) => format!("its param `architecture` says {other}"),
+        None => "the cluster has not stored that".to_owned(),
+    };
+    Err(format!(
+        "this machine is {arch}, but {problem}; run `muster params set architecture {arch} --machine {}`",
+        known.name
+    ))
+}

@@ -1,0 +1,67 @@
+//! The files of machines on the TLS port of the API, for secrets. A machine needs its token here, and no user.
+
+use std::net::SocketAddr;
+
+use axum::Router;
+use axum::extract::{ConnectInfo, Request, State};
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::get;
+
+use super::http::{bearer, refusal, refused};
+use super::{Requester, Source, Target, Tree, metrics};
+use crate::spans::{Protocol, Visit};
+
+/// The routes that a node serves beside its API.
+pub fn router(tree: Tree) -> Router {
+    Router::new()
+        .route("/machines/{uuid}/{*path}", get(answer))
+        .with_state(tree)
+}
+
+async fn answer(State(tree): State<Tree>, request: Request) -> Response {
+    let (head, _) = request.into_parts();
+    let target = Target::parse(head.uri.path(), head.uri.query());
+    let target = target.map(|target| target.with_token(bearer(&head.headers)));
+    let peer = head.extensions.get::<ConnectInfo<SocketAddr>>();
+    let (Some(target @ Target::File { .. }), Some(peer)) = (target, peer) else {
+        return nothing();
+    };
+    let client = Requester {
+        address: peer.ip().to_canonical(),
+        uefi_http: false,
+        visit: Visit::now(Protocol::Https),
+    };
+    let response = file(&tree, &target, client).await;
+    metrics::answered(
+        target.kind(),
+        response.status().as_u16(),
+        client.visit.began.elapsed(),
+    );
+    response
+}
+
+async fn file(tree: &Tree, target: &Target, client: Requester) -> Response {
+    let content = match tree.find(target, client).await {
+        Ok(content) => content,
+        Err(problem) => return refused(&problem),
+    };
+    let Source::Text(text) = content.source else {
+        return nothing();
+    };
+    if let Some(fact) = content.fact {
+        fact.sent();
+    }
+    let headers = [
+        (header::CONTENT_TYPE, content.media),
+        (header::CACHE_CONTROL, "no-store"),
+    ];
+    (headers, text).into_response()
+}
+
+fn nothing() -> Response {
+    refusal(
+        StatusCode::NOT_FOUND,
+        "a machine can read only its files here: /machines/UUID/t/TOKEN/PATH",
+    )
+}

@@ -1,0 +1,328 @@
+//! Decides what the script of a machine tells its loader to do.
+
+use muster_api::kernel::{Line, loaded};
+use muster_api::machine_token;
+use muster_api::template::trial::{self, Case, Overlay};
+use muster_api::template::{self, Job, NodeView, RenderContext};
+use muster_raft::{Keyring, Placement};
+use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, Step};
+use muster_storage::state::{BootClient, BootTarget};
+use muster_storage::{Revision, State, Timestamp};
+
+use super::loader::chained_ipxe;
+use super::{
+    CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, leased_to, text_content,
+};
+use crate::boot::provenance::Provenance;
+use crate::boot::script::{self, Build, File, Heading, Language, Places, Task};
+use crate::boot::{arch, fence};
+
+/// How often a node starts again if what a machine is to do changes while the node finds out.
+const ROUNDS: usize = 4;
+
+/// Takes the place of the rule when the client does not send its MAC, and no lease has its address.
+pub(super) const UNKNOWN: &str = "the MAC of this client is not known yet";
+
+impl Tree {
+    pub(super) async fn script(
+        &self,
+        language: Language,
+        directory: &str,
+        mac: Option<Mac>,
+        client: Requester,
+    ) -> Content {
+        let identify = |state: &State| {
+            let mac = mac.or_else(|| leased_to(state, client.address));
+            let known = mac.is_some_and(|mac| state.machine_with_mac(mac).is_some());
+            (mac, known)
+        };
+        let (_, known) = self.cluster.read(identify);
+        let confirmed = self.confirm(if known { CONFIRM } else { CATCH_UP }).await;
+        let (mac, known) = self.cluster.read(identify);
+        let build = Build::of(language, directory);
+        let news = |state: &State| {
+            let machine = state.machine_with_mac(mac?)?;
+            let news = state.arch_news(machine, build?.arch()?)?;
+            (confirmed && addressee::is_of(state, machine, client.address)).then_some(news)
+        };
+        if let Some(news) = build.and_then(|_| self.cluster.read(news)) {
+            arch::store(&self.cluster, news).await;
+        }
+        let (node, mut nodes) = template::nodes_for(&self.cluster, Some(client.address));
+        let placement = self.cluster.placement();
+        script::order(&mut nodes, mac);
+        let mut heading = Heading {
+            machine: None,
+            mac,
+            address: client.address,
+            node: node.name,
+            rule: UNKNOWN.to_owned(),
+            provenance: None,
+            revision: self.cluster.read(State::revision),
+            confirmed,
+            directory: directory.to_owned(),
+            fitting: None,
+            chained_ipxe: self
+                .cluster
+                .read(|state| chained_ipxe(state, &placement, mac, client.address)),
+        };
+        let task = match mac {
+            Some(mac) if known || confirmed => {
+                let of = (mac, build, &placement);
+                self.task_of(of, client, &mut nodes, &mut heading).await
+            }
+            None if confirmed => Task::Identify,
+            // Others may know the client: this node is asked last.
+            mac => {
+                if nodes.len() > 1 {
+                    nodes.rotate_left(1);
+                }
+                match mac {
+                    None => Task::Identify,
+                    Some(_) => Task::Hold {
+                        lines: vec![
+                            "this node cannot reach a quorum, and does not know this MAC"
+                                .to_owned(),
+                        ],
+                        wait_secs: script::RETRY_SECS,
+                    },
+                }
+            }
+        };
+        text_content(script::render(language, &heading, &task, &nodes))
+    }
+
+    /// What the machine with this MAC is to do now. It gets what can destroy its data only if a
+    /// quorum has committed that an attempt is open.
+    async fn task_of(
+        &self,
+        (mac, build, placement): (Mac, Option<Build>, &Placement),
+        client: Requester,
+        nodes: &mut [NodeView],
+        heading: &mut Heading,
+    ) -> Task {
+        let mut attempt = None;
+        let keyring = self.cluster.keyring().ok();
+        let keyring = keyring.as_ref();
+        let now = self.cluster.now();
+        for _ in 0..ROUNDS {
+            let planned = self.cluster.read(|state| {
+                let at = (now, placement);
+                let work = plan(at, state, (mac, build), nodes, attempt, keyring, heading);
+                // If the client's address is leased to another machine, this step was not this
+                // machine's.
+                let holder = leased_to(state, client.address);
+                let is_its = |it: &&Machine| holder.is_none_or(|holder| it.macs.contains(&holder));
+                let machine = state.machine_with_mac(mac).filter(is_its);
+                (work, machine.map(|machine| machine.uuid))
+            });
+            match planned {
+                (Err(Unopened(install)), _) => match fence::open(&self.cluster, &install).await {
+                    Ok(opened) => attempt = opened,
+                    Err(error) => {
+                        nodes.rotate_left(1.min(nodes.len()));
+                        return Task::Hold {
+                            lines: vec![format!(
+                                "the install cannot start without a quorum: {error}"
+                            )],
+                            wait_secs: script::RETRY_SECS,
+                        };
+                    }
+                },
+                (Ok(work), machine) => {
+                    if let Some(machine) = machine {
+                        self.recorder.asked(client.address, machine);
+                        let step = work.step(heading.revision);
+                        match attempt {
+                            None => self.recorder.note(machine, step, client.visit),
+                            // It is written with the attempt.
+                            Some(_) => self.recorder.tell(machine, step, client.visit),
+                        }
+                    }
+                    return self.task(work).await;
+                }
+            }
+        }
+        Task::Hold {
+            lines: vec!["the install order of this machine keeps changing".to_owned()],
+            wait_secs: script::RETRY_SECS,
+        }
+    }
+
+    /// Does the part that does not need the state. If a template is wrong, its machines wait and
+    /// say so.
+    async fn task(&self, work: Work) -> Task {
+        let (kernel, initrds, jobs, case, card) = match work {
+            Work::Ready(task) => return task,
+            Work::Kernel {
+                kernel,
+                initrds,
+                args,
+                case,
+                card,
+                ..
+            } => (kernel, initrds, args, case, card),
+        };
+        let hold = |line: String| Task::Hold {
+            lines: vec![line],
+            wait_secs: script::HOLD_SECS,
+        };
+        let tried = template::on_pool(|| trial::run_with(case.into_iter().collect(), jobs)).await;
+        let (tried, args) = match tried {
+            Ok(tried) => tried,
+            Err(_) => return hold(format!("kernel arguments: {}", Problem::Interrupted)),
+        };
+        if let Some(failure) = tried.failures.first() {
+            return hold(failure.for_machine());
+        }
+        let args: Result<Vec<String>, _> = args.into_iter().collect();
+        let args = match args {
+            Ok(args) => args,
+            Err(problem) => {
+                let problem = Problem::Render(problem);
+                return hold(format!("kernel arguments: {problem}"));
+            }
+        };
+        let line = |text: &String| match card {
+            Some(card) => Ok(Line::read(text)?.booted_from(card)),
+            None => Line::read(text),
+        };
+        match args.iter().map(line).collect() {
+            Ok(args) => Task::Kernel {
+                kernel,
+                initrds,
+                args,
+            },
+            Err(problem) => hold(problem),
+        }
+    }
+}
+
+/// What is to be done, as far as the state says.
+enum Work {
+    Ready(Task),
+    Kernel {
+        /// Its name.
+        bootenv: String,
+        kernel: File,
+        initrds: Vec<File>,
+        /// Renders the arguments, one for each node.
+        args: Vec<Job>,
+        /// What the machine will fetch.
+        case: Option<Case>,
+        /// The card that `BOOTIF` is to name.
+        card: Option<Mac>,
+    },
+}
+
+/// No attempt is open yet. One has to be opened before the machine gets anything.
+struct Unopened(Box<Install>);
+
+impl Work {
+    /// The fact that it is served.
+    fn step(&self, revision: Revision) -> Step {
+        let boots = match self {
+            Self::Ready(Task::Local(_)) => LOCAL.to_owned(),
+            Self::Kernel { bootenv, .. } => bootenv.clone(),
+            Self::Ready(_) => Settings::hold(),
+        };
+        Step::Script {
+            boots,
+            revision,
+            attempt: None,
+        }
+    }
+}
+
+/// What the machine with this MAC is to do, for each of the nodes, `attempt` to install it being
+/// open; completes the heading.
+fn plan(
+    (now, placement): (Timestamp, &Placement),
+    state: &State,
+    (mac, build): (Mac, Option<Build>),
+    nodes: &[NodeView],
+    attempt: Option<Attempt>,
+    keyring: Option<&Keyring>,
+    heading: &mut Heading,
+) -> Result<Work, Unopened> {
+    let plan = state.boot_plan(&BootClient { mac });
+    heading.machine = plan.machine.map(|machine| machine.name.clone());
+    heading.provenance = Provenance::of_script(state, &plan);
+    heading.rule = plan.rule;
+    heading.revision = state.revision();
+    let machine = plan.machine;
+    let own = machine.is_some_and(|it| addressee::is_of(state, it, heading.address));
+    let hold = |reason: &str| {
+        Work::Ready(Task::Hold {
+            lines: reason.lines().map(str::to_owned).collect(),
+            wait_secs: script::HOLD_SECS,
+        })
+    };
+    let (bootenv, install) = match plan.target {
+        BootTarget::Local => return Ok(Work::Ready(Task::Local(state.local_boot(plan.machine)))),
+        BootTarget::Hold { reason } => return Ok(hold(&reason)),
+        BootTarget::Install { .. } if !own => {
+            let line = format!(
+                "an install is ordered, but {} is not an address of this machine: it needs one that is \
+                 leased to it or reserved for it, or, in a subnet of mode proxy, one from the other DHCP \
+                 server",
+                heading.address
+            );
+            return Ok(Work::Ready(Task::Readdress { lines: vec![line] }));
+        }
+        BootTarget::Install { install, bootenv } => (bootenv, Some(install)),
+        BootTarget::Bootenv(bootenv) => (bootenv, None),
+    };
+    let medium = bootenv
+        .system
+        .as_ref()
+        .map(|system| arch::medium(state, system, machine, build));
+    let medium = match medium.transpose() {
+        Ok(medium) => medium,
+        Err(reason) => return Ok(hold(&reason)),
+    };
+    if let Some(install) = install.filter(|it| !attempt.is_some_and(|attempt| it.admits(attempt))) {
+        return Err(Unopened(Box::new(install.clone())));
+    }
+    heading.fitting = medium.map(|medium| Build::fitting(medium, build));
+    let files = loaded(state, bootenv, medium, build == Some(Build::Bios));
+    let mut files = files.into_iter().map(|(path, sha256)| File {
+        path,
+        sha256,
+        places: Places::of(placement, &sha256),
+    });
+    let Some(kernel) = files.next() else {
+        // `boot_plan` gives no such bootenv; if it did, saying so is better than silence.
+        let reason = format!("an artifact of bootenv {} is missing", bootenv.name);
+        return Ok(hold(&reason));
+    };
+    let token = machine
+        .zip(keyring)
+        .filter(|_| own)
+        .and_then(|(machine, keyring)| machine_token::issue(state, keyring, machine.uuid, now));
+    let argument = |node: &NodeView| {
+        let context = RenderContext {
+            machine: plan.machine,
+            node: node.clone(),
+            nodes: nodes.to_vec(),
+            token: token.clone(),
+        };
+        let job = Job::text(state, &context, &bootenv.kernel_args);
+        // The state does not know the architecture of an unknown machine.
+        match medium.filter(|_| machine.is_none()) {
+            Some(medium) => job.with_medium(state, &context, medium),
+            None => job,
+        }
+    };
+    Ok(Work::Kernel {
+        bootenv: bootenv.name.clone(),
+        kernel,
+        initrds: files.collect(),
+        card: medium.map(|_| mac),
+        args: nodes.iter().map(argument).collect(),
+        case: plan.machine.zip(nodes.first()).and_then(|(machine, node)| {
+            let case = Overlay::none(state).case(machine, node, nodes, keyring);
+            case.map(Case::files)
+        }),
+    })
+}
