@@ -1,11 +1,15 @@
 //! Metrics of the boot service, named and described here alone.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use metrics::{
-    Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram,
+    Counter, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge,
+    histogram,
 };
 use muster_storage::model::Step;
+
+use super::target::MEDIA;
 
 const REQUESTS: &str = "muster_boot_requests_total";
 const SECONDS: &str = "muster_boot_request_seconds";
@@ -51,8 +55,18 @@ pub fn describe() {
 
 /// An HTTP answer began.
 pub(crate) fn answered(kind: &'static str, status: u16, after: Duration) {
-    counter!(REQUESTS, "path" => kind, "status" => status.to_string()).increment(1);
-    histogram!(SECONDS, "path" => kind).record(after.as_secs_f64());
+    /// Packages come by the thousand, so their series are looked up only once.
+    static PACKAGES: OnceLock<(Counter, Histogram)> = OnceLock::new();
+    let series = || {
+        let requests = counter!(REQUESTS, "path" => kind, "status" => status.to_string());
+        (requests, histogram!(SECONDS, "path" => kind))
+    };
+    let (requests, seconds) = match (kind, status) {
+        (MEDIA, 200) => PACKAGES.get_or_init(series),
+        _ => &series(),
+    };
+    requests.increment(1);
+    seconds.record(after.as_secs_f64());
 }
 
 /// Part of a body was sent.

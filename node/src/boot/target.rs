@@ -208,15 +208,16 @@ const SHOWN: &str = "t/";
 /// A path without what means nothing in it: a slash at the beginning or after another, and `.`. At the
 /// end they stay a slash: it names a directory, which is no file.
 fn plain(path: &str) -> String {
-    let path = path.replace('\\', "/");
-    let means_nothing = |segment: &&str| matches!(*segment, "" | ".");
-    let mut segments: Vec<&str> = path.split('/').collect();
-    let is_directory = segments.last().is_some_and(means_nothing);
-    segments.retain(|segment| !means_nothing(segment));
-    if is_directory {
-        segments.push("");
+    let mut plain = String::with_capacity(path.len());
+    for segment in path.split(['/', '\\']) {
+        if !plain.is_empty() && !plain.ends_with('/') {
+            plain.push('/');
+        }
+        if segment != "." {
+            plain.push_str(segment);
+        }
     }
-    segments.join("/")
+    plain
 }
 
 /// A path as it may be logged: decoded, without its query, and without the token.
