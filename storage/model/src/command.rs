@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::{
-    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, JoinToken, Lock, Mac, Member, NodeId, Object,
-    ObjectKind, Octets, Revision, SealedKey, Seen, SetName, Sha256, Timestamp, Token, Verdict,
+    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, JoinToken, Lock, Mac, Member, NodeId,
+    Object, ObjectKind, Octets, Revision, SealedKey, Seen, SetName, Sha256, Timestamp, Token,
+    Verdict,
 };
 
 /// The id of a proposal, by which a retry is recognised. The proposer chooses it at random.

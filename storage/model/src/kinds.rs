@@ -7,7 +7,9 @@
 
 mod artifact;
 mod bootenv;
+mod content;
 mod machine;
+mod medium;
 mod param;
 mod profile;
 mod reference;
@@ -21,7 +23,9 @@ mod user;
 
 pub use artifact::Artifact;
 pub use bootenv::{Bootenv, LOCAL, RenderedFile};
+pub use content::Content;
 pub use machine::Machine;
+pub use medium::{BootFiles, Medium};
 pub use param::Param;
 pub use profile::Profile;
 pub use reference::Reference;
@@ -308,10 +312,12 @@ macro_rules! kinds {
 // A kind stands after those that it names. Large structs are boxed.
 kinds! {
     Settings(Settings),
+    Content(Box<Content>),
     Param(Param),
     Profile(Profile),
     Template(Template),
     Artifact(Artifact),
+    Medium(Box<Medium>),
     Bootenv(Bootenv),
     Machine(Machine),
     Subnet(Box<Subnet>),

@@ -18,9 +18,10 @@ pub use command::{
 };
 pub use event::Change;
 pub use kinds::{
-    Artifact, ArtifactSettings, Bootenv, ConflictDetection, HIDDEN, Kind, LOCAL, Listed, Machine,
-    Match, Object, ObjectKind, Param, Params, ParamsMut, Profile, Reference, RenderedFile,
-    Reservation, Settings, Subnet, SubnetMode, Template, UnknownKind, User, schema_of,
+    Artifact, ArtifactSettings, BootFiles, Bootenv, ConflictDetection, Content, HIDDEN, Kind,
+    LOCAL, Listed, Machine, Match, Medium, Object, ObjectKind, Param, Params, ParamsMut, Profile,
+    Reference, RenderedFile, Reservation, Settings, Subnet, SubnetMode, Template, UnknownKind,
+    User, schema_of,
 };
 pub use records::{
     Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt, BootReport, BootStep,
@@ -30,7 +31,7 @@ pub use records::{
 };
 pub use state::State;
 pub use values::{
-    BadLoader, BadLoaders, BadMac, BadPool, BadSha256, Class, Condition, LOADER_NAME_MAX, Loader,
-    Loaders, LocalBoot, Mac, NodeId, Octets, Platform, Pool, Revision, Sha256, TextOctets,
-    Timestamp,
+    Arch, BadLoader, BadLoaders, BadMac, BadPool, BadSha256, Class, Condition, LOADER_NAME_MAX,
+    Loader, Loaders, LocalBoot, Mac, NodeId, Octets, Platform, Pool, Revision, Sha256, TextOctets,
+    Timestamp, UnknownArch,
 };

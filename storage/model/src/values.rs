@@ -1,11 +1,13 @@
 //! Types for the values in fields. Each kind of value has its own type, so that nobody mixes up a revision and a time.
 
 pub mod address;
+mod arch;
 mod class;
 mod ids;
 mod loaders;
 mod pool;
 
+pub use arch::{Arch, UnknownArch};
 pub use class::{Class, Condition};
 pub use ids::{BadMac, BadSha256, Mac, NodeId, Octets, Revision, Sha256, TextOctets, Timestamp};
 pub use loaders::{BadLoader, BadLoaders, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Platform};

@@ -195,6 +195,7 @@ fn objects() -> Vec<Object> {
             files: vec![RenderedFile {
                 path: "hello.cfg".into(),
                 template: "hello.cfg".into(),
+                https_only: false,
             }],
             installs: true,
             ..Bootenv::default()
@@ -592,6 +593,7 @@ fn name_of(command: &Command) -> &'static str {
         Command::LabelMachine { .. } => "label_machine",
         // Of schema 3.
         Command::Apply { .. } => "apply",
+        Command::SawArch { .. } => "saw_arch",
         Command::Prune { .. } => "prune",
         Command::LeaveSet { .. } => "leave_set",
         Command::ForgetSet { .. } => "forget_set",

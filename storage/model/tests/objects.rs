@@ -401,6 +401,7 @@ fn what_is_named_can_be_missing_but_not_removed() {
         files: vec![RenderedFile {
             path: "f".into(),
             template: "t".into(),
+            https_only: false,
         }],
         installs: false,
         ..Bootenv::default()

@@ -47,6 +47,7 @@ impl Kind for Artifact {
         }
         state
             .check_artifact(&self.path, self.size)
+            .and_then(|()| known.map_or(Ok(()), |_| state.check_not_in_medium(self)))
             .err()
             .into_iter()
             .collect()

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use super::{Kind, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
-use crate::state::State;
+use crate::state::{State, no_medium};
 
 /// The bootenv that boots a machine's own disk. It is built in.
 pub const LOCAL: &str = "local";
@@ -23,7 +23,11 @@ pub struct Bootenv {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["Installs Debian 12"]))]
     pub description: Option<String>,
-    /// The kernel: the path of an artifact.
+    /// The system whose medium has the kernel and the first initrds. Each machine gets the medium for its architecture.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["debian-12"]))]
+    pub system: Option<String>,
+    /// The kernel: the path of an artifact. With `system`, it replaces the kernel of the medium.
     #[serde(default)]
     #[schemars(extend("examples" = ["debian/vmlinuz"]))]
     pub kernel: Option<String>,
@@ -39,6 +43,11 @@ pub struct Bootenv {
     #[serde(default)]
     #[schemars(extend("examples" = [[{"path": "preseed.cfg", "template": "preseed"}]]))]
     pub files: Vec<RenderedFile>,
+    /// A template that checks the params of a machine. Each line that it prints is a reason why the machine cannot boot
+    /// this bootenv, unless the line begins with `warning:`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["debian/checks"]))]
+    pub checks: Option<String>,
     /// Set this to `true` if the bootenv can overwrite disks. A machine then boots it only when you order an install.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
@@ -55,9 +64,19 @@ pub struct RenderedFile {
     /// Name of its template.
     #[schemars(extend("examples" = ["preseed"]))]
     pub template: String,
+    /// Whether the machine can fetch this file only by HTTPS. Use it for passphrases and activation keys.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub https_only: bool,
 }
 
 impl Bootenv {
+    /// The templates that it names.
+    pub fn templates(&self) -> impl Iterator<Item = &String> {
+        let files = self.files.iter().map(|file| &file.template);
+        files.chain(&self.checks)
+    }
+
     /// Whether a bootenv with this name is built in, so that nobody writes one.
     pub fn is_built_in(name: &str) -> bool {
         name == LOCAL || name == HOLD
@@ -79,8 +98,18 @@ impl Kind for Bootenv {
     fn references(&self) -> impl Iterator<Item = Reference<'_>> {
         let loaded = self.kernel.iter().chain(&self.initrds);
         let loaded = loaded.map(|path| Reference::needed(ObjectKind::Artifact, path));
-        let rendered = self.files.iter();
-        loaded.chain(rendered.map(|file| Reference::needed(ObjectKind::Template, &file.template)))
+        let rendered = self.templates();
+        loaded.chain(rendered.map(|name| Reference::needed(ObjectKind::Template, name)))
+    }
+
+    fn problems(&self, state: &State) -> Vec<String> {
+        let mut problems = state.broken(self.references());
+        let lacking = self
+            .system
+            .iter()
+            .filter(|it| state.media_of(it).next().is_none());
+        problems.extend(lacking.map(|system| no_medium(system, None)));
+        problems
     }
 
     fn against(&self, _: &State) -> Vec<Rejection> {

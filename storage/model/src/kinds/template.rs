@@ -19,6 +19,14 @@ pub struct Template {
     pub contents: String,
 }
 
+impl Template {
+    /// The quoted strings of a text. They include the name of each template that the text includes or extends,
+    /// because names contain no quotes.
+    pub fn quoted(text: &str) -> impl Iterator<Item = &str> {
+        text.split(['"', '\'', '`']).skip(1)
+    }
+}
+
 impl Kind for Template {
     const ONE: &'static str = "template";
     const MANY: &'static str = "templates";

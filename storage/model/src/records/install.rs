@@ -19,6 +19,9 @@ pub struct Install {
     pub order: Revision,
     /// The bootenv that installs the machine.
     pub bootenv: String,
+    /// The medium from which it has booted. Since schema 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub medium: Option<String>,
     /// The most attempts that it can take.
     pub attempts: u32,
     /// The number of the present attempt, from 1. It is 0 before the first attempt.

@@ -16,7 +16,8 @@ const ARCHITECTURE: &str = "architecture";
 impl State {
     /// The architecture of a machine: that of its param, or else what its firmware said last.
     pub fn arch_of(&self, machine: Option<&Machine>) -> Option<Arch> {
-        self.arch_by_param(machine).or_else(|| self.seen_arch(machine?))
+        self.arch_by_param(machine)
+            .or_else(|| self.seen_arch(machine?))
     }
 
     /// The architecture that the param `architecture` gives a machine, or an unknown one.
@@ -42,7 +43,10 @@ impl State {
             let known = self.timeline(machine).cloned();
             let mut timeline = known.unwrap_or_else(|| empty(machine));
             timeline.arch = Some(arch);
-            self.put(RowKey::Timeline(machine), Some(Row::Timeline(Arc::new(timeline))));
+            self.put(
+                RowKey::Timeline(machine),
+                Some(Row::Timeline(Arc::new(timeline))),
+            );
         }
         Effect::Done
     }

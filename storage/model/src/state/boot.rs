@@ -91,7 +91,7 @@ impl State {
                         reason: unowned(client.mac),
                     }
                 }
-                (Some(bootenv), install, _) => self.bootenv_target(bootenv, install),
+                (Some(bootenv), install, _) => self.bootenv_target(bootenv, machine, install),
             }
         };
         if let BootTarget::Install { install, .. } = target {
@@ -110,11 +110,12 @@ impl State {
     fn bootenv_target<'a>(
         &self,
         bootenv: &'a Bootenv,
+        machine: Option<&Machine>,
         install: Option<&'a Install>,
     ) -> BootTarget<'a> {
         let name = &bootenv.name;
-        match (bootenv.problems(self).into_iter().next(), install) {
-            (None, _) if bootenv.kernel.is_none() => BootTarget::Hold {
+        match (self.lacking(bootenv, machine).into_iter().next(), install) {
+            (None, _) if bootenv.kernel.is_none() && bootenv.system.is_none() => BootTarget::Hold {
                 reason: format!("bootenv {name} has no kernel"),
             },
             (None, Some(install)) => BootTarget::Install { bootenv, install },
@@ -123,6 +124,15 @@ impl State {
                 reason: format!("bootenv {name} is not available: {problem}"),
             },
         }
+    }
+
+    /// The objects that a machine, or an unknown one, lacks to boot a bootenv.
+    pub fn lacking(&self, bootenv: &Bootenv, machine: Option<&Machine>) -> Vec<String> {
+        let mut lacking = self.broken(bootenv.references());
+        let systems = bootenv.system.iter();
+        lacking.extend(systems.filter_map(|system| self.medium_for(system, machine).err()));
+        lacking.extend(self.unfit_firmware(bootenv, machine));
+        lacking
     }
 
     /// Those of the references whose objects do not exist.

@@ -107,6 +107,7 @@ impl State {
             machine: uuid,
             order: context.revision,
             bootenv: bootenv.to_owned(),
+            medium: None,
             attempts,
             attempt: 0,
             phase: InstallPhase::Armed,
@@ -160,6 +161,8 @@ impl State {
             install.phase = InstallPhase::Open;
             Some(Action::Updated)
         };
+        let medium = self.medium_of(&install.bootenv, self.machine_with_uuid(uuid));
+        install.medium = medium.map(|medium| medium.name.clone());
         let first = install.served.take().filter(|_| goes_on);
         install.served = Some(Served {
             first_at: first.map_or(context.at, |served| served.first_at),

@@ -89,7 +89,7 @@ impl State {
         self.subnet(&lease.subnet).filter(|_| bound)
     }
 
-    fn profiles_of<'a>(
+    pub(super) fn profiles_of<'a>(
         &'a self,
         machine: Option<&'a Machine>,
     ) -> impl Iterator<Item = &'a Profile> {

@@ -2,15 +2,18 @@
 
 mod applied;
 mod apply;
+mod arch;
 mod artifacts;
 mod bind;
 mod boot;
 mod class;
+mod content;
 mod fixed;
 mod install;
 mod keyring;
 mod labels;
 mod loaders;
+mod media;
 mod members;
 mod objects;
 mod offer;
@@ -21,15 +24,19 @@ mod rehearse;
 mod remember;
 mod row;
 mod sets;
+mod signed;
 mod table;
 mod timeline;
 mod upgrade;
 
 pub use boot::{BootClient, BootPlan, BootTarget};
+pub use content::INSTALL_RUNS;
 pub use fixed::{Fixed, addresses_in};
+pub use media::no_medium;
 pub use offer::{Claim, Grant, Offer, PoolUsage};
 pub use params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};
 pub use rehearse::Rehearsal;
 pub use remember::{KEY_MILLIS, KEY_MILLIS_MIN, KEYS_MAX, RETRIES_MAX, RETRY_MILLIS, Remembered};
 pub use row::{Digest, Row, RowKey, RowWrite};
+pub use signed::{SignedLoader, UsualLoader};
 pub use table::{ClusterIdentity, EVENTS_MAX, EVENTS_OCTETS_MAX, Gone, Meta, State};

@@ -53,6 +53,24 @@ impl State {
         mode: PutMode,
     ) -> Result<Effect, Rejection> {
         let (kind, key) = (object.kind(), object.key());
+        if let Err(read_only) = self.check_writable(kind, &key)
+            && self
+                .object(kind, &key)
+                .is_some_and(|known| known.object != *object)
+        {
+            return Err(read_only);
+        }
+        self.store_object(context, object, mode)
+    }
+
+    /// Writes an object, even one that belongs to content.
+    pub(super) fn store_object(
+        &mut self,
+        context: Context<'_>,
+        object: &Object,
+        mode: PutMode,
+    ) -> Result<Effect, Rejection> {
+        let (kind, key) = (object.kind(), object.key());
         let known = self.object(kind, &key).cloned();
         match (mode, &known) {
             (PutMode::Create, Some(_)) => {
@@ -94,6 +112,9 @@ impl State {
                 && !self.is_secure(&param.name)
             {
                 self.forget_inside(&param.name);
+            }
+            if let Object::Content(content) = &object {
+                self.unpack(context, &key, Some(content))?;
             }
             self.write_object(context, object);
         }
@@ -148,6 +169,17 @@ impl State {
         kind: ObjectKind,
         key: &str,
     ) -> Result<Effect, Rejection> {
+        self.check_writable(kind, key)?;
+        self.remove_object(context, kind, key)
+    }
+
+    /// Deletes an object, even one that belongs to content.
+    pub(super) fn remove_object(
+        &mut self,
+        context: Context<'_>,
+        kind: ObjectKind,
+        key: &str,
+    ) -> Result<Effect, Rejection> {
         let record = self
             .object(kind, key)
             .cloned()
@@ -162,6 +194,7 @@ impl State {
         }
         let reserved = match &record.object {
             Object::Machine(machine) if self.schema() >= 3 => self.reservations_of(machine),
+            Object::Medium(medium) => self.user_of_medium(medium),
             _ => None,
         };
         if let Some(by) = reserved.or_else(|| self.user_of(kind, key)) {
@@ -174,6 +207,9 @@ impl State {
         if let Object::Machine(machine) = &record.object {
             self.check_unlocked(machine)?;
             self.forget_boots(machine.uuid);
+        }
+        if kind == ObjectKind::Content {
+            self.unpack(context, key, None)?;
         }
         self.put(RowKey::Object(kind, key.to_owned()), None);
         self.leave_all_sets(kind, key);

@@ -45,6 +45,16 @@ pub enum Kept<'a> {
     Sealed(&'a Sealed),
 }
 
+impl<'a> Kept<'a> {
+    /// The value, unless it is a secret.
+    pub fn plain(self) -> Option<&'a Value> {
+        match self {
+            Self::Plain(value) => Some(value),
+            Self::Sealed(_) => None,
+        }
+    }
+}
+
 /// The value that a param has for a machine.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ParamValue<'a> {
@@ -59,6 +69,20 @@ impl State {
     /// profiles in order, the profile `global`, the default of the param.
     pub fn params<'a>(&'a self, machine: Option<&'a Machine>) -> BTreeMap<&'a str, ParamValue<'a>> {
         resolve(machine, |name| self.profile(name), self.declared())
+    }
+
+    /// The value of one param that is not secure, by the same rule.
+    pub fn plain_param<'a>(
+        &'a self,
+        machine: Option<&'a Machine>,
+        name: &str,
+    ) -> Option<&'a Value> {
+        let own = machine.and_then(|machine| machine.params.get(name));
+        own.or_else(|| {
+            self.profiles_of(machine)
+                .find_map(|profile| profile.params.get(name))
+        })
+        .or_else(|| self.param(name)?.default.as_ref())
     }
 
     /// The declarations of all params.

@@ -42,6 +42,11 @@ impl Rehearsal {
         self.0.index_lease(address, from.lease(address).cloned());
     }
 
+    /// Goes on as if no machine were being installed.
+    pub fn forget_installs(&mut self) {
+        self.0.installs.clear();
+    }
+
     /// Takes an object out of the copy, without any check.
     pub fn remove(&mut self, kind: ObjectKind, key: &str) {
         self.0.index_object(kind, key, None);

@@ -65,13 +65,17 @@ impl State {
         };
         let plan = self.boot_plan(&BootClient { mac });
         let system = match plan.target {
-            BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => bootenv.system.as_ref(),
+            BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
+                bootenv.system.as_ref()
+            }
             BootTarget::Hold { .. } => None,
             BootTarget::Local if secure && usual != UsualLoader::Chosen => {
                 return Some(SignedLoader {
                     loader: NO_LOADER.to_owned().try_into().ok()?,
                     sha256: None,
-                    why: format!("{cause}: this file does not exist, so the firmware goes on to the disk"),
+                    why: format!(
+                        "{cause}: this file does not exist, so the firmware goes on to the disk"
+                    ),
                 });
             }
             BootTarget::Local => return None,
@@ -97,8 +101,15 @@ impl State {
     }
 
     /// Why the firmware settings of a machine, or an unknown one, do not fit the medium of a bootenv.
-    pub(super) fn unfit_firmware(&self, bootenv: &Bootenv, machine: Option<&Machine>) -> Option<String> {
-        let system = bootenv.system.as_ref().filter(|_| self.wants_secure_boot(machine))?;
+    pub(super) fn unfit_firmware(
+        &self,
+        bootenv: &Bootenv,
+        machine: Option<&Machine>,
+    ) -> Option<String> {
+        let system = bootenv
+            .system
+            .as_ref()
+            .filter(|_| self.wants_secure_boot(machine))?;
         let medium = self.medium_for(system, machine).ok()?;
         let boot = medium.boot.as_ref()?;
         let problem = match (first_loader(medium, true), &boot.shim, &boot.grub) {

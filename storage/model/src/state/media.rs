@@ -1,0 +1,157 @@
+//! Decides which medium a machine boots, and keeps the files of a medium together while machines need them.
+
+use serde_json::Value;
+
+use super::table::State;
+use crate::command::Rejection;
+use crate::rules::invalid;
+use crate::{Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium};
+
+/// The param that chooses among several media of a system.
+const INSTALL_MEDIUM: &str = "install-medium";
+
+impl State {
+    /// The medium from which a machine, or an unknown one, boots a system. It has boot files, and they all exist.
+    ///
+    /// # Errors
+    /// Why there is none, with the command that adds it.
+    pub fn medium_for(&self, system: &str, machine: Option<&Machine>) -> Result<&Medium, String> {
+        self.medium_for_arch(system, machine, self.arch_of(machine))
+    }
+
+    /// As [`State::medium_for`], if the caller knows the architecture. Without one, x86_64 is preferred.
+    ///
+    /// # Errors
+    /// As [`State::medium_for`].
+    pub fn medium_for_arch(
+        &self,
+        system: &str,
+        machine: Option<&Machine>,
+        arch: Option<Arch>,
+    ) -> Result<&Medium, String> {
+        let named = self
+            .plain_param(machine, INSTALL_MEDIUM)
+            .and_then(Value::as_str);
+        if let Some(name) = named.filter(|name| self.get::<Medium>(name).is_none()) {
+            return Err(format!(
+                "param `{INSTALL_MEDIUM}` names medium `{name}`, which does not exist; see `muster media list`"
+            ));
+        }
+        let running = machine.and_then(|it| self.running_medium(it));
+        let fitting = self
+            .media_of(system)
+            .filter(|it| arch.is_none_or(|arch| arch == it.arch));
+        let medium = fitting.min_by_key(|it| {
+            let name = Some(it.name.as_str());
+            let is_default = it.name == Medium::default_name(system, it.arch);
+            (name != running, name != named, it.arch, !is_default)
+        });
+        let medium = medium.ok_or_else(|| no_medium(system, arch))?;
+        match medium.problems(self).first() {
+            Some(problem) => Err(format!(
+                "medium `{}`: {problem}; add or import it again",
+                medium.name
+            )),
+            None => Ok(medium),
+        }
+    }
+
+    /// The medium from which a machine, or an unknown one, boots this bootenv, if there is one.
+    pub fn medium_of(&self, bootenv: &str, machine: Option<&Machine>) -> Option<&Medium> {
+        let system = self.bootenv(bootenv)?.system.as_ref()?;
+        self.medium_for(system, machine).ok()
+    }
+
+    /// The media that can boot a system.
+    pub(crate) fn media_of(&self, system: &str) -> impl Iterator<Item = &Medium> {
+        let all = self.all::<Medium>();
+        all.filter(move |it| it.system.as_deref() == Some(system) && it.boot.is_some())
+    }
+
+    /// The medium from which the open install attempt of a machine has booted.
+    fn running_medium(&self, machine: &Machine) -> Option<&str> {
+        let install = self.install(machine.uuid)?;
+        install
+            .medium
+            .as_deref()
+            .filter(|_| install.phase == InstallPhase::Open)
+    }
+
+    /// Refuses other files for a medium while an installer runs from it: its next stage would be of another build.
+    pub(crate) fn check_medium_change(&self, medium: &Medium) -> Result<(), Rejection> {
+        let name = medium.name.as_str();
+        if self
+            .get::<Medium>(name)
+            .is_none_or(|known| known.is_same_build(medium))
+        {
+            return Ok(());
+        }
+        let mut running = self.being_installed();
+        match running.find(|machine| self.running_medium(machine) == Some(name)) {
+            Some(machine) => Err(super::content::install_runs("medium", name, machine)),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses other bytes for one file of a medium.
+    pub(crate) fn check_not_in_medium(&self, artifact: &Artifact) -> Result<(), Rejection> {
+        let mut media = self.all::<Medium>();
+        match media.find(|medium| medium.artifacts().any(|path| *path == artifact.path)) {
+            Some(Medium { name, .. }) => Err(invalid(
+                "path",
+                &format!(
+                    "artifact `{}` is part of medium `{name}`, whose files belong together; add or import the medium again",
+                    artifact.path
+                ),
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// What needs a medium, so that it cannot be removed. A bootenv of content does not count while nobody boots it.
+    pub(super) fn user_of_medium(&self, medium: &Medium) -> Option<String> {
+        let name = &medium.name;
+        let boots_it = |bootenv, machine| self.medium_of(bootenv, machine) == Some(medium);
+        if let Some(machine) = self
+            .all::<Machine>()
+            .find(|it| boots_it(&it.bootenv, Some(*it)))
+        {
+            return Some(format!("machine `{}`", machine.name));
+        }
+        if self.medium_of(&self.settings().unknown_bootenv, None) == Some(medium) {
+            return Some("the setting `unknown_bootenv`".to_owned());
+        }
+        let mut holders = self.holders(INSTALL_MEDIUM).map(|record| &record.object);
+        let value = Value::from(name.as_str());
+        if let Some(it) = holders
+            .find(|it| it.params().and_then(|it| it.plain.get(INSTALL_MEDIUM)) == Some(&value))
+        {
+            return Some(format!(
+                "param `{INSTALL_MEDIUM}` of {} `{}`",
+                it.kind(),
+                it.key()
+            ));
+        }
+        let url = format!("/media/{name}/");
+        let is_last = |system: &String| self.media_of(system).eq([medium]);
+        let own = |it: &&Bootenv| {
+            self.content_with(crate::ObjectKind::Bootenv, &it.name)
+                .is_none()
+        };
+        let mut bootenvs = self.all::<Bootenv>().filter(own);
+        let bootenv = bootenvs
+            .find(|it| it.system.as_ref().is_some_and(is_last) || it.kernel_args.contains(&url))?;
+        Some(format!("bootenv `{}`", bootenv.name))
+    }
+}
+
+/// Says that a system has no medium, and how to add one.
+pub fn no_medium(system: &str, arch: Option<Arch>) -> String {
+    let (of, flag) = match arch {
+        Some(arch) => (format!(" on {arch}"), format!(" --arch {arch}")),
+        None => Default::default(),
+    };
+    format!(
+        "there is no medium for `{system}`{of}; run `muster media add {system}{flag}` or `muster media import FILE.iso`"
+    )
+}
