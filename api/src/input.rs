@@ -6,6 +6,7 @@
 mod applying;
 mod bootenv;
 mod check;
+mod content;
 mod dhcp;
 mod digests;
 mod findings;
@@ -20,6 +21,7 @@ mod warnings;
 
 pub use applying::{Applying, Became, Step};
 pub use check::{check, check_all};
+pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
 use findings::LISTED_MAX;
 pub use findings::{Finding, Repeated, listed, refusal, repeated};
@@ -30,7 +32,7 @@ pub use merge::changed_fields;
 pub use seal::{Sealing, reseal, sealing};
 pub(crate) use shape::Form;
 pub use size::weight;
-pub use warnings::{Warning, told, warnings};
+pub use warnings::{Warning, outdated_advice, told, warnings};
 
 use std::collections::BTreeMap;
 

@@ -158,7 +158,11 @@ impl Line {
     /// With this card in `BOOTIF=01-…`, if the line has such a word. Installers set up the card that it names.
     #[must_use]
     pub fn booted_from(mut self, card: Mac) -> Self {
-        for word in self.words.iter_mut().filter(|word| word.starts_with(BOOTIF)) {
+        for word in self
+            .words
+            .iter_mut()
+            .filter(|word| word.starts_with(BOOTIF))
+        {
             *word = format!("{BOOTIF}{}", card.to_string().replace(':', "-"));
         }
         self

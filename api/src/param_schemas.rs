@@ -65,6 +65,22 @@ pub struct Schemas(BTreeMap<String, ParamCheck>);
 struct ParamCheck {
     validator: Validator,
     secure: bool,
+    /// What its schema says about good values, to add to a refusal.
+    advice: String,
+}
+
+fn advice(param: &Param) -> String {
+    let schema = param.schema.as_ref().unwrap_or(&Value::Null);
+    match schema["examples"].get(0) {
+        _ if schema["format"] == "crypt" => {
+            format!(
+                "; it takes the hash of a password, which `muster params set {} --ask` makes",
+                param.name
+            )
+        }
+        Some(example) => format!("; a valid value is {example}"),
+        None => String::new(),
+    }
 }
 
 impl Schemas {
@@ -75,7 +91,14 @@ impl Schemas {
             let (name, secure) = (param.name.clone(), param.secure);
             match param.schema.as_ref().map(jsonschema::validator_for) {
                 Some(Ok(validator)) => {
-                    schemas.insert(name, ParamCheck { validator, secure });
+                    schemas.insert(
+                        name,
+                        ParamCheck {
+                            validator,
+                            secure,
+                            advice: advice(param),
+                        },
+                    );
                 }
                 Some(Err(error)) => invalid.push((name, error.to_string())),
                 None => {}
@@ -95,10 +118,10 @@ impl Schemas {
         schema.validator.validate(value).map_err(|error| {
             // The message quotes the value, and the place the names in it.
             match schema.secure {
-                true => (field.to_owned(), UNFIT.to_owned()),
+                true => (field.to_owned(), UNFIT.to_owned() + &schema.advice),
                 false => (
                     format!("{field}{}", error.instance_path()),
-                    error.to_string(),
+                    error.to_string() + &schema.advice,
                 ),
             }
         })

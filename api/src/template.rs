@@ -11,26 +11,25 @@
 
 mod compile;
 mod context;
+mod engine;
 mod limits;
 pub mod trial;
 mod worker;
 
-pub use compile::{Compiled, Problem, Sources, compile, quoted};
+pub use compile::{Compiled, Problem, Sources, compile};
 pub use context::{NodeView, RenderContext, nodes_for};
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 
 use context::{PARAMS, Seen};
+use engine::render_here;
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::io::{self, Write};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use muster_raft::Keyring;
 use muster_storage::State;
-use muster_storage::model::Machine;
+use muster_storage::model::{Machine, Medium};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use tokio::sync::Semaphore;
@@ -84,11 +83,6 @@ pub async fn on_pool<T: Send + 'static>(
         })
 }
 
-thread_local! {
-    /// What is left of [`RANGE_MAX`] for the rendering that runs on this thread.
-    static RANGE_LEFT: Cell<u64> = const { Cell::new(0) };
-}
-
 /// Renders a template by name, as `machine` gets it from `node`.
 ///
 /// # Errors
@@ -128,6 +122,8 @@ pub struct Job {
     seen: Seen,
     /// Decrypts secrets, for texts that may contain them.
     keyring: Option<Keyring>,
+    /// Whether the template sees only that secrets are set, and not their values.
+    masks: bool,
     what: What,
 }
 
@@ -145,6 +141,7 @@ impl Seen {
             sources: sources.clone(),
             seen: self.clone(),
             keyring: None,
+            masks: false,
             what,
         }
     }
@@ -159,7 +156,11 @@ enum What {
 impl Job {
     /// A template by name.
     pub fn named(state: &State, context: &RenderContext<'_>, name: &str) -> Self {
-        let seen = context.seen(state, state.params(context.machine));
+        let seen = context.seen(
+            state,
+            context.bootenv_with(state, name),
+            state.params(context.machine),
+        );
         seen.named(&Sources::of(state), name)
     }
 
@@ -171,13 +172,26 @@ impl Job {
         } else {
             Sources::default()
         };
-        let seen = context.seen(state, state.params(context.machine));
+        let seen = context.seen(state, context.bootenv(state), state.params(context.machine));
         seen.text(&sources, text)
     }
 
-    /// Whether the machine has params that are secrets.
+    /// Gives the template another medium. That of an unknown machine depends on its request.
+    #[must_use]
+    pub fn with_medium(
+        mut self,
+        state: &State,
+        context: &RenderContext<'_>,
+        medium: &Medium,
+    ) -> Self {
+        Arc::make_mut(&mut self.seen.variables)[context::MEDIUM] =
+            context.medium_value(state, medium);
+        self
+    }
+
+    /// Whether the text may contain secrets.
     pub fn has_secrets(&self) -> bool {
-        !self.seen.secrets.is_empty()
+        !self.masks && !self.seen.secrets.is_empty()
     }
 
     /// Gives the template access to secrets. Use this only if the reader may see them.
@@ -220,6 +234,9 @@ impl Job {
             };
             let variables = Arc::make_mut(&mut self.seen.variables);
             match (secret.open(keyring), variables.get_mut(PARAMS)) {
+                (Some(value), Some(params)) if self.masks => {
+                    params[&secret.name] = context::masked(value)
+                }
                 (Some(value), Some(params)) => params[&secret.name] = value,
                 _ => {
                     lacking.insert(secret.name, "cannot be decrypted; write its value again");
@@ -281,94 +298,6 @@ pub fn run_all(mut jobs: Vec<Job>) -> Vec<Result<String, Problem>> {
             })
         })
         .collect()
-}
-
-/// Renders in this process, without limits for time and memory.
-fn render_here(compiled: &Compiled, context: &Value, what: &What) -> Result<String, Problem> {
-    let context =
-        tera::Context::from_serialize(context).map_err(|error| Problem::from_tera(&error))?;
-    let mut output = Limited(Vec::new());
-    RANGE_LEFT.set(RANGE_MAX);
-    // People wrote the text. If the engine panics on it, only this answer may fail.
-    let result = catch_unwind(AssertUnwindSafe(|| match what {
-        What::Named(name) => compiled.render(name, &context, &mut output),
-        What::Text(text) => compiled.render_text(text, &context, &mut output),
-    }))
-    .unwrap_or_else(|_| Err(Problem::message("the template engine crashed")));
-    match result {
-        Ok(()) => String::from_utf8(output.0)
-            .map_err(|_| Problem::message("the rendered text is not UTF-8")),
-        Err(_) if output.0.len() > OUTPUT_MAX => Err(Problem::message(format!(
-            "the rendered text is longer than {OUTPUT_MAX} bytes"
-        ))),
-        Err(problem) => Err(problem),
-    }
-}
-
-/// Accepts one byte more than allowed, and then fails.
-struct Limited(Vec<u8>);
-
-impl Write for Limited {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let room = (OUTPUT_MAX + 1).saturating_sub(self.0.len());
-        let taken = bytes.get(..room.min(bytes.len())).unwrap_or_default();
-        self.0.extend_from_slice(taken);
-        if taken.len() < bytes.len() {
-            return Err(io::ErrorKind::FileTooLarge.into());
-        }
-        Ok(taken.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-/// The functions and filters of templates: those of Tera, with a limit for `range`, and `json`.
-fn engine() -> tera::Tera {
-    let mut tera = tera::Tera::new();
-    tera.autoescape_on(Vec::<String>::new());
-    tera.register_function("range", range);
-    tera.register_filter("json", json);
-    tera
-}
-
-fn range(arguments: tera::Kwargs, _: &tera::State<'_>) -> tera::TeraResult<Vec<i64>> {
-    let start = arguments.get::<i64>("start")?.unwrap_or_default();
-    let end = arguments.must_get::<i64>("end")?;
-    let step = arguments.get::<i64>("step_by")?.unwrap_or(1);
-    let span = if step > 0 {
-        end.checked_sub(start)
-    } else {
-        start.checked_sub(end)
-    };
-    let (Some(span), Some(step_size @ 1..)) = (span, step.checked_abs()) else {
-        return Err(tera::Error::message(
-            "`range` cannot count with these arguments",
-        ));
-    };
-    let count = u64::try_from(span)
-        .unwrap_or(0)
-        .div_ceil(step_size.unsigned_abs());
-    let left = RANGE_LEFT.get();
-    if count > left {
-        return Err(tera::Error::message(format!(
-            "all `range` calls of a rendering together may return at most {RANGE_MAX} numbers"
-        )));
-    }
-    RANGE_LEFT.set(left - count);
-    let number = |index: u64| {
-        i64::try_from(index)
-            .ok()?
-            .checked_mul(step)?
-            .checked_add(start)
-    };
-    Ok((0..count).map_while(number).collect())
-}
-
-fn json(value: tera::Value, _: tera::Kwargs, _: &tera::State<'_>) -> tera::TeraResult<String> {
-    serde_json::to_string(&value)
-        .map_err(|error| tera::Error::chain("the value cannot be written as JSON", error))
 }
 
 /// A shared compiled set; see [`Sources::compiled`].

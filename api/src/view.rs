@@ -4,12 +4,14 @@
 //! `available` and `problems` added, and with secrets taken out.
 
 mod nodes;
+mod placed;
 
 pub use nodes::{node_status, nodes};
+pub use placed::{placed, placement};
 
 use std::sync::Arc;
 
-use muster_raft::{Cluster, Placement};
+use muster_raft::Cluster;
 use muster_storage::event::{Change, Subject};
 use muster_storage::model::{
     Alert, Artifact, Fact, Install, Lease, Lock, Member, NodeId, Object, ObjectKind, Record,
@@ -31,9 +33,15 @@ pub const ADDED: &[&str] = &[
     "problems",
     "holders",
     "missing",
+    "total_bytes",
+    "uploaded_at",
+    OWNED_BY,
     TRIAL,
     WARNINGS,
 ];
+
+/// The content that a read-only object belongs to.
+pub const OWNED_BY: &str = "owned_by";
 
 /// What people should know of what was written, in the answer to it.
 pub const WARNINGS: &str = "warnings";
@@ -115,6 +123,9 @@ pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value 
     add_record(&mut map, record);
     map.insert("available".to_owned(), problems.is_empty().into());
     map.insert("problems".to_owned(), problems.into());
+    if let Some(content) = state.content_with(record.object.kind(), &record.object.key()) {
+        map.insert(OWNED_BY.to_owned(), content.name.as_str().into());
+    }
     if let Object::Machine(machine) = &record.object {
         let install = state.install(machine.uuid).map(|it| install(state, it));
         let lock = state.lock(machine.uuid).map(|it| lock(state, it));
@@ -197,25 +208,6 @@ fn node_name(state: &State, node: NodeId) -> String {
     found.map_or_else(|| node.to_string(), |member| member.name.clone())
 }
 
-/// Which nodes have which artifacts. Empty for other kinds.
-pub fn placement(cluster: &Cluster, kind: ObjectKind) -> Placement {
-    match kind {
-        ObjectKind::Artifact => cluster.placement(),
-        _ => Placement::default(),
-    }
-}
-
-/// An artifact's view, with the nodes that hold it and those that are known to lack it.
-pub fn placed(mut view: Value, object: &Object, placement: &Placement) -> Value {
-    if let (Object::Artifact(artifact), Value::Object(map)) = (object, &mut view) {
-        let holders = placement.holders(&artifact.sha256);
-        let missing = placement.missing(&artifact.sha256);
-        map.insert("holders".to_owned(), holders.into());
-        map.insert("missing".to_owned(), missing.into());
-    }
-    view
-}
-
 fn add_record<T>(map: &mut Map<String, Value>, record: &Record<T>) {
     map.insert("revision".to_owned(), record.revision.0.into());
     map.insert("created_at".to_owned(), time(record.created_at));
@@ -239,9 +231,8 @@ pub fn problems(state: &State, checks: &Checks, object: &Object) -> Vec<String> 
     };
     if let Some(bootenv) = bootenv {
         let bad = bootenv
-            .files
-            .iter()
-            .filter_map(|file| templates.problem(&file.template));
+            .templates()
+            .filter_map(|name| templates.problem(name));
         problems.extend(bad.map(ToString::to_string));
     }
     problems

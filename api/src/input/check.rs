@@ -6,6 +6,7 @@ use std::sync::Arc;
 use muster_storage::State;
 use muster_storage::model::{Listed as _, Object, Param};
 
+use super::content::{origins, unpacked};
 use super::{odd, size};
 use crate::options;
 use crate::param_schemas::Schemas;
@@ -35,6 +36,8 @@ pub fn check_all(
     state: &State,
     objects: &[Object],
 ) -> impl FnOnce(&[Object]) -> Vec<Found> + use<> {
+    let origins = origins(objects);
+    let objects = &*unpacked(objects);
     let has_templates = objects.iter().any(|object| match object {
         Object::Template(_) | Object::Bootenv(_) | Object::Subnet(_) => true,
         Object::Machine(machine) => !machine.options.is_empty(),
@@ -53,8 +56,12 @@ pub fn check_all(
     let mut found = odd::check(state, objects);
     found.extend(size::check(state, objects));
     move |objects| {
+        let objects = &*unpacked(objects);
         found.extend(check_templates(&sources, objects));
         found.extend(check_params(declared, objects));
+        for (index, _) in &mut found {
+            *index = origins.get(*index).copied().unwrap_or_default();
+        }
         found
     }
 }
@@ -188,8 +195,9 @@ fn check_params(mut declared: BTreeMap<String, Param>, objects: &[Object]) -> Ve
             unfit.extend(schemas.check("default", &param.name, default).err());
         }
         let problems = unfit.into_iter();
+        let place = |why| format!("{why} (in {} `{}`)", object.kind(), object.key());
         problems
-            .map(|(field, why)| Err(Problem::invalid(&field, why)))
+            .map(|(field, why)| Err(Problem::invalid(&field, place(why))))
             .collect()
     }));
     found

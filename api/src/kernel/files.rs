@@ -8,7 +8,12 @@ use muster_storage::model::{Bootenv, Medium, Sha256};
 
 /// The kernel and then the initrds of a bootenv with this medium, without missing ones. Each comes with the digest of
 /// the artifact that has it.
-pub fn loaded(state: &State, bootenv: &Bootenv, medium: Option<&Medium>, bios: bool) -> Vec<(String, Sha256)> {
+pub fn loaded(
+    state: &State,
+    bootenv: &Bootenv,
+    medium: Option<&Medium>,
+    bios: bool,
+) -> Vec<(String, Sha256)> {
     let own = |path: &String| Some((path.clone(), state.artifact(path)?.sha256));
     let of_medium = |path: &String| {
         let artifact = state.artifact(medium?.artifact_of(path)?)?;
@@ -17,10 +22,18 @@ pub fn loaded(state: &State, bootenv: &Bootenv, medium: Option<&Medium>, bios: b
     let boot = medium.and_then(|medium| medium.boot.as_ref());
     let kernel = match (&bootenv.kernel, boot) {
         (Some(kernel), _) => own(kernel),
-        (None, Some(boot)) => of_medium(boot.bios_kernel.as_ref().filter(|_| bios).unwrap_or(&boot.kernel)),
+        (None, Some(boot)) => of_medium(
+            boot.bios_kernel
+                .as_ref()
+                .filter(|_| bios)
+                .unwrap_or(&boot.kernel),
+        ),
         (None, None) => None,
     };
-    let first = boot.iter().flat_map(|boot| &boot.initrds).filter_map(of_medium);
+    let first = boot
+        .iter()
+        .flat_map(|boot| &boot.initrds)
+        .filter_map(of_medium);
     let last = bootenv.initrds.iter().filter_map(own);
     kernel.into_iter().chain(first).chain(last).collect()
 }

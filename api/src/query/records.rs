@@ -13,6 +13,9 @@ pub const MACHINE: Type = Text("m1");
 pub const NODE: Type = Text("n1");
 pub const REVISION: Type = Number(4352);
 pub const PHASE: Type = Word(&["armed", "open", "installed", "failed", "cancelled"]);
+pub const CHECK_WARNINGS: Type = Optional(&List(&Text(
+    "machine `m1`: the installer needs 4 GiB of memory",
+)));
 const UUID: Type = Text("6f1c2a9e-3b7d-4c58-9a10-2d4e8b7f5c31");
 
 /// The fields that each answer has about an item, besides `kind` and those that people write.
@@ -20,6 +23,10 @@ pub fn shown(resource: Resource) -> impl Iterator<Item = &'static Member> {
     let groups: &[&[Member]] = match resource {
         Resource::MACHINES => &[OF_OBJECTS, OF_MACHINES],
         Resource::Objects(ObjectKind::Artifact) => &[OF_OBJECTS, OF_ARTIFACTS],
+        Resource::Objects(ObjectKind::Param | ObjectKind::Template | ObjectKind::Bootenv) => {
+            &[OF_OBJECTS, IN_CONTENT]
+        }
+        Resource::Objects(ObjectKind::Medium) => &[OF_OBJECTS, OF_MEDIA],
         Resource::Objects(_) => &[OF_OBJECTS],
         Resource::Leases => &[OF_LEASES],
         Resource::Nodes => &[NODE_IDENTITY, OF_NODES, NODE_STATUS],
@@ -62,9 +69,22 @@ const OF_OBJECTS: &[Member] = &[
 ];
 
 #[rustfmt::skip]
+const IN_CONTENT: &[Member] = &[
+    ("owned_by", Optional(&Text("debian-12")), "The content that it belongs to. Such an object is read-only"),
+];
+
+#[rustfmt::skip]
 const OF_MACHINES: &[Member] = &[
     ("install", Optional(&Of(&INSTALL)), "Its latest install, if one was ordered"),
     ("locked", Optional(&Of(&LOCK)), "Its lock, if it is locked"),
+];
+
+#[rustfmt::skip]
+const OF_MEDIA: &[Member] = &[
+    ("holders", Optional(&List(&NODE)), "The nodes that have all its files"),
+    ("missing", Optional(&List(&NODE)), "The nodes that are known to lack some of its files"),
+    ("total_bytes", Optional(&Number(52_428_800)), "The size of all its files"),
+    ("uploaded_at", Optional(&OrNull(&Time)), "When the newest of its files was uploaded"),
 ];
 
 #[rustfmt::skip]
@@ -144,6 +164,7 @@ pub const INSTALL: Record = Record {
         ("served_by", OrNull(&NODE), "The node that served the script"),
         ("ended_at", OrNull(&Time), "When it ended"),
         ("why", OrNull(&Text("cancelled by admin")), "Why it ended"),
+        ("warnings", CHECK_WARNINGS, "In the answer to the order: what the checks of the bootenv warn about"),
     ]],
 };
 

@@ -8,7 +8,8 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use muster_storage::model::{
-    Arch, ClientKey, HIDDEN, Mac, Machine, Medium, Object, ObjectKind, Platform, Sha256, Subnet, Template,
+    Arch, ClientKey, HIDDEN, Mac, Machine, Medium, Object, ObjectKind, Platform, Sha256, Subnet,
+    Template,
 };
 use muster_storage::state::{BootClient, BootTarget, Kept, UsualLoader};
 use schemars::JsonSchema;
@@ -43,12 +44,20 @@ struct Which {
 }
 
 /// A machine, as if it booted this bootenv.
-fn booting(state: &muster_storage::State, key: &str, bootenv: Option<String>) -> Result<Machine, Problem> {
+fn booting(
+    state: &muster_storage::State,
+    key: &str,
+    bootenv: Option<String>,
+) -> Result<Machine, Problem> {
     let mut machine = named::machine(state, key)?.clone();
     if let Some(name) = bootenv {
-        let bootenv = state.bootenv(&name).ok_or_else(|| named::not_found(state, ObjectKind::Bootenv, &name))?;
+        let bootenv = state
+            .bootenv(&name)
+            .ok_or_else(|| named::not_found(state, ObjectKind::Bootenv, &name))?;
         if let Some(system) = &bootenv.system {
-            state.medium_for(system, Some(&machine)).map_err(|why| Problem::new("not_found", why))?;
+            state
+                .medium_for(system, Some(&machine))
+                .map_err(|why| Problem::new("not_found", why))?;
         }
         machine.bootenv = name;
     }
@@ -277,11 +286,16 @@ fn explain_in(
     add("loaders", loaders.into());
     add("local_boot", json!(state.local_boot(plan.machine)));
     let medium = match plan.target {
-        BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => state.medium_of(&bootenv.name, plan.machine),
+        BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
+            state.medium_of(&bootenv.name, plan.machine)
+        }
         BootTarget::Local | BootTarget::Hold { .. } => None,
     };
     let named = medium.map(|medium| ("medium", json!(medium.name)));
-    for (name, value) in firmware(state, mac, subnet, medium).into_iter().chain(named) {
+    for (name, value) in firmware(state, mac, subnet, medium)
+        .into_iter()
+        .chain(named)
+    {
         add(name, value);
     }
     let mut arguments = None;
@@ -296,9 +310,7 @@ fn explain_in(
         }
         BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
             let files = loaded(state, bootenv, medium, false);
-            let file = |(path, sha256): &(String, Sha256)| {
-                json!({"path": path, "sha256": sha256.to_string(), "size": state.artifact(path).map(|it| it.size)})
-            };
+            let file = |(path, sha256): &(String, Sha256)| json!({"path": path, "sha256": sha256.to_string(), "size": state.artifact(path).map(|it| it.size)});
             let text_of = |node: &NodeView| {
                 let context = RenderContext {
                     machine: plan.machine,
@@ -326,12 +338,20 @@ fn explain_in(
 }
 
 /// The architecture of a machine and its signed loader, each with the reason.
-fn firmware(state: &muster_storage::State, mac: Mac, subnet: Option<&Subnet>, medium: Option<&Medium>) -> Vec<(&'static str, Value)> {
+fn firmware(
+    state: &muster_storage::State,
+    mac: Mac,
+    subnet: Option<&Subnet>,
+    medium: Option<&Medium>,
+) -> Vec<(&'static str, Value)> {
     let machine = state.machine_with_mac(mac);
     let (arch, by) = match (state.arch_by_param(machine), state.arch_of(machine)) {
         (Some(arch), _) => (arch, "param `architecture`"),
         (None, Some(arch)) => (arch, "its firmware said so"),
-        (None, None) => (medium.map(|it| it.arch).unwrap_or_default(), "assumed until its firmware asks"),
+        (None, None) => (
+            medium.map(|it| it.arch).unwrap_or_default(),
+            "assumed until its firmware asks",
+        ),
     };
     let platform = match arch {
         Arch::X86_64 => Platform::UefiX64,
@@ -339,8 +359,16 @@ fn firmware(state: &muster_storage::State, mac: Mac, subnet: Option<&Subnet>, me
     };
     // Nodes differ in their loader directories, so the reason says when a missing iPXE matters.
     let (usual, loader, why) = match state.chosen_loaders(mac, subnet).remove(&platform) {
-        Some((by, loader)) => (UsualLoader::Chosen, loader.into(), format!("chosen by {by}")),
-        None => (UsualLoader::Missing, "iPXE".to_owned(), "the default".to_owned()),
+        Some((by, loader)) => (
+            UsualLoader::Chosen,
+            loader.into(),
+            format!("chosen by {by}"),
+        ),
+        None => (
+            UsualLoader::Missing,
+            "iPXE".to_owned(),
+            "the default".to_owned(),
+        ),
     };
     let signed = state.signed_loader(mac, arch, usual);
     let (loader, why) = signed.map_or((loader, why), |it| (it.loader.into(), it.why));

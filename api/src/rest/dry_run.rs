@@ -97,6 +97,13 @@ impl DryRun {
         Ok(outcome)
     }
 
+    /// Begins again, as if all installs had ended.
+    pub fn after_installs(&self, app: &App) {
+        let mut copy = app.cluster.read(State::rehearse);
+        copy.forget_installs();
+        self.0.lock().copy = Some(copy);
+    }
+
     pub fn tried(&self, report: &Report) {
         self.0.lock().trial = Some(report.to_value());
     }

@@ -27,6 +27,7 @@ pub fn machine_router() -> Router<Shared> {
         .route("/{key}/install", post(order).get(show).delete(cancel))
         .route("/{key}/lock", put(lock).delete(unlock))
         .route("/{key}/labels", patch(label))
+        .route("/{key}/report", get(report))
         .route("/{key}/timeline", get(timeline))
 }
 
@@ -74,7 +75,10 @@ async fn order(
     let outcome = conditions.write(&app, caller, object, command).await?;
     match outcome.result {
         Ok(Effect::Install(install)) => {
-            let body = app.cluster.read(|state| view::install(state, &install));
+            let mut body = app.cluster.read(|state| view::install(state, &install));
+            if let Some(report) = report {
+                report.warn(&mut body);
+            }
             Ok((StatusCode::CREATED, location, axum::Json(body)))
         }
         _ => Err(Problem::new(
@@ -178,6 +182,20 @@ pub fn labelling(machine: Uuid, changes: &LabelChanges) -> Command {
         remove: removed.map(|(name, _)| name.clone()).collect(),
         set: set.collect(),
     }
+}
+
+async fn report(State(app): State<Shared>, Key(key): Key) -> Result<axum::Json<Value>, Problem> {
+    let uuid = uuid(&app, &key)?;
+    let report = app.cluster.read(|state| state.report(uuid).cloned());
+    let report = report.ok_or_else(|| {
+        Problem::new(
+            "not_found",
+            format!("machine `{key}` has sent no report yet"),
+        )
+    })?;
+    Ok(axum::Json(
+        json!({"at": view::time(report.at), "body": report.body}),
+    ))
 }
 
 /// The facts, ordered by time. Each time comes from the node that saw the fact.

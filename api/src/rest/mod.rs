@@ -11,6 +11,7 @@ mod bulk;
 mod bundle;
 mod cluster;
 mod conditions;
+mod content;
 mod cors;
 mod diagnosis;
 mod dry_run;
@@ -88,6 +89,7 @@ fn multiple_writes() -> Router<Shared> {
     Router::new()
         .route("/apply", post(bundle::apply))
         .route("/sets/{name}/apply", post(bundle::apply))
+        .route("/apply/content", post(content::install))
         .nest("/bulk", bulk::router())
 }
 

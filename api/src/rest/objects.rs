@@ -91,7 +91,7 @@ pub async fn show(
     let (said, mut body, revision, name) = app.cluster.read(|state| {
         let record = there(state, kind, key)?;
         let said = view::object(state, &checks, record);
-        let body = view::placed(said.clone(), &record.object, &placement);
+        let body = view::placed(state, said.clone(), &record.object, &placement);
         Ok::<_, Problem>((said, body, record.revision, record.object.key()))
     })?;
     if kind == ObjectKind::Machine {
@@ -323,8 +323,9 @@ pub fn settle_together(
     Force { force }: Force,
 ) -> Result<Vec<Command>, Problem> {
     let (check, affected, sealing) = app.cluster.read(|state| {
-        let sealing = input::sealing(state, objects);
-        let affected = param_schemas::affected(state, objects);
+        let all = input::unpacked(objects);
+        let sealing = input::sealing(state, &all);
+        let affected = param_schemas::affected(state, &all);
         (input::check(state, objects), affected, sealing)
     });
     check(objects)?;

@@ -96,6 +96,7 @@ parameters! {
     ARTIFACTS = "artifacts", Form::Flag, "`true`: include the bytes of all artifacts";
     PROBE = "probe", Form::Flag, "`true`: nodes first search for other DHCP servers";
     TEMPLATE = "template", Form::Text, "Name of the template", "preseed";
+    BOOTENV = "bootenv", Form::Text, "Render as if the machine booted this bootenv", "debian";
     SHA256 = "sha256", Form::Text, "The expected SHA-256. A file with another one is refused";
     MACHINE = "machine", Form::Text, "Name, UUID, MAC or address of the machine", "m1";
     MAC = "mac", Form::Text, "MAC of the machine, instead of `machine`", "52:54:00:00:00:50";
@@ -175,6 +176,7 @@ const ROUTES: &[Line] = &[
     ("post", "/apply", Everyone, &[], "Write an array of objects: all of them, or none"),
     ("post", "/apply/preview", Everyone, &[],
         "Say what an apply of these objects would change, with each object before and after. Writes nothing"),
+    ("post", "/apply/content", Everyone, &[], "Install or upgrade content that belongs together: all of it, or none"),
     ("get", "/sets", Everyone, &[], "List the sets that were applied"),
     ("get", "/sets/{name}", Everyone, &[], "The objects of a set"),
     ("delete", "/sets/{name}", Everyone, &[], "Forget a set. Its objects stay as they are"),
@@ -183,7 +185,7 @@ const ROUTES: &[Line] = &[
     ("get", "/watch", Everyone, &[KINDS, LABEL, WHERE, MACHINE, LIST, SINCE],
         "Follow changes of several kinds or of selected machines, as server-sent events"),
     ("get", "/boot/explain", Everyone, &[MACHINE, MAC], "What a machine would boot now, and why"),
-    ("get", "/machines/{key}/render", Everyone, &[TEMPLATE], "Render a template for a machine"),
+    ("get", "/machines/{key}/render", Everyone, &[TEMPLATE, BOOTENV], "Render a template for a machine"),
     ("post", "/machines/{key}/install", Everyone, &[],
         "Install a machine"),
     ("get", "/machines/{key}/install", Everyone, &[],
@@ -195,9 +197,10 @@ const ROUTES: &[Line] = &[
     ("delete", "/machines/{key}/lock", Everyone, &[], "Unlock a machine"),
     ("patch", "/machines/{key}/labels", Everyone, &[],
         "Set labels of a machine. A value of null removes the label"),
+    ("get", "/machines/{key}/report", Everyone, &[], "The last report that a machine sent, for example why its install failed"),
     ("get", "/machines/{key}/timeline", Everyone, &[],
         "The timeline of a machine: what nodes recorded of its latest boots"),
-    ("post", "/machines/{key}/render", Everyone, &[TEMPLATE],
+    ("post", "/machines/{key}/render", Everyone, &[TEMPLATE, BOOTENV],
         "Render other contents of a template for a machine, without a write"),
     ("get", "/machines/{key}/params", Everyone, &[],
         "The params of a machine, each with its value and where that is set"),

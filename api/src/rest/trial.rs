@@ -3,19 +3,18 @@
 use std::collections::BTreeSet;
 
 use muster_storage::State;
-use muster_storage::model::{Machine, Object, ObjectKind, Subnet};
+use muster_storage::model::{Machine, Medium, Object, ObjectKind, Subnet};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::boot::loaded;
-use crate::App;
-use crate::kernel::{Language, Line};
+use crate::kernel::{Language, Line, loaded};
 use crate::machine_token::{HIDDEN, as_long};
 use crate::options;
 use crate::problem::Problem;
 use crate::template::trial::{Case, Failure, Overlay, Tried, run, run_with};
 use crate::template::{self, Job, NodeView, RenderContext};
+use crate::{App, input, view};
 
 /// How many failures an answer lists.
 const TOLD_MAX: usize = 20;
@@ -39,13 +38,23 @@ pub struct Report {
 impl Report {
     /// The result as JSON.
     pub fn to_value(&self) -> Value {
-        json!({
+        let mut report = json!({
             "machines": self.tried.machines,
             "of": self.concerned,
             "texts": self.tried.texts,
             "complete": self.tried.complete && self.tried.machines == self.concerned,
             "failures": told(&self.tried.failures),
-        })
+        });
+        self.warn(&mut report);
+        report
+    }
+
+    /// Adds to an answer what the checks of bootenvs warn about.
+    pub fn warn(&self, answer: &mut Value) {
+        let warnings = &self.tried.warnings;
+        if !warnings.is_empty() {
+            answer[view::WARNINGS] = warnings.iter().take(TOLD_MAX).cloned().collect();
+        }
     }
 
     /// The problems of one of the machines. Empty if it was not tried.
@@ -81,6 +90,7 @@ pub async fn before_write(
                 | ObjectKind::Profile
                 | ObjectKind::Param
                 | ObjectKind::Subnet
+                | ObjectKind::Content
         )
     };
     let mut kinds = written
@@ -93,7 +103,8 @@ pub async fn before_write(
     let (cases, concerned) = {
         let cases = Cases::new(app);
         app.cluster.read(|state| {
-            let overlay = Overlay::new(state, written, deleted);
+            let all = input::unpacked(written);
+            let overlay = Overlay::new(state, &all, &input::all_deleted(state, written, deleted));
             let (machines, count) = overlay.concerned();
             (cases.of(&overlay, machines), count)
         })
@@ -147,8 +158,13 @@ pub async fn before_install(
         };
         // The order itself is refused if the bootenv does not exist or does not install anything.
         let bootenv = state.bootenv(bootenv).filter(|bootenv| bootenv.installs)?;
-        let mut missing = state.problems(&Object::Bootenv(bootenv.clone()));
-        if bootenv.kernel.is_none() {
+        let mut missing = state.lacking(bootenv, Some(&machine));
+        missing.extend(
+            state
+                .medium_of(&bootenv.name, Some(&machine))
+                .and_then(outdated),
+        );
+        if bootenv.kernel.is_none() && bootenv.system.is_none() {
             missing.push("the bootenv has no kernel".to_owned());
         }
         let context = RenderContext {
@@ -158,7 +174,12 @@ pub async fn before_install(
             token: Some(HIDDEN.to_owned()),
         };
         let arguments = Job::text(state, &context, &bootenv.kernel_args);
-        let files = loaded(state, bootenv);
+        let files = loaded(
+            state,
+            bootenv,
+            state.medium_of(&bootenv.name, Some(&machine)),
+            false,
+        );
         let is_ipxe = !may_have_another_loader(state, &machine);
         let texts = cases.of(&Overlay::none(state), vec![&machine]);
         Some((machine.name, missing, texts, (arguments, files, is_ipxe)))
@@ -169,6 +190,11 @@ pub async fn before_install(
     };
     let tried = template::on_pool(|| run_with(texts, vec![arguments])).await;
     let (tried, arguments) = tried.unwrap_or_default();
+    let has_checks = |state: &State| state.bootenv(bootenv).is_some_and(|it| it.checks.is_some());
+    if !tried.complete && app.cluster.read(has_checks) {
+        let detail = "this node is too busy to check the order; try again";
+        return Err(Problem::new("unavailable", detail));
+    }
     let unusable = arguments.iter().flatten().filter_map(|text| {
         let line = match Line::read(&as_long(text)) {
             Ok(line) => line,
@@ -188,16 +214,25 @@ pub async fn before_install(
         .chain(failures)
         .chain(unusable)
         .collect();
-    let Some(first) = problems.first() else {
-        let concerned = tried.machines;
-        return Ok(Some(Report { tried, concerned }));
+    let told = problems.get(..TOLD_MAX).unwrap_or(&problems);
+    let reasons = match told {
+        [] => {
+            let concerned = tried.machines;
+            return Ok(Some(Report { tried, concerned }));
+        }
+        [only] => format!(" {only}; fix this"),
+        several => format!("\n  - {}\nfix these", several.join("\n  - ")),
     };
     let detail = format!(
-        "machine `{machine}` could not boot bootenv `{bootenv}`: {first}; fix this, or repeat the order with \
-         force"
+        "machine `{machine}` could not boot bootenv `{bootenv}`:{reasons}, or repeat the order with force"
     );
-    let told: Vec<&String> = problems.iter().take(TOLD_MAX).collect();
     Err(Problem::new("unrenderable", detail).with("problems", json!(told)))
+}
+
+/// Why an installer would not work with its mirror, and the command that fetches a newer one.
+fn outdated(medium: &Medium) -> Option<String> {
+    let advice = crate::input::outdated_advice(medium, medium.outdated.as_ref()?);
+    Some(format!("medium `{}` {advice}", medium.name))
 }
 
 /// Whether the machine may get a loader other than iPXE, because somebody chose one: for the machine, or on the
@@ -268,14 +303,14 @@ pub async fn problem_of_files(app: &App, machine: &str) -> Option<String> {
 }
 
 /// The data for all cases of a trial.
-struct Cases {
+pub struct Cases {
     node: NodeView,
     nodes: Vec<NodeView>,
     keyring: Option<muster_raft::Keyring>,
 }
 
 impl Cases {
-    fn new(app: &App) -> Self {
+    pub fn new(app: &App) -> Self {
         let (node, nodes) = template::nodes_for(&app.cluster, None);
         Self {
             node,
@@ -284,7 +319,7 @@ impl Cases {
         }
     }
 
-    fn of(&self, overlay: &Overlay<'_>, machines: Vec<&Machine>) -> Vec<Case> {
+    pub fn of(&self, overlay: &Overlay<'_>, machines: Vec<&Machine>) -> Vec<Case> {
         let keyring = self.keyring.as_ref();
         machines
             .into_iter()

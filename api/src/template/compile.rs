@@ -7,14 +7,15 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use muster_storage::model::{Object, ObjectKind, Record};
+use muster_storage::model::{Object, ObjectKind, Record, Template};
 use muster_storage::{Revision, State, Timestamp};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tera::{Context, ErrorKind, Tera};
 
 use super::context::PARAMS;
-use super::{SharedSet, engine, limits};
+use super::engine::engine;
+use super::{SharedSet, limits};
 
 /// An error in a template, and its place.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -109,7 +110,7 @@ impl Problem {
         if !lacks.iter().any(|words| self.message.starts_with(words)) {
             return self;
         }
-        let cause = quoted(&self.message).find_map(|name| bad.get_key_value(name));
+        let cause = Template::quoted(&self.message).find_map(|name| bad.get_key_value(name));
         if let Some((name, cause)) = cause {
             self.message = format!("`{name}` cannot be used: {}", cause.message);
         }
@@ -238,7 +239,7 @@ impl Sources {
         let is_name = |name: &&str| known.contains(name) || names.contains(*name);
         let mut users: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for (by, text) in self.texts() {
-            for name in quoted(text).filter(is_name) {
+            for name in Template::quoted(text).filter(is_name) {
                 users.entry(name).or_default().push(by);
             }
         }
@@ -254,7 +255,7 @@ impl Sources {
         let known = |name: &str| texts.get_key_value(name).map(|(name, _)| *name);
         closure(names.into_iter().filter_map(known), |name| {
             let text = texts.get(name).copied().unwrap_or_default();
-            quoted(text).filter_map(known)
+            Template::quoted(text).filter_map(known)
         })
     }
 
@@ -304,12 +305,6 @@ impl Sources {
             _ => None,
         })
     }
-}
-
-/// The quoted strings of a text. They include the name of each template that the text includes or extends,
-/// because names contain no quotes.
-pub fn quoted(text: &str) -> impl Iterator<Item = &str> {
-    text.split(['"', '\'', '`']).skip(1)
 }
 
 /// These names, and all others that can be reached through `next`.
@@ -382,6 +377,11 @@ impl Compiled {
     /// Why a template cannot be used. `None` when it can be used, or does not exist.
     pub fn problem(&self, name: &str) -> Option<&Problem> {
         self.bad.get(name)
+    }
+
+    /// Whether a template exists.
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.tera.contains_template(name) || self.bad.contains_key(name)
     }
 
     /// Why a text that may include templates cannot be used.

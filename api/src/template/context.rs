@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use muster_raft::{Cluster, Keyring, Peer, Purpose};
 use muster_storage::State;
-use muster_storage::model::{Machine, Member, Sealed};
+use muster_storage::model::{Bootenv, HIDDEN, Machine, Medium, Member, Sealed};
 use muster_storage::state::{Kept, ParamValue};
 use serde_json::{Map, Value, json};
 
@@ -49,7 +49,10 @@ impl NodeView {
 /// The variable that holds the params.
 pub(super) const PARAMS: &str = "params";
 
-/// What a template sees: the variables `machine`, `node`, `nodes`, `params`; and those params that
+/// The variable that holds the medium.
+pub(super) const MEDIUM: &str = "medium";
+
+/// What a template sees: its variables; and those params that
 /// are secrets, which are in none of them yet.
 #[derive(Clone, Debug)]
 pub(super) struct Seen {
@@ -87,6 +90,18 @@ impl Secret {
     pub fn open(&self, keyring: &Keyring) -> Option<Value> {
         let opened = keyring.open_sealed(Purpose::Params, &self.sealed, &self.place);
         serde_json::from_slice(&opened.ok()?).ok()
+    }
+}
+
+/// A secret with its form, but without its values.
+pub(super) fn masked(secret: Value) -> Value {
+    match secret {
+        Value::Array(items) => items.into_iter().map(masked).collect(),
+        Value::Object(fields) => fields
+            .into_iter()
+            .map(|(name, value)| (name, masked(value)))
+            .collect(),
+        _ => HIDDEN.into(),
     }
 }
 
@@ -156,11 +171,51 @@ pub struct RenderContext<'a> {
 }
 
 impl RenderContext<'_> {
+    /// The bootenv that the client boots.
+    pub(super) fn bootenv<'s>(&self, state: &'s State) -> Option<&'s Bootenv> {
+        match self.machine {
+            Some(machine) => state.bootenv(&machine.bootenv),
+            None => state.bootenv(&state.settings().unknown_bootenv),
+        }
+    }
+
+    /// The bootenv as part of which a template is rendered. For a machine that boots its disk, this is one that has the
+    /// template, so that people can read an answer file before they order the install.
+    pub(super) fn bootenv_with<'s>(&self, state: &'s State, template: &str) -> Option<&'s Bootenv> {
+        self.bootenv(state).or_else(|| {
+            let last = state
+                .install(self.machine?.uuid)
+                .and_then(|it| state.bootenv(&it.bootenv));
+            last.into_iter().chain(state.all::<Bootenv>()).find(|it| {
+                it.templates().any(|name| name == template)
+                    && state.medium_of(&it.name, self.machine).is_some()
+            })
+        })
+    }
+
     /// What a template sees.
-    pub(super) fn seen(&self, state: &State, values: BTreeMap<&str, ParamValue<'_>>) -> Seen {
+    pub(super) fn seen(
+        &self,
+        state: &State,
+        bootenv: Option<&Bootenv>,
+        values: BTreeMap<&str, ParamValue<'_>>,
+    ) -> Seen {
         let mut variables = Map::new();
+        let medium =
+            bootenv.and_then(|it| state.medium_for(it.system.as_ref()?, self.machine).ok());
+        if let Some(medium) = medium {
+            variables.insert(MEDIUM.to_owned(), self.medium_value(state, medium));
+        }
         if let Some(machine) = self.machine {
-            variables.insert("machine".to_owned(), self.machine_value(state, machine));
+            let mut value = self.machine_value(state, machine);
+            let arch = medium
+                .map(|it| it.arch)
+                .or_else(|| state.arch_of(self.machine));
+            value["arch"] = json!(arch.unwrap_or_default());
+            variables.insert("machine".to_owned(), value);
+        }
+        if let Some(cluster) = state.cluster() {
+            variables.insert("ca".to_owned(), cluster.ca_pem.as_str().into());
         }
         variables.insert("node".to_owned(), self.node.to_value());
         let nodes = self.nodes.iter().map(NodeView::to_value).collect();
@@ -173,6 +228,24 @@ impl RenderContext<'_> {
         }
     }
 
+    pub(super) fn medium_value(&self, state: &State, medium: &Medium) -> Value {
+        let url = |node: &NodeView| format!("{}/media/{}", node.url(), medium.name);
+        let artifacts = medium.artifacts().filter_map(|path| state.artifact(path));
+        without_nulls(json!({
+            "name": medium.name,
+            "system": medium.system,
+            "arch": medium.arch,
+            "version": medium.version,
+            "mirror": medium.mirror,
+            "iso": medium.iso.is_some(),
+            "size": artifacts.fold(0, |sum, it| it.size.saturating_add(sum)),
+            "facts": medium.facts,
+            "files": Vec::from_iter(medium.files.keys()),
+            "url": url(&self.node),
+            "urls": Vec::from_iter(self.nodes.iter().map(url)),
+        }))
+    }
+
     fn machine_value(&self, state: &State, machine: &Machine) -> Value {
         let macs: Vec<String> = machine.macs.iter().map(ToString::to_string).collect();
         let urls: Vec<String> = self
@@ -182,7 +255,12 @@ impl RenderContext<'_> {
             .collect();
         let lease = state.bound_leases(machine).next();
         let address = lease.map(|lease| lease.address.to_string());
-        let mut value = json!({
+        let https_urls = self.nodes.iter().filter_map(|node| {
+            let member = state.members().find(|it| it.name == node.name)?;
+            let address = SocketAddr::new(node.address, member.api_port);
+            Some(format!("https://{address}/machines/{}", machine.uuid))
+        });
+        without_nulls(json!({
             "name": machine.name,
             "uuid": machine.uuid,
             "mac": macs.first(),
@@ -192,15 +270,17 @@ impl RenderContext<'_> {
             "labels": machine.labels,
             "url": self.node.machine_url(machine),
             "urls": urls,
-        });
-        // Absent, not null, so that a template that needs it fails where it is missing.
-        let optional = [("address", address), ("token", self.token.clone())];
-        if let Some(fields) = value.as_object_mut() {
-            let given = optional
-                .into_iter()
-                .filter_map(|(name, value)| Some((name, value?)));
-            fields.extend(given.map(|(name, value)| (name.to_owned(), Value::String(value))));
-        }
-        value
+            "https_urls": Vec::from_iter(https_urls),
+            "address": address,
+            "token": self.token,
+        }))
     }
+}
+
+/// Fields without a value are absent, not null, so that a template that needs one fails where it is missing.
+fn without_nulls(mut object: Value) -> Value {
+    if let Some(fields) = object.as_object_mut() {
+        fields.retain(|_, value| !value.is_null());
+    }
+    object
 }

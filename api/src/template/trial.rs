@@ -3,6 +3,8 @@
 
 mod concerned;
 
+pub use concerned::varied;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
@@ -12,6 +14,7 @@ use muster_storage::model::{Bootenv, Listed, Machine, Object, ObjectKind, Param,
 use muster_storage::state::resolve;
 use serde_json::{Value, json};
 
+use super::context::MEDIUM;
 use super::{Job, NodeView, Problem, RenderContext, Sources};
 use crate::machine_token;
 use crate::options::{code_of, is_template};
@@ -31,21 +34,42 @@ struct Text {
 #[derive(Debug)]
 pub struct Case {
     /// Its name.
-    machine: String,
+    pub machine: String,
     texts: Vec<Text>,
 }
 
 impl Case {
-    /// Keeps only its files.
+    /// Keeps only its files and its checks.
     #[must_use]
     pub fn files(mut self) -> Self {
-        self.texts.retain(|text| text.place.starts_with(FILES));
+        self.texts
+            .retain(|text| text.place.starts_with(FILES) || text.place == CHECKS);
         self
+    }
+
+    /// Its texts by place, without the values of secrets. Blocks, so do not call it from an async task.
+    pub fn masked_texts(self) -> BTreeMap<String, Result<String, Problem>> {
+        let texts = self.texts.into_iter().filter(|text| text.place != CHECKS);
+        let (places, jobs): (Vec<_>, _) = texts
+            .map(|it| {
+                (
+                    it.place,
+                    Job {
+                        masks: true,
+                        ..it.job
+                    },
+                )
+            })
+            .unzip();
+        places.into_iter().zip(super::run_all(jobs)).collect()
     }
 }
 
 /// The place of a file starts with this.
 const FILES: &str = "files.";
+
+/// The place of the template that checks the params.
+const CHECKS: &str = "checks";
 
 /// A text that does not render for a machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,7 +104,10 @@ impl Failure {
     /// The problem of the machine, as everybody may read it.
     pub fn for_machine(&self) -> String {
         let problem = self.problem.clone().told_to_all(self.has_secrets);
-        format!("{}: {problem}", self.place)
+        match self.place == CHECKS {
+            true => problem.to_string(),
+            false => format!("{}: {problem}", self.place),
+        }
     }
 }
 
@@ -197,7 +224,7 @@ impl<'a> Overlay<'a> {
         let args = bootenv.map(|bootenv| bootenv.kernel_args.as_str());
         let args = args.filter(|args| args.contains('{'));
         let files = bootenv.map(|bootenv| &bootenv.files);
-        if args.is_none() && files.is_none_or(Vec::is_empty) && options.is_empty() {
+        if !self.has_texts(machine) {
             return None;
         }
         let context = RenderContext {
@@ -207,9 +234,25 @@ impl<'a> Overlay<'a> {
             token: Some(machine_token::HIDDEN.to_owned()),
         };
         let params = resolve(Some(machine), |name| self.get(name), self.declared());
-        let seen = context.seen(self.state, params).with_address();
+        let seen = context.seen(self.state, bootenv, params).with_address();
         let public = |text: &str| seen.text(&self.sources, text);
-        let mut texts = Vec::new();
+        let private = |name: &str| Job {
+            keyring: keyring.cloned(),
+            ..seen.named(&self.sources, name)
+        };
+        let checks = bootenv.and_then(|it| it.checks.as_ref());
+        let checks = checks.filter(|name| self.sources.text(name).is_some());
+        let mut texts = Vec::from_iter(checks.map(|name| Text {
+            place: CHECKS.to_owned(),
+            job: Job {
+                masks: true,
+                ..private(name)
+            },
+        }));
+        // Other checks report a missing medium. Without it, every text would fail for this one reason.
+        let is_ready =
+            bootenv.is_some_and(|it| it.system.is_none()) || seen.variables.get(MEDIUM).is_some();
+        let (args, files) = (args.filter(|_| is_ready), files.filter(|_| is_ready));
         texts.extend(args.map(|args| Text {
             place: "kernel_args".to_owned(),
             job: public(args),
@@ -220,15 +263,9 @@ impl<'a> Overlay<'a> {
             let key = (ObjectKind::Template, file.template.clone());
             self.sources.text(&file.template).is_some() || self.changed.contains_key(&key)
         });
-        texts.extend(files.map(|file| {
-            let job = seen.named(&self.sources, &file.template);
-            Text {
-                place: format!("{FILES}{}", file.path),
-                job: match keyring {
-                    Some(keyring) => job.with_secrets(keyring.clone()),
-                    None => job,
-                },
-            }
+        texts.extend(files.map(|file| Text {
+            place: format!("{FILES}{}", file.path),
+            job: private(&file.template),
         }));
         texts.extend(options.into_iter().map(|(place, value)| Text {
             place,
@@ -255,7 +292,9 @@ impl<'a> Overlay<'a> {
             token: Some(machine_token::HIDDEN.to_owned()),
         };
         let params = resolve(Some(machine), |name| self.get(name), self.declared());
-        context.seen(self.state, params).named(&self.sources, name)
+        context
+            .seen(self.state, context.bootenv_with(self.state, name), params)
+            .named(&self.sources, name)
     }
 }
 
@@ -268,11 +307,36 @@ pub struct Tried {
     pub texts: usize,
     /// Texts that do not render.
     pub failures: Vec<Failure>,
+    /// What the checks of bootenvs warn about.
+    pub warnings: Vec<String>,
     /// Whether there was enough time for all texts.
     pub complete: bool,
 }
 
 impl Tried {
+    /// Takes what the checks of a bootenv have printed for a machine. Returns whether they refuse it.
+    fn checked(&mut self, machine: &str, printed: &str) -> bool {
+        let before = self.failures.len();
+        for line in printed
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+        {
+            match line.strip_prefix("warning:") {
+                Some(warning) => self
+                    .warnings
+                    .push(format!("machine `{machine}`: {}", warning.trim())),
+                None => self.failures.push(Failure {
+                    machine: machine.to_owned(),
+                    place: CHECKS.to_owned(),
+                    problem: Problem::message(line.trim_start_matches("error:").trim()),
+                    has_secrets: false,
+                }),
+            }
+        }
+        self.failures.len() > before
+    }
+
     /// The result if there was nothing to try.
     pub fn done() -> Self {
         Self {
@@ -309,9 +373,15 @@ pub fn run_with(cases: Vec<Case>, mut others: Vec<Job>) -> (Tried, Vec<Result<St
         let own = texts.split_off(count);
         rendered.extend(texts);
         tried.machines += 1;
+        let mut is_refused = false;
         for (text, (place, has_secrets)) in own.into_iter().zip(about) {
             match text {
                 Err(problem) if problem.unreached => tried.complete = false,
+                Ok(printed) if place == CHECKS => {
+                    is_refused = tried.checked(&case.machine, &printed)
+                }
+                // Templates may rely on what the checks demand.
+                Err(problem) if is_refused && problem.param.is_none() => {}
                 Err(problem) => tried.failures.push(Failure {
                     machine: case.machine.clone(),
                     place,

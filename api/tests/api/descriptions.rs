@@ -9,6 +9,7 @@ fn small(kind: ObjectKind) -> Value {
     match kind {
         ObjectKind::Subnet => json!({"cidr": "10.9.0.0/24"}),
         ObjectKind::Template => json!({"contents": "x"}),
+        ObjectKind::Content => json!({"version": "1.0.0"}),
         ObjectKind::Machine => json!({"macs": ["52:54:00:00:00:09"]}),
         ObjectKind::Reservation => json!({"mac": "52:54:00:00:00:09"}),
         ObjectKind::User => json!({"password": "one"}),

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::components::{Components, named};
 use crate::problem::CODES;
-use crate::query::records::{MACHINE, REVISION};
+use crate::query::records::{CHECK_WARNINGS, MACHINE, REVISION};
 use crate::query::types::Type::{
     self, Any, Either, Flag, List, Map, Named, Number, Of, Optional, OrNull, Text, Time, Word,
 };
@@ -28,10 +28,13 @@ const RECORDS: &[&Record] = &[
     &DIFFERENCE,
     &APPLIED,
     &APPLIED_OBJECT,
+    &CONTENT_RESULT,
+    &CHANGED_TEXT,
     &BULK_RESULT,
     &BULK_ITEM,
     &SET_SUMMARY,
     &SET_MEMBERS,
+    &LAST_REPORT,
     &EVENT,
     &TOKEN,
     &JOIN_TOKEN,
@@ -158,6 +161,7 @@ const TRIAL: Record = Record {
         ("texts", Number(24), "How many texts were rendered"),
         ("complete", Flag, "Whether everything was tried"),
         ("failures", List(&Of(&RENDER_FAILURE)), "The first renders that failed"),
+        ("warnings", CHECK_WARNINGS, "What the checks of bootenvs warn about"),
     ]],
 };
 
@@ -218,6 +222,31 @@ const APPLIED_OBJECT: Record = Record {
 };
 
 #[rustfmt::skip]
+const CONTENT_RESULT: Record = Record {
+    name: "ContentResult",
+    about: "The result of installing or upgrading content.",
+    groups: &[OF_WRITES, &[
+        ("items", Optional(&List(&Of(&DIFFERENCE))), "In a dry run: the objects that would change"),
+        ("texts", Optional(&List(&Of(&CHANGED_TEXT))), "In a dry run: what machines would get that differs"),
+        ("machines", Optional(&Number(12)), "In a dry run: how many machines boot a bootenv or were installed by one"),
+        ("compared", Optional(&Number(12)), "In a dry run: for how many of them the texts were compared"),
+        ("revision", REVISION, "The present revision of the cluster"),
+    ]],
+};
+
+#[rustfmt::skip]
+const CHANGED_TEXT: Record = Record {
+    name: "ChangedText",
+    about: "A text of a machine before and after a change, without secrets.",
+    groups: &[&[
+        ("machine", MACHINE, "Name of the machine"),
+        ("place", Text("kernel_args"), "Where the text is used"),
+        ("before", Text("quiet"), "The text now"),
+        ("after", Text("quiet console=ttyS0"), "The text after the change"),
+    ]],
+};
+
+#[rustfmt::skip]
 const BULK_RESULT: Record = Record {
     name: "BulkResult",
     about: "The result of one call that changes many objects.",
@@ -262,6 +291,16 @@ const SET_MEMBERS: Record = Record {
     groups: &[&[
         ("name", Text("site"), "Name of the set"),
         ("items", List(&Of(&OBJECT_KEY)), "Its objects"),
+    ]],
+};
+
+#[rustfmt::skip]
+const LAST_REPORT: Record = Record {
+    name: "LastReport",
+    about: "The last report of a machine.",
+    groups: &[&[
+        ("at", Time, "When it was stored"),
+        ("body", Text("installed on /dev/sda"), "The text that the machine sent"),
     ]],
 };
 

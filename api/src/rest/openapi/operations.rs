@@ -9,7 +9,7 @@ use crate::node::Failure;
 use crate::query::Resource;
 use crate::rest::bulk::Verb;
 use crate::rest::routes::DRY_RUN;
-use crate::rest::{announced, boot, cluster, installs, uploads, users};
+use crate::rest::{announced, boot, cluster, content, installs, uploads, users};
 
 const PLAIN: Content = Content::Text("text/plain");
 const UPLOAD_PROGRESS: &[&str] = &["Tus-Resumable", "Upload-Offset", "Upload-Expires"];
@@ -119,6 +119,7 @@ pub fn describe(method: &'static str, path: &'static str) -> Option<Operation> {
     operation.id.insert_str(0, "dry_run_");
     Some(match operation.body {
         Some(Body::Bundle | Body::Bulk(..)) => operation,
+        _ if real == "/apply/content" => operation,
         _ => operation.gives("DryRun").headers(&[], &[]),
     })
 }
@@ -214,6 +215,8 @@ fn special(method: &'static str, path: &'static str) -> Option<Operation> {
         ("post", "/apply") => apply("apply"),
         ("post", "/apply/preview") => apply("preview_apply"),
         ("post", "/sets/{name}/apply") => apply("apply_set"),
+        ("post", "/apply/content") => call("install_content").gives("ContentResult").refuses(&[412, 423])
+            .takes(Body::of::<content::Order>("ContentOrder", json!({"content": [{"name": "ours", "version": "1.0.0"}]}))),
         ("get", "/sets") => call("list_sets").gives("SetSummaryPage"),
         ("get", "/sets/{name}") => call("get_set").gives("SetMembers").refuses(&[422]),
         ("delete", "/sets/{name}") => call("forget_set"),
@@ -231,6 +234,7 @@ fn special(method: &'static str, path: &'static str) -> Option<Operation> {
         ("delete", "/machines/{key}/lock") => call("unlock_machine"),
         ("patch", "/machines/{key}/labels") => call("label_machine")
             .takes(Body::of::<installs::LabelChanges>("LabelChanges", json!({"rack": "r2", "owner": null}))),
+        ("get", "/machines/{key}/report") => call("get_report").gives("LastReport"),
         ("get", "/machines/{key}/timeline") => call("get_timeline").gives("BootStepPage"),
         ("get", "/machines/{key}/params") => call("get_machine_params").gives("EffectiveParamPage"),
 

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::model::{
-    Bootenv, Kind as _, Listed as _, Machine, Object, ObjectKind, Reference, Subnet,
+    Bootenv, Kind as _, Listed as _, Machine, Object, ObjectKind, Reference, Subnet, Template,
 };
 use muster_storage::state::GLOBAL;
+use serde_json::Value;
 
 use super::Overlay;
 use crate::options::is_template;
-use crate::template::quoted;
 
 /// Machines for which a write is tried out at most.
 const MACHINES_MAX: usize = 50;
@@ -89,7 +89,7 @@ impl<'a> Overlay<'a> {
             .remove(&ObjectKind::Template)
             .unwrap_or_default();
         let templates = self.sources.mentioning(&templates);
-        let names_one = |text: &str| quoted(text).any(|name| templates.contains(name));
+        let names_one = |text: &str| Template::quoted(text).any(|name| templates.contains(name));
         whose.names.insert(ObjectKind::Template, templates.clone());
         let bootenvs = self.those(ObjectKind::Bootenv, |object| {
             let args = Bootenv::of(object).map(|bootenv| &bootenv.kernel_args);
@@ -100,6 +100,20 @@ impl<'a> Overlay<'a> {
             .entry(ObjectKind::Bootenv)
             .or_default()
             .extend(bootenvs);
+        // A hook is a param whose value names a template.
+        let has_hook = |params: &BTreeMap<String, Value>| {
+            let mut values = params.values().filter_map(Value::as_str);
+            values.any(|name| templates.contains(name))
+        };
+        let profiles = self.those(ObjectKind::Profile, |it| {
+            it.params().is_some_and(|it| has_hook(it.plain))
+        });
+        whose.all |= profiles.contains(GLOBAL);
+        whose
+            .names
+            .entry(ObjectKind::Profile)
+            .or_default()
+            .extend(profiles);
         let by_subnet = self.those(ObjectKind::Subnet, |object| match object {
             Object::Subnet(subnet) => {
                 let own = whose.subnets.contains(&subnet.name);
@@ -112,6 +126,7 @@ impl<'a> Overlay<'a> {
         let is_concerned = |machine: &Machine| {
             whose.all
                 || whose.is_named_by(machine.references())
+                || has_hook(&machine.params)
                 || machine.options.values().any(|value| names_one(value))
                 || (!by_subnet.is_empty() && self.subnets(machine).into_iter().any(is_in))
         };
@@ -131,16 +146,16 @@ impl<'a> Overlay<'a> {
             .collect()
     }
 
-    fn has_texts(&self, machine: &Machine) -> bool {
+    pub(super) fn has_texts(&self, machine: &Machine) -> bool {
         let bootenv = self.get::<Bootenv>(&machine.bootenv);
-        bootenv.is_some_and(|it| !it.files.is_empty() || it.kernel_args.contains('{'))
+        bootenv.is_some_and(|it| it.templates().next().is_some() || it.kernel_args.contains('{'))
             || self.options(machine).next().is_some()
     }
 }
 
 /// As many as are tried: first one of each kind of machine, because those of one kind get by or fail
 /// together for the most part.
-fn varied(mut machines: Vec<&Machine>) -> Vec<&Machine> {
+pub fn varied(mut machines: Vec<&Machine>) -> Vec<&Machine> {
     machines.truncate(TOLD_APART_MAX);
     if machines.len() <= MACHINES_MAX {
         return machines;

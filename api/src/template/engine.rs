@@ -1,0 +1,188 @@
+//! The template engine, with the functions and filters that Muster adds to it.
+
+use std::cell::{Cell, RefCell};
+use std::io::{self, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::rc::Rc;
+use std::sync::Arc;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use serde_json::Value;
+use tera::{Kwargs, State, TeraResult};
+
+use super::{OUTPUT_MAX, Problem, RANGE_MAX, SharedSet, What};
+
+/// How deeply calls of `render` may be nested. A hook that names itself ends here.
+const DEPTH_MAX: u8 = 4;
+
+/// A rendering that is running. Functions of the engine get no data of ours, so they find it through their thread.
+struct Running {
+    templates: SharedSet,
+    context: tera::Context,
+    /// What is left of [`RANGE_MAX`].
+    range_left: Cell<u64>,
+    /// How many calls of `render` are open.
+    depth: Cell<u8>,
+}
+
+thread_local! {
+    static RUNNING: RefCell<Option<Rc<Running>>> = const { RefCell::new(None) };
+}
+
+fn running() -> TeraResult<Rc<Running>> {
+    RUNNING
+        .with_borrow(Clone::clone)
+        .ok_or_else(|| tera::Error::message("nothing is being rendered"))
+}
+
+/// Renders in this process, without limits for time and memory.
+pub(super) fn render_here(
+    templates: &SharedSet,
+    context: &Value,
+    what: &What,
+) -> Result<String, Problem> {
+    let running = Rc::new(Running {
+        templates: Arc::clone(templates),
+        context: tera::Context::from_serialize(context)
+            .map_err(|error| Problem::from_tera(&error))?,
+        range_left: Cell::new(RANGE_MAX),
+        depth: Cell::new(0),
+    });
+    RUNNING.set(Some(Rc::clone(&running)));
+    let text = running.render(what);
+    RUNNING.set(None);
+    text
+}
+
+impl Running {
+    fn render(&self, what: &What) -> Result<String, Problem> {
+        let mut output = Limited(Vec::new());
+        // People wrote the text. If the engine panics on it, only this answer may fail.
+        let result = catch_unwind(AssertUnwindSafe(|| match what {
+            What::Named(name) => self.templates.render(name, &self.context, &mut output),
+            What::Text(text) => self.templates.render_text(text, &self.context, &mut output),
+        }))
+        .unwrap_or_else(|_| Err(Problem::message("the template engine crashed")));
+        match result {
+            Ok(()) => String::from_utf8(output.0)
+                .map_err(|_| Problem::message("the rendered text is not UTF-8")),
+            Err(_) if output.0.len() > OUTPUT_MAX => Err(Problem::message(format!(
+                "the rendered text is longer than {OUTPUT_MAX} bytes"
+            ))),
+            Err(problem) => Err(problem),
+        }
+    }
+}
+
+/// Accepts one byte more than allowed, and then fails.
+struct Limited(Vec<u8>);
+
+impl Write for Limited {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let room = (OUTPUT_MAX + 1).saturating_sub(self.0.len());
+        let taken = bytes.get(..room.min(bytes.len())).unwrap_or_default();
+        self.0.extend_from_slice(taken);
+        if taken.len() < bytes.len() {
+            return Err(io::ErrorKind::FileTooLarge.into());
+        }
+        Ok(taken.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The functions and filters of templates: those of Tera, with a limit for `range`, and ours.
+pub(super) fn engine() -> tera::Tera {
+    let mut tera = tera::Tera::new();
+    tera.autoescape_on(Vec::<String>::new());
+    tera.register_function("range", range);
+    tera.register_filter("json", json);
+    tera.register_filter("shell", shell);
+    tera.register_filter("base64", base64);
+    tera.register_filter("netmask", netmask);
+    tera.register_function("render", render);
+    tera.register_function("has_template", has_template);
+    tera
+}
+
+fn range(arguments: Kwargs, _: &State<'_>) -> TeraResult<Vec<i64>> {
+    let start = arguments.get::<i64>("start")?.unwrap_or_default();
+    let end = arguments.must_get::<i64>("end")?;
+    let step = arguments.get::<i64>("step_by")?.unwrap_or(1);
+    let span = if step > 0 {
+        end.checked_sub(start)
+    } else {
+        start.checked_sub(end)
+    };
+    let (Some(span), Some(step_size @ 1..)) = (span, step.checked_abs()) else {
+        return Err(tera::Error::message(
+            "`range` cannot count with these arguments",
+        ));
+    };
+    let count = u64::try_from(span)
+        .unwrap_or(0)
+        .div_ceil(step_size.unsigned_abs());
+    let running = running()?;
+    let left = running.range_left.get();
+    if count > left {
+        return Err(tera::Error::message(format!(
+            "all `range` calls of a rendering together may return at most {RANGE_MAX} numbers"
+        )));
+    }
+    running.range_left.set(left - count);
+    let number = |index: u64| {
+        i64::try_from(index)
+            .ok()?
+            .checked_mul(step)?
+            .checked_add(start)
+    };
+    Ok((0..count).map_while(number).collect())
+}
+
+fn json(value: tera::Value, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
+    serde_json::to_string(&value)
+        .map_err(|error| tera::Error::chain("the value cannot be written as JSON", error))
+}
+
+/// The value as one word of a POSIX shell.
+fn shell(value: tera::Value, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
+    if value.is_undefined() {
+        return Err(tera::Error::message("the value is not defined"));
+    }
+    Ok(format!("'{}'", value.to_string().replace('\'', r"'\''")))
+}
+
+fn base64(text: &str, _: Kwargs, _: &State<'_>) -> String {
+    BASE64_STANDARD.encode(text)
+}
+
+fn netmask(text: &str, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
+    let network = text.parse::<ipnet::IpNet>().map_err(|_| {
+        tera::Error::message("`netmask` needs an address with a prefix length, as in 192.0.2.5/24")
+    })?;
+    Ok(network.netmask().to_string())
+}
+
+/// Renders a template whose name is a value. `include` takes only fixed names.
+fn render(arguments: Kwargs, _: &State<'_>) -> TeraResult<String> {
+    let name = arguments.must_get::<String>("template")?;
+    let running = running()?;
+    let depth = running.depth.get();
+    if depth == DEPTH_MAX {
+        let problem = format!("calls of `render` may be nested at most {DEPTH_MAX} deep");
+        return Err(tera::Error::message(problem));
+    }
+    running.depth.set(depth + 1);
+    let text = running.render(&What::Named(name));
+    running.depth.set(depth);
+    text.map_err(tera::Error::message)
+}
+
+fn has_template(arguments: Kwargs, _: &State<'_>) -> TeraResult<bool> {
+    Ok(running()?
+        .templates
+        .has(arguments.must_get::<&str>("name")?))
+}
