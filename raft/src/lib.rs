@@ -73,6 +73,7 @@ mod sim;
 pub use artifacts::{Arriving, ArtifactWriter, Kept, Placement, UPLOAD_KEPT, Upload, UploadNote};
 pub use backup::{Backup, Restored, restore};
 pub use cluster::Cluster;
+pub use disk::room_for_artifacts;
 pub use drain::Transfers;
 pub use error::Error;
 pub use follow::Follow;

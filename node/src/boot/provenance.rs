@@ -3,9 +3,9 @@
 
 use std::fmt;
 
-use muster_api::template::{Sources, quoted};
+use muster_api::template::Sources;
 use muster_storage::State;
-use muster_storage::model::{Machine, ObjectKind, Revision};
+use muster_storage::model::{Machine, ObjectKind, Revision, Template};
 use muster_storage::state::{BootPlan, BootTarget, GLOBAL};
 
 /// After this many bytes, further objects are only counted: loaders read short lines.
@@ -35,7 +35,7 @@ impl Provenance {
         let files = bootenv.into_iter().flat_map(|bootenv| &bootenv.files);
         let files = files.map(|file| file.template.as_str());
         let arguments = bootenv.map_or("", |bootenv| &bootenv.kernel_args);
-        let templates = files.chain(quoted(arguments));
+        let templates = files.chain(Template::quoted(arguments));
         let bootenv = bootenv.map(|bootenv| bootenv.name.as_str());
         Some(Self::of(state, plan.machine, bootenv, templates))
     }

@@ -8,13 +8,16 @@ use super::backup::{BackupOptions, RestoreOptions};
 use super::cluster::ClusterCommand;
 use super::completion::CompletionOptions;
 use super::connection::Connection;
+use super::content::ContentVerb;
 use super::contexts::ContextCommand;
 use super::doctor::DoctorOptions;
 use super::login::LoginOptions;
+use super::media::MediaVerb;
 use super::offline::NodeCommand;
 use super::resource::kinds::ObjectCommand;
 use super::resource::leases::LeaseVerb;
 use super::resource::machines::MachineVerb;
+use super::resource::params::ParamVerb;
 use super::resource::sets::SetVerb;
 use super::resource::users::UserVerb;
 use super::resource::{ApplyOptions, ArtifactVerb, EventVerb, Look, SiteOptions};
@@ -103,6 +106,9 @@ pub enum Command {
         machine: String,
         /// Name of the template.
         template: String,
+        /// Render as if the machine booted this bootenv.
+        #[arg(long, value_name = "NAME")]
+        bootenv: Option<String>,
         /// Render the contents of this file instead of the stored template; `-` for standard input.
         #[arg(short, long, value_name = "FILE")]
         file: Option<PathBuf>,
@@ -138,6 +144,15 @@ pub enum Command {
     /// The key of a machine is its name, UUID, MAC or IP address.
     #[command(subcommand)]
     Machines(MachineVerb),
+    /// Manage media: the ISOs and boot files of operating systems.
+    #[command(subcommand)]
+    Media(MediaVerb),
+    /// Manage content: read-only params, templates and bootenvs that install systems.
+    #[command(subcommand)]
+    Content(ContentVerb),
+    /// Manage params: named values that templates use, with their schemas and defaults.
+    #[command(subcommand)]
+    Params(ParamVerb),
     /// Manage objects of other kinds.
     #[command(flatten)]
     Object(ObjectCommand),

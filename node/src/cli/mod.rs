@@ -6,6 +6,7 @@ mod command;
 mod completion;
 mod confirm;
 mod connection;
+mod content;
 mod contexts;
 mod doctor;
 mod drill;
@@ -15,6 +16,7 @@ mod fields;
 mod files;
 mod login;
 mod manual;
+mod media;
 mod offline;
 mod output;
 mod recover;
@@ -57,6 +59,9 @@ pub enum Error {
     /// The result of `diff`: something differs.
     #[error("the cluster differs from the file")]
     Differs,
+    /// What the command names does not exist.
+    #[error("{0}")]
+    NotFound(String),
     /// Others have changed the same fields.
     #[error("{0}")]
     Conflict(String),
@@ -78,7 +83,8 @@ impl Error {
             Self::Usage(_) | Self::Api(ClientError::Setup(_) | ClientError::File { .. }) => 2,
             Self::Api(ClientError::Problem {
                 status: 404 | 410, ..
-            }) => 3,
+            })
+            | Self::NotFound(_) => 3,
             Self::Api(ClientError::Problem {
                 status: 409 | 412 | 423,
                 ..
@@ -220,6 +226,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Render {
             machine,
             template,
+            bootenv,
             file,
             diff,
             from,
@@ -227,6 +234,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
             let text = Rendering {
                 machine,
                 template,
+                bootenv,
                 file,
             };
             match (diff, from) {
@@ -245,6 +253,9 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         }
         Command::Machines(verb) => resource::machines::run(context, verb).await,
         Command::Object(ObjectCommand { kind, verb }) => resource::run(context, kind, verb).await,
+        Command::Media(verb) => media::run(context, verb).await,
+        Command::Content(verb) => content::run(context, verb).await,
+        Command::Params(verb) => resource::params::run(context, verb).await,
         Command::Leases(verb) => resource::leases::run(context, verb).await,
         Command::Artifacts(verb) => resource::run_artifacts(context, verb).await,
         Command::Users(verb) => resource::users::run(context, verb).await,

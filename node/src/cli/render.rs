@@ -15,6 +15,8 @@ pub struct Rendering {
     pub machine: String,
     /// Name of the template.
     pub template: String,
+    /// The bootenv as part of which it is rendered, if not that of the machine.
+    pub bootenv: Option<String>,
     /// File with other contents for the template, instead of those in the cluster.
     pub file: Option<PathBuf>,
 }
@@ -68,12 +70,24 @@ impl Rendering {
         draft: Option<&str>,
     ) -> Result<String, Error> {
         let path = ["machines", machine, "render"];
-        let call = match draft {
+        let mut call = match draft {
             None => Call::new(Method::GET, &path),
             Some(contents) => {
                 Call::new(Method::POST, &path).payload(Payload::Json(json!({"contents": contents})))
             }
         };
+        if let Some(bootenv) = &self.bootenv {
+            // A node of 0.2.0 would ignore the parameter, but it refuses this request.
+            context
+                .client
+                .json(
+                    Call::new(Method::GET, &["media"])
+                        .query("limit", "1")
+                        .newer(),
+                )
+                .await?;
+            call = call.query("bootenv", bootenv);
+        }
         let response = context
             .client
             .send(call.query("template", self.template.as_str()))

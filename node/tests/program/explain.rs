@@ -91,7 +91,9 @@ impl Sample<'_> {
             object["artifacts"]["verify_secs"] = 1.into();
         }
         let answer = ask(self.dir, &format!("{request} {object}"));
-        let field = answer.pointer(&format!("/items/0/after{}/{name}", self.pointer));
+        let mut items = answer["items"].as_array().into_iter().flatten();
+        let item = items.find(|it| it["kind"] == self.kind.singular());
+        let field = item.and_then(|it| it.pointer(&format!("/after{}/{name}", self.pointer)));
         match answer.get("items") {
             Some(_) => Ok(field.cloned().unwrap_or_default()),
             None => Err(answer),

@@ -11,6 +11,12 @@ const REFUSED: &[&str] = &[
     "apply -f site.yaml --prune --yes",
     "diff -f site.yaml",
     "diff -f site.yaml --set site --prune",
+    "content list",
+    "content install debian-12",
+    "content upgrade --yes",
+    "content remove debian-12",
+    "machines report a-1",
+    "render a-1 motd --bootenv deb",
     "sets list",
     "sets get default",
     "sets forget default",
@@ -63,6 +69,7 @@ fn new_commands_work_or_refuse() {
     user.check("apply -f if.yaml", 1, "`if`");
     user.check("machines list", 0, "a-1");
     user.check("explain machine.macs", 0, "MAC");
+    user.done("params set timezone UTC");
     user.done("export out");
     user.done("apply -f out");
     assert_eq!(stored(), before);

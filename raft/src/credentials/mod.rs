@@ -179,8 +179,13 @@ impl Credentials {
     fn other_addresses(&self) -> Vec<Ipv4Addr> {
         let node = &self.node;
         node.memory.read(|state| {
-            let all = state.member(node.id).into_iter().flat_map(|own| &own.identifiers);
-            all.copied().filter(|it| *it != node.options.advertise).collect()
+            let all = state
+                .member(node.id)
+                .into_iter()
+                .flat_map(|own| &own.identifiers);
+            all.copied()
+                .filter(|it| *it != node.options.advertise)
+                .collect()
         })
     }
 

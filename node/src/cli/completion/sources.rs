@@ -12,6 +12,7 @@ use super::names;
 use crate::cli::Connection;
 use crate::cli::contexts::store::{LOCAL, Store};
 use crate::cli::fields::{fields, of_kind};
+use crate::content::Catalog;
 
 /// Where the values of an argument come from.
 #[derive(Clone, Copy)]
@@ -20,6 +21,8 @@ enum Source {
     Fields(ObjectKind),
     Contexts,
     ExplainPaths,
+    Systems,
+    Content,
 }
 
 /// Adds completers to a command and all below it. `group` is the word after `muster`.
@@ -55,9 +58,13 @@ impl Source {
         match (group, id) {
             (_, "context") | ("context", "name") => Some(Self::Contexts),
             ("explain", "path") => Some(Self::ExplainPaths),
-            (_, "key") | ("users", "name") => keys(group),
+            (_, "key") | ("users" | "params", "name") => keys(group),
             (_, "sort" | "fields") => group.parse().ok().map(Self::Fields),
-            (_, "machine" | "bootenv" | "template" | "subnet" | "node") => keys(&format!("{id}s")),
+            (_, "machine" | "bootenv" | "template" | "subnet" | "profile" | "node") => {
+                keys(&format!("{id}s"))
+            }
+            ("media", "system") => Some(Self::Systems),
+            ("content", "name" | "names") => Some(Self::Content),
             ("render", "from") => keys("machines"),
             ("cluster", "dead" | "new") => keys("nodes"),
             _ => None,
@@ -68,6 +75,14 @@ impl Source {
         match self {
             Self::Keys(resource) => names::keys(connection?, resource, typed),
             Self::Fields(kind) => field_paths(kind, typed),
+            Self::Systems => crate::cli::media::built_in_systems(),
+            Self::Content => Some(
+                Catalog::built_in()
+                    .ok()?
+                    .iter()
+                    .map(|it| it.name.clone())
+                    .collect(),
+            ),
             Self::Contexts => {
                 let names = Store::of_user().ok()?.read().ok()?.sites.into_keys();
                 Some(names.chain([LOCAL.to_owned()]).collect())

@@ -26,7 +26,6 @@ pub fn lines(item: &Value) -> String {
         Some("deleted") => " (deleted)",
         _ => "",
     };
-    let mut text = painted(BOLD, &format!("--- {name}\n+++ {name}{note}")) + "\n";
     let [old, new] = [before, after].map(|side| {
         if side.is_null() {
             String::new()
@@ -34,7 +33,23 @@ pub fn lines(item: &Value) -> String {
             yaml(side)
         }
     });
-    for line in TextDiff::from_lines(&old, &new)
+    let mut text = of_texts(&name, note, &old, &new);
+    // Secrets are hidden, so their lines are the same.
+    let fields = item["fields"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str);
+    for field in fields.filter(|field| lookup(before, field) == lookup(after, field)) {
+        text += &format!(" changed: {field}\n");
+    }
+    text
+}
+
+/// The lines in which two versions of a text differ, below its name.
+pub fn of_texts(name: &str, note: &str, old: &str, new: &str) -> String {
+    let mut text = painted(BOLD, &format!("--- {name}\n+++ {name}{note}")) + "\n";
+    for line in TextDiff::from_lines(old, new)
         .unified_diff()
         .to_string()
         .lines()
@@ -45,15 +60,6 @@ pub fn lines(item: &Value) -> String {
             _ => Style::new(),
         };
         text += &(painted(style, line) + "\n");
-    }
-    // Secrets are hidden, so their lines are the same.
-    let fields = item["fields"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(Value::as_str);
-    for field in fields.filter(|field| lookup(before, field) == lookup(after, field)) {
-        text += &format!(" changed: {field}\n");
     }
     text
 }

@@ -5,16 +5,15 @@ use std::fs;
 use std::io::{self, Read as _};
 use std::path::Path;
 
-use muster_api::client::Call;
-use muster_api::view::{ADDED, INSTALL, LOCKED};
+use muster_api::client::Error as ClientError;
+use muster_api::view::{ADDED, INSTALL, LOCKED, OWNED_BY};
 use muster_storage::Command;
 use muster_storage::model::{LOCAL, ObjectKind};
-use reqwest::Method;
 use serde_json::{Map, Value, json};
 
 use super::super::output::yaml;
 use super::super::{Context, Error};
-use super::requests::pages;
+use super::requests::{list_of, pages};
 
 /// The first line of each file. Only files that begin with it are replaced or removed.
 const MARK: &str = "# Written by `muster export`. The next export replaces this file.";
@@ -26,9 +25,13 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
     let (mut files, mut all) = (Vec::new(), Vec::new());
     for kind in ObjectKind::ALL {
         let blank = kind.blank().fields();
-        let objects = pages(context, &Call::new(Method::GET, &[kind.plural()]), None).await?;
+        let objects = match pages(context, &list_of(kind), None).await {
+            Err(Error::Api(ClientError::OlderNode(_))) => continue,
+            objects => objects?,
+        };
         let objects: Vec<_> = objects
             .into_iter()
+            .filter(|object| object.get(OWNED_BY).is_none())
             .map(|object| portable(kind, &blank, object))
             .collect();
         for (part, number) in objects.chunks(FILE_OBJECTS_MAX).zip(1..) {

@@ -16,7 +16,14 @@ pub struct ObjectCommand {
 
 /// Kinds without a command of their own. Those that people use most come first.
 fn kinds() -> impl Iterator<Item = ObjectKind> {
-    let own = [ObjectKind::Machine, ObjectKind::Artifact, ObjectKind::User];
+    let own = [
+        ObjectKind::Machine,
+        ObjectKind::Artifact,
+        ObjectKind::User,
+        ObjectKind::Medium,
+        ObjectKind::Content,
+        ObjectKind::Param,
+    ];
     let all = ObjectKind::ALL.into_iter().rev();
     all.filter(move |kind| !own.contains(kind))
 }

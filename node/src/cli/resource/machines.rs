@@ -8,7 +8,8 @@ use muster_storage::model::ObjectKind;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::super::{Context, Error};
+use super::super::{Context, Error, media};
+use super::boot::{boot, provide};
 use super::bulk::Many;
 use super::write::Mode;
 use super::{Verb, list, requests};
@@ -40,6 +41,16 @@ pub enum MachineVerb {
         reinstall: bool,
         #[command(flatten)]
         many: Many,
+    },
+    /// Set what a machine boots from now on, for example `rescue` or `memtest`; `local` is its disk.
+    Boot {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        /// Boot this bootenv. It must not be one that installs.
+        #[arg(long, value_name = "NAME")]
+        bootenv: String,
+        #[command(flatten)]
+        mode: Mode,
     },
     /// Cancel the install of a machine. It then boots from its disk.
     Cancel {
@@ -85,6 +96,11 @@ pub enum MachineVerb {
         /// Name, UUID, MAC or IP address of the machine.
         machine: String,
     },
+    /// Print the last report of a machine, for example why its install failed.
+    Report {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+    },
     /// Print the last boot steps of a machine, as the nodes saw them.
     Timeline {
         /// Name, UUID, MAC or IP address of the machine.
@@ -113,6 +129,8 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             reinstall,
             many,
         } => {
+            provide(context, &bootenv, many.mode).await?;
+            media::before_install(context, &bootenv, many.mode).await?;
             let mut order = json!({"bootenv": bootenv, "attempts": attempts});
             let Some(machine) = machine else {
                 order["reinstall"] = reinstall.into();
@@ -125,6 +143,11 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
                 .write(context, requests::forced(call, force), "")
                 .await
         }
+        MachineVerb::Boot {
+            machine,
+            bootenv,
+            mode,
+        } => boot(context, &machine, &bootenv, mode).await,
         MachineVerb::Cancel { machine, mode } => {
             let done = format!("the install of {machine} is cancelled");
             mode.write(context, call(Method::DELETE, &machine, "install"), &done)
@@ -178,6 +201,12 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Params { machine } => {
             let page = context.client.json(call(Method::GET, &machine, "params"));
             context.printer.list(requests::items(page.await?), PARAMS)
+        }
+        MachineVerb::Report { machine } => {
+            let report = context
+                .client
+                .json(call(Method::GET, &machine, "report").newer());
+            context.printer.object(&report.await?)
         }
         MachineVerb::Timeline { machine } => {
             let page = context.client.json(call(Method::GET, &machine, "timeline"));

@@ -2,19 +2,21 @@
 
 mod applied;
 mod apply;
+mod boot;
 mod bulk;
-mod diff;
+pub mod diff;
 mod edit;
 mod export;
 pub mod kinds;
 pub mod leases;
 mod list;
 pub mod machines;
+pub mod params;
 mod requests;
 mod secrets;
 mod select;
 pub mod sets;
-mod upload;
+pub mod upload;
 pub mod users;
 mod wait;
 mod watch;
@@ -33,13 +35,14 @@ use super::{Context, Error};
 
 pub use apply::{ApplyOptions, SiteOptions, apply_bundle, compare};
 use edit::EditOptions;
-pub use export::export;
-use list::ListOptions;
-pub use requests::pages_up_to;
-use requests::{columns, get, pages, singular};
+pub use export::{document, export, writable};
+pub use list::ListOptions;
+use requests::{columns, get, singular};
+pub use requests::{forced, pages, pages_up_to, tell, tell_of_trial};
 use wait::WaitOptions;
 use watch::WatchOptions;
-use write::{Mode, PatchOptions, Target};
+pub use write::Mode;
+use write::{PatchOptions, Target};
 
 /// What can be done with every resource.
 #[derive(Debug, Subcommand)]

@@ -24,6 +24,7 @@ pub fn tell_of_trial(answer: &Value) {
     let Some(trial) = answer.get(TRIAL) else {
         return;
     };
+    tell(trial);
     let failures = trial.get("failures").and_then(Value::as_array);
     for failure in failures.into_iter().flatten() {
         let of = |name| failure.get(name).map(plain).unwrap_or_default();
@@ -55,6 +56,15 @@ pub async fn pages(
     after: Option<String>,
 ) -> Result<Vec<Value>, Error> {
     pages_up_to(context, call, after, usize::MAX).await
+}
+
+/// The request that lists all objects of a kind. Nodes of 0.2.0 lack some kinds.
+pub fn list_of(kind: ObjectKind) -> Call {
+    let call = Call::new(Method::GET, &[kind.plural()]);
+    match muster_storage::model::schema::needs(&kind) {
+        ..=2 => call,
+        _ => call.newer(),
+    }
 }
 
 /// Pages of a list, until there are `enough` items or no more pages.

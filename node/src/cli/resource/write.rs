@@ -16,7 +16,7 @@ use super::diff;
 use super::requests::{forced, items, matching, show, singular, tell, tell_of_trial};
 
 /// Whether a command writes.
-#[derive(Clone, Copy, Debug, Args)]
+#[derive(Clone, Copy, Debug, Default, Args)]
 pub struct Mode {
     /// Only show what would change, and write nothing.
     #[arg(long)]
@@ -47,7 +47,24 @@ impl Mode {
         }
     }
 
-    fn print_changes(self, context: &Context, answers: Vec<Value>) -> Result<(), Error> {
+    /// As [`Mode::write`], but people get `done` in place of the whole object.
+    pub async fn write_briefly(
+        self,
+        context: &Context,
+        call: Call,
+        done: &str,
+    ) -> Result<(), Error> {
+        if self.dry_run || context.printer.for_programs() {
+            return self.write(context, call, done).await;
+        }
+        let answer = context.client.json(call).await?;
+        tell(&answer);
+        tell_of_trial(&answer);
+        context.printer.done(done)
+    }
+
+    /// Prints the answers of dry runs.
+    pub fn print_changes(self, context: &Context, answers: Vec<Value>) -> Result<(), Error> {
         answers.iter().for_each(tell_of_trial);
         diff::print(
             context.printer,

@@ -1,0 +1,164 @@
+//! `muster content`: the params, templates and bootenvs that install systems.
+
+mod clashes;
+mod copy;
+mod install;
+mod plan;
+mod show;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use muster_api::client::Call;
+use muster_api::nearest::advice;
+use muster_storage::model::Content;
+use reqwest::Method;
+
+use super::resource::{Mode, forced, pages, writable};
+use super::{Context, Error};
+use crate::content::{self, Catalog};
+pub use install::ensure;
+use install::{InstallOptions, UpgradeOptions};
+
+/// What can be done with content.
+#[derive(Debug, Subcommand)]
+pub enum ContentVerb {
+    /// List the content that is installed, and the content that can be.
+    List(Source),
+    /// Show what content does, which params it takes, and which objects it has.
+    #[command(alias = "get")]
+    Show {
+        /// Name of the content.
+        name: String,
+        #[command(flatten)]
+        source: Source,
+    },
+    /// Install content, with all content that it requires.
+    ///
+    /// Content never replaces an object of the site. If names clash, the command offers others.
+    Install(InstallOptions),
+    /// Replace installed content with a newer version.
+    ///
+    /// The command shows what machines would get that differs, and asks. It changes nothing that a
+    /// running install uses.
+    Upgrade(UpgradeOptions),
+    /// Remove content with all its objects. This is refused while something needs it.
+    #[command(alias = "delete")]
+    Remove {
+        /// Name of the content.
+        name: String,
+        /// Remove it even if templates no longer render for some machines.
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Copy content into a new folder, to change it and install it as your own.
+    Copy {
+        /// Name of the content.
+        name: String,
+        /// The new folder. Its name becomes the name of the copy and of its bootenv.
+        dir: PathBuf,
+    },
+}
+
+/// Where content comes from.
+#[derive(Debug, Default, Args)]
+pub struct Source {
+    /// Take content from this folder, folder of folders, or tar archive [default: built-in content].
+    #[arg(short, long, value_name = "PATH")]
+    file: Option<PathBuf>,
+}
+
+impl Source {
+    /// The user's own content. Empty if no path is given.
+    fn own(&self) -> Result<Catalog, Error> {
+        Ok(self
+            .file
+            .as_deref()
+            .map(Catalog::read)
+            .transpose()?
+            .unwrap_or_default())
+    }
+}
+
+impl From<content::Error> for Error {
+    fn from(error: content::Error) -> Self {
+        Self::Usage(error.to_string())
+    }
+}
+
+/// A verb on content.
+pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
+    match verb {
+        ContentVerb::List(source) => show::list(context, &source).await,
+        ContentVerb::Show { name, source } => show::one(context, &name, &source).await,
+        ContentVerb::Install(options) => install::install(context, &options).await,
+        ContentVerb::Upgrade(options) => install::upgrade(context, &options).await,
+        ContentVerb::Copy { name, dir } => copy::run(context, &name, &dir).await,
+        ContentVerb::Remove { name, force, mode } => {
+            let call = Call::new(Method::DELETE, &["content", &name]).newer();
+            mode.write(
+                context,
+                forced(call, force),
+                &format!("content {name} is removed"),
+            )
+            .await
+        }
+    }
+}
+
+/// The content that the cluster has.
+pub async fn installed(context: &Context) -> Result<Vec<Content>, Error> {
+    let call = Call::new(Method::GET, &["content"]).newer();
+    let read = |item| {
+        let mut fields = writable(item);
+        fields.remove("kind");
+        serde_json::from_value(fields.into()).map_err(|error| {
+            Error::Failed(format!("cannot read the installed content: {error}; use the same version of muster as the nodes"))
+        })
+    };
+    pages(context, &call, None)
+        .await?
+        .into_iter()
+        .map(read)
+        .collect()
+}
+
+/// Content from all places.
+struct Catalogs {
+    built_in: Catalog,
+    installed: Catalog,
+    /// From `--file`.
+    own: Catalog,
+}
+
+impl Catalogs {
+    async fn read(context: &Context, source: &Source) -> Result<Self, Error> {
+        Ok(Self {
+            own: source.own()?,
+            built_in: Catalog::built_in()?,
+            installed: installed(context).await?.into_iter().collect(),
+        })
+    }
+
+    /// What an install or an upgrade would take.
+    fn offered(&self, name: &str) -> Option<&Content> {
+        self.own.get(name).or_else(|| self.built_in.get(name))
+    }
+
+    /// One of each name: from the file, else as it is installed, else built in.
+    fn all(&self) -> Catalog {
+        let all = [&self.built_in, &self.installed, &self.own];
+        all.into_iter().flat_map(Catalog::iter).cloned().collect()
+    }
+
+    fn unknown(&self, name: &str) -> Error {
+        let all = self.all();
+        let names: Vec<&str> = all.iter().map(|it| it.name.as_str()).collect();
+        Error::NotFound(format!(
+            "there is no content `{name}`; {}",
+            advice(name, &names)
+        ))
+    }
+}

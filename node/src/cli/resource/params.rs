@@ -1,0 +1,258 @@
+//! `muster params`: declarations, and the values of one param in a machine or a profile.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use muster_api::client::{Call, Error as ClientError, Payload};
+use muster_api::read;
+use muster_api::rest::JSON_PATCH;
+use muster_storage::model::ObjectKind;
+use muster_storage::state::GLOBAL;
+use reqwest::Method;
+use serde_json::{Value, json};
+use sha_crypt::{PasswordHasher as _, ShaCrypt};
+
+use super::super::{Context, Error, confirm, content, files};
+use super::{Mode, Verb, forced};
+use crate::content::Catalog;
+
+/// What can be done with params.
+#[derive(Debug, Subcommand)]
+pub enum ParamVerb {
+    /// What can be done with their declarations.
+    #[command(flatten)]
+    Declaration(Verb),
+    /// Set the value of a param: for all machines, for one machine or for a profile.
+    Set {
+        #[command(flatten)]
+        place: Place,
+        #[command(flatten)]
+        given: Given,
+    },
+    /// Remove the value of a param.
+    Unset(Place),
+}
+
+/// A param in a machine or a profile.
+#[derive(Debug, Args)]
+pub struct Place {
+    /// Name of the param.
+    name: String,
+    /// For this machine: name, UUID, MAC or IP address.
+    #[arg(long, value_name = "MACHINE", conflicts_with = "profile")]
+    machine: Option<String>,
+    /// For the machines with this profile.
+    #[arg(long, value_name = "NAME", default_value = GLOBAL)]
+    profile: String,
+    /// Even if templates no longer render for some machines.
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+/// Where a value comes from.
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+pub struct Given {
+    /// The value: a text, or YAML as in '[vim, git]' or '{serial: S123}'.
+    value: Option<String>,
+    /// Read the value from this file; `-` for standard input. A list may have one item a line.
+    #[arg(short, long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// Ask for a secret without showing it. For a password hash, type the password.
+    #[arg(long)]
+    ask: bool,
+}
+
+/// A verb on params.
+pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
+    match verb {
+        ParamVerb::Declaration(verb) => super::run(context, ObjectKind::Param, verb).await,
+        ParamVerb::Set { place, given } => {
+            let declaration = place.declaration(context).await?;
+            if given.ask && declaration["secure"] != true {
+                return Err(Error::Usage(format!(
+                    "param `{}` is not declared as secure, so it cannot keep a secret",
+                    place.name
+                )));
+            }
+            place
+                .set(context, given.read(&declaration["schema"])?)
+                .await
+        }
+        ParamVerb::Unset(place) => {
+            let patch = json!({"params": {&place.name: null}});
+            place.send(context, place.patch(patch), "not set").await
+        }
+    }
+}
+
+impl Place {
+    fn owner(&self) -> (ObjectKind, &str) {
+        match &self.machine {
+            Some(machine) => (ObjectKind::Machine, machine),
+            None => (ObjectKind::Profile, &self.profile),
+        }
+    }
+
+    /// The declaration of the param, or null. That of a secret in built-in content is installed first, so that the value
+    /// is never stored unencrypted.
+    async fn declaration(&self, context: &Context) -> Result<Value, Error> {
+        match context
+            .client
+            .json(Call::new(Method::GET, &["params", &self.name]))
+            .await
+        {
+            Err(ClientError::Problem { status: 404, .. }) => {}
+            known => return Ok(known?),
+        }
+        for content in Catalog::built_in()?.iter() {
+            if let Some(param) = content.declares.iter().find(|it| it.name == self.name) {
+                if param.secure && !self.mode.dry_run {
+                    content::ensure(context, &content.name).await?;
+                }
+                return Ok(json!(param));
+            }
+        }
+        eprintln!(
+            "muster: param `{}` is not declared; `muster params list` shows those that are",
+            self.name
+        );
+        Ok(Value::Null)
+    }
+
+    fn patch(&self, patch: Value) -> Call {
+        let (kind, key) = self.owner();
+        Call::new(Method::PATCH, &[kind.plural(), key]).payload(Payload::Json(patch))
+    }
+
+    async fn set(&self, context: &Context, value: Value) -> Result<(), Error> {
+        let params = json!({&self.name: value});
+        // A merge patch would mix a map with the stored one.
+        let call = if value.is_object() {
+            let path = format!(
+                "/params/{}",
+                self.name.replace('~', "~0").replace('/', "~1")
+            );
+            self.patch(json!([{"op": "add", "path": path, "value": value}]))
+                .header("content-type", JSON_PATCH)
+        } else {
+            self.patch(json!({"params": params}))
+        };
+        match self.send(context, call.clone(), "set").await {
+            Err(Error::Api(ClientError::Problem { status: 404, .. }))
+                if self.owner() == (ObjectKind::Profile, GLOBAL) => {}
+            done => return done,
+        }
+        let profile = Payload::Json(json!({"name": GLOBAL, "params": params}));
+        match self
+            .send(
+                context,
+                Call::new(Method::POST, &["profiles"]).payload(profile),
+                "set",
+            )
+            .await
+        {
+            // Somebody else has just created it.
+            Err(Error::Api(ClientError::Problem { status: 409, .. })) => {
+                self.send(context, call, "set").await
+            }
+            done => done,
+        }
+    }
+
+    async fn send(&self, context: &Context, call: Call, result: &str) -> Result<(), Error> {
+        let (kind, key) = self.owner();
+        let done = format!("{} is {result} in {kind} {key}", self.name);
+        self.mode
+            .write_briefly(context, forced(call, self.force), &done)
+            .await
+    }
+}
+
+impl Given {
+    fn read(self, schema: &Value) -> Result<Value, Error> {
+        let text = match (self.value, self.file) {
+            (Some(value), _) => value,
+            (None, Some(file)) => files::text(&file)?
+                .trim_end_matches(['\r', '\n'])
+                .to_owned(),
+            (None, None) if schema["format"] == "crypt" => crypt(&ask()?)?,
+            (None, None) => ask()?,
+        };
+        if text.contains("PRIVATE KEY-----") && takes(schema, "array") {
+            return Err(Error::Usage(
+                "this is a private key; give the public one, whose file ends in .pub".to_owned(),
+            ));
+        }
+        typed(&text, schema)
+    }
+}
+
+/// Whether a schema names this type for its values.
+fn takes(schema: &Value, kind: &str) -> bool {
+    let listed = |name: &str| schema[name].as_array().into_iter().flatten();
+    schema["type"] == kind
+        || listed("type").any(|it| it == kind)
+        || listed("oneOf")
+            .chain(listed("anyOf"))
+            .any(|it| takes(it, kind))
+}
+
+/// A text as the value that the schema of its param asks for.
+fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
+    if schema["type"] == "string" {
+        return Ok(text.into());
+    }
+    let lines = text.lines().map(str::trim);
+    let lines: Vec<_> = lines
+        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+        .collect();
+    let is_yaml = lines
+        .first()
+        .is_some_and(|line| line.starts_with(['[', '{', '-']));
+    if takes(schema, "array") && !takes(schema, "object") && !is_yaml {
+        return Ok(lines.into());
+    }
+    let documents = read::documents(text.as_bytes()).map_err(|faults| {
+        let why = faults
+            .into_iter()
+            .map(|it| it.problem)
+            .next()
+            .unwrap_or_default();
+        Error::Usage(format!("the value is not valid YAML: {why}"))
+    })?;
+    Ok(documents
+        .into_iter()
+        .find(|it| !it.is_nothing())
+        .map_or_else(|| text.into(), Value::from))
+}
+
+/// A secret from the terminal, or else from standard input.
+fn ask() -> Result<String, Error> {
+    let secret = match confirm::can_ask() {
+        true => rpassword::prompt_password("Secret: ")?,
+        false => files::secret("-".as_ref())?,
+    };
+    if secret.is_empty() {
+        return Err(Error::Usage(
+            "the secret is empty; nothing was done".to_owned(),
+        ));
+    }
+    if confirm::can_ask() && rpassword::prompt_password("Once more: ")? != secret {
+        return Err(Error::Usage(
+            "the two entries differ; nothing was done".to_owned(),
+        ));
+    }
+    Ok(secret)
+}
+
+/// The hash of a password in the form that all systems read, SHA-512 crypt.
+fn crypt(password: &str) -> Result<String, Error> {
+    // Twelve bytes give the 16 characters that a salt may have.
+    let salt: [u8; 12] = rand::random();
+    let hash = ShaCrypt::default().hash_password_with_salt(password.as_bytes(), &salt);
+    let hash = hash.map_err(|error| Error::Failed(format!("cannot hash the password: {error}")))?;
+    Ok(hash.as_str().to_owned())
+}
