@@ -1,0 +1,13 @@
+kind: bootenv
+name: debian-12
+description: Installs Debian 12 (bookworm)
+system: debian-12
+installs: true
+kernel_args: '{% include "debian/kernel-args" %}'
+checks: debian-12/checks
+files:
+  - {path: install.sh, template: debian/install.sh}
+  - {path: preseed.cfg, template: debian/preseed.cfg}
+  - {path: interfaces, template: debian/interfaces}
+  - {path: late.sh, template: debian/late.sh}
+  - {path: passphrase, template: common/passphrase, https_only: true}

@@ -1,0 +1,4 @@
+name: debian-13
+version: 1.0.0
+description: Installs Debian 13 (trixie)
+requires: [debian]

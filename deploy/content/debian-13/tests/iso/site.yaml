@@ -1,0 +1,13 @@
+kind: machine
+name: m1
+macs: ["52:54:00:00:00:01", "52:54:00:00:00:02"]
+params:
+  ssh_authorized_keys: [ssh-ed25519 AAAAC3Nz ana]
+  install-medium: dvd
+---
+kind: medium
+name: dvd
+system: debian-13
+iso: made-up
+boot: {kernel: kernel}
+facts: {form: cd}

@@ -1,0 +1,4 @@
+name: debian
+version: 1.0.0
+description: The preseed file and the scripts that all releases of Debian share
+requires: [common]

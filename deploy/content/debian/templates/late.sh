@@ -1,0 +1,1 @@
+{% if params["install-late"] %}{{ render(template=params["install-late"]) }}{% endif -%}

@@ -1,0 +1,1 @@
+echo "it's m1" >/etc/motd

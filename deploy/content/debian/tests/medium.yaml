@@ -1,0 +1,1 @@
+{mirror: "http://mirror.example.org/debian", facts: {form: netboot}}
