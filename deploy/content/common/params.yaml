@@ -43,7 +43,7 @@ schema:
   type: string
   format: crypt
   pattern: '^\$(5|6|y|2[aby])\$[A-Za-z0-9./=$]+\$[A-Za-z0-9./]{43,86}$'
-  examples: [$5$example$rootrootrootrootrootrootrootrootrootrootroo]
+  examples: ["$5$example$rootrootrootrootrootrootrootrootrootrootroo"]
 ---
 kind: param
 name: admin-user
@@ -58,7 +58,7 @@ schema:
   type: string
   format: crypt
   pattern: '^\$(5|6|y|2[aby])\$[A-Za-z0-9./=$]+\$[A-Za-z0-9./]{43,86}$'
-  examples: [$5$example$adminadminadminadminadminadminadminadminadm]
+  examples: ["$5$example$adminadminadminadminadminadminadminadminadm"]
 ---
 kind: param
 name: ssh_authorized_keys

@@ -2,15 +2,19 @@
 # nodes may be electing a leader.
 muster_report() (
     unset http_proxy HTTP_PROXY all_proxy ALL_PROXY
-    token="Authorization: Bearer {{ machine.token }}"
+    # A note has no token, because a report with the token ends the install.
+    header="Content-Type: text/plain"
+    [ -z "$1" ] || header="Authorization: Bearer {{ machine.token }}"
+    # The wget of some busyboxes crashes on -T.
+    if wget --version >/dev/null 2>&1; then wget="wget -t 1 -T 20"; else wget="timeout 20 wget"; fi
     for pause in 0 ${1:+1 2 4 8 15 30 30 30}; do
         sleep "$pause"
         for url in{% for url in machine.urls %} {{ url | shell }}{% endfor %}; do
             url=$url/report${1:+?status=$1}
             if type curl >/dev/null 2>&1; then
-                curl -fgsS -m 20 -o /dev/null -H "$token" --data-raw "${2:-}" "$url" && exit 0
+                curl -fgsS -m 20 -o /dev/null -H "$header" --data-raw "${2:-}" "$url" && exit 0
             else
-                wget -q -t 1 -T 20 -O /dev/null --header "$token" --post-data "${2:-}" "$url" && exit 0
+                $wget -q -O /dev/null --header "$header" --post-data "${2:-}" "$url" && exit 0
             fi
         done
     done

@@ -1,0 +1,10 @@
+kind: bootenv
+name: alma-9
+description: Installs AlmaLinux 9
+system: alma-9
+installs: true
+checks: el/checks
+kernel_args: '{% include "el/kernel-args" %}'
+files:
+  - {path: ks.cfg, template: el/ks.cfg}
+  - {path: encryption, template: el/encryption, https_only: true}

@@ -1,0 +1,10 @@
+kind: bootenv
+name: centos-stream-10
+description: Installs CentOS Stream 10
+system: centos-stream-10
+installs: true
+checks: el/checks
+kernel_args: '{% include "el/kernel-args" %}'
+files:
+  - {path: ks.cfg, template: el/ks.cfg}
+  - {path: encryption, template: el/encryption, https_only: true}

@@ -1,0 +1,11 @@
+# muster_late ROOT COMMAND…: runs the script of install-late in the new system at ROOT, which COMMAND enters.
+muster_late() (
+    script=/root/muster-late root=$1
+    shift
+    {%- set script = render(template=params["install-late"]) %}
+    (umask 077 && echo {{ (script if script is starting_with(pat="#!") else "#!/bin/sh\n" ~ script) | base64 }} | base64 -d >"$root$script")
+    chmod 700 "$root$script"
+    "$@" "$script" </dev/null && rm "$root$script" && exit 0
+    muster_report failed "the script of param install-late ended with status $?"
+    exit 1
+)

@@ -1,0 +1,65 @@
+# What each `tests/validate.sh` sources. Such a script gets the folder of a system, and then one folder for each
+# rendering, with its files and params.json. It runs in a directory that the family shares. It fails if a checker does,
+# and else prints which checkers it has used.
+set -eEuo pipefail
+shopt -s nullglob
+. "${BASH_SOURCE[0]%/*}/machine.sh"
+system=$1
+shift
+trap 'echo "${rendering:-}: failed: $BASH_COMMAND" >&2' ERR
+python=$cache/validators/python/bin
+[ -d "$python" ] || { echo "the checkers are missing; run: make payload" >&2; exit 1; }
+
+# is_new FILE…: whether these texts have not been checked yet.
+is_new() { mkdir "seen-$(cat "$@" | sha256sum | cut -c 1-32)" 2>/dev/null; }
+
+as_json() { "$python/python" -c 'import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)'; }
+
+# checker ROOT SCRIPT: runs a script in an unpacked root, without a network and with a /tmp of its own.
+checker() {
+    unshare --mount --net sh -ec 'mount -t tmpfs none "$0/tmp"; exec chroot "$0" sh -ec "$1"' "$cache/$1" "$2"
+}
+
+check_cloud_config() {
+    is_new "$1" || return 0
+    checker readers/trixie 'cat >/tmp/config; cloud-init schema -c /tmp/config' <"$1" >said 2>&1 || { cat said >&2; false; }
+}
+
+# This is the program behind `netplan generate`, which would also talk to udev.
+check_netplan() {
+    is_new "$1" || return 0
+    checker validators/root 'umask 077; mkdir -p /tmp/etc/netplan; cat >/tmp/etc/netplan/a.yaml
+        /lib/netplan/generate --root-dir /tmp' <"$1" >&2
+}
+
+check_connection() {
+    is_new "$1" || return 0
+    checker validators/root 'nmcli --offline connection modify connection.autoconnect yes' <"$1" >said
+    # NetworkManager drops what it does not understand.
+    ! grep -E '^(address|route|dns|mtu|mac-|master|parent|mode|lacp)' "$1" | grep -ivxFf said >&2
+}
+
+# machine_for RENDERING bios|efi: a fresh machine that has what the examples of install-disk name.
+machine_for() {
+    local disks=one
+    ! grep -q '"install-disk"' "$1/params.json" || disks=two
+    if [ ! -d $disks ]; then
+        machine $disks
+        disk nvme0n1 2000398 device/serial=S4EVNX0N wwid=eui.5002538e40a1b2c3
+        [ $disks = one ] || disk sda 480103 serial=SECOND
+        mkdir -p "$root"/{mnt/sysroot,target}/{root,etc/{sudoers.d,dnf,netplan,cloud/cloud.cfg.d}}
+    fi
+    root=$disks
+    rm -rf "$root"/{files,reports,order,sys/firmware/*,tmp/muster,run/muster}
+    find "$root"/{mnt,target} -type f -delete
+    mkdir "$root/sys/firmware/$2"
+    cp -r "$1" "$root/files"
+}
+
+# The last report, and no other, has ended the install. Under UEFI, the boot order is as the param says.
+check_end() {
+    local order=0002,0007,0001
+    [[ $(grep -c Bearer "$root/reports") = 1 && $(tail -n 1 "$root/reports") = *status=done ]]
+    ! grep -q '"boot-order":"disk"' "$root/files/params.json" || order=0007,0001,0002
+    [[ ! -d $root/sys/firmware/efi || $(<"$root/order") = "$order" ]]
+}

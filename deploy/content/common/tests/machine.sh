@@ -1,0 +1,38 @@
+# A made-up machine in which the scripts of installers run: a directory `$root` with busybox and a /sys of plain files.
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster
+PATH=$PATH:/usr/sbin:/sbin
+
+# machine DIR: makes one without disks. Its curl notes reports in /reports, and takes secrets from /files.
+machine() {
+    root=$1
+    mkdir -p "$root"/{bin,etc,dev/disk/by-id,tmp,run/udev/data,sys/block,sys/firmware}
+    cp "$cache/payload/busybox" "$root/bin/"
+    chroot "$root" /bin/busybox --install -s /bin
+    : >"$root/dev/null"
+    cat >"$root/mocks" <<'END'
+curl() {
+    for url; do :; done
+    case $url in https:*) cat "/files/${url##*/}" ;; *) printf '%s\n' "$*" >>/reports ;; esac
+}
+efibootmgr() { if [ $# = 0 ]; then printf 'BootCurrent: 0002\nBootOrder: 0007,0002,0001\n'; else echo "$2" >/order; fi; }
+chroot() { system=$1; shift; case $1 in /*) "$system$1" ;; *) "$@" ;; esac; }
+curtin() { shift 3; chroot /target "$@"; }
+chown() { :; }
+restorecon() { :; }
+sync() { :; }
+END
+}
+
+# disk NAME MEGABYTES [FILE=TEXT]…: adds a disk on the bus `$bus`.
+disk() {
+    local place=devices/${bus:-pci0}/block/$1 pair
+    mkdir -p "$root/sys/$place/device"
+    ln -s "../$place" "$root/sys/block/$1"
+    : >"$root/dev/$1"
+    for pair in ro=0 removable=0 "dev=8:$1" "size=$((($2 * 1000000 + 511) / 512))" "${@:3}"; do
+        printf '%b\n' "${pair#*=}" >"$root/sys/$place/${pair%%=*}"
+    done
+}
+
+# inside SCRIPT: runs a script in the machine.
+inside() { PATH=/bin:$PATH timeout 60 chroot "$root" /bin/sh -c ". /mocks; $(<"$1")"; }

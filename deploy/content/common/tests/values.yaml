@@ -1,0 +1,63 @@
+# What node/tests/content tries with every system, beside the examples of each param. SYSTEM stands for its name.
+
+# Every machine has these params, unless it is a case in a folder.
+base:
+  ssh_authorized_keys: [ssh-ed25519 AAAAC3Nz base]
+
+# The templates that the examples of the hooks name. A comment is valid in the language of every installer.
+templates:
+  my-layout: "# my layout\n"
+  my-packages: "# my packages\n"
+  my-network: "# my network\n"
+  my-script: "# my script\n"
+  odd-script: ": <<'TEXT'\n%end\nEND\nEOF\n\" ` $( \\\nTEXT\n"
+
+# What a param needs in order to have an effect. Its examples are also tried with this.
+beside:
+  admin-password-hash: [{admin-user: ops}]
+  ssh_authorized_keys: [{admin-user: ops}]
+  http-proxy: [{mirror: {SYSTEM: "http://packages.example.org/linux/"}}]
+  install-passphrase:
+    - {install-layout: lvm}
+    - {install-layout: raid1, install-disk: [{serial: S4EVNX0N}, /dev/sda]}
+
+# Texts that would break each script and answer file in which they were not quoted.
+odd:
+  ssh_authorized_keys: ["ssh-ed25519 AAAAC3Nz it's \" ` $( \\ #: {{ 1337 * 1337 }} &|;\n%end\nEND\nEOF"]
+  install-passphrase: "it's secret \" ` $( \\ # &|; MUSTER_DISK1 %s"
+  registration: {organization: "it's our \" `", key: "its key $( \\ #"}
+  install-late: odd-script
+  keyboard: "no"
+
+# Values that the schemas refuse.
+wrong:
+  install-disk: [sda, "/dev/sda; reboot", {}, {serial: ""}, {size: big}, {serial: A, size: 1TB}, {model: X}, [/dev/sda]]
+  install-layout: [zfs]
+  install-passphrase: [short, "two lines\nof text"]
+  root-password-hash: [clear-text, $1$old$md5]
+  admin-password-hash: [clear-text]
+  admin-user: [root, two words]
+  ssh_authorized_keys: [{ana: key}]
+  timezone: ["UTC\n", ../etc]
+  locale: [german]
+  keyboard: [false]
+  ntp-servers: [ntp.example.org, [a b]]
+  mirror: ["http://example.org", {any: example.org}]
+  http-proxy: ["http://ana:secret@proxy.example.org"]
+  packages: [["%end"], [--force]]
+  network:
+    - {ethernets: {lan: {dhcp4: true}}}
+    - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, gateway4: 192.0.2.1}}}
+    - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, addresses: [192.0.2.300/24]}}}
+  domain: [.org]
+  console: [serial]
+  kernel-args: [$(reboot)]
+  boot-order: [usb]
+  registration: [{key: alone}]
+  architecture: [sparc]
+  secure-boot: ["yes"]
+  install-medium: [7]
+  install-layout-hook: [""]
+  packages-hook: [""]
+  network-hook: [""]
+  install-late: [[a list]]

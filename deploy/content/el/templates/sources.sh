@@ -1,0 +1,27 @@
+{#- Writes sources.ks. These commands are not in the kickstart itself, because the initrd would then fetch the second
+    stage through the proxy. -#}
+{%- set on_medium = [it for it in medium.facts.repositories | default(value="") | split(pat=" ") if it] -%}
+{%- set mirror = params.mirror | default(value={}) | get(key=medium.system, default="") -%}
+{%- set mirror = mirror if mirror or on_medium else medium.mirror | default(value="") -%}
+{%- set arch = "aarch64" if medium.arch == "arm64" else medium.arch -%}
+: >sources.ks
+{%- if mirror %}
+cat >>sources.ks <<'END'
+{%- for folder in folders | default(value=["BaseOS", "AppStream"]) %}
+{% if loop.first %}url --url={% else %}repo --name={{ folder }} --baseurl={% endif -%}
+{{ (mirror | trim_end(pat="/") ~ "/" ~ folder ~ "/" ~ arch ~ "/os/") | shell }}
+{%- if params["http-proxy"] %} --proxy={{ params["http-proxy"] | shell }}{% endif %}
+{%- endfor %}
+END
+{%- else %}
+{#- Each list has all nodes, and dnf goes on to the next one if a node dies. #}
+{%- set base = ["BaseOS"] if "BaseOS" in on_medium else [] %}
+{%- for folder in [...base, ...on_medium] | unique %}
+printf '%s\n'{% for url in medium.urls %} {{ (url ~ ("/" if folder == "." else "/" ~ folder ~ "/")) | shell }}{% endfor %} >nodes{{ loop.index }}
+echo '{% if loop.first %}url{% else %}repo --name=medium{{ loop.index }}{% endif %} --mirrorlist=file:///tmp/muster/nodes{{ loop.index }}' >>sources.ks
+{%- endfor %}
+{%- endif %}
+{%- if registers and params.registration %}
+muster_secret registration >>sources.ks
+echo >>sources.ks
+{%- endif %}

@@ -1,0 +1,1 @@
+{iso: made-up, facts: {repositories: AppStream BaseOS}}

@@ -1,0 +1,36 @@
+# Runs %pre and %post under BIOS and UEFI, and gives ksvalidator each kickstart with the parts that %pre has written.
+. "${BASH_SOURCE[0]%/*}/../../common/tests/checkers.sh"
+
+kickstarts=()
+for rendering; do
+    # Most systems of the family get the same text, whose scripts have to run only once.
+    made=kickstart-$(cat "$rendering"/{ks.cfg,encryption,params.json} | sha256sum | cut -c 1-16)-${rendering##*/}
+    kickstarts+=("$made".{bios,efi})
+    [ ! -e "$made.efi" ] || continue
+    for section in pre post onerror; do
+        sed -n "/^%$section/,/^%end/{/^%/!p}" "$rendering/ks.cfg" >$section
+    done
+    sh -n onerror
+    for firmware in bios efi; do
+        machine_for "$rendering" $firmware
+        inside pre >&2
+        inside post >&2
+        check_end
+        # Each disk of a RAID needs a biosboot. Anaconda only warns of the second one, but ksvalidator fails on warnings.
+        sed -i '/^part biosboot/{n;/^part biosboot/d}' "$root/tmp/muster/disks.ks"
+        sed -e "/^%include.*sources/r $root/tmp/muster/sources.ks" -e "/^%include.*disks/r $root/tmp/muster/disks.ks" \
+            -e '/^%include/d' "$rendering/ks.cfg" >"$made.$firmware"
+    done
+    for profile in "$root"/mnt/sysroot/etc/NetworkManager/system-connections/*; do check_connection "$profile"; done
+    ! grep -q ' AAAA' "$rendering/params.json" || grep -rq --include=authorized_keys ' AAAA' "$root/mnt"
+    [ ! -s "$rendering/encryption" ] || grep -qFf "$rendering/encryption" "$root/tmp/muster/disks.ks"
+done
+
+rendering=all
+for syntax in $(<"$system/tests/syntax"); do
+    new=()
+    for kickstart in "${kickstarts[@]}"; do [ -e "$kickstart.$syntax" ] || new+=("$kickstart"); done
+    [ ${#new[@]} = 0 ] || "$python/ksvalidator" -v "$syntax" "${new[@]}" >&2
+    touch "${kickstarts[@]/%/.$syntax}"
+done
+echo "\`ksvalidator\` for $(sed 's/ / and /' "$system/tests/syntax"), \`nmcli\`"

@@ -1,0 +1,10 @@
+kind: bootenv
+name: fedora
+description: Installs Fedora
+system: fedora
+installs: true
+checks: el/checks
+kernel_args: '{% include "el/kernel-args" %}'
+files:
+  - {path: ks.cfg, template: fedora/ks.cfg}
+  - {path: encryption, template: el/encryption, https_only: true}

@@ -1,0 +1,13 @@
+kind: machine
+name: m1
+macs: ["52:54:00:00:00:01", "52:54:00:00:00:02"]
+params:
+  ssh_authorized_keys: [ssh-ed25519 AAAAC3Nz ana]
+  registration: {organization: 12345678, key: example-activation-key}
+  install-medium: boot-iso-10
+---
+kind: medium
+name: boot-iso-10
+system: rhel-10
+iso: made-up
+boot: {kernel: kernel}

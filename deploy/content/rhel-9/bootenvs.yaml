@@ -1,0 +1,11 @@
+kind: bootenv
+name: rhel-9
+description: Installs Red Hat Enterprise Linux 9
+system: rhel-9
+installs: true
+checks: rhel-9/checks
+kernel_args: '{% include "el/kernel-args" %}'
+files:
+  - {path: ks.cfg, template: rhel-9/ks.cfg}
+  - {path: encryption, template: el/encryption, https_only: true}
+  - {path: registration, template: el/registration, https_only: true}

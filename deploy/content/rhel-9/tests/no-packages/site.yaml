@@ -1,0 +1,12 @@
+kind: machine
+name: m1
+macs: ["52:54:00:00:00:01", "52:54:00:00:00:02"]
+params:
+  ssh_authorized_keys: [ssh-ed25519 AAAAC3Nz ana]
+  install-medium: boot-iso
+---
+kind: medium
+name: boot-iso
+system: rhel-9
+iso: made-up
+boot: {kernel: kernel}

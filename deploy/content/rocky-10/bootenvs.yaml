@@ -1,0 +1,10 @@
+kind: bootenv
+name: rocky-10
+description: Installs Rocky Linux 10
+system: rocky-10
+installs: true
+checks: el/checks
+kernel_args: '{% include "el/kernel-args" %}'
+files:
+  - {path: ks.cfg, template: el/ks.cfg}
+  - {path: encryption, template: el/encryption, https_only: true}

@@ -1,0 +1,4 @@
+name: rocky-10
+version: 1.0.0
+description: Installs Rocky Linux 10
+requires: [common, el]

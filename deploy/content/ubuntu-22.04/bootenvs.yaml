@@ -1,0 +1,10 @@
+kind: bootenv
+name: ubuntu-22.04
+description: Installs Ubuntu Server 22.04
+system: ubuntu-22.04
+installs: true
+checks: ubuntu/checks
+kernel_args: '{% set datasource = "nocloud-net" %}{% include "ubuntu/kernel-args" %}'
+files:
+  - {path: user-data, template: ubuntu/user-data}
+  - {path: passphrase, template: common/passphrase, https_only: true}

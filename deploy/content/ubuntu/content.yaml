@@ -1,0 +1,4 @@
+name: ubuntu
+version: 1.0.0
+description: The autoinstall file that all releases of Ubuntu Server share
+requires: [common]

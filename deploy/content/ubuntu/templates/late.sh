@@ -1,0 +1,22 @@
+set -e
+. /run/muster/report.sh
+{#- The key `network` would change the network of the installer too, which might then reach no node. #}
+{%- if params.network or params["network-hook"] %}
+cd /target/etc
+rm -f netplan/*.yaml cloud/cloud.cfg.d/90-installer-network.cfg
+echo 'network: {config: disabled}' >cloud/cloud.cfg.d/99-muster-network.cfg
+{%- if params["network-hook"] %}
+echo {{ render(template=params["network-hook"]) | base64 }} | base64 -d >netplan/50-muster.yaml
+{%- else %}
+cat >netplan/50-muster.yaml <<'END'
+{% include "ubuntu/netplan" %}END
+{%- endif %}
+chmod 600 netplan/50-muster.yaml
+{%- endif %}
+{% if params["install-late"] %}{% include "common/late.sh" -%}
+muster_late /target curtin in-target --target=/target -- || { : >/run/muster/reported; exit 1; }
+{% endif -%}
+{% include "common/boot-order.sh" -%}
+muster_boot_order curtin in-target --target=/target --
+sync
+muster_report done installed

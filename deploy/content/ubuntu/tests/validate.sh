@@ -1,0 +1,31 @@
+# Runs the early and late commands under BIOS and UEFI. cloud-init does not look below `autoinstall`, so it gets the part
+# for the first boot by itself.
+. "${BASH_SOURCE[0]%/*}/../../common/tests/checkers.sh"
+
+check_cloud_config "$1/user-data"
+for rendering; do
+    is_new "$rendering"/{user-data,params.json} || continue
+    # The installer writes its answers in the same way.
+    "$python/python" -c 'import json, sys, yaml
+answers = yaml.safe_load(sys.stdin)["autoinstall"]
+yaml.dump(answers, open("answers.yaml", "w"), default_flow_style=False)
+json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
+    for stage in early late error; do jq -r ".\"$stage-commands\"[]" answers.json >$stage; done
+    sh -n error
+    for firmware in bios efi; do
+        machine_for "$rendering" $firmware
+        cp answers.yaml "$root/autoinstall.yaml"
+        inside early >&2
+        inside late >&2
+        check_end
+        grep -q 'path: /dev/' "$root/autoinstall.yaml"
+        [ "$(grep -c ': MUSTER_[A-Z]' "$root/autoinstall.yaml" || true)" = 0 ]
+    done
+    [ ! -s "$rendering/passphrase" ] || cmp "$rendering/passphrase" "$root/run/muster/passphrase" >&2
+    # Each action of the layout names only actions that exist.
+    jq -e '.storage.config // [] | [.[] | .device, .volume, .volgroup, .devices[]? | values] - [.[].id] == []' answers.json >said
+    jq -r '"#cloud-config", ."user-data"' answers.json >first-boot
+    check_cloud_config first-boot
+    for file in "$root"/target/etc/netplan/*; do check_netplan "$file"; done
+done
+echo 'only in part: `cloud-init schema` for the first boot, and `netplan`; no checker has read the other answers'
