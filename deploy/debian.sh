@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Makes a disk image of Debian 12 to install on machines, with systemd-networkd and an SSH server. Needs root.
 #
-#   debian.sh [--virtual] [DIR [PACKAGE…]]
+#   debian.sh [--virtual] [--cloud-init] [DIR [PACKAGE…]]
 #
 # writes DIR/debian.img.gz. DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/debian by default. With --virtual the image
-# has the smaller kernel for virtual machines. Each PACKAGE is installed too; it can be firmware.
+# has the smaller kernel for virtual machines. Each PACKAGE is installed too; it can be firmware. With --cloud-init,
+# cloud-init sets up the system and its network at the first start (`muster.seed=…`, see installer.sh).
 #
 # The image has no password, and uses DHCP on each network card. Rendered files (`muster.files=…`, see installer.sh)
 # adapt it to a machine: etc/hostname, root/.ssh/authorized_keys, and etc/systemd/network/lan.network for a fixed
@@ -16,13 +17,17 @@ set -euo pipefail
 need debootstrap:debootstrap "${image_tools[@]}"
 packages=(linux-image-amd64 systemd-sysv udev dbus iproute2 openssh-server fdisk)
 [ "${1:-}" != --virtual ] || { packages[0]=linux-image-cloud-amd64; shift; }
+cloud=
+if [ "${1:-}" = --cloud-init ]; then
+    cloud=yes
+    packages+=(zstd cloud-init netplan.io sudo systemd-resolved systemd-timesyncd ca-certificates console-setup)
+    shift
+fi
 packages+=("${@:2}")
-begin "${1:-$cache/debian}" "${packages[@]}"
+begin "${1:-$cache/debian}" "${packages[@]}" "$cloud" "${MIRROR:-}" "$(cat "$(dirname "$0")/bootstrap.sh")"
+. "$(dirname "$0")/bootstrap.sh"
 root=$work/root
-
-echo "debian: downloading and unpacking Debian 12 with debootstrap"
-debootstrap --variant=minbase --components=main,non-free-firmware --include="$(IFS=,; echo "${packages[*]}")" \
-    bookworm "$root" >"$work/log" 2>&1 || { tail -n 20 "$work/log" >&2; exit 1; }
+bootstrap "$root" "${packages[@]}"
 
 ln -sf "$(basename "$(echo "$root"/boot/vmlinuz-*)")" "$root/boot/vmlinuz"
 ln -sf "$(basename "$(echo "$root"/boot/initrd.img-*)")" "$root/boot/initrd.img"
@@ -30,13 +35,18 @@ ln -sf "$(basename "$(echo "$root"/boot/initrd.img-*)")" "$root/boot/initrd.img"
 echo 'link_in_boot = yes' >"$root/etc/kernel-img.conf"
 echo 'LABEL=root / ext4 defaults 0 1' >"$root/etc/fstab"
 chroot "$root" systemctl enable --quiet systemd-networkd
-# The default network configuration. Rendered files sort before `zz-dhcp` and take precedence.
-printf '[Match]\nType=ether\n\n[Network]\nDHCP=yes\n' >"$root/etc/systemd/network/zz-dhcp.network"
-mkdir -p -m 700 "$root/root/.ssh"
+if [ -n "$cloud" ]; then
+    printf 'datasource_list: [NoCloud, None]\nssh_genkeytypes: [ed25519]\n' >"$root/etc/cloud/cloud.cfg.d/50-muster.cfg"
+    echo 'en_US.UTF-8 UTF-8' >>"$root/etc/locale.gen"
+    chroot "$root" locale-gen >/dev/null
+    echo LANG=en_US.UTF-8 >"$root/etc/default/locale"
+    ln -sf ../run/systemd/resolve/stub-resolv.conf "$root/etc/resolv.conf"
+else
+    # The default network configuration. Rendered files sort before `zz-dhcp` and take precedence.
+    printf '[Match]\nType=ether\n\n[Network]\nDHCP=yes\n' >"$root/etc/systemd/network/zz-dhcp.network"
+fi
 
-# Each machine makes its own host key at the first start. Only ed25519, because that is fast.
-rm -f "$root"/etc/ssh/ssh_host_*
-echo 'HostKey /etc/ssh/ssh_host_ed25519_key' >"$root/etc/ssh/sshd_config.d/host-key.conf"
+# Each machine makes its own host key at the first start.
 mkdir -p "$root/etc/systemd/system/ssh.service.d"
 cat >"$root/etc/systemd/system/ssh.service.d/host-key.conf" <<'UNIT'
 [Service]
@@ -50,6 +60,7 @@ cat >"$root/etc/systemd/system/grow-root.service" <<'UNIT'
 [Unit]
 Description=Grow the root partition to the end of its disk
 ConditionPathExists=!/var/lib/grow-root
+Before=cloud-final.service
 
 [Service]
 Type=oneshot
@@ -62,10 +73,6 @@ ExecStart=/bin/touch /var/lib/grow-root
 WantedBy=multi-user.target
 UNIT
 chroot "$root" systemctl enable --quiet grow-root
-
-# systemd makes a new machine id at the first start.
-: >"$root/etc/machine-id"
-rm -rf "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/* "$root"/var/lib/dbus/machine-id
 
 size=$(du -s -m "$root" | cut -f 1)
 "$(dirname "$0")/image.sh" "$root" $((size * 5 / 4 + 64)) \

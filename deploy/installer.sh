@@ -10,7 +10,7 @@
 #
 # The installer reads these kernel arguments:
 #   muster.image=PATH    the artifact to write, raw or gzip (`.gz`). PATH?sha256=… chooses one version of it; by
-#                        default this is the version in the first answer.
+#                        default this is the version in the first answer. /media/NAME/FILE is a file of a medium.
 #   muster.urls=URL,URL  the base URLs of this machine on all live nodes. If one node fails, the next one continues at
 #                        the same byte.
 #   muster.token=TOKEN   the token of this machine, for its callback and its rendered files
@@ -18,6 +18,9 @@
 #                        several disks.
 #   muster.root=NUMBER   the partition on that disk for the files below (default 1)
 #   muster.files=A,B     rendered files of this machine, each written to its own path on that partition
+#   muster.seed=A,B      rendered files for cloud-init. They go to a new partition CIDATA at the end of the disk.
+#   muster.script=PATH   a rendered shell script that runs before anything is written. If it sets $wanted, that
+#                        replaces muster.disk. It may add to $labels: no other disk may have such a file system.
 #
 # A disk does not boot without the first mebibyte of the image. So this part is written last, when the rest is on the
 # disk and the SHA-256 is right. It is erased again if the files cannot be written. After an error the console shows
@@ -27,39 +30,35 @@ set -euo pipefail
 
 package=linux-image-amd64
 [ "${1:-}" != --virtual ] || { package=linux-image-cloud-amd64; shift; }
-begin "${1:-$cache/installer}" $package "${@:2}"
+begin "${1:-$cache/installer}" $package "${@:2}" "$(cat "$(dirname "$0")/netboot.sh")"
 begin_initramfs $package
+. "$(dirname "$0")/netboot.sh"
 
-# No drivers for CDs, and none for Fibre Channel and iSCSI, because other machines may use those disks.
-add_modules ext4 crc32c_generic hv_storvsc nvme mtip32xx virtio_{pci,net,blk} xen-{netfront,blkfront} $(
-    sed -nE '/sr_mod|scsi_transport_(fc|iscsi)/d
-        s,^kernel/drivers/(ata|message|net/(ethernet|hyperv|phy|vmxnet3)|pci/controller|scsi)/(.*/)?(.*)\.ko:.*,\4,p' \
-        "$modules/modules.dep"
-)
-if [ $# -gt 1 ]; then
-    unpack "$work/firmware" "${@:2}"
-    find "$work/firmware" -path '*lib/firmware' -exec cp -r {} "$root/lib/" \; -prune
-fi
+add_network "${@:2}"
+add_modules ext4 crc32c_generic vfat nls_{cp437,ascii} hv_storvsc nvme mtip32xx virtio_blk xen-blkfront \
+    $(drivers 'ata|message|scsi')
+# busybox cannot change a GPT, finds only the first file system with a label, and unpacks slowly.
+unpack "$work/tools" fdisk util-linux pigz $(LC_ALL=C apt-cache depends fdisk | sed -n '/libc6/d; s/^ *Depends: lib/lib/p')
+add_programs $(find "$work/tools" -path '*bin/sfdisk' -o -path '*bin/blkid' -o -path '*bin/pigz')
 
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
 . /etc/start.sh
-set -o pipefail
+. /etc/fetch.sh
 
 image=$(argument muster.image)
-urls=$(argument muster.urls | tr , ' ')
+bases=$(argument muster.urls | tr , ' ')
 token=$(argument muster.token)
 wanted=$(argument muster.disk)
 files=$(argument muster.files | tr , ' ')
+seed=$(argument muster.seed | tr , ' ')
+script=$(argument muster.script)
 
-# The image is fetched in pieces of this many bytes, and each may take this many seconds. What has arrived by then is
-# kept, so a node that stops answering costs no more than this time.
-PIECE=4194304
-PIECE_SECS=20
-cr=$(printf '\r')
+# The length of the partition for cloud-init, in sectors. FAT32 needs at least 34 MiB.
+SEED=$((34 * 2048))
 
 partial=
-bases=$urls
+labels=${seed:+CIDATA cidata}
 query=${token:+?token=$token}
 
 # again REASON: restarts the machine, because the next attempt may succeed. The cluster limits the attempts. A disk
@@ -91,8 +90,8 @@ disks() {
     done
 }
 
-# choose_disk: sets $disk and $partition. It never guesses which of several disks to overwrite.
-choose_disk() {
+# wait_for_disks: sets $there to the list of disks.
+wait_for_disks() {
     there= tries=0
     # Some disks appear late. The list is complete when it has not changed for three seconds.
     while [ $tries -lt 10 ]; do
@@ -101,128 +100,57 @@ choose_disk() {
         sleep 3
         load_drivers
     done
+}
+
+# choose_disk: sets $disk, and $part for the names of its partitions. It never guesses which disk to overwrite.
+choose_disk() {
+    there=$(disks)
     case $(echo "$there" | grep -c .) in
         0) fail "found no disk${wanted:+ $wanted; choose one of these with muster.disk:}" $(wanted= && disks) ;;
         1) disk=${there%% *} ;;
         *) fail "this machine has several disks; choose one with muster.disk:" $there ;;
     esac
     case $disk in
-        *[0-9]) partition=${disk}p$(argument muster.root 1) ;;
-        *) partition=$disk$(argument muster.root 1) ;;
+        *[0-9]) part=${disk}p ;;
+        *) part=$disk ;;
     esac
     [ "$(cat "/sys/block/${disk#/dev/}/queue/logical_block_size")" = 512 ] ||
         fail "$disk does not have sectors of 512 bytes; images work only with this size"
+    sectors=$(cat "/sys/block/${disk#/dev/}/size")
 }
 
-# piece HOST PORT: fetches a piece of the image, from $offset on, and writes it to stdout. /tmp/came then has the
-# number of bytes, /tmp/total the length of the image, and /tmp/digest its SHA-256.
-piece() {
-    echo 0 >/tmp/came
-    # The pipe is open for reading and writing, so that nc never sees its end. Otherwise nc would close its side of the
-    # connection after the request, and the server would think that the client is gone.
-    rm -f /tmp/request
-    mkfifo /tmp/request
-    exec 3<>/tmp/request
-    printf 'GET /artifacts/%s HTTP/1.1\r\nHost: %s:%s\r\nRange: bytes=%s-%s\r\nConnection: close\r\n\r\n' \
-        "$image" "$1" "$2" "$offset" $((offset + PIECE - 1)) >&3
-    timeout $PIECE_SECS nc -w 5 "$1" "$2" <&3 | {
-        read -r _ status _
-        while read -r name value && [ "$name" != "$cr" ]; do
-            value=${value%"$cr"}
-            case $name in
-                [Cc]ontent-[Rr]ange:) total=${value##*/} ;;
-                [Ee][Tt]ag:) digest=$(echo "$value" | tr -d '"') ;;
-            esac
+# check_labels: the installed system finds its file systems by label, so it could take those of another disk.
+check_labels() {
+    for label in $labels; do
+        for other in $(/sbin/blkid -c /dev/null -t "LABEL=$label" -o device); do
+            case $other in "$disk" | "$part"[0-9]*) continue ;; esac
+            fail "$other has the label $label, which the system on $disk needs; erase $other or change its label"
         done
-        if [ "$status" = 206 ]; then
-            echo "$total" >/tmp/total
-            echo "$digest" >/tmp/digest
-            wc -c </tmp/counted >/tmp/came &
-            tee /tmp/counted
-            wait
-        elif [ -n "$status" ]; then
-            echo "MUSTER-REFUSED $1 answered with HTTP status $status" >&2
-        fi
-    }
-}
-
-# fetch: writes the whole image to stdout. When a node fails, the next one continues.
-fetch() {
-    offset=0 total= failures=0
-    set -- $urls
-    while [ "$offset" != "$total" ]; do
-        [ $failures -lt 120 ] || { echo "MUSTER-RETRY no node could send $image" >&2; return 1; }
-        place=${1#http://}
-        place=${place%%/*}
-        host=${place%:*}
-        host=${host#[}
-        piece "${host%]}" "${place##*:}"
-        came=$(cat /tmp/came)
-        if [ "${came:-0}" -gt 0 ]; then
-            offset=$((offset + came)) failures=0
-            total=$(cat /tmp/total)
-            # All further pieces must be from the same version of the image.
-            case $image in *\?sha256=*) ;; *) image="$image?sha256=$(cat /tmp/digest)" ;; esac
-            echo "MUSTER-IMAGE $offset of $total bytes, from $place" >&2
-        fi
-        if [ "${came:-0}" -lt $PIECE ] && [ "$offset" != "$total" ]; then
-            failures=$((failures + 1))
-            [ "${came:-0}" -gt 0 ] || [ $((failures % $#)) -ne 0 ] || sleep 1
-            echo "MUSTER-RETRY $place failed at $offset" >&2
-            failed=$1
-            shift
-            set -- "$@" "$failed"
-        fi
     done
 }
 
-[ -n "$urls" ] || again "the kernel argument muster.urls is missing; add it to the bootenv"
-network_up || again "the network does not work"
-[ -n "$image" ] || fail "the kernel argument muster.image is missing; add it to the bootenv"
-choose_disk
-
-case ${image%%\?*} in
-    *.gz) unpack=gunzip ;;
-    *) unpack=cat ;;
-esac
-# The rendered files are fetched first: if one is not available, nothing has been overwritten yet.
-for file in $files; do
-    anywhere "$file$query" || again "cannot fetch the rendered file $file"
-    mkdir -p "/tmp/files/$(dirname "$file")"
-    mv /tmp/answer "/tmp/files/$file"
-done
-echo "MUSTER-INSTALL $image to $disk"
-# Erases the first and the last mebibyte of the disk: partition tables and RAID keep copies at the end.
+# erase: erases the first and the last mebibyte of the disk: partition tables and RAID keep copies at the end.
 erase() {
-    for place in 0 $(($(cat "/sys/block/${disk#/dev/}/size") - 2048)); do
+    for place in 0 $((sectors - 2048)); do
         dd if=/dev/zero of="$disk" seek=$place count=2048 conv=fsync 2>/dev/null || return 1
     done
 }
-mkfifo /tmp/counted /tmp/copy
-sha256sum </tmp/copy >/tmp/sum &
-# Writes stdin to the disk, but keeps the first mebibyte in /tmp/first. `iflag=fullblock` joins short reads from the
-# pipe, so that each block lands at its place.
-write() {
-    dd of=/tmp/first bs=1M count=1 iflag=fullblock 2>/dev/null && [ -s /tmp/first ] && erase &&
-        dd of="$disk" bs=1M seek=1 iflag=fullblock conv=fsync status=none
-}
-fetch | tee /tmp/copy | $unpack | write || again "cannot fetch the whole image or cannot write to $disk"
-wait
-read -r sum _ </tmp/sum
-case $image in
-    *\?sha256=*) expected=${image#*\?sha256=} ;;
-    *) expected=$(cat /tmp/digest) ;;
-esac
-[ "$sum" = "$expected" ] || fail "the image is damaged: its SHA-256 is $sum, expected $expected"
-partial=yes
-dd if=/tmp/first of="$disk" bs=1M conv=fsync 2>/dev/null || fail "cannot write to $disk"
-echo "MUSTER-WRITTEN $image, SHA-256 $sum"
 
-if [ -n "$files" ]; then
+# write: unpacks stdin to the disk, but keeps the first mebibyte in /tmp/first. `iflag=fullblock` joins short reads
+# from the pipe, so that each block lands at its place.
+write() {
+    case ${image%%\?*} in *.gz) /sbin/pigz -d -p 1 ;; *) cat ;; esac | {
+        dd of=/tmp/first bs=1M count=1 iflag=fullblock 2>/dev/null && [ -s /tmp/first ] && erase &&
+            dd of="$disk" bs=1M seek=1 iflag=fullblock conv=fsync status=none 2>/tmp/unwritten
+    }
+}
+
+# add_files: puts the files of muster.files on the root partition.
+add_files() {
+    partition=$part$(argument muster.root 1)
     blockdev --rereadpt "$disk"
     modprobe ext4
     until_there "$partition" || fail "the partition $partition does not exist; choose another one with muster.root"
-    mkdir /mnt
     mount -t ext4 "$partition" /mnt || fail "cannot mount $partition; it must be ext4"
     for file in $files; do
         mkdir -p "/mnt/$(dirname "$file")"
@@ -230,7 +158,59 @@ if [ -n "$files" ]; then
         echo "MUSTER-FILE $file"
     done
     umount /mnt || fail "cannot unmount $partition"
+}
+
+# add_seed: puts the files of muster.seed on a partition of their own, so the image may have any file systems. It is
+# at the end of the disk, so that the root partition can grow.
+add_seed() {
+    end=$sectors
+    if /sbin/sfdisk --dump "$disk" 2>/dev/null | grep -x 'label: gpt' >/dev/null; then
+        type=EBD0A0A2-B9E5-4433-87C0-68B6B72699C7
+        said=$(/sbin/sfdisk --quiet --relocate gpt-bak-std "$disk" 2>&1) || fail "cannot extend the GPT of $disk:" $said
+    else
+        # An MBR counts sectors with 32 bits.
+        type=c end=$((end < 1 << 32 ? end : 1 << 32))
+    fi
+    start=$(((end / 2048 - 1) * 2048 - SEED))
+    said=$(echo "$start,$SEED,$type" | /sbin/sfdisk --quiet --append --wipe-partitions always "$disk" 2>&1) ||
+        fail "cannot add a partition for cloud-init to $disk, which needs 36 MiB after the image:" $said
+    partition=$(/sbin/sfdisk --dump "$disk" | sed -n "s/ : start= *$start,.*//p")
+    until_there "$partition" && mkdosfs -n CIDATA "$partition" && mount -t vfat "$partition" /mnt ||
+        fail "cannot make the file system for cloud-init on $disk"
+    for file in $seed; do
+        cat "/tmp/files/$file" >"/mnt/${file##*/}" || fail "cannot write the file $file"
+        echo "MUSTER-SEED ${file##*/} on $partition"
+    done
+    umount /mnt || fail "cannot unmount $partition"
+}
+
+[ -n "$bases" ] || again "the kernel argument muster.urls is missing; add it to the bootenv"
+network_up || again "the network does not work"
+[ -n "$image" ] || fail "the kernel argument muster.image is missing; add it to the bootenv"
+# The rendered files are fetched first: if one is not available, nothing has been overwritten yet.
+for file in $files $seed $script; do
+    anywhere "$file$query" || again "cannot fetch the rendered file $file"
+    mkdir -p "/tmp/files/$(dirname "$file")"
+    mv /tmp/answer "/tmp/files/$file"
+done
+wait_for_disks
+[ -z "$script" ] || . "/tmp/files/$script"
+choose_disk
+check_labels
+
+echo "MUSTER-INSTALL $image to $disk"
+if ! fetch write; then
+    ! grep -qs 'No space left' /tmp/unwritten || fail "the image is larger than the disk $there; choose a larger one"
+    again "cannot fetch the whole image or cannot write to $disk" $(cat /tmp/unwritten 2>/dev/null)
 fi
+[ "$sum" = "$expected" ] || fail "the image is damaged: its SHA-256 is $sum, expected $expected"
+partial=yes
+dd if=/tmp/first of="$disk" bs=1M conv=fsync 2>/dev/null || fail "cannot write to $disk"
+echo "MUSTER-WRITTEN $image, SHA-256 $sum"
+
+mkdir /mnt
+[ -z "$files" ] || add_files
+[ -z "$seed" ] || add_seed
 sync
 partial=
 anywhere "report$query" --post-data "installed $sum" || again "no node accepted the report of the finished install"

@@ -1,0 +1,18 @@
+kind: bootenv
+name: image
+description: Writes a disk image that cloud-init sets up
+system: image
+# meta-data is Muster's own file. So is the network-config at the long path, which has DHCP on the machine's cards.
+kernel_args: >-
+  muster.image=/media/{{ medium.name }}/disk.img.gz
+  muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=choose-disk.sh
+  muster.seed=meta-data,user-data,{{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config
+  {% if medium.facts.suite %}muster.files=boot/grub/grub.cfg {% endif -%}
+  BOOTIF=01-{{ machine.mac | replace(from=":", to="-") }} {% include "common/kernel-args" %}
+files:
+  - {path: choose-disk.sh, template: image/choose-disk.sh}
+  - {path: user-data, template: image/user-data}
+  - {path: network-config, template: image/network-config}
+  - {path: boot/grub/grub.cfg, template: image/grub.cfg}
+checks: image/checks
+installs: true

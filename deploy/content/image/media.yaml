@@ -1,0 +1,9 @@
+arches: {x86_64: {}}
+forms:
+  - has: {disk.img.gz: [], about.txt: []}
+    boot: {kernel: vmlinuz, initrds: [initrd.img], shim: shim.efi, grub: grub.efi}
+    version: [{file: about.txt, find: '(?m)^version: (.+)$'}]
+    facts:
+      # Only the Debian that Muster builds has this.
+      suite: {file: about.txt, find: '(?m)^suite: ([a-z]+)$'}
+fetch: {build: disk}

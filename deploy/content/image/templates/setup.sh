@@ -1,0 +1,32 @@
+{#- What cloud-init cannot set in the same way in all distributions. It runs once, before packages are installed. -#}
+{%- set arguments %}{% include "common/kernel-args" %}{% endset %}
+{%- set mirrors = params.mirror | default(value={}) %}
+{%- if medium.facts.suite and mirrors.image %}
+echo deb {{ mirrors.image | shell }} {{ medium.facts.suite | shell }} main non-free-firmware >/etc/apt/sources.list
+{%- endif %}
+{%- if params["http-proxy"] %}
+proxy={{ params["http-proxy"] | shell }}
+[ ! -d /etc/apt ] || printf 'Acquire::%s::Proxy "%s";\n' http "$proxy" https "$proxy" >/etc/apt/apt.conf.d/90proxy
+[ ! -d /etc/dnf ] || echo "proxy=$proxy" >>/etc/dnf/dnf.conf
+{%- endif %}
+{%- if params.locale %}
+[ ! -e /etc/locale.gen ] || echo {{ params.locale | shell }} UTF-8 >>/etc/locale.gen
+{%- endif %}
+{%- if arguments and not medium.facts.suite %}
+arguments={{ arguments | shell }}
+if command -v grubby >/dev/null; then
+    grubby --update-kernel=ALL --args="$arguments"
+else
+    mkdir -p /etc/default/grub.d
+    echo "GRUB_CMDLINE_LINUX_DEFAULT=\"\$GRUB_CMDLINE_LINUX_DEFAULT $arguments\"" >/etc/default/grub.d/99-muster.cfg
+    update-grub
+fi
+{%- endif %}
+{%- if params.keyboard %}
+if command -v setupcon >/dev/null; then
+    sed -i s/^XKBLAYOUT=.*/XKBLAYOUT={{ params.keyboard | shell }}/ /etc/default/keyboard
+    setupcon --keyboard-only --force --save
+else
+    echo KEYMAP={{ params.keyboard | shell }} >>/etc/vconsole.conf
+fi
+{%- endif %}

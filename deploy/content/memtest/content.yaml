@@ -1,0 +1,4 @@
+name: memtest
+version: 1.0.0
+description: The memory test memtest86+
+requires: [common]

@@ -1,0 +1,11 @@
+kind: bootenv
+name: rescue
+description: A Debian in memory, with SSH and tools to repair disks
+system: rescue
+kernel_args: >-
+  muster.image=/media/{{ medium.name }}/root.squashfs
+  muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=machine.sh
+  BOOTIF=01-{{ machine.mac | replace(from=":", to="-") }} {% include "common/kernel-args" %}
+files:
+  - {path: machine.sh, template: rescue/machine.sh}
+checks: rescue/checks

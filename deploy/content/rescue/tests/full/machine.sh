@@ -1,0 +1,13 @@
+[common/report.sh]
+
+hostname 'm1-rescue'
+printf '127.0.0.1 localhost %s\n' "$(hostname)" >/etc/hosts
+printf '%s\n' 'ssh-ed25519 AAAAC3Nz ana'\''s key: $(id)
+ssh-rsa AAAAB3Nz ben' >/root/.ssh/authorized_keys
+echo root:'$5$example$rootrootrootrootrootrootrootrootrootrootroo' | chpasswd --encrypted
+printf 'Acquire::http::Proxy "%s";\n' 'http://proxy.example.org:3128' >/etc/apt/apt.conf.d/90proxy
+
+key=$(ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub | cut -d ' ' -f 2)
+text="the rescue system is up: ssh root@$(hostname -I | cut -d ' ' -f 1), host key $key"
+echo "MUSTER-RESCUE $text"
+muster_report done "$text" && echo MUSTER-REPORTED

@@ -1,0 +1,6 @@
+kind: machine
+name: m1
+macs: ["52:54:00:00:00:01", "52:54:00:00:00:02"]
+params:
+  admin-user: ops
+  admin-password-hash: $5$example$adminadminadminadminadminadminadminadminadm

@@ -1,0 +1,104 @@
+#!/usr/bin/env bash
+# Fills a directory with the files of a medium that Muster builds itself. `muster media add` runs this script.
+#
+#   medium.sh [--rebuild] [--disk FILE] disk|live DIR [PACKAGE…]
+#
+# `disk` is the installer with disk.img.gz: a Debian with cloud-init, or the image FILE. `live` is the rescue system.
+# DIR/about.txt says what the medium is. What was built is kept for the next time; --rebuild does not use it.
+set -euo pipefail
+here=$(dirname "${BASH_SOURCE[0]}")
+. "$here/assemble.sh"
+# The files of the systems get their modes from this.
+umask 022
+
+rebuild= disk=
+[ "$1" != --rebuild ] || { rebuild=yes; shift; }
+[ "$1" != --disk ] || { disk=$2; shift 2; }
+recipe=$1 out=$2
+shift 2
+firmware=()
+for package in "$@"; do [[ $package != firmware-* ]] || firmware+=("$package"); done
+
+refuse() { echo "$*" >&2; exit 2; }
+
+# hex FILE OFFSET LENGTH: prints some bytes of a file, or nothing if it is shorter.
+hex() { od -An -tx1 -j "$2" -N "$3" "$1" 2>/dev/null | tr -d ' ' || true; }
+
+# from_qcow2: converts the user's image, and sets $source to the result.
+from_qcow2() {
+    need qemu-img:qemu-utils
+    local about
+    about=$(LC_ALL=C qemu-img info -f qcow2 "$disk")
+    # Such an image would bring other files of this host into the medium.
+    ! grep -Eq '^ *(backing|data) file:' <<<"$about" ||
+        refuse "$disk refers to another file; if you trust it, first run: qemu-img convert -O raw ${disk@Q} disk.raw"
+    source=$work/disk.raw
+    qemu-img convert -f qcow2 -O raw "$disk" "$source"
+}
+
+# take_disk: writes the user's image to disk.img.gz. The first bytes tell its format: Ubuntu's `.img` is qcow2.
+take_disk() {
+    local source=$disk unpack=cat
+    case $(hex "$disk" 0 4) in
+        1f8b*) unpack=zcat ;;
+        fd377a58) unpack=xzcat && need xzcat:xz-utils ;;
+        28b52ffd) unpack=zstdcat && need zstdcat:zstd ;;
+        514649fb) from_qcow2 ;;
+    esac
+    $unpack <"$source" 2>/dev/null | head -c 65536 >"$work/head" || true
+    [ "$(hex "$work/head" 32769 5)" != 4344303031 ] || refuse "$disk is an ISO; run: muster media import ${disk@Q}"
+    [ "$(hex "$work/head" 510 2)" = 55aa ] ||
+        refuse "$disk has no partition table; unpack it if it is an archive, or run: qemu-img convert -O raw ${disk@Q} disk.raw"
+    echo "checking and compressing $disk"
+    case $unpack in
+        zcat) gzip --test <"$source" && cat "$source" ;;
+        *) $unpack <"$source" | gzip -1n ;;
+    esac >"$out/disk.img.gz" || refuse "cannot copy $disk; if it is damaged, download it again"
+}
+
+# build NAME OPTION PACKAGE…: runs NAME.sh, and copies its files. $made is then the day on which they were made.
+build() {
+    local dir=$cache/built/$1
+    [ -z "$rebuild" ] || rm -rf "$dir"
+    "$here/$1.sh" $2 "$dir" "${@:3}" 7>&- | sed -u 's/to make it again, .*/for newer packages, add --rebuild/'
+    cp "$dir"/* "$out"
+    made=$(date -r "$dir/.stamp" +%F)
+}
+
+# Debian's shim and GRUB, with which its kernel boots under Secure Boot.
+add_signed_loaders() {
+    local dir=$cache/built/signed
+    if [ -n "$rebuild" ] || [ ! -e "$dir/grub.efi" ]; then
+        unpack "$work/signed" shim-signed grub-efi-amd64-signed
+        install -D -m 644 "$work/signed/usr/lib/shim/shimx64.efi.signed" "$dir/shim.efi"
+        install -m 644 "$work/signed/usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed" "$dir/grub.efi"
+    fi
+    cp "$dir"/* "$out"
+}
+
+grep -qsx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 ] ||
+    refuse "this medium is built from Debian's packages; run the command on a host with Debian 12 or later for amd64"
+[ -z "$disk" ] || [ ${#firmware[@]} = $# ] ||
+    refuse "with --disk, --package takes only firmware for the installer; set the param \`packages\` for the others"
+work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
+trap 'rm -rf "$work"' EXIT
+[ -z "$disk" ] || take_disk
+
+# A build with other packages must not replace the files before they are copied.
+mkdir -p "$cache/built"
+exec 7>"$cache/built/.lock"
+flock --nonblock 7 || { echo "waiting for another build on this host"; flock 7; }
+[ -z "$rebuild" ] || rm -f "$cache/linux-image-amd64/.version"
+
+if [ "$recipe" = live ]; then
+    build rescue '' "$@"
+    echo "version: Debian 12 of $made" >"$out/about.txt"
+elif [ -n "$disk" ]; then
+    echo "version: $(basename "$disk" | tr -d '\n')" >"$out/about.txt"
+else
+    build debian --cloud-init "$@"
+    mv "$out/debian.img.gz" "$out/disk.img.gz"
+    printf 'version: Debian 12 of %s\nsuite: bookworm\n' "$made" >"$out/about.txt"
+fi
+[ "$recipe" = live ] || build installer '' "${firmware[@]}"
+add_signed_loaders
