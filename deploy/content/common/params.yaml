@@ -18,7 +18,7 @@ schema:
       additionalProperties: false
       properties:
         path: {type: string, pattern: *path}
-        serial: {type: string, pattern: '^[!-~]([ -~]*[!-~])?$'}
+        serial: {type: [string, integer], minimum: 1, pattern: '^[!-~]([ -~]*[!-~])?$'}
         wwn: {type: string, pattern: '^(0x|naa\.|eui\.)?[0-9A-Fa-f]{16,32}$'}
         size: {type: string, pattern: '^(largest|smallest|(>=|<=)?[0-9]{1,6}(\.[0-9]{1,3})?[MGT]i?B)$'}
 ---
@@ -31,9 +31,9 @@ kind: param
 name: install-passphrase
 description: >-
   Encrypts the system with LUKS. Somebody has to type it at each boot. It has 8 to 256 ASCII characters, and no space at
-  either end.
+  either end. An empty text means no encryption.
 secure: true
-schema: {type: string, pattern: '^[!-~][ -~]{6,254}[!-~]$', examples: [seven-green-herons]}
+schema: {type: string, pattern: '^([!-~][ -~]{6,254}[!-~])?$', examples: [seven-green-herons]}
 ---
 kind: param
 name: root-password-hash
@@ -47,8 +47,14 @@ schema:
 ---
 kind: param
 name: admin-user
-description: A user who may use sudo. This user gets the SSH keys in place of root.
-schema: {type: string, pattern: '^[a-z][a-z0-9_-]{0,31}$', not: {const: root}, examples: [ops]}
+description: A user who may use sudo. This user gets the SSH keys in place of root. It cannot be a system account.
+schema:
+  type: string
+  pattern: '^[a-z][a-z0-9_-]{0,31}$'
+  not:
+    enum: [root, adm, backup, bin, daemon, ftp, games, halt, irc, list, lp, mail, man, news, nobody, operator, proxy,
+      shutdown, sshd, sync, sys, uucp, www-data]
+  examples: [ops]
 ---
 kind: param
 name: admin-password-hash
@@ -230,10 +236,11 @@ schema: {enum: [network, disk], examples: [disk]}
 ---
 kind: param
 name: registration
-description: The organization and the activation key with which the system registers with its vendor.
+description: The organization and the activation key with which the system registers with its vendor. An empty text means none.
 secure: true
 schema:
-  type: object
+  type: [object, string]
+  maxLength: 0
   required: [organization, key]
   additionalProperties: false
   properties:
@@ -259,19 +266,19 @@ schema: {type: string, minLength: 1, examples: [SYSTEM-previous]}
 kind: param
 name: install-layout-hook
 description: The name of a template that replaces the disk layout. It is written in the language of the installer.
-schema: {type: string, minLength: 1, examples: [my-layout]}
+schema: {type: string, examples: [site-layout]}
 ---
 kind: param
 name: packages-hook
 description: The name of a template that adds to the choice of packages. It is written in the language of the installer.
-schema: {type: string, minLength: 1, examples: [my-packages]}
+schema: {type: string, examples: [site-packages]}
 ---
 kind: param
 name: network-hook
 description: The name of a template that replaces the network settings. It is written in the language of the installer.
-schema: {type: string, minLength: 1, examples: [my-network]}
+schema: {type: string, examples: [site-network]}
 ---
 kind: param
 name: install-late
 description: The name of a template with a shell script. It runs as root in the new system, at the end of the install.
-schema: {type: string, minLength: 1, examples: [my-script]}
+schema: {type: string, examples: [site-script]}

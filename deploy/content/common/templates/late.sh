@@ -3,7 +3,8 @@ muster_late() (
     script=/root/muster-late root=$1
     shift
     {%- set script = render(template=params["install-late"]) %}
-    (umask 077 && echo {{ (script if script is starting_with(pat="#!") else "#!/bin/sh\n" ~ script) | base64 }} | base64 -d >"$root$script")
+    {%- set text = script if script is starting_with(pat="#!") else "#!/bin/sh\n" ~ script %}
+    {% include "common/print" %} >"$root$script"
     chmod 700 "$root$script"
     "$@" "$script" </dev/null && rm "$root$script" && exit 0
     muster_report failed "the script of param install-late ended with status $?"

@@ -1,6 +1,10 @@
 # muster_report done|failed|"" TEXT: tells the first node that answers. An end is repeated for two minutes, because the
-# nodes may be electing a leader.
+# nodes may be electing a leader. If $muster_failed names a file, only the first failure is told.
 muster_report() (
+    if [ "$1" = failed ] && [ -n "${muster_failed:-}" ]; then
+        [ ! -e "$muster_failed" ] || exit 0
+        : >"$muster_failed"
+    fi
     unset http_proxy HTTP_PROXY all_proxy ALL_PROXY
     # A note has no token, because a report with the token ends the install.
     header="Content-Type: text/plain"

@@ -17,7 +17,8 @@ as_json() { "$python/python" -c 'import json, sys, yaml; json.dump(yaml.safe_loa
 
 # checker ROOT SCRIPT: runs a script in an unpacked root, without a network and with a /tmp of its own.
 checker() {
-    unshare --mount --net sh -ec 'mount -t tmpfs none "$0/tmp"; exec chroot "$0" sh -ec "$1"' "$cache/$1" "$2"
+    env -i PATH="$PATH" unshare --mount --net \
+        sh -ec 'mount -t tmpfs none "$0/tmp"; exec chroot "$0" sh -ec "$1"' "$cache/$1" "$2"
 }
 
 check_cloud_config() {
@@ -36,7 +37,7 @@ check_connection() {
     is_new "$1" || return 0
     checker validators/root 'nmcli --offline connection modify connection.autoconnect yes' <"$1" >said
     # NetworkManager drops what it does not understand.
-    ! grep -E '^(address|route|dns|mtu|mac-|master|parent|mode|lacp)' "$1" | grep -ivxFf said >&2
+    ! grep -E '^(address|route|dns|mtu|mac-|cloned|master|parent|mode|lacp)' "$1" | grep -ivxFf said >&2
 }
 
 # machine_for RENDERING bios|efi: a fresh machine that has what the examples of install-disk name.
@@ -50,7 +51,7 @@ machine_for() {
         mkdir -p "$root"/{mnt/sysroot,target}/{root,etc/{sudoers.d,dnf,netplan,cloud/cloud.cfg.d}}
     fi
     root=$disks
-    rm -rf "$root"/{files,reports,order,sys/firmware/*,tmp/muster,run/muster}
+    rm -rf "$root"/{files,reports,order,sys/firmware/*,tmp/muster,run/muster,run/udev/data/*}
     find "$root"/{mnt,target} -type f -delete
     mkdir "$root/sys/firmware/$2"
     cp -r "$1" "$root/files"
@@ -62,4 +63,12 @@ check_end() {
     [[ $(grep -c Bearer "$root/reports") = 1 && $(tail -n 1 "$root/reports") = *status=done ]]
     ! grep -q '"boot-order":"disk"' "$root/files/params.json" || order=0007,0001,0002
     [[ ! -d $root/sys/firmware/efi || $(<"$root/order") = "$order" ]]
+}
+
+# check_failure SCRIPT HANDLER WORDS: the script fails and reports these words, and the handler of errors adds no report.
+check_failure() {
+    if inside "$1" >said 2>&1; then false; fi
+    grep -q "$3" "$root/reports"
+    inside "$2" >said 2>&1
+    [[ $(grep -c Bearer "$root/reports") = 1 && $(tail -n 1 "$root/reports") = *status=failed ]]
 }

@@ -20,6 +20,9 @@ curtin() { shift 3; chroot /target "$@"; }
 chown() { :; }
 restorecon() { :; }
 sync() { :; }
+ip() { [ -e /files/no-router ] || echo default via 192.0.2.1; }
+# One installer or another lacks these.
+for tool in awk base64 install timeout; do eval "$tool() { echo $tool: not found >&2; return 127; }"; done
 END
 }
 

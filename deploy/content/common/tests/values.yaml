@@ -6,10 +6,10 @@ base:
 
 # The templates that the examples of the hooks name. A comment is valid in the language of every installer.
 templates:
-  my-layout: "# my layout\n"
-  my-packages: "# my packages\n"
-  my-network: "# my network\n"
-  my-script: "# my script\n"
+  site-layout: "# my layout\n"
+  site-packages: "# my packages\n"
+  site-network: "# my network\n"
+  site-script: "# my script\n"
   odd-script: ": <<'TEXT'\n%end\nEND\nEOF\n\" ` $( \\\nTEXT\n"
 
 # What a param needs in order to have an effect. Its examples are also tried with this.
@@ -17,6 +17,9 @@ beside:
   admin-password-hash: [{admin-user: ops}]
   ssh_authorized_keys: [{admin-user: ops}]
   http-proxy: [{mirror: {SYSTEM: "http://packages.example.org/linux/"}}]
+  # An empty text switches off what a profile has set.
+  timezone:
+    - {install-passphrase: "", registration: "", install-layout-hook: "", packages-hook: "", network-hook: "", install-late: ""}
   install-passphrase:
     - {install-layout: lvm}
     - {install-layout: raid1, install-disk: [{serial: S4EVNX0N}, /dev/sda]}
@@ -36,7 +39,7 @@ wrong:
   install-passphrase: [short, "two lines\nof text"]
   root-password-hash: [clear-text, $1$old$md5]
   admin-password-hash: [clear-text]
-  admin-user: [root, two words]
+  admin-user: [root, operator, two words]
   ssh_authorized_keys: [{ana: key}]
   timezone: ["UTC\n", ../etc]
   locale: [german]
@@ -53,11 +56,11 @@ wrong:
   console: [serial]
   kernel-args: [$(reboot)]
   boot-order: [usb]
-  registration: [{key: alone}]
+  registration: [{key: alone}, a-key]
   architecture: [sparc]
   secure-boot: ["yes"]
   install-medium: [7]
-  install-layout-hook: [""]
-  packages-hook: [""]
-  network-hook: [""]
+  install-layout-hook: [7]
+  packages-hook: [7]
+  network-hook: [7]
   install-late: [[a list]]

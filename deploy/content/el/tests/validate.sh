@@ -4,7 +4,7 @@
 kickstarts=()
 for rendering; do
     # Most systems of the family get the same text, whose scripts have to run only once.
-    made=kickstart-$(cat "$rendering"/{ks.cfg,encryption,params.json} | sha256sum | cut -c 1-16)-${rendering##*/}
+    made=kickstart-$(cat "$rendering"/{ks.cfg,encryption,params.json} | sha256sum | cut -c 1-16)-${rendering##*-}
     kickstarts+=("$made".{bios,efi})
     [ ! -e "$made.efi" ] || continue
     for section in pre post onerror; do
@@ -24,6 +24,16 @@ for rendering; do
     for profile in "$root"/mnt/sysroot/etc/NetworkManager/system-connections/*; do check_connection "$profile"; done
     ! grep -q ' AAAA' "$rendering/params.json" || grep -rq --include=authorized_keys ' AAAA' "$root/mnt"
     [ ! -s "$rendering/encryption" ] || grep -qFf "$rendering/encryption" "$root/tmp/muster/disks.ks"
+
+    [[ $rendering = *-full ]] || continue
+    machine_for "$rendering" bios
+    mkdir -p "$root/tmp/muster/disks.ks"
+    check_failure pre onerror 'could not be prepared'
+    machine_for "$rendering" bios
+    inside pre >&2
+    mkdir "$root/mnt/sysroot/etc/sudoers.d/muster"
+    check_failure post onerror 'could not be configured'
+    rmdir "$root/mnt/sysroot/etc/sudoers.d/muster"
 done
 
 rendering=all

@@ -6,15 +6,18 @@ cd /target/etc
 rm -f netplan/*.yaml cloud/cloud.cfg.d/90-installer-network.cfg
 echo 'network: {config: disabled}' >cloud/cloud.cfg.d/99-muster-network.cfg
 {%- if params["network-hook"] %}
-echo {{ render(template=params["network-hook"]) | base64 }} | base64 -d >netplan/50-muster.yaml
+{% set text = render(template=params["network-hook"]) %}{% include "common/print" %} >netplan/50-muster.yaml
 {%- else %}
 cat >netplan/50-muster.yaml <<'END'
-{% include "ubuntu/netplan" %}END
+{%- set netplan %}{% include "common/netplan" %}{% endset %}
+network:
+  {{ netplan | trim | indent(width=2) }}
+END
 {%- endif %}
 chmod 600 netplan/50-muster.yaml
 {%- endif %}
 {% if params["install-late"] %}{% include "common/late.sh" -%}
-muster_late /target curtin in-target --target=/target -- || { : >/run/muster/reported; exit 1; }
+muster_late /target curtin in-target --target=/target --
 {% endif -%}
 {% include "common/boot-order.sh" -%}
 muster_boot_order curtin in-target --target=/target --

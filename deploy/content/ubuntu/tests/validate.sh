@@ -27,5 +27,13 @@ json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
     jq -r '"#cloud-config", ."user-data"' answers.json >first-boot
     check_cloud_config first-boot
     for file in "$root"/target/etc/netplan/*; do check_netplan "$file"; done
+
+    [[ $rendering = *-full ]] || continue
+    machine_for "$rendering" bios
+    : >"$root/files/no-router"
+    check_failure early error 'default route'
+    machine_for "$rendering" bios
+    echo E:ID_SERIAL=TWIN | tee "$root"/run/udev/data/b8:{sda,nvme0n1} >said
+    check_failure early error 'cannot tell nvme0n1 sda apart'
 done
 echo 'only in part: `cloud-init schema` for the first boot, and `netplan`; no checker has read the other answers'

@@ -1,0 +1,119 @@
+//! The script that chooses the disks to erase, in busybox on a made-up `/sys`.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::folders::folder;
+use crate::site::{Site, machine};
+
+/// What every machine here has, and what is no place for a system.
+const OTHERS: &str = "
+    bus=pci0/usb1/1-1 disk sda 9000000 serial=STICK
+    disk sdr 100 removable=1; disk sds 0; disk sdt 100 ro=1; disk sr0 100; disk pmem0 100; disk mmcblk0boot0 4
+    disk nvme0c0n1 1920383 device/serial=FAST
+    for name in loop0 zram0 md127 dm-0; do disk $name 100; rmdir $root/sys/block/$name/device; done";
+
+const ONE: &str = "disk vda 8589 serial=ONLY";
+
+const SEVERAL: &str = r"
+    disk sdb 480103 'device/vpd_pg80=\0000\0200\0000\0044  TWIN1 ' device/wwid=naa.5002538E40A1B2C3 'device/model=An SSD  '
+    disk sdc 480103; echo E:ID_SERIAL_SHORT=TWIN12 >$root/run/udev/data/b8:sdc
+    disk sdd 500107 serial=SAME; disk sde 512110 serial=SAME
+    disk nvme0n1 1920383 'device/serial=FAST    ' wwid=eui.00253885014000aa
+    ln -s ../../sdc $root/dev/disk/by-id/ata-twin; : >$root/dev/sdb1";
+
+/// The names of the chosen disks, or the report of failure.
+fn choose(site: &Site, disks: &str, wanted: &str) -> Result<String, String> {
+    let wanted: Option<Value> = serde_yaml_ng::from_str(wanted).unwrap();
+    site.replace(machine(
+        &wanted.map_or(json!({}), |it| json!({"install-disk": it})),
+    ));
+    let functions = ["common/report.sh", "common/disks.sh"].map(|name| site.render(name).unwrap());
+    let dir = TempDir::new().unwrap();
+    fs::write(
+        dir.path().join("script"),
+        format!("set -eu\n{}muster_disks", functions.concat()),
+    )
+    .unwrap();
+    let mut bash = Command::new("bash");
+    bash.args([
+        "-ec",
+        &format!(". \"$0\"; machine root\n{OTHERS}\n{disks}\ninside script"),
+    ]);
+    let output = bash
+        .arg(folder("common/tests/machine.sh"))
+        .current_dir(&dir)
+        .output()
+        .unwrap();
+    let [printed, console] =
+        [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    if output.status.success() {
+        assert_eq!(console, "");
+        return Ok(printed.trim().replace("/dev/", "").replace('\n', " "));
+    }
+    let report = fs::read_to_string(dir.path().join("root/reports")).expect(&console);
+    assert_eq!(printed, "", "{report}");
+    assert!(
+        report.contains(console.trim()) && report.contains("status=failed"),
+        "{console}\n{report}"
+    );
+    Err(report)
+}
+
+#[test]
+fn a_disk_is_taken_only_if_there_is_no_doubt() {
+    let site = Site::start();
+    for (disks, wanted, expected) in [
+        ("", "null", None),
+        (ONE, "null", Some("vda")),
+        (ONE, "size: 8GiB", Some("vda")),
+        (ONE, "size: 8GB", None),
+        (ONE, "size: smallest", Some("vda")),
+        (ONE, "serial: OTHER", None),
+        (ONE, "serial: '*'", None),
+        (ONE, "serial: \"'; echo vda $(echo vda) #\"", None),
+        (ONE, "/dev/sda", None),
+        (ONE, "serial: STICK", Some("sda")),
+        (ONE, "[size: largest, size: largest]", None),
+        (SEVERAL, "/dev/sdb", Some("sdb")),
+        (SEVERAL, "/dev/sdb1", None),
+        (SEVERAL, "/dev/md127", None),
+        (SEVERAL, "path: /dev/disk/by-id/ata-twin", Some("sdc")),
+        (SEVERAL, "serial: TWIN1", Some("sdb")),
+        (SEVERAL, "serial: TWIN12", Some("sdc")),
+        (SEVERAL, "serial: FAST", Some("nvme0n1")),
+        (SEVERAL, "serial: SAME", None),
+        (SEVERAL, "wwn: '0x5002538e40a1b2c3'", Some("sdb")),
+        (SEVERAL, "wwn: eui.00253885014000AA", Some("nvme0n1")),
+        (SEVERAL, "size: largest", Some("nvme0n1")),
+        (SEVERAL, "size: smallest", None),
+        (SEVERAL, "size: 480GB", None),
+        (SEVERAL, "size: 500GB", Some("sdd")),
+        (SEVERAL, "size: 1.92TB", Some("nvme0n1")),
+        (SEVERAL, "size: '>=1TB'", Some("nvme0n1")),
+        (SEVERAL, "size: '>=500GB'", None),
+        (SEVERAL, "[size: <=480GB, size: <=480GB]", Some("sdb sdc")),
+        (SEVERAL, "[size: smallest, size: smallest]", Some("sdb sdc")),
+        (SEVERAL, "[size: <=500GB, size: <=500GB]", None),
+        (SEVERAL, "[serial: TWIN12, /dev/sdb]", Some("sdc sdb")),
+        (SEVERAL, "[serial: TWIN1, /dev/sdb]", None),
+        (SEVERAL, "[serial: TWIN1, serial: GONE]", None),
+        (SEVERAL, "[serial: SAME, serial: SAME]", None),
+    ] {
+        let chosen = choose(&site, disks, wanted);
+        assert_eq!(chosen.as_deref().ok(), expected, "{wanted}: {chosen:?}");
+    }
+
+    let report = choose(&site, SEVERAL, "null").unwrap_err();
+    for part in [
+        "has 5 disks",
+        "muster params set install-disk",
+        "/dev/sdb size=480.103GB serial=TWIN1 wwn=0x5002538e40a1b2c3 model=An SSD\n",
+        "serial=STICK wwn= model= (removable",
+    ] {
+        assert!(report.contains(part), "{part}: {report}");
+    }
+}

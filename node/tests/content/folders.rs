@@ -1,0 +1,109 @@
+//! What the folders of the content say.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use muster_node::content::Catalog;
+use muster_storage::model::{Bootenv, Content, Param};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+pub static CATALOG: LazyLock<Catalog> = LazyLock::new(|| Catalog::read(&folder("")).unwrap());
+pub static VALUES: LazyLock<Values> = LazyLock::new(|| yaml(&folder("common/tests/values.yaml")));
+
+/// The file explains its fields.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Values {
+    pub base: Value,
+    pub templates: BTreeMap<String, String>,
+    pub beside: BTreeMap<String, Vec<Value>>,
+    pub odd: BTreeMap<String, Value>,
+    pub wrong: BTreeMap<String, Vec<Value>>,
+}
+
+pub fn repository() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
+}
+
+pub fn folder(path: &str) -> PathBuf {
+    repository().join("deploy/content").join(path)
+}
+
+pub fn yaml<T: DeserializeOwned>(path: &Path) -> T {
+    serde_yaml_ng::from_str(&fs::read_to_string(path).unwrap()).unwrap()
+}
+
+/// What is in a directory, in order.
+pub fn entries(dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).into_iter().flatten();
+    let mut paths: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+    paths.sort();
+    paths
+}
+
+/// An object with the fields of another one added.
+pub fn merged(base: &Value, more: &Value) -> Value {
+    let fields = [base, more].into_iter().filter_map(Value::as_object);
+    Value::Object(fields.cloned().flatten().collect())
+}
+
+/// Content with a bootenv.
+#[derive(Clone, Copy)]
+pub struct System {
+    pub name: &'static str,
+    pub bootenv: &'static Bootenv,
+}
+
+pub fn systems() -> impl Iterator<Item = System> {
+    CATALOG.iter().filter_map(|content| {
+        let bootenv = content.bootenvs.first()?;
+        Some(System {
+            name: &content.name,
+            bootenv,
+        })
+    })
+}
+
+impl System {
+    /// Its own content, and then all that it requires.
+    fn family(self) -> Vec<&'static Content> {
+        let (mut open, mut found) = (vec![self.name], Vec::new());
+        while let Some(name) = open.pop() {
+            let content = CATALOG.get(name).unwrap();
+            if !found.contains(&content) {
+                open.extend(content.requires.iter().map(String::as_str));
+                found.push(content);
+            }
+        }
+        found
+    }
+
+    pub fn params(self) -> impl Iterator<Item = &'static Param> {
+        self.family().into_iter().flat_map(|it| &it.declares)
+    }
+
+    /// What is in `tests/` of the system and its family.
+    pub fn tests(self) -> impl Iterator<Item = PathBuf> {
+        let family = self.family().into_iter();
+        family.flat_map(|it| entries(&folder(&it.name).join("tests")))
+    }
+
+    pub fn test_file(self, name: &str) -> Option<PathBuf> {
+        self.tests().find(|path| path.ends_with(name))
+    }
+
+    /// The architectures for which it has media.
+    pub fn arches(self) -> Vec<&'static str> {
+        let mut family = self.family().into_iter();
+        let arches = family.find_map(|it| it.media.as_ref()?["arches"].as_object());
+        arches
+            .expect(self.name)
+            .keys()
+            .map(String::as_str)
+            .collect()
+    }
+}

@@ -1,0 +1,22 @@
+//! Tries all content in `deploy/content` on a real node with made-up media. No test names a system: the folders say
+//! what there is, and what is expected. `docs/operate/systems.md` describes their `tests/`.
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+mod disks;
+mod expected;
+mod folders;
+mod params;
+#[path = "../program/process/mod.rs"]
+mod process;
+mod proof;
+mod renderings;
+mod reports;
+mod site;
+mod validators;
+
+/// Fails with all findings at once.
+#[track_caller]
+fn assert_none(findings: impl IntoIterator<Item = String>) {
+    let findings = Vec::from_iter(findings);
+    assert!(findings.is_empty(), "\n{}", findings.join("\n"));
+}

@@ -1,0 +1,154 @@
+//! What holds for every param with every system.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::assert_none;
+use crate::folders::{CATALOG, VALUES, systems};
+use crate::process::said;
+use crate::renderings::{ALL, Purpose, Rendering};
+use crate::site::{MACHINE, Site, machine};
+
+fn strings(value: &Value) -> Vec<&str> {
+    match value {
+        Value::Array(items) => items.iter().flat_map(strings).collect(),
+        Value::Object(fields) => fields.values().flat_map(strings).collect(),
+        other => Vec::from_iter(other.as_str()),
+    }
+}
+
+#[test]
+fn no_installer_ignores_a_param_silently() {
+    let installs = ALL.iter().filter(|it| it.system.bootenv.installs);
+    assert_none(installs.filter_map(|it| {
+        let Purpose::Example { param, has_effect } = it.purpose else {
+            return None;
+        };
+        let is_named = it.checks().contains(&format!("`{param}`"));
+        (!has_effect && !is_named).then(|| it.finding(&format!("`{param}` changes nothing")))
+    }));
+}
+
+#[test]
+fn a_key_is_all_that_a_system_needs() {
+    let plain = ALL
+        .iter()
+        .filter(|it| it.params == VALUES.base && matches!(it.purpose, Purpose::Base));
+    let troubled = plain.filter(|it| !it.is_accepted() || !it.checks().trim().is_empty());
+    assert_none(troubled.map(|it| it.finding(it.refusal.as_deref().unwrap_or(it.checks()))));
+}
+
+#[test]
+fn a_system_renders_or_says_why_not_and_what_to_run() {
+    assert_none(ALL.iter().filter_map(|it| {
+        let has_errors = it.checks().contains("error:");
+        let is_explained =
+            |why: &str| why.contains("`muster ") && (has_errors || why.contains("no medium"));
+        match &it.refusal {
+            Some(why) => (!is_explained(why)).then(|| it.finding(why)),
+            None => (has_errors && it.system.bootenv.installs)
+                .then(|| it.finding("the order is not refused")),
+        }
+    }));
+}
+
+/// The values of secure params, except hashes.
+fn secrets(rendering: &Rendering) -> Vec<&str> {
+    let secure = rendering.system.params().filter(|it| it.secure);
+    let clear = secure.filter(|it| {
+        it.schema
+            .as_ref()
+            .is_none_or(|schema| schema["format"] != "crypt")
+    });
+    clear
+        .flat_map(|it| strings(&rendering.params[&it.name]))
+        .filter(|secret| !secret.is_empty())
+        .collect()
+}
+
+#[test]
+fn only_hashes_travel_by_http() {
+    for it in ALL.iter() {
+        let is_safe = |path| {
+            it.system
+                .bootenv
+                .files
+                .iter()
+                .any(|file| file.https_only && file.path == path)
+        };
+        for (path, text) in it.texts.iter().filter(|(path, _)| !is_safe(**path)) {
+            let has_secret = secrets(it).iter().any(|secret| text.contains(secret));
+            assert!(
+                !has_secret,
+                "{}",
+                it.finding(&format!("{path} has a secret"))
+            );
+        }
+    }
+}
+
+/// The validators read these renderings too, and would find a quote that is not closed.
+#[test]
+fn an_odd_key_arrives_as_it_is() {
+    let odd = &VALUES.odd["ssh_authorized_keys"];
+    let key = strings(odd)[0].lines().next().unwrap();
+    let forms = [json!(key).to_string(), key.replace('\'', r"'\''")];
+    let with_key = ALL
+        .iter()
+        .filter(|it| it.system.bootenv.installs && it.params["ssh_authorized_keys"] == *odd);
+    let is_quoted = |text: &String| forms.iter().any(|form| text.contains(form));
+    let lost = with_key.filter(|it| !it.texts.values().any(is_quoted));
+    assert_none(lost.map(|it| it.finding("no file has the key in quotes")));
+}
+
+#[test]
+fn a_wrong_value_names_the_param_and_the_machine() {
+    let site = Site::start();
+    let file = site.home.path().join("machine.yaml");
+    for param in &CATALOG.get("common").unwrap().declares {
+        let name = param.name.as_str();
+        for value in VALUES.wrong.get(name).expect(name) {
+            let mut document = machine(&json!({name: value}));
+            document["kind"] = "machine".into();
+            fs::write(&file, document.to_string()).unwrap();
+            let output = site
+                .operator()
+                .run(&["apply", "-f", file.to_str().unwrap()]);
+            let said = said(&output);
+            assert!(!output.status.success(), "{name}: {value} is accepted");
+            assert!(
+                said.contains(name) && said.contains(MACHINE),
+                "{name}: {value}: {said}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
+    let site = Site::start();
+    let home = site.home.path();
+    fs::create_dir(home.join(".ssh")).unwrap();
+    fs::write(
+        home.join(".ssh/id_ed25519.pub"),
+        "ssh-ed25519 AAAAC3Nz ana\n",
+    )
+    .unwrap();
+    let bare = machine(&json!({}));
+    for system in systems().filter(|it| it.bootenv.installs) {
+        let refusal = site.assign(system, &bare).expect(system.name);
+        assert!(refusal.contains("nobody could log in"), "{refusal}");
+        let command = refusal
+            .split('`')
+            .find_map(|it| it.strip_prefix("muster "))
+            .expect(&refusal);
+        let command = command.replace('~', home.to_str().unwrap());
+        site.operator().done(&Vec::from_iter(command.split(' ')));
+        assert_eq!(site.assign(system, &bare), None, "{}", system.name);
+
+        site.replace(bare.clone());
+        site.operator()
+            .done(&["params", "unset", "ssh_authorized_keys"]);
+    }
+}

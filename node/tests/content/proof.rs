@@ -1,0 +1,82 @@
+//! The table of proofs in the docs says what tests have shown, and no more. `make proof` writes it.
+
+use std::fs;
+
+use crate::expected::{difference, files, rewrite_if_asked};
+use crate::folders::{System, repository, systems};
+use crate::renderings::{ALL, Rendering};
+use crate::validators::VERDICTS;
+
+const PAGE: &str = "docs/operate/systems.md";
+
+/// What emulated machines have shown. It is in the repository, because most of them run only in long tests.
+const RECORDS: &str = "chaos-tests/proof.txt";
+
+const HEAD: &str = "| system | x86_64, BIOS | x86_64, UEFI | x86_64, Secure Boot | arm64, UEFI | checkers |\n|---|---|---|---|---|---|\n";
+const COLUMNS: [(&str, &str); 4] = [
+    ("x86_64", "bios"),
+    ("x86_64", "uefi"),
+    ("x86_64", "secure-boot"),
+    ("arm64", "uefi"),
+];
+
+fn checkers(system: System) -> Option<&'static str> {
+    VERDICTS.get(system.name)?.as_deref().ok()
+}
+
+fn is_as_expected(rendering: &Rendering) -> bool {
+    let files = files(rendering);
+    files.iter().any(|(path, _)| !path.ends_with("checks"))
+        && files
+            .iter()
+            .all(|(path, text)| difference(path, text).is_none())
+}
+
+fn degree(records: &str, system: System, (arch, firmware): (&str, &str)) -> &'static str {
+    let is_recorded = |degree| {
+        records
+            .lines()
+            .any(|line| line.split(' ').eq([system.name, arch, firmware, degree]))
+    };
+    let mut renderings = ALL.iter().filter(|it| {
+        it.system.name == system.name
+            && it.is_accepted()
+            && it.params["architecture"].as_str().unwrap_or("x86_64") == arch
+            && (it.params["secure-boot"] == true) == (firmware == "secure-boot")
+    });
+    let degrees = [
+        ("**installed**", is_recorded("installed")),
+        ("**started**", is_recorded("started")),
+        (
+            "validated",
+            checkers(system).is_some() && renderings.clone().next().is_some(),
+        ),
+        ("rendered", renderings.any(is_as_expected)),
+    ];
+    degrees
+        .into_iter()
+        .find(|(_, holds)| *holds)
+        .map_or("–", |(name, _)| name)
+}
+
+#[test]
+fn the_table_claims_what_was_proved() {
+    let records = fs::read_to_string(repository().join(RECORDS)).unwrap();
+    let rows = Vec::from_iter(systems().map(|system| {
+        let cells = COLUMNS
+            .map(|column| degree(&records, system, column))
+            .join(" | ");
+        format!(
+            "| `{}` | {cells} | {} |",
+            system.name,
+            checkers(system).unwrap_or("–")
+        )
+    }));
+    let path = repository().join(PAGE);
+    let page = fs::read_to_string(&path).unwrap();
+    let (before, rest) = page.split_once(HEAD).unwrap();
+    let (_, after) = rest.split_once("\n\n").unwrap();
+    let page = format!("{before}{HEAD}{}\n\n{after}", rows.join("\n"));
+    rewrite_if_asked(&path, &page);
+    crate::assert_none(difference(&path, &page).map(|diff| diff + "run `make proof`"));
+}

@@ -1,0 +1,207 @@
+//! What the machine gets from each system, with each example of each param and in each case. All tests share this.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use muster_storage::model::Param;
+use serde::Deserialize as _;
+use serde_json::{Value, json};
+
+use crate::folders::{System, VALUES, merged, systems};
+use crate::site::{Site, machine};
+
+pub static ALL: LazyLock<Vec<Rendering>> = LazyLock::new(|| {
+    let renderer = Renderer::start();
+    systems()
+        .flat_map(|system| renderer.all_of(system))
+        .collect()
+});
+
+/// The scripts that have tests of their own. Expected renderings have only their names.
+const SHARED: [&str; 4] = [
+    "common/report.sh",
+    "common/secret.sh",
+    "common/disks.sh",
+    "common/boot-order.sh",
+];
+
+/// Why a rendering was made.
+pub enum Purpose {
+    /// To compare others with.
+    Base,
+    /// To try an example of a param.
+    Example {
+        param: &'static str,
+        has_effect: bool,
+    },
+    /// To try a text that needs quotes.
+    Odd,
+    /// For a folder in `tests/`. It has the texts of [`SHARED`] by name.
+    Case {
+        dir: PathBuf,
+        shared: Vec<(&'static str, String)>,
+    },
+}
+
+pub struct Rendering {
+    pub system: System,
+    pub purpose: Purpose,
+    pub params: Value,
+    /// Why the order was refused.
+    pub refusal: Option<String>,
+    /// The files by path, `kernel-args` and `checks`.
+    pub texts: BTreeMap<&'static str, String>,
+    /// The files that the firmware and the loader fetch.
+    loaded: Vec<Value>,
+}
+
+impl Rendering {
+    pub fn checks(&self) -> &str {
+        self.texts.get("checks").map_or("", String::as_str)
+    }
+
+    pub fn is_accepted(&self) -> bool {
+        self.refusal.is_none() && !self.checks().contains("error:")
+    }
+
+    pub fn finding(&self, what: &str) -> String {
+        format!("{} with {}: {what}", self.system.name, self.params)
+    }
+}
+
+struct Renderer {
+    site: Site,
+    /// What differs from run to run, and what stands for it.
+    changing: Vec<(String, &'static str)>,
+}
+
+impl Renderer {
+    fn start() -> Self {
+        let site = Site::start();
+        site.replace(machine(&VALUES.base));
+        let changing = [
+            ("{{ machine.https_urls[0] }}", "https://NODE/machines/UUID"),
+            ("{{ node.url }}", "http://NODE"),
+            ("{{ machine.uuid }}", "UUID"),
+        ];
+        let changing = changing
+            .map(|(text, word)| (site.evaluate(text), word))
+            .into();
+        Self { site, changing }
+    }
+
+    fn all_of(&self, system: System) -> Vec<Rendering> {
+        // A case of the system before may have had templates with the same names.
+        self.site.replace(machine(&VALUES.base));
+        self.site.add_hooks();
+        let base = self.with(system, &VALUES.base);
+        let mut all = Vec::new();
+        for param in system.params() {
+            all.extend(self.examples(param, &base));
+            for more in VALUES.beside.get(&param.name).into_iter().flatten() {
+                let base = self.with(system, &merged(&base.params, more));
+                all.extend(self.examples(param, &base));
+                all.push(base);
+            }
+        }
+        all.extend(VALUES.odd.iter().map(|(name, value)| Rendering {
+            purpose: Purpose::Odd,
+            ..self.with(system, &merged(&base.params, &json!({name: value})))
+        }));
+        all.push(base);
+        let cases = system.tests().filter(|dir| dir.join("site.yaml").exists());
+        all.extend(cases.map(|dir| self.case(system, &dir)));
+        all
+    }
+
+    fn examples(&self, param: &'static Param, base: &Rendering) -> Vec<Rendering> {
+        let examples = param
+            .schema
+            .as_ref()
+            .and_then(|it| it["examples"].as_array());
+        let param = param.name.as_str();
+        let examples =
+            examples.unwrap_or_else(|| panic!("the schema of `{param}` has no examples"));
+        let tried = examples.iter().map(|value| {
+            let mut it = self.with(base.system, &merged(&base.params, &json!({param: value})));
+            let has_effect = (&it.texts, &it.loaded) != (&base.texts, &base.loaded);
+            it.purpose = Purpose::Example { param, has_effect };
+            it
+        });
+        tried.collect()
+    }
+
+    fn case(&self, system: System, dir: &Path) -> Rendering {
+        let text = fs::read_to_string(dir.join("site.yaml")).unwrap();
+        let documents = serde_yaml_ng::Deserializer::from_str(&text);
+        let documents = documents.map(|it| Value::deserialize(it).unwrap());
+        let (machines, others): (Vec<_>, Vec<_>) =
+            documents.partition(|it| it["kind"] == "machine");
+        if !others.is_empty() {
+            self.site.replace(machine(&VALUES.base));
+            let others = Vec::from_iter(others.iter().map(Value::to_string));
+            self.site
+                .operator()
+                .apply(&format!("---\n{}", others.join("\n---\n")));
+        }
+        let mut rendering = self.render(system, &machines[0]);
+        let shared =
+            SHARED.map(|name| (name, self.steady(system, &self.site.render(name).unwrap())));
+        rendering.purpose = Purpose::Case {
+            dir: dir.to_owned(),
+            shared: shared.into(),
+        };
+        rendering
+    }
+
+    fn with(&self, system: System, params: &Value) -> Rendering {
+        let params = params.to_string().replace("SYSTEM", system.name);
+        self.render(system, &machine(&serde_json::from_str(&params).unwrap()))
+    }
+
+    fn render(&self, system: System, machine: &Value) -> Rendering {
+        let refusal = self.site.assign(system, machine);
+        let explained = self.site.explain();
+        let mut it = Rendering {
+            system,
+            purpose: Purpose::Base,
+            params: machine["params"].clone(),
+            refusal,
+            texts: BTreeMap::new(),
+            loaded: ["kernel", "loaders", "secure_boot"]
+                .map(|key| explained[key].clone())
+                .into(),
+        };
+        match explained["kernel_args"].as_str() {
+            Some(line) => drop(
+                it.texts
+                    .insert("kernel-args", self.steady(system, line.trim()) + "\n"),
+            ),
+            None => drop(it.refusal.get_or_insert_with(|| explained.to_string())),
+        }
+        let checks = system.bootenv.checks.iter().map(|name| ("checks", name));
+        let files = system
+            .bootenv
+            .files
+            .iter()
+            .map(|file| (file.path.as_str(), &file.template));
+        for (path, template) in checks.chain(files) {
+            match self.site.render(template) {
+                Ok(text) => drop(it.texts.insert(path, self.steady(system, &text))),
+                Err(problem) => drop(it.refusal.get_or_insert(problem)),
+            }
+        }
+        it
+    }
+
+    /// A text as it is in every run, and for every system of a family.
+    fn steady(&self, system: System, text: &str) -> String {
+        let mut text = text.replace(&format!("/media/{}", system.name), "/media/SYSTEM");
+        for (changing, word) in &self.changing {
+            text = text.replace(changing, word);
+        }
+        text
+    }
+}

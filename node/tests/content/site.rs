@@ -1,0 +1,154 @@
+//! A node with all content, a made-up medium for each system, and one machine.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use muster_api::client::{Call, Client, Payload, Target};
+use muster_storage::model::Medium;
+use reqwest::Method;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::runtime::{Builder, Runtime};
+
+use crate::folders::{System, VALUES, folder, merged, systems, yaml};
+use crate::process::{Node, Operator, serve, started};
+
+pub const MACHINE: &str = "m1";
+pub const MAC: &str = "52:54:00:00:00:01";
+
+/// The artifact that stands for every file of every medium.
+const MADE_UP: &str = "made-up";
+
+pub struct Site {
+    _node: Node,
+    client: Client,
+    runtime: Runtime,
+    data: PathBuf,
+    pub home: TempDir,
+}
+
+pub fn machine(params: &Value) -> Value {
+    json!({"name": MACHINE, "macs": [MAC, "52:54:00:00:00:02"], "params": params})
+}
+
+impl Site {
+    pub fn start() -> Self {
+        let _ = muster_raft::crypto().install_default();
+        let home = TempDir::new().unwrap();
+        let data = home.path().join("node");
+        let socket = Target::Socket(data.join("muster.sock"));
+        let site = Self {
+            _node: started(serve(&data).arg("--found"), &data),
+            client: Client::new(socket, None, Duration::from_secs(60)).unwrap(),
+            runtime: Builder::new_current_thread().enable_all().build().unwrap(),
+            data,
+            home,
+        };
+        let file = site.home.path().join(MADE_UP);
+        fs::write(&file, MADE_UP).unwrap();
+        let operator = site.operator();
+        operator.done(&[
+            "artifacts",
+            "upload",
+            "--path",
+            MADE_UP,
+            file.to_str().unwrap(),
+        ]);
+        operator.done(&["content", "install", "-f", folder("").to_str().unwrap()]);
+        systems().for_each(|system| site.add_media(system));
+        site
+    }
+
+    /// Writes the templates that the examples of the hooks name.
+    pub fn add_hooks(&self) {
+        for (name, contents) in &VALUES.templates {
+            self.put("templates", json!({"name": name, "contents": contents}));
+        }
+    }
+
+    fn add_media(&self, system: System) {
+        let usual = json!({
+            "system": system.name,
+            "mirror": "http://mirror.example.org/linux",
+            "files": {"kernel": MADE_UP, "initrd": MADE_UP, "shim": MADE_UP, "grub": MADE_UP},
+            "boot": {"kernel": "kernel", "initrds": ["initrd"], "shim": "shim", "grub": "grub"},
+        });
+        let own: Value = system
+            .test_file("medium.yaml")
+            .map_or(Value::Null, |it| yaml(&it));
+        let mut medium = merged(&usual, &own);
+        medium["files"] = merged(&usual["files"], &own["files"]);
+        for arch in system.arches() {
+            let name = Medium::default_name(system.name, arch.parse().unwrap());
+            self.put(
+                "media",
+                merged(&medium, &json!({"name": name, "arch": arch})),
+            );
+        }
+        // The example of `install-medium` names this one.
+        medium["name"] = format!("{}-previous", system.name).into();
+        self.put("media", medium);
+    }
+
+    pub fn operator(&self) -> Operator<'_> {
+        Operator::of(&self.data)
+    }
+
+    /// The text of the answer, or of the refusal.
+    fn send(&self, call: Call) -> Result<String, String> {
+        self.runtime.block_on(async {
+            let response = self.client.send(call).await.map_err(|it| it.to_string())?;
+            Ok(response.text().await.unwrap())
+        })
+    }
+
+    fn put(&self, kind: &str, object: Value) {
+        let call = Call::new(Method::PUT, &[kind, object["name"].as_str().unwrap()]);
+        self.send(call.query("force", "true").payload(Payload::Json(object)))
+            .unwrap();
+    }
+
+    /// Replaces the machine, and ends its install if it has one.
+    pub fn replace(&self, machine: Value) {
+        let _ = self.send(Call::new(Method::DELETE, &["machines", MACHINE, "install"]));
+        self.put("machines", machine);
+    }
+
+    /// Gives the machine a system, by force if need be. Returns why the order is refused without force.
+    pub fn assign(&self, system: System, machine: &Value) -> Option<String> {
+        let bootenv = json!({"bootenv": system.bootenv.name});
+        if !system.bootenv.installs {
+            self.replace(merged(machine, &bootenv));
+            return None;
+        }
+        self.replace(merged(machine, &json!({"bootenv": "local"})));
+        let order = || {
+            Call::new(Method::POST, &["machines", MACHINE, "install"])
+                .payload(Payload::Json(bootenv.clone()))
+        };
+        let refusal = self.send(order()).err()?;
+        self.send(order().query("force", "true")).unwrap();
+        Some(refusal)
+    }
+
+    pub fn render(&self, template: &str) -> Result<String, String> {
+        let call = Call::new(Method::GET, &["machines", MACHINE, "render"]);
+        Ok(self
+            .send(call.query("template", template))?
+            .replace("<token>", "TOKEN"))
+    }
+
+    /// Renders a text that is no template of the site.
+    pub fn evaluate(&self, text: &str) -> String {
+        let call =
+            Call::new(Method::POST, &["machines", MACHINE, "render"]).query("template", "draft");
+        self.send(call.payload(Payload::Json(json!({"contents": text}))))
+            .unwrap()
+    }
+
+    pub fn explain(&self) -> Value {
+        let call = Call::new(Method::GET, &["boot", "explain"]).query("machine", MACHINE);
+        serde_json::from_str(&self.send(call).unwrap().replace("<token>", "TOKEN")).unwrap()
+    }
+}

@@ -1,0 +1,98 @@
+//! Gives all accepted renderings to `tests/validate.sh` of their system or family, and all scripts to `sh -n`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+
+use tempfile::TempDir;
+
+use crate::assert_none;
+use crate::folders::{System, folder, systems};
+use crate::process::said;
+use crate::renderings::{ALL, Purpose, Rendering};
+
+/// For each system with checkers: which ones have passed, or what they found.
+pub static VERDICTS: LazyLock<BTreeMap<&str, Result<String, String>>> = LazyLock::new(|| {
+    let mut families: BTreeMap<PathBuf, Vec<System>> = BTreeMap::new();
+    for (script, system) in systems().filter_map(|it| Some((it.test_file("validate.sh")?, it))) {
+        families.entry(script).or_default().push(system);
+    }
+    let running = Vec::from_iter(families.into_iter().map(|(script, family)| {
+        std::thread::spawn(move || {
+            let work = TempDir::new().unwrap();
+            Vec::from_iter(
+                family
+                    .iter()
+                    .map(|it| (it.name, validate(*it, &script, work.path()))),
+            )
+        })
+    }));
+    running
+        .into_iter()
+        .flat_map(|it| it.join().unwrap())
+        .collect()
+});
+
+fn validate(system: System, script: &Path, work: &Path) -> Result<String, String> {
+    let own = ALL
+        .iter()
+        .filter(|it| it.system.name == system.name)
+        .enumerate();
+    let accepted = own.filter(|(_, it)| it.is_accepted());
+    let dirs = accepted.map(|(number, it)| written(it, &work.join(system.name), number));
+    let mut bash = Command::new("bash");
+    bash.arg(script)
+        .arg(folder(system.name))
+        .args(dirs)
+        .current_dir(work);
+    let output = bash.output().unwrap();
+    match output.status.success() {
+        true => Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned()),
+        false => Err(format!("{}: {}", system.name, said(&output))),
+    }
+}
+
+/// Writes a rendering into a new directory, whose name says what it is.
+fn written(rendering: &Rendering, parent: &Path, number: usize) -> PathBuf {
+    let name = match &rendering.purpose {
+        Purpose::Base => "base",
+        Purpose::Odd => "odd",
+        Purpose::Example { param, .. } => param,
+        Purpose::Case { dir, .. } => dir.file_name().unwrap().to_str().unwrap(),
+    };
+    let dir = parent.join(format!("{number}-{name}"));
+    for (path, text) in &rendering.texts {
+        let path = dir.join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    let params = rendering
+        .params
+        .to_string()
+        .replace(rendering.system.name, "SYSTEM");
+    fs::write(dir.join("params.json"), params).unwrap();
+    dir
+}
+
+#[test]
+fn the_checkers_of_the_distributions_accept_all_renderings() {
+    assert_none(VERDICTS.values().filter_map(|it| it.clone().err()));
+}
+
+#[test]
+fn all_scripts_are_posix_shell() {
+    let mut scripts = BTreeMap::new();
+    for it in ALL.iter().filter(|it| it.is_accepted()) {
+        let own = it.texts.iter().filter(|(path, _)| path.ends_with(".sh"));
+        scripts.extend(own.map(|(path, text)| (text, it.finding(path))));
+    }
+    assert_none(scripts.into_iter().filter_map(|(text, place)| {
+        let output = Command::new("sh")
+            .args(["-n", "-c", text])
+            .output()
+            .unwrap();
+        (!output.status.success()).then(|| format!("{place}: {}", said(&output)))
+    }));
+}
