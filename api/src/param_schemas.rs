@@ -179,6 +179,7 @@ impl Affected {
     /// # Errors
     /// When some values do not fit: with their objects.
     pub fn check(self, keyring: Option<&Keyring>) -> Result<(), Problem> {
+        let mut unfit = Vec::new();
         for (param, holders) in self.0 {
             let (schemas, _) = Schemas::of([&param]);
             let problems = holders.iter().filter_map(|record| {
@@ -200,15 +201,18 @@ impl Affected {
             });
             let problems: Vec<String> = problems.take(NAMED_MAX).collect();
             if !problems.is_empty() {
-                let detail = format!(
-                    "the schema of param `{}` does not fit the values in {}; change these values first, or \
-                     repeat the write with force",
+                unfit.push(format!(
+                    "the schema of param `{}` does not fit the values in {}",
                     param.name,
                     problems.join(", ")
-                );
-                return Err(Problem::invalid("schema", detail));
+                ));
             }
         }
-        Ok(())
+        if unfit.is_empty() {
+            return Ok(());
+        }
+        let detail =
+            unfit.join("\n") + "; change these values first, or repeat the write with force";
+        Err(Problem::invalid("schema", detail))
     }
 }

@@ -35,7 +35,13 @@ type Rule = fn(&State, &Object) -> Vec<String>;
 
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
 /// finds.
-const RULES: &[Rule] = &[odd::warnings, dhcp::warnings, is_too_large, is_outdated];
+const RULES: &[Rule] = &[
+    odd::warnings,
+    dhcp::warnings,
+    is_too_large,
+    is_outdated,
+    has_unfit_media,
+];
 
 /// Similar names for names that do not exist. Cached, because many objects may use the same wrong name.
 type Meant = BTreeMap<(ObjectKind, String), Option<String>>;
@@ -92,6 +98,13 @@ fn names_nothing(state: &State, object: &Object, meant: &mut Meant) -> Vec<Strin
         }
     });
     texts.collect()
+}
+
+fn has_unfit_media(state: &State, object: &Object) -> Vec<String> {
+    match object {
+        Object::Machine(machine) => state.unfit_media(machine),
+        _ => Vec::new(),
+    }
 }
 
 /// An object may be too large if it was written before there was a limit.

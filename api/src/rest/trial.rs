@@ -103,6 +103,9 @@ pub async fn before_write(
     let (cases, concerned) = {
         let cases = Cases::new(app);
         app.cluster.read(|state| {
+            if written.is_empty() && deleted.iter().all(|(kind, key)| is_kept(state, *kind, key)) {
+                return (Vec::new(), 0);
+            }
             let all = input::unpacked(written);
             let overlay = Overlay::new(state, &all, &input::all_deleted(state, written, deleted));
             let (machines, count) = overlay.concerned();
@@ -138,6 +141,12 @@ pub async fn before_write(
         }
     }
     Ok(Some(Report { tried, concerned }))
+}
+
+/// Whether the rules for content refuse to delete an object. Their reason helps more than that of a trial.
+fn is_kept(state: &State, kind: ObjectKind, key: &str) -> bool {
+    state.content_with(kind, key).is_some()
+        || kind == ObjectKind::Content && state.user_of(kind, key).is_some()
 }
 
 /// Tries out what a machine would get during an install.

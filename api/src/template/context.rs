@@ -101,6 +101,7 @@ pub(super) fn masked(secret: Value) -> Value {
             .into_iter()
             .map(|(name, value)| (name, masked(value)))
             .collect(),
+        Value::String(text) if text.is_empty() => text.into(),
         _ => HIDDEN.into(),
     }
 }

@@ -68,14 +68,20 @@ fn next_version(user: &Workstation) {
 
 /// Reads the boot script as the machine does, which opens an attempt.
 fn boot(user: &Workstation, site: &Site) -> String {
-    let url = format!(
-        "http://127.0.0.1:{}/boot.ipxe?mac=52:54:00:00:00:01",
-        site.record["boot_port"]
-    );
+    fetch(
+        user,
+        &format!(
+            "http://127.0.0.1:{}/boot.ipxe?mac=52:54:00:00:00:01",
+            site.record["boot_port"]
+        ),
+    )
+}
+
+fn fetch(user: &Workstation, url: &str) -> String {
     said(
         &user
             .program("curl")
-            .args(["-sfm", "30", &url])
+            .args(["-sfm", "30", url])
             .output()
             .unwrap(),
     )
@@ -184,6 +190,8 @@ fn a_running_install_keeps_its_medium() {
         "part of medium `ours`",
     );
     apply(&user, &newer.replace("name: ours", "name: newer"), 0, "");
+    user.done("params set install-medium typo");
+    assert!(boot(&user, &site).contains("from=ours"));
     user.done("params set install-medium newer");
     assert!(boot(&user, &site).contains("from=ours"));
     user.done("machines cancel a-1");
@@ -251,7 +259,7 @@ fn a_hook_is_rendered_and_cannot_be_broken_unnoticed() {
         0,
         "",
     );
-    user.done("params set late late");
+    user.done("params set late late --force");
     user.done(ORDER);
     user.check(
         "render a-1 ours/answers",
@@ -340,7 +348,14 @@ fn params_are_set_as_people_type_them() {
         "\u{feff}# ours\r\nssh-ed25519 AAAA a: b\r\n\r\nssh-ed25519 AAAA c\r\n",
     );
     user.done("params set ssh_authorized_keys -f keys");
+    user.check(
+        "params set install_passphrase sesame",
+        2,
+        "did you mean `install-passphrase`",
+    );
+    user.check("params set ssh_authorized_keys id.pub", 2, "-f id.pub");
     user.done("params set keyboard no");
+    user.check("params unset keyboard --machine a-1", 0, "profile global");
     user.done(r#"params set install-disk {"size":"largest"}"#);
     user.done(r#"params set install-disk {"serial":"S1"}"#);
 
@@ -388,4 +403,82 @@ fn booting_something_else_neither_starts_nor_ends_an_install() {
         4,
         "machines cancel a-1",
     );
+}
+
+#[test]
+fn a_site_with_undeclared_params_of_the_common_names_keeps_working() {
+    let (user, _site) = logged_in();
+    let own = "{kind: profile, name: global, params: {mirror: deb, packages: 3, root-password-hash: x}}\n---\n\
+               {kind: template, name: pre, contents: '{{ params[\"root-password-hash\"] }} {{ params.mirror }}'}";
+    apply(&user, own, 0, "");
+    let set = "media mirror rocky-9 http://mirror.example.org/rocky";
+    user.check(set, 4, "for something else");
+    let rename = "--rename param/root-password-hash=muster-root-password-hash";
+    user.check("content install rocky-9", 4, rename);
+    follow(
+        &user,
+        &user.check(
+            &format!("content install rocky-9 {rename}"),
+            4,
+            "muster-packages",
+        ),
+    );
+    user.done(set);
+    user.check("machines params a-1", 0, "muster-mirror");
+    user.check("render a-1 pre", 0, "x deb");
+    user.check("profiles get global", 0, "root-password-hash: x");
+}
+
+#[test]
+fn secrets_of_content_are_not_in_the_params_that_go_by_http() {
+    let (user, site) = ready();
+    user.done("params set pin sesame");
+    apply(
+        &user,
+        "{kind: bootenv, name: live, kernel: vmlinuz, kernel_args: 'at={{ machine.url }}/t/{{ machine.token }}'}",
+        0,
+        "",
+    );
+    user.done("machines boot a-1 --bootenv live");
+    let script = boot(&user, &site);
+    let base = script
+        .split(' ')
+        .find_map(|it| it.strip_prefix("at="))
+        .unwrap();
+    let params = fetch(&user, &format!("{base}/params.json"));
+    assert!(
+        params.contains("red") && !params.contains("sesame"),
+        "{params}"
+    );
+}
+
+#[test]
+fn a_machine_that_its_medium_does_not_fit_is_told_so_when_it_is_written() {
+    let (user, _site) = ready();
+    user.done(ORDER);
+    user.check(
+        "params set architecture arm64 --machine a-1",
+        0,
+        "media add ours --arch arm64",
+    );
+    user.check("machines get a-1", 0, "available: false");
+}
+
+#[test]
+fn a_medium_stays_while_a_template_has_its_url() {
+    let (user, _site) = ready();
+    for (path, code) in [
+        ("ours.iso", 4),
+        ("ours/BaseOS", 4),
+        ("ours", 4),
+        ("ours-2/k", 0),
+    ] {
+        apply(
+            &user,
+            &format!("{{kind: template, name: t, contents: 'url --url=http://n1/media/{path}'}}"),
+            0,
+            "",
+        );
+        user.check("media remove ours", code, "");
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use muster_api::client::{Call, Error as ClientError};
-use muster_storage::model::{Content, ObjectKind};
+use muster_storage::model::{Content, ObjectKind, Param};
 use reqwest::Method;
 use serde_json::Value;
 
@@ -63,7 +63,7 @@ impl Taken {
         let mut taken = BTreeMap::new();
         for (kind, fields) in [
             (ObjectKind::Param, "name,secure"),
-            (ObjectKind::Template, "name"),
+            (ObjectKind::Template, "name,contents"),
             (ObjectKind::Bootenv, "name"),
         ] {
             let call = Call::new(Method::GET, &["search", kind.plural()]).newer();
@@ -83,6 +83,20 @@ impl Taken {
 
     fn get(&self, kind: ObjectKind, name: &str) -> Option<&Value> {
         self.0.get(&(kind, name.to_owned()))
+    }
+
+    /// Whether this declaration would turn a param that the site's templates read into a secret. Machines would then
+    /// need their token for these files.
+    fn would_hide(&self, Param { name, secure, .. }: &Param) -> bool {
+        let forms = [
+            format!("params.{name}"),
+            format!("[\"{name}\"]"),
+            format!("['{name}']"),
+        ];
+        let mut texts = self.0.values().filter_map(|it| it["contents"].as_str());
+        *secure
+            && self.get(ObjectKind::Param, name).is_none()
+            && texts.any(|text| forms.iter().any(|it| text.contains(it)))
     }
 
     /// For each name of the content that is taken: `KIND/NAME`, and a name that is free.
@@ -107,6 +121,13 @@ impl Taken {
         content
             .names()
             .filter(|(kind, name)| is_taken(*kind, name))
+            .chain(
+                content
+                    .declares
+                    .iter()
+                    .filter(|it| self.would_hide(it))
+                    .map(|it| (ObjectKind::Param, it.name.as_str())),
+            )
             .map(offer)
             .collect()
     }
@@ -125,7 +146,7 @@ impl Taken {
         }) {
             Some(name) => Err(Error::Conflict(format!(
                 "param `{name}` holds a secret, but the site has not declared it as secure; run \
-                 `muster params patch {name} -p 'secure: true'` first"
+                 `echo '{{name: {name}, secure: true}}' | muster params apply -f -` first"
             ))),
             None => Ok(()),
         }
@@ -150,7 +171,7 @@ pub async fn settle(
         .collect();
     if !offers.is_empty() {
         eprintln!(
-            "muster: the site already has objects with names that this content uses; they stay as they are"
+            "muster: the site already uses names of this content; its own objects stay as they are"
         );
         let mut flags = String::new();
         for (old, new) in &offers {
@@ -175,13 +196,21 @@ pub async fn settle(
 
 /// A site may also use the name of a param without declaring it. The cluster notices that if the values do not fit.
 pub fn with_offer(error: ClientError, command: &str) -> Error {
-    if let ClientError::Problem { detail, .. } = &error
-        && let Some((before, _)) = detail.split_once("` does not fit the values")
-        && let Some((_, name)) = before.rsplit_once('`')
-    {
-        return Error::Conflict(format!(
-            "{detail}\nmuster: if your `{name}` means something else, run `{command} --rename param/{name}=muster-{name}`"
-        ));
+    let detail = error.to_string();
+    let unfit = detail.lines().filter_map(|line| {
+        line.split_once("` does not fit the values")?
+            .0
+            .rsplit('`')
+            .next()
+    });
+    let flags: Vec<_> = unfit
+        .map(|name| format!("--rename param/{name}=muster-{name}"))
+        .collect();
+    if flags.is_empty() {
+        return error.into();
     }
-    error.into()
+    let flags = flags.join(" ");
+    Error::Conflict(format!(
+        "{detail}\nmuster: if your params mean something else, run `{command} {flags}`"
+    ))
 }

@@ -125,7 +125,15 @@ impl Adding<'_> {
     }
 
     async fn by_list(self, listed: &Listed) -> Result<(), Error> {
-        let name = listed.mirror.as_ref().unwrap_or(&self.rules.system);
+        let system = &self.rules.system;
+        let mut name = listed.mirror.as_ref().unwrap_or(system);
+        if self.named_mirror(name).await?.is_none() && self.named_mirror(system).await?.is_some() {
+            eprintln!(
+                "muster: trying the mirror for {system}, from which installers also take their packages; if ISOs and \
+                 packages are in different places, set that of the ISOs with `muster media mirror {name} URL`"
+            );
+            name = system;
+        }
         let url = self
             .named_mirror(name)
             .await?

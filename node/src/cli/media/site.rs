@@ -15,7 +15,7 @@ use super::rules::{Fetch, Systems, unknown_system};
 use super::{call, keys};
 use crate::cli::output::aligned;
 use crate::cli::resource::{Mode, pages, writable};
-use crate::cli::{Context, Error};
+use crate::cli::{Context, Error, content};
 
 /// The profile that has the site's param `mirror`.
 const GLOBAL: &[&str] = &["profiles", "global"];
@@ -91,9 +91,23 @@ impl MirrorOptions {
     ) -> Result<Vec<Call>, Error> {
         let mut writes = Vec::new();
         if url.is_some() || self.unset && mirrors(context).await?.contains_key(name) {
-            let exists = find(context, GLOBAL).await?.is_some();
-            let method = if exists { Method::PATCH } else { Method::PUT };
-            let profile = json!({"name": "global", "params": {"mirror": {name: url}}});
+            let (global, param) = (find(context, GLOBAL).await?, mirror_param(context).await?);
+            if global
+                .as_ref()
+                .and_then(|it| it["params"].get(&param))
+                .is_some_and(|it| !it.is_object())
+            {
+                return Err(Error::Conflict(format!(
+                    "the site uses the param `{param}` for something else; run `muster content install {name}` first, \
+                     which offers another name"
+                )));
+            }
+            let method = if global.is_some() {
+                Method::PATCH
+            } else {
+                Method::PUT
+            };
+            let profile = json!({"name": "global", "params": {param: {name: url}}});
             writes.push(Call::new(method, GLOBAL).payload(Payload::Json(profile)));
         }
         let template = keys_template(name);
@@ -134,10 +148,20 @@ fn storable(url: &str) -> Result<String, Error> {
     Ok(address.to_string())
 }
 
+/// The name of the param that has the mirrors. Content has another one if the site had its own `mirror`.
+async fn mirror_param(context: &Context) -> Result<String, Error> {
+    let mut installed = content::installed(context).await?.into_iter();
+    let renamed = installed.find_map(|mut it| it.renamed.remove("param/mirror"));
+    Ok(renamed.unwrap_or_else(|| "mirror".to_owned()))
+}
+
 /// The site's mirrors, by system.
 pub async fn mirrors(context: &Context) -> Result<BTreeMap<String, String>, Error> {
     let global = find(context, GLOBAL).await?.unwrap_or_default();
-    let all = global["params"]["mirror"].as_object().into_iter().flatten();
+    let all = global["params"][mirror_param(context).await?]
+        .as_object()
+        .into_iter()
+        .flatten();
     Ok(all
         .filter_map(|(name, url)| Some((name.clone(), url.as_str()?.to_owned())))
         .collect())
@@ -172,14 +196,14 @@ pub async fn all<T: DeserializeOwned>(context: &Context, list: Call) -> Result<V
 }
 
 /// An object, if it exists.
-async fn find(context: &Context, path: &[&str]) -> Result<Option<Value>, Error> {
+pub async fn find(context: &Context, path: &[&str]) -> Result<Option<Value>, Error> {
     match context.client.json(Call::new(Method::GET, path)).await {
         Err(ClientError::Problem { status: 404, .. }) => Ok(None),
         answer => Ok(Some(answer?)),
     }
 }
 
-fn typed<T: DeserializeOwned>(view: Value) -> Result<T, Error> {
+pub fn typed<T: DeserializeOwned>(view: Value) -> Result<T, Error> {
     let mut fields = writable(view);
     fields.remove("kind");
     let newer = |error| {

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::rules::Systems;
 use super::source::Source;
 use super::{call, site};
-use crate::cli::resource::{Mode, upload};
+use crate::cli::resource::{Mode, matching, upload};
 use crate::cli::{Context, Error, confirm, content};
 
 /// What `add` and `import` both take.
@@ -151,9 +151,33 @@ impl<'a> Destination<'a> {
         context.client.json(put(&medium).dry_run()).await?;
         replaced.map(|known| self.confirm(known)).transpose()?;
         self.upload().await?;
-        context.client.json(put(&medium)).await?;
+        context
+            .client
+            .json(self.unless_replaced(&medium).await?)
+            .await?;
         free(context, self.known.as_ref().unwrap_or(&medium)).await?;
         self.finish(&medium, "is ready").await
+    }
+
+    /// The write of the medium. It fails if somebody has stored another build under its name during the upload.
+    async fn unless_replaced(&self, medium: &Medium) -> Result<Call, Error> {
+        let Some(view) = site::find(self.context, &["media", &self.name]).await? else {
+            return Ok(put(medium).header("if-none-match", "*"));
+        };
+        let revision = view["revision"].as_u64();
+        let present: Medium = site::typed(view)?;
+        if !self
+            .known
+            .iter()
+            .chain([medium])
+            .any(|it| is_same_build(it, &present))
+        {
+            let name = &self.name;
+            return Err(Error::Conflict(format!(
+                "somebody has stored another build as `{name}` meanwhile; run the command again"
+            )));
+        }
+        Ok(matching(put(medium), revision))
     }
 
     async fn rehearse(&self, medium: &Medium) -> Result<(), Error> {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use muster_api::client::{Call, Error as ClientError, Payload};
+use muster_api::nearest::nearest;
 use muster_api::read;
 use muster_api::rest::JSON_PATCH;
 use muster_storage::model::ObjectKind;
@@ -12,7 +13,9 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use sha_crypt::{PasswordHasher as _, ShaCrypt};
 
+use super::super::output::plain;
 use super::super::{Context, Error, confirm, content, files};
+use super::requests::items;
 use super::{Mode, Verb, forced};
 use crate::content::Catalog;
 
@@ -23,6 +26,7 @@ pub enum ParamVerb {
     #[command(flatten)]
     Declaration(Verb),
     /// Set the value of a param: for all machines, for one machine or for a profile.
+    #[command(override_usage = "muster params set [OPTIONS] <NAME> <VALUE|--file <FILE>|--ask>")]
     Set {
         #[command(flatten)]
         place: Place,
@@ -44,7 +48,7 @@ pub struct Place {
     /// For the machines with this profile.
     #[arg(long, value_name = "NAME", default_value = GLOBAL)]
     profile: String,
-    /// Even if templates no longer render for some machines.
+    /// Even if templates no longer render for some machines, or the name looks like a mistake.
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -83,7 +87,8 @@ pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
         }
         ParamVerb::Unset(place) => {
             let patch = json!({"params": {&place.name: null}});
-            place.send(context, place.patch(patch), "not set").await
+            place.send(context, place.patch(patch), "not set").await?;
+            place.tell_of_inherited(context).await
         }
     }
 }
@@ -107,7 +112,8 @@ impl Place {
             Err(ClientError::Problem { status: 404, .. }) => {}
             known => return Ok(known?),
         }
-        for content in Catalog::built_in()?.iter() {
+        let catalog = Catalog::built_in()?;
+        for content in catalog.iter() {
             if let Some(param) = content.declares.iter().find(|it| it.name == self.name) {
                 if param.secure && !self.mode.dry_run {
                     content::ensure(context, &content.name).await?;
@@ -115,11 +121,39 @@ impl Place {
                 return Ok(json!(param));
             }
         }
+        let known = catalog
+            .iter()
+            .flat_map(|it| &it.declares)
+            .map(|it| &it.name);
+        if let Some(meant) = nearest(&self.name, known).filter(|_| !self.force) {
+            return Err(Error::Usage(format!(
+                "param `{}` is not declared; did you mean `{meant}`? If not, add --force",
+                self.name
+            )));
+        }
         eprintln!(
             "muster: param `{}` is not declared; `muster params list` shows those that are",
             self.name
         );
         Ok(Value::Null)
+    }
+
+    /// Says if the machine still has a value, from one of its profiles.
+    async fn tell_of_inherited(&self, context: &Context) -> Result<(), Error> {
+        let Some(machine) = self.machine.as_ref().filter(|_| !self.mode.dry_run) else {
+            return Ok(());
+        };
+        let params = context
+            .client
+            .json(Call::new(Method::GET, &["machines", machine, "params"]))
+            .await?;
+        if let Some(param) = items(params).iter().find(|it| it["name"] == self.name) {
+            eprintln!(
+                "muster: {machine} still has a value from: {}",
+                plain(&param["from"])
+            );
+        }
+        Ok(())
     }
 
     fn patch(&self, patch: Value) -> Call {
@@ -174,6 +208,13 @@ impl Place {
 impl Given {
     fn read(self, schema: &Value) -> Result<Value, Error> {
         let text = match (self.value, self.file) {
+            (Some(value), _)
+                if value.ends_with(".pub") && !value.contains(' ') && takes(schema, "array") =>
+            {
+                return Err(Error::Usage(format!(
+                    "this looks like a file; to read it, write `-f {value}`"
+                )));
+            }
             (Some(value), _) => value,
             (None, Some(file)) => files::text(&file)?
                 .trim_end_matches(['\r', '\n'])

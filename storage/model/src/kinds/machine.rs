@@ -131,6 +131,10 @@ impl Kind for Machine {
         })
     }
 
+    fn problems(&self, state: &State) -> Vec<String> {
+        [state.broken(self.references()), state.unfit_media(self)].concat()
+    }
+
     fn against(&self, state: &State) -> Vec<Rejection> {
         let name = &self.name;
         let other = |owner: &&String| *owner != name;

@@ -135,6 +135,14 @@ impl State {
         lacking
     }
 
+    /// Why the media of its bootenv do not fit a machine. If there are none, the bootenv itself says so.
+    pub fn unfit_media(&self, machine: &Machine) -> Vec<String> {
+        let bootenv = self
+            .bootenv(&machine.bootenv)
+            .filter(|it| it.system.is_some() && it.problems(self).is_empty());
+        bootenv.map_or_else(Vec::new, |it| self.lacking(it, Some(machine)))
+    }
+
     /// Those of the references whose objects do not exist.
     pub fn missing<'a>(
         &self,

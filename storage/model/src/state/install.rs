@@ -92,6 +92,13 @@ impl State {
         let known = self
             .bootenv(bootenv)
             .ok_or_else(|| not_found(ObjectKind::Bootenv, bootenv))?;
+        if !known.installs && known.system.is_some() {
+            let advice = format!(
+                "`{bootenv}` installs nothing; run `muster machines boot {} --bootenv {bootenv}`",
+                machine.name
+            );
+            return Err(invalid("bootenv", &advice));
+        }
         if !known.installs {
             return Err(invalid(
                 "bootenv",
@@ -161,8 +168,9 @@ impl State {
             install.phase = InstallPhase::Open;
             Some(Action::Updated)
         };
-        let medium = self.medium_of(&install.bootenv, self.machine_with_uuid(uuid));
-        install.medium = medium.map(|medium| medium.name.clone());
+        install.medium = self
+            .next_medium(self.named_machine(uuid)?)
+            .or(install.medium);
         let first = install.served.take().filter(|_| goes_on);
         install.served = Some(Served {
             first_at: first.map_or(context.at, |served| served.first_at),

@@ -5,7 +5,9 @@ use serde_json::Value;
 use super::table::State;
 use crate::command::Rejection;
 use crate::rules::invalid;
-use crate::{Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium};
+use crate::{
+    Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium, ObjectKind, Template,
+};
 
 /// The param that chooses among several media of a system.
 const INSTALL_MEDIUM: &str = "install-medium";
@@ -16,7 +18,14 @@ impl State {
     /// # Errors
     /// Why there is none, with the command that adds it.
     pub fn medium_for(&self, system: &str, machine: Option<&Machine>) -> Result<&Medium, String> {
-        self.medium_for_arch(system, machine, self.arch_of(machine))
+        let running = machine.and_then(|it| self.running_medium(it));
+        match self
+            .media_of(system)
+            .find(|it| Some(it.name.as_str()) == running)
+        {
+            Some(medium) => Ok(medium),
+            None => self.medium_for_arch(system, machine, self.arch_of(machine)),
+        }
     }
 
     /// As [`State::medium_for`], if the caller knows the architecture. Without one, x86_64 is preferred.
@@ -32,9 +41,14 @@ impl State {
         let named = self
             .plain_param(machine, INSTALL_MEDIUM)
             .and_then(Value::as_str);
-        if let Some(name) = named.filter(|name| self.get::<Medium>(name).is_none()) {
+        // A medium of another system is no mistake: the machine may boot the rescue system now.
+        let boots = |name| {
+            self.get::<Medium>(name)
+                .is_some_and(|it| it.system.is_some())
+        };
+        if let Some(name) = named.filter(|name| !boots(*name)) {
             return Err(format!(
-                "param `{INSTALL_MEDIUM}` names medium `{name}`, which does not exist; see `muster media list`"
+                "param `{INSTALL_MEDIUM}` names medium `{name}`, which does not exist or has no system; see `muster media list`"
             ));
         }
         let running = machine.and_then(|it| self.running_medium(it));
@@ -60,6 +74,14 @@ impl State {
     pub fn medium_of(&self, bootenv: &str, machine: Option<&Machine>) -> Option<&Medium> {
         let system = self.bootenv(bootenv)?.system.as_ref()?;
         self.medium_for(system, machine).ok()
+    }
+
+    /// The medium for the boot script that a machine is about to get. It is another one than before only if the
+    /// machine has turned out to have another architecture.
+    pub(super) fn next_medium(&self, machine: &Machine) -> Option<String> {
+        let system = self.bootenv(&machine.bootenv)?.system.as_ref()?;
+        let medium = self.medium_for_arch(system, Some(machine), self.arch_of(Some(machine)));
+        Some(medium.ok()?.name.clone())
     }
 
     /// The media that can boot a system.
@@ -132,17 +154,29 @@ impl State {
                 it.key()
             ));
         }
-        let url = format!("/media/{name}/");
         let is_last = |system: &String| self.media_of(system).eq([medium]);
-        let own = |it: &&Bootenv| {
-            self.content_with(crate::ObjectKind::Bootenv, &it.name)
-                .is_none()
+        let is_own = |it: &Bootenv| self.content_with(ObjectKind::Bootenv, &it.name).is_none();
+        let needs_it = |it: &&Bootenv| {
+            is_own(it) && it.system.as_ref().is_some_and(is_last) || has_url(&it.kernel_args, name)
         };
-        let mut bootenvs = self.all::<Bootenv>().filter(own);
-        let bootenv = bootenvs
-            .find(|it| it.system.as_ref().is_some_and(is_last) || it.kernel_args.contains(&url))?;
-        Some(format!("bootenv `{}`", bootenv.name))
+        if let Some(bootenv) = self.all::<Bootenv>().find(needs_it) {
+            return Some(format!("bootenv `{}`", bootenv.name));
+        }
+        let template = self
+            .all::<Template>()
+            .find(|it| has_url(&it.contents, name))?;
+        Some(format!("template `{}`", template.name))
     }
+}
+
+/// Whether a text has a URL of this medium.
+fn has_url(text: &str, medium: &str) -> bool {
+    let in_name = |c: char| c.is_ascii_alphanumeric() || "._-+".contains(c);
+    let mut rests = text
+        .split("/media/")
+        .skip(1)
+        .filter_map(|rest| rest.strip_prefix(medium));
+    rests.any(|rest| !rest.trim_start_matches(".iso").starts_with(in_name))
 }
 
 /// Says that a system has no medium, and how to add one.

@@ -235,7 +235,7 @@ impl State {
     }
 
     /// The first object that needs this one, so that this one cannot be deleted.
-    fn user_of(&self, kind: ObjectKind, key: &str) -> Option<String> {
+    pub fn user_of(&self, kind: ObjectKind, key: &str) -> Option<String> {
         if !kind.can_be_needed() {
             return None;
         }
