@@ -45,7 +45,7 @@ stage_dialog() {
 stage_watch() {
     tail -f /var/log/syslog | while read -r line; do
         case $line in
-            *choose-mirror*"mirror does not "* | *choose-mirror*"broken mirror"*)
+            *choose-mirror*"mirror does not support"*)
                 report_failure "The mirror does not answer, or lacks this release. Check the params mirror and http-proxy." ;;
             *anna*"no packages matching running kernel"*)
                 report_failure "The mirror has no modules for this installer. Run: muster media add "{{ medium.system | shell }} ;;

@@ -59,12 +59,13 @@ set_resolver() {
     [ ! -e /target/etc/dhcp/dhclient.conf ] || write /etc/dhcp/dhclient-enter-hooks.d/muster 'make_resolv_conf() { :; }'
 }
 
-# The script gets no input, because that is the installer's line to debconf.
+# unasked COMMAND…: runs it in the new system. It is cut off from the installer's debconf, so no package can ask.
+unasked() { in-target sh -c 'DEBIAN_FRONTEND=noninteractive "$@" </dev/null 3>&-' sh "$@"; }
+
 run_late_script() {
     must cp $files/late.sh /target/root/install-late
     must chmod 700 /target/root/install-late
-    in-target sh -c 'DEBIAN_FRONTEND=noninteractive /root/install-late </dev/null 3>&-' ||
-        fail "The script of param install-late ended with status $?."
+    unasked /root/install-late || fail "The script of param install-late ended with status $?."
     rm -f /target/root/install-late
 }
 
@@ -72,7 +73,7 @@ stage_system() {
     {%- if params["install-passphrase"] and params["install-layout-hook"] %}
     grep -q '^[^#]' /target/etc/crypttab || fail "Param install-passphrase is set, but the layout of install-layout-hook encrypts nothing."
     {%- endif %}
-    must apt-install --allow-remove openssh-server
+    must unasked apt-get -q -y install openssh-server
     {%- if not clocks %} systemd-timesyncd{% endif %}
     {%- if user != "root" %} sudo{% endif %}
     {%- if params.keyboard %} console-setup{% endif %}
