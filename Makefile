@@ -15,7 +15,7 @@ checked := $(cargo_target)/debug/muster
 # An error says what was done and why it failed; the stack under it says nothing more.
 export RUST_LIB_BACKTRACE ?= 0
 
-.PHONY: build demo demo-stop deb release test test-api test-long test-package test-firmware test-upgrade rules sim chaos fuzz bench bench-dhcp bench-boot e2e-debian lint fmt clean setup setup-build setup-bench payload
+.PHONY: build demo demo-stop deb release test test-api test-long test-package test-firmware test-systems test-upgrade proof rules sim chaos fuzz bench bench-dhcp bench-boot e2e-debian lint fmt clean setup setup-build setup-bench payload
 
 build: setup-build
 	$(cargo) build $(LOCKED) --release --workspace --bins
@@ -97,6 +97,24 @@ e2e-debian: setup payload
 	$(cargo) test $(LOCKED) --workspace --test stories -- --exact --nocapture \
 		install_debian::debian_is_installed_and_reached_by_ssh
 
+# Debian's own installers by every firmware, and whole installs: several hours. CASES has parts of the names of
+# the cases to run: `make test-systems CASES='debian-13-arm64 secure-boot-death disks-lvm'`.
+# `images` stands for the stories of image, rescue and memtest.
+CASES ?= debian images
+test-systems: export MUSTER_CASES := $(CASES)
+test-systems: export MUSTER_BIN := $(checked)
+test-systems: setup payload
+	$(build_checked)
+	$(cargo) test $(LOCKED) --workspace --test stories -- --nocapture debian_installer::
+	$(if $(filter images,$(CASES)),MUSTER_LONG=1 $(cargo) test $(LOCKED) --workspace --test stories -- --nocapture images::)
+
+# Writes the table in docs/operate/systems.md. First it adds what emulated machines have shown since the last time to
+# chaos-tests/proof.txt. Remove a line there when it is no longer true.
+proof: setup payload
+	mkdir -p target && touch target/proof.txt
+	LC_ALL=C sort -u -o chaos-tests/proof.txt chaos-tests/proof.txt target/proof.txt && rm target/proof.txt
+	MUSTER_REWRITE=1 $(cargo) test $(LOCKED) --workspace --test content -- proof:: validators::
+
 # Simulated clusters from seeds: `make sim SEEDS=2000 FIRST=1`, or one again with its trace: `make sim SEED=7`.
 SEEDS ?= 200
 FIRST ?= 1
@@ -171,3 +189,4 @@ payload: setup
 	@deploy/installer.sh --virtual "$${XDG_CACHE_HOME:-$$HOME/.cache}/muster/installer-virtual"
 	@deploy/disk.sh
 	@deploy/readers.sh
+	@deploy/validators.sh

@@ -102,6 +102,13 @@ pub fn readers() -> Result<PathBuf> {
     assemble("readers", &["bookworm", "trixie"])
 }
 
+/// `deploy/udebs.sh`: stand-ins for parts of the debian-installer with this kernel, in the directory that this returns.
+pub fn udebs(suite: &str, kernel: &str) -> Result<PathBuf> {
+    let dir = dir("udebs")?;
+    make("udebs", &[suite, kernel], &dir, &["stand-ins.udeb"])?;
+    Ok(dir)
+}
+
 /// Where `ipxe` puts them.
 pub fn ipxe_dir() -> Result<PathBuf> {
     dir("ipxe")
