@@ -35,7 +35,7 @@ fn any_image_gets_its_params_on_a_further_partition() -> Result<()> {
         install("installed")?;
         let found = site.shell(
             "cmp -i 1M -n 5M raw large; sfdisk --verify large; blkid --probe --offset 93M large
-             MTOOLS_SKIP_CHECK=1 mtype -i large@@93M ::user-data ::meta-data ::network-config",
+             for file in user-data meta-data network-config; do MTOOLS_SKIP_CHECK=1 mtype -i large@@93M ::$file; done",
         )?;
         has_all(
             &found,

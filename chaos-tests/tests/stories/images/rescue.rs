@@ -9,15 +9,14 @@ use crate::long;
 
 /// Leaves a RAID and a volume group, which most systems start as soon as they see them.
 const WORK: &str = "
-cd /dev/disk/by-id
-mdadm --create /dev/md0 --run --level 1 --raid-devices 2 nvme-*_raid missing
+mdadm --create /dev/md0 --run --level 1 --raid-devices 2 /dev/disk/by-id/nvme-*_raid missing
 echo secret | cryptsetup open --type plain /dev/md0 open
 mkfs.ext4 -q /dev/mapper/open
 fsck -fn /dev/mapper/open
-vgcreate data nvme-*_lvm
+vgcreate data /dev/disk/by-id/nvme-*_lvm
 lvcreate --size 8M data
-smartctl --health nvme-*_lvm
-poweroff";
+smartctl --health /dev/disk/by-id/nvme-*_lvm
+sync";
 
 #[test]
 fn its_tools_work_and_it_leaves_disks_alone_while_a_node_dies() -> Result<()> {
@@ -32,7 +31,6 @@ fn its_tools_work_and_it_leaves_disks_alone_while_a_node_dies() -> Result<()> {
         let mut machine = site.start(Firmware::Uefi, &["raid", "lvm"])?;
         is_reached(site, &mut machine)?;
         site.ssh(&site.root()?, WORK)?;
-        machine.wait_off(STEP)?;
         drop(machine);
         site.shell("sha256sum raid lvm >sums")?;
 
