@@ -61,8 +61,6 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
     let mut builder = hyper::server::conn::http1::Builder::new();
     builder
         .timer(TokioTimer::new())
-        // GRUB 2.06 reads `Content-Length` only in this spelling.
-        .title_case_headers(true)
         .header_read_timeout(IDLE)
         .max_buf_size(64 * 1024);
     let running = GracefulShutdown::new();
@@ -89,16 +87,27 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
         let _ = SockRef::from(&stream).set_tcp_notsent_lowat(unsent_max(open()));
         let address = peer.ip().to_canonical();
         let outbox = Outbox::default();
-        let stream = TokioIo::new(Connection::new(stream, outbox.clone()));
         let tree = tree.clone();
         let caller = Arc::new(Caller {
             tree,
             address,
-            outbox,
+            outbox: outbox.clone(),
         });
         let service = service_fn(move |request| answer(Arc::clone(&caller), request));
-        let connection = builder.serve_connection(stream, service);
-        let connection = running.watch(connection);
+        let (mut builder, watcher, stop) = (builder.clone(), running.watcher(), stop.clone());
+        let connection = async move {
+            let Some(Ok(is_grub)) = stop
+                .run_until_cancelled(timeout(IDLE, is_grub(&stream)))
+                .await
+            else {
+                return Ok(());
+            };
+            builder.title_case_headers(is_grub);
+            let stream = TokioIo::new(Connection::new(stream, outbox));
+            watcher
+                .watch(builder.serve_connection(stream, service))
+                .await
+        };
         let closed = open.clone();
         tokio::spawn(async move {
             if let Err(error) = connection.await {
@@ -113,6 +122,15 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
     if timeout(DRAIN, running.shutdown()).await.is_err() {
         tracing::warn!("this node stopped before some boot requests were done, and cut them off");
     }
+}
+
+/// Whether the first request comes from GRUB, which reads `Content-Length` only in this spelling. Others get the names
+/// of headers in lower case, because scripts may rely on that.
+async fn is_grub(stream: &TcpStream) -> bool {
+    const AGENT: &[u8] = b"User-Agent: GRUB";
+    let mut head = [0; 1024];
+    let length = stream.peek(&mut head).await.unwrap_or(0);
+    head.windows(AGENT.len()).take(length).any(|it| it == AGENT)
 }
 
 /// The next connection; none when the service stops.

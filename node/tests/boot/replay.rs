@@ -102,10 +102,10 @@ async fn every_url_that_was_asked_for_is_given_or_refused() {
                 false => "HTTP/1.1 200 ",
             };
             assert!(answer.starts_with(expected), "{capture}: {text}{answer}");
-            assert!(answer.contains("Content-Length: "), "{answer}");
+            assert!(answer.contains("content-length: "), "{answer}");
             if text.contains("UefiHttpBoot") {
                 assert!(
-                    answer.contains("Content-Type: application/efi\r\n"),
+                    answer.contains("content-type: application/efi\r\n"),
                     "{answer}"
                 );
                 let (_, body) = answer.split_once("\r\n\r\n").unwrap();
@@ -115,4 +115,15 @@ async fn every_url_that_was_asked_for_is_given_or_refused() {
         }
     }
     assert!(asked > 20, "{asked}");
+}
+
+#[tokio::test]
+async fn grub_gets_the_length_in_the_only_spelling_that_it_reads() {
+    let site = site().await;
+    let mut stream = TcpStream::connect(site.address).await.unwrap();
+    let head = b"GET /media/ HTTP/1.1\r\nUser-Agent: GRUB 2.06\r\nConnection: close\r\n\r\n";
+    stream.write_all(head).await.unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).await.unwrap();
+    assert!(answer.contains("\r\nContent-Length: "), "{answer}");
 }
