@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::cluster::Cluster;
+use muster_chaos::lab::wait_until;
 use muster_chaos::machine::{Firmware, Machine};
 use muster_chaos::payload::Installer;
 use muster_chaos::{content, invariant, localdisk, payload};
@@ -117,7 +118,8 @@ fn the_node_that_sends_the_image_dies() -> Result<()> {
         machine.wait_for("MUSTER-KERNEL", BOOT)?;
         machine.slow_link(SLOW)?;
         machine.wait_for("MUSTER-IMAGE 4194304 of", BOOT)?;
-        let server = sender(&machine)?;
+        // The rest of that line may still be on its way.
+        let server = wait_until("a whole line", BOOT, || sender(&machine).map(Some))?;
         let node = cluster.node_at(server).context("no node has its address")?;
         let killed = cluster.node(node).kill()?;
         machine.slow_link(1000)?;
@@ -200,7 +202,7 @@ fn sender(machine: &Machine) -> Result<Ipv4Addr> {
     let lines = machine.lines_with(&["MUSTER-IMAGE"]);
     let place = lines.last().and_then(|line| line.rsplit(' ').next());
     let place = place
-        .and_then(|place| place.split(':').next())
+        .and_then(|place| place.strip_suffix(":8091"))
         .context("no image")?;
     place
         .parse()
