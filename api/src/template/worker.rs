@@ -165,6 +165,9 @@ impl Worker {
         let mut child = Command::new(program)
             .arg(COMMAND)
             .env_clear()
+            // The allocator would reserve a gibibyte at the start. The worker would then be above its limit at once,
+            // and fail whenever it needs one more page from the system.
+            .env("MIMALLOC_ARENA_RESERVE", "32MiB")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())

@@ -105,3 +105,21 @@ fn what_would_change_is_shown_line_by_line() {
     let said = String::from_utf8_lossy(&broken.stderr).into_owned();
     assert!(said.contains("params.none"), "{said}");
 }
+
+/// A process that is above its limit from the start fails now and then, whatever it renders.
+#[test]
+fn a_rendering_process_begins_below_its_memory_limit() {
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = scratch.path().join("n1");
+    let node = started(serve(&dir).arg("--found"), &dir);
+    let operator = Operator::of(&dir);
+    operator.apply(SITE);
+    operator.done(&["render", "m1", "motd"]);
+    let processes = fs::read_dir("/proc").unwrap().flatten();
+    let mut all = processes.filter_map(|it| fs::read_to_string(it.path().join("status")).ok());
+    let parent = format!("PPid:\t{}\n", node.0.id());
+    let status = all.find(|it| it.contains(&parent)).unwrap();
+    let mut words = status.split_whitespace().skip_while(|it| *it != "VmData:");
+    let kib: u64 = words.nth(1).unwrap().parse().unwrap();
+    assert!(kib < 128 << 10, "{status}");
+}
