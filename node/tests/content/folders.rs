@@ -48,7 +48,7 @@ pub fn entries(dir: &Path) -> Vec<PathBuf> {
 /// An object with the fields of another one added.
 pub fn merged(base: &Value, more: &Value) -> Value {
     let fields = [base, more].into_iter().filter_map(Value::as_object);
-    Value::Object(fields.cloned().flatten().collect())
+    Value::Object(fields.flat_map(Clone::clone).collect())
 }
 
 /// Content with a bootenv.

@@ -122,7 +122,7 @@ async fn fits(
             Fit::Unknown(format!("{} does not answer in time", mirror.address))
         }))
     };
-    let fits = join_all(media.iter().map(|medium| fit(medium))).await;
+    let fits = join_all(media.iter().map(fit)).await;
     Ok(fits
         .into_iter()
         .map(|it| it.unwrap_or(Fit::Independent))
