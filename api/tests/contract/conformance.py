@@ -106,6 +106,8 @@ class Tester:
         node.restore()
         for method, path, body in BEFORE.get(name.replace("create_", "delete_"), []):
             node.call(method, f"{API}/{path}", json=body)
+        if name == "get_report":
+            node.send_report()
         kinds = operation.definition.raw["tags"][0]
         if name.startswith("create_") and operation.path.endswith(kinds):
             node.call("DELETE", node.example_path(kinds))

@@ -69,6 +69,13 @@ class Node:
         key = self.document["components"]["parameters"][f"{kinds}_key"]["schema"]["examples"][0]
         return f"{API}/{kinds}/{quote(key)}"
 
+    def send_report(self):
+        """Reports as the example machine would."""
+        port = self.call("GET", f"{API}/nodes/n1").json()["boot_port"]
+        uuid = self.call("GET", self.example_path("machines")).json()["uuid"]
+        url = f"http://127.0.0.1:{port}/machines/{uuid}/report"
+        self.session.post(url, data="up", headers={"Authorization": None}, timeout=60).raise_for_status()
+
     def restore(self):
         """Undoes what earlier requests did to the example objects."""
         if self.call("GET", "/healthz").headers["Muster-Revision"] == self.restored_at:
