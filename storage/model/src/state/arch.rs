@@ -26,7 +26,7 @@ impl State {
         said.as_str()?.parse().ok()
     }
 
-    fn seen_arch(&self, machine: &Machine) -> Option<Arch> {
+    pub(super) fn seen_arch(&self, machine: &Machine) -> Option<Arch> {
         self.timeline(machine.uuid)?.arch
     }
 

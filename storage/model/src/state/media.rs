@@ -19,8 +19,11 @@ impl State {
     /// Why there is none, with the command that adds it.
     pub fn medium_for(&self, system: &str, machine: Option<&Machine>) -> Result<&Medium, String> {
         let running = machine.and_then(|it| self.running_medium(it));
+        // Params do not take its medium from a running installer. Only the firmware can show that it is the wrong one.
+        let seen = machine.and_then(|it| self.seen_arch(it));
         match self
             .media_of(system)
+            .filter(|it| seen.is_none_or(|arch| arch == it.arch))
             .find(|it| Some(it.name.as_str()) == running)
         {
             Some(medium) => Ok(medium),
