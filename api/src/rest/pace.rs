@@ -11,13 +11,20 @@ use axum::extract::Request;
 use axum::http::{Version, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use futures::TryStreamExt as _;
+use http_body_util::{BodyExt as _, Limited};
 use hyper::body::{Frame, SizeHint};
-use tokio::time::{Instant, Sleep, sleep};
+use parking_lot::Mutex;
+use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use crate::problem::Problem;
 
 /// At least this many bytes of a body must arrive in this time.
 const PACE: (u64, Duration) = (64 << 10, Duration::from_secs(60));
+
+/// The rest of a refused body is still taken, up to this size and for this long. If the connection were closed while
+/// the client sends, it would get an error in place of the refusal.
+const LINGER: (usize, Duration) = (1 << 20, Duration::from_secs(2));
 
 /// Answers 408 when the body arrives too slowly.
 pub async fn keep(request: Request, next: Next) -> Response {
@@ -25,6 +32,7 @@ pub async fn keep(request: Request, next: Next) -> Response {
         return next.run(request).await;
     }
     let version = request.version();
+    let waits_to_send = request.headers().contains_key(header::EXPECT);
     let ending = Arc::new(Ending::default());
     let paced = |body| Body::new(Paced::new(body, Arc::clone(&ending)));
     let response = next.run(request.map(paced)).await;
@@ -32,6 +40,20 @@ pub async fn keep(request: Request, next: Next) -> Response {
     if !ending.given_up.load(Ordering::Relaxed) {
         // An unread body can end the connection. Say so, or the client loses its next request (RFC 9112 §9.6).
         let closes = version == Version::HTTP_11 && !ending.read.load(Ordering::Relaxed);
+        if let Some(rest) = ending
+            .rest
+            .lock()
+            .take()
+            .filter(|_| closes && !waits_to_send)
+        {
+            let (bytes, time) = LINGER;
+            tokio::spawn(timeout(
+                time,
+                Limited::new(rest, bytes)
+                    .into_data_stream()
+                    .try_all(|_| async { true }),
+            ));
+        }
         return (closes.then_some(closing), response).into_response();
     }
     let (octets, time) = PACE;
@@ -47,6 +69,8 @@ pub async fn keep(request: Request, next: Next) -> Response {
 struct Ending {
     read: AtomicBool,
     given_up: AtomicBool,
+    /// What its reader has left of it.
+    rest: Mutex<Option<Body>>,
 }
 
 /// A body that ends with an error when it is too slow. Time that its reader takes does not count.
@@ -70,6 +94,12 @@ impl Paced {
             left,
             waiting: None,
         }
+    }
+}
+
+impl Drop for Paced {
+    fn drop(&mut self) {
+        *self.ending.rest.lock() = Some(std::mem::take(&mut self.body));
     }
 }
 

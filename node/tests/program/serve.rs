@@ -79,3 +79,20 @@ fn a_log_that_nobody_reads_holds_nothing_up() {
     assert_eq!(node.stop(), 0);
     drop(reader);
 }
+
+#[test]
+fn a_client_can_finish_sending_a_body_that_is_refused() {
+    use std::io::{Read as _, Write as _};
+
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = scratch.path().join("n1");
+    let _node = started(serve(&dir).arg("--found"), &dir);
+    let mut stream = std::os::unix::net::UnixStream::connect(dir.join("muster.sock")).unwrap();
+    // More than the socket holds.
+    let body = " ".repeat(1_000_000);
+    let head = "POST /api/v1/apply?force=maybe HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000";
+    write!(stream, "{head}\r\n\r\n{body}").unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).unwrap();
+    assert!(answer.starts_with("HTTP/1.1 400 "), "{answer}");
+}
