@@ -168,11 +168,8 @@ pub async fn before_install(
         // The order itself is refused if the bootenv does not exist or does not install anything.
         let bootenv = state.bootenv(bootenv).filter(|bootenv| bootenv.installs)?;
         let mut missing = state.lacking(bootenv, Some(&machine));
-        missing.extend(
-            state
-                .medium_of(&bootenv.name, Some(&machine))
-                .and_then(outdated),
-        );
+        let medium = state.medium_of(&bootenv.name, Some(&machine));
+        missing.extend(medium.and_then(outdated));
         if bootenv.kernel.is_none() && bootenv.system.is_none() {
             missing.push("the bootenv has no kernel".to_owned());
         }
@@ -183,12 +180,7 @@ pub async fn before_install(
             token: Some(HIDDEN.to_owned()),
         };
         let arguments = Job::text(state, &context, &bootenv.kernel_args);
-        let files = loaded(
-            state,
-            bootenv,
-            state.medium_of(&bootenv.name, Some(&machine)),
-            false,
-        );
+        let files = loaded(state, bootenv, medium, false);
         let is_ipxe = !may_have_another_loader(state, &machine);
         let texts = cases.of(&Overlay::none(state), vec![&machine]);
         Some((machine.name, missing, texts, (arguments, files, is_ipxe)))

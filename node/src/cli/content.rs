@@ -14,7 +14,7 @@ use muster_api::nearest::advice;
 use muster_storage::model::Content;
 use reqwest::Method;
 
-use super::resource::{Mode, forced, pages, writable};
+use super::resource::{Mode, forced, stored};
 use super::{Context, Error};
 use crate::content::{self, Catalog};
 pub use install::ensure;
@@ -110,19 +110,7 @@ pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
 
 /// The content that the cluster has.
 pub async fn installed(context: &Context) -> Result<Vec<Content>, Error> {
-    let call = Call::new(Method::GET, &["content"]).newer();
-    let read = |item| {
-        let mut fields = writable(item);
-        fields.remove("kind");
-        serde_json::from_value(fields.into()).map_err(|error| {
-            Error::Failed(format!("cannot read the installed content: {error}; use the same version of muster as the nodes"))
-        })
-    };
-    pages(context, &call, None)
-        .await?
-        .into_iter()
-        .map(read)
-        .collect()
+    stored::all(context, Call::new(Method::GET, &["content"])).await
 }
 
 /// Content from all places.

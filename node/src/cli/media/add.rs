@@ -1,6 +1,6 @@
 //! `muster media add`: makes a medium of what a mirror has.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -60,6 +60,7 @@ pub async fn run(context: &Context, options: &AddOptions) -> Result<(), Error> {
         context,
         options,
         rules: &rules,
+        mirrors: site::mirrors(context, &systems).await?,
         cache: Cache::open()?,
         destination,
     };
@@ -90,6 +91,8 @@ struct Adding<'a> {
     context: &'a Context,
     options: &'a AddOptions,
     rules: &'a Rules,
+    /// The site's mirrors.
+    mirrors: BTreeMap<String, String>,
     cache: Cache,
     destination: Destination<'a>,
 }
@@ -98,7 +101,7 @@ impl Adding<'_> {
     async fn by_apt(self, apt: &Apt) -> Result<(), Error> {
         let (system, proxy) = (&self.rules.system, self.options.proxy.as_deref());
         let trust = self.trust(system, "InRelease").await?;
-        let mirror = match self.named_mirror(system).await? {
+        let mirror = match self.named_mirror(system) {
             Some(url) => host::reach(apt, &url, proxy)?,
             None => host::find(apt, proxy)
                 .await?
@@ -127,7 +130,7 @@ impl Adding<'_> {
     async fn by_list(self, listed: &Listed) -> Result<(), Error> {
         let system = &self.rules.system;
         let mut name = listed.mirror.as_ref().unwrap_or(system);
-        if self.named_mirror(name).await?.is_none() && self.named_mirror(system).await?.is_some() {
+        if self.named_mirror(name).is_none() && self.named_mirror(system).is_some() {
             eprintln!(
                 "muster: trying the mirror for {system}, from which installers also take their packages; if ISOs and \
                  packages are in different places, set that of the ISOs with `muster media mirror {name} URL`"
@@ -136,7 +139,6 @@ impl Adding<'_> {
         }
         let url = self
             .named_mirror(name)
-            .await?
             .ok_or_else(|| no_mirror(name, &listed.folder))?;
         let mirror = Mirror::new(Address::parse(&url)?, self.options.proxy.as_deref())?;
         let trust = self
@@ -187,7 +189,7 @@ impl Adding<'_> {
             build,
             ..
         } = self.options;
-        let mirror = self.named_mirror(system).await?;
+        let mirror = self.named_mirror(system);
         let out = tempfile::tempdir_in(self.cache.dir()).map_err(unwritable(self.cache.dir()))?;
         build::make(
             recipe,
@@ -206,12 +208,12 @@ impl Adding<'_> {
         recognise::as_system(source, std::slice::from_ref(self.rules))
     }
 
-    async fn named_mirror(&self, name: &str) -> Result<Option<String>, Error> {
-        Ok(self
-            .options
+    fn named_mirror(&self, name: &str) -> Option<String> {
+        self.options
             .mirror
-            .clone()
-            .or(site::mirrors(self.context).await?.remove(name)))
+            .as_ref()
+            .or(self.mirrors.get(name))
+            .cloned()
     }
 
     /// The keys of `--keyring`, or else those of this host, the content and the site.

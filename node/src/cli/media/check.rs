@@ -106,7 +106,8 @@ async fn fits(
     proxy: Option<&str>,
     wait: Duration,
 ) -> Result<Vec<Fit>, Error> {
-    let (systems, mirrors) = (Systems::of(context).await?, site::mirrors(context).await?);
+    let systems = Systems::of(context).await?;
+    let mirrors = site::mirrors(context, &systems).await?;
     let fit = async |medium: &Medium| {
         let system = medium.system.as_ref()?;
         let Fetch::Apt(apt) = systems.rules_on(system, medium.arch).ok()?.fetch? else {

@@ -208,6 +208,12 @@ impl Systems {
         self.0.iter().find(|it| it.name == name)
     }
 
+    /// The name of the param that has the mirrors. Content has another one if the site had its own `mirror`.
+    pub fn mirror_param(&self) -> &str {
+        let renamed = self.0.iter().find_map(|it| it.renamed.get("param/mirror"));
+        renamed.map_or("mirror", String::as_str)
+    }
+
     /// The systems that have rules. A family is not a system.
     pub fn names(&self) -> Vec<&str> {
         let is_system = |it: &&Content| {

@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_api::client::{Call, Error as ClientError, Payload};
+use muster_api::client::{Call, Payload};
 use muster_storage::model::{Bootenv, Medium};
 use reqwest::Method;
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::mirror::Address;
 use super::rules::{Fetch, Systems, unknown_system};
 use super::{call, keys};
 use crate::cli::output::aligned;
-use crate::cli::resource::{Mode, pages, writable};
-use crate::cli::{Context, Error, content};
+use crate::cli::resource::Mode;
+use crate::cli::resource::stored::{all, find, typed};
+use crate::cli::{Context, Error};
 
 /// The profile that has the site's param `mirror`.
 const GLOBAL: &[&str] = &["profiles", "global"];
@@ -41,17 +41,20 @@ pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<()
     let systems = Systems::of(context).await?;
     let changes = options.url.is_some() || options.keyring.is_some() || options.unset;
     let Some(name) = options.system.as_ref().filter(|_| changes) else {
-        return list_mirrors(context, options.system.as_deref()).await;
+        return list_mirrors(context, &systems, options.system.as_deref()).await;
     };
     if !options.unset {
         check_name(context, &systems, name).await?;
     }
     let url = options.url.as_deref().map(storable).transpose()?;
     let mut answers = Vec::new();
-    for write in options.writes(context, name, url.as_deref()).await? {
+    for write in options
+        .writes(context, &systems, name, url.as_deref())
+        .await?
+    {
         answers.push(context.client.json(options.mode.of(write)).await?);
     }
-    match mirrors(context).await?.remove(name) {
+    match mirrors(context, &systems).await?.remove(name) {
         _ if options.mode.dry_run => options.mode.print_changes(context, answers),
         url if context.printer.for_programs() => {
             context.printer.object(&json!({"system": name, "url": url}))
@@ -68,8 +71,12 @@ pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<()
     }
 }
 
-async fn list_mirrors(context: &Context, only: Option<&str>) -> Result<(), Error> {
-    let all = mirrors(context).await?.into_iter();
+async fn list_mirrors(
+    context: &Context,
+    systems: &Systems,
+    only: Option<&str>,
+) -> Result<(), Error> {
+    let all = mirrors(context, systems).await?.into_iter();
     let chosen = all.filter(|(system, _)| only.is_none_or(|it| it == system));
     if context.printer.for_programs() {
         let items = chosen.map(|(system, url)| json!({"system": system, "url": url}));
@@ -86,15 +93,16 @@ impl MirrorOptions {
     async fn writes(
         &self,
         context: &Context,
+        systems: &Systems,
         name: &str,
         url: Option<&str>,
     ) -> Result<Vec<Call>, Error> {
         let mut writes = Vec::new();
-        if url.is_some() || self.unset && mirrors(context).await?.contains_key(name) {
-            let (global, param) = (find(context, GLOBAL).await?, mirror_param(context).await?);
+        if url.is_some() || self.unset && mirrors(context, systems).await?.contains_key(name) {
+            let (global, param) = (find(context, GLOBAL).await?, systems.mirror_param());
             if global
                 .as_ref()
-                .and_then(|it| it["params"].get(&param))
+                .and_then(|it| it["params"].get(param))
                 .is_some_and(|it| !it.is_object())
             {
                 return Err(Error::Conflict(format!(
@@ -148,17 +156,13 @@ fn storable(url: &str) -> Result<String, Error> {
     Ok(address.to_string())
 }
 
-/// The name of the param that has the mirrors. Content has another one if the site had its own `mirror`.
-async fn mirror_param(context: &Context) -> Result<String, Error> {
-    let mut installed = content::installed(context).await?.into_iter();
-    let renamed = installed.find_map(|mut it| it.renamed.remove("param/mirror"));
-    Ok(renamed.unwrap_or_else(|| "mirror".to_owned()))
-}
-
 /// The site's mirrors, by system.
-pub async fn mirrors(context: &Context) -> Result<BTreeMap<String, String>, Error> {
+pub async fn mirrors(
+    context: &Context,
+    systems: &Systems,
+) -> Result<BTreeMap<String, String>, Error> {
     let global = find(context, GLOBAL).await?.unwrap_or_default();
-    let all = global["params"][mirror_param(context).await?]
+    let all = global["params"][systems.mirror_param()]
         .as_object()
         .into_iter()
         .flatten();
@@ -187,29 +191,4 @@ pub async fn medium(context: &Context, name: &str) -> Result<Medium, Error> {
 
 pub async fn bootenvs(context: &Context) -> Result<Vec<Bootenv>, Error> {
     all(context, Call::new(Method::GET, &["bootenvs"])).await
-}
-
-/// All objects of a list.
-pub async fn all<T: DeserializeOwned>(context: &Context, list: Call) -> Result<Vec<T>, Error> {
-    let views = pages(context, &list.newer(), None).await?;
-    views.into_iter().map(typed).collect()
-}
-
-/// An object, if it exists.
-pub async fn find(context: &Context, path: &[&str]) -> Result<Option<Value>, Error> {
-    match context.client.json(Call::new(Method::GET, path)).await {
-        Err(ClientError::Problem { status: 404, .. }) => Ok(None),
-        answer => Ok(Some(answer?)),
-    }
-}
-
-pub fn typed<T: DeserializeOwned>(view: Value) -> Result<T, Error> {
-    let mut fields = writable(view);
-    fields.remove("kind");
-    let newer = |error| {
-        Error::Failed(format!(
-            "cannot read the node's answer: {error}; use the `muster` of its version"
-        ))
-    };
-    serde_json::from_value(fields.into()).map_err(newer)
 }

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::rules::Systems;
 use super::source::Source;
 use super::{call, site};
-use crate::cli::resource::{Mode, matching, upload};
+use crate::cli::resource::{Mode, matching, stored, upload};
 use crate::cli::{Context, Error, confirm, content};
 
 /// What `add` and `import` both take.
@@ -161,11 +161,11 @@ impl<'a> Destination<'a> {
 
     /// The write of the medium. It fails if somebody has stored another build under its name during the upload.
     async fn unless_replaced(&self, medium: &Medium) -> Result<Call, Error> {
-        let Some(view) = site::find(self.context, &["media", &self.name]).await? else {
+        let Some(view) = stored::find(self.context, &["media", &self.name]).await? else {
             return Ok(put(medium).header("if-none-match", "*"));
         };
         let revision = view["revision"].as_u64();
-        let present: Medium = site::typed(view)?;
+        let present: Medium = stored::typed(view)?;
         if !self
             .known
             .iter()
@@ -317,7 +317,7 @@ async fn free(context: &Context, former: &Medium) -> Result<(), Error> {
 /// The artifacts that these commands have uploaded. What a user has uploaded is never deleted.
 async fn owned_artifacts(context: &Context) -> Result<Vec<Artifact>, Error> {
     let call = Call::new(Method::GET, &["search", "artifacts"]).query("where", r#"path~"media/*""#);
-    let mut all: Vec<Artifact> = site::all(context, call).await?;
+    let mut all: Vec<Artifact> = stored::all(context, call).await?;
     all.retain(|it| it.path.split('/').nth(2) == Some(&short(it.sha256)));
     Ok(all)
 }

@@ -7,20 +7,18 @@ use serde_json::json;
 
 use super::super::output::plain;
 use super::super::{Context, Error, content};
-use super::Mode;
 use super::requests::matching;
+use super::{Mode, stored};
 use crate::content::Catalog;
 
 /// Installs the built-in content that has this bootenv, if the cluster lacks the bootenv. Only then can the cluster say
 /// all that a machine still needs.
 pub async fn provide(context: &Context, bootenv: &str, mode: Mode) -> Result<(), Error> {
-    let known = context
-        .client
-        .json(Call::new(Method::GET, &["bootenvs", bootenv]))
-        .await;
-    match known {
-        Err(ClientError::Problem { status: 404, .. }) => {}
-        known => return Ok(known.map(drop)?),
+    if stored::find(context, &["bootenvs", bootenv])
+        .await?
+        .is_some()
+    {
+        return Ok(());
     }
     let catalog = Catalog::built_in()?;
     let Some(name) = catalog

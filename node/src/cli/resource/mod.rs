@@ -16,6 +16,7 @@ mod requests;
 mod secrets;
 mod select;
 pub mod sets;
+pub mod stored;
 pub mod upload;
 pub mod users;
 mod wait;
@@ -35,7 +36,7 @@ use super::{Context, Error};
 
 pub use apply::{ApplyOptions, SiteOptions, apply_bundle, compare};
 use edit::EditOptions;
-pub use export::{document, export, writable};
+pub use export::{document, export};
 pub use list::ListOptions;
 use requests::{columns, get, singular};
 pub use requests::{forced, matching, pages, pages_up_to, tell, tell_of_trial};

@@ -16,7 +16,7 @@ use sha_crypt::{PasswordHasher as _, ShaCrypt};
 use super::super::output::plain;
 use super::super::{Context, Error, confirm, content, files};
 use super::requests::items;
-use super::{Mode, Verb, forced};
+use super::{Mode, Verb, forced, stored};
 use crate::content::Catalog;
 
 /// What can be done with params.
@@ -104,13 +104,8 @@ impl Place {
     /// The declaration of the param, or null. That of a secret in built-in content is installed first, so that the value
     /// is never stored unencrypted.
     async fn declaration(&self, context: &Context) -> Result<Value, Error> {
-        match context
-            .client
-            .json(Call::new(Method::GET, &["params", &self.name]))
-            .await
-        {
-            Err(ClientError::Problem { status: 404, .. }) => {}
-            known => return Ok(known?),
+        if let Some(known) = stored::find(context, &["params", &self.name]).await? {
+            return Ok(known);
         }
         let catalog = Catalog::built_in()?;
         for content in catalog.iter() {
