@@ -10,10 +10,11 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::journal::{Act, Delivery, JournalFile, Origin};
 use crate::{
-    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, JoinToken, Lock, Mac, Member, NodeId,
-    Object, ObjectKind, Octets, Revision, SealedKey, Seen, SetName, Sha256, Timestamp, Token,
-    Verdict,
+    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, Identity, JoinToken, Lock, Mac, Member,
+    NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Seen, SetName, Sha256,
+    Timestamp, Token, Verdict,
 };
 
 /// The id of a proposal, by which a retry is recognised. The proposer chooses it at random.
@@ -34,6 +35,9 @@ pub struct Proposal {
     pub request: RequestId,
     /// Who proposes it.
     pub actor: Actor,
+    /// Where the request of a user came from. Since schema 4.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Box<Origin>>,
     /// If set, the command is refused unless its object is at this revision.
     pub if_match: Option<Revision>,
     /// If set, a second copy of this proposal gets the outcome of the first one and changes nothing.
@@ -354,6 +358,39 @@ pub enum Command {
         /// Its architecture.
         arch: Arch,
     },
+    /// Revokes one token. Since schema 4, like all that follow.
+    RevokeToken {
+        /// Its hash.
+        hash: Sha256,
+    },
+    /// Stores when the tokens with these hashes were last used.
+    TokensUsed(Vec<(Sha256, Timestamp)>),
+    /// Begins the session of a person whom a provider vouches for. Creates the user at the first time.
+    SignOn {
+        /// Who it is.
+        identity: Identity,
+        /// The token of the session. Refused if its user is somebody else.
+        token: Token,
+    },
+    /// Ends sessions because their provider says so.
+    EndSessions {
+        /// The issuer of the provider.
+        issuer: String,
+        /// Only those of this person.
+        subject: Option<String>,
+        /// Only the one with this id.
+        session: Option<String>,
+    },
+    /// Stores the keys of a provider.
+    SetProviderKeys(ProviderKeys),
+    /// Adds acts that change no row to the audit record: reads, refusals and orders to nodes.
+    Note(Vec<Act>),
+    /// Replaces the oldest entries in the tail of the journal with a file that a quorum holds.
+    SealJournal(JournalFile),
+    /// Deletes the files of the journal that the settings no longer keep.
+    TrimJournal,
+    /// Stores how far a receiver of the journal has come.
+    Delivered(Delivery),
 }
 
 impl Command {

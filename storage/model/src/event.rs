@@ -1,4 +1,4 @@
-//! The changes that an entry made. Events, the audit log and metrics all come from them.
+//! The changes that an entry made. Events and metrics come from them.
 
 use serde::{Deserialize, Serialize};
 

@@ -7,34 +7,43 @@
 
 mod artifact;
 mod bootenv;
+mod certificate;
 mod content;
+mod difference;
 mod machine;
 mod medium;
 mod param;
 mod profile;
+mod provider;
 mod reference;
 mod reservation;
+mod role;
 mod secrets;
 mod settings;
 mod size;
 mod subnet;
 mod template;
 mod user;
+mod webhook;
 
 pub use artifact::Artifact;
 pub use bootenv::{Bootenv, LOCAL, RenderedFile};
+pub use certificate::Certificate;
 pub use content::Content;
 pub use machine::Machine;
 pub use medium::{BootFiles, Medium};
 pub use param::Param;
 pub use profile::Profile;
+pub use provider::Provider;
 pub use reference::Reference;
 pub use reservation::Reservation;
-pub use secrets::{HIDDEN, Params, ParamsMut};
-pub use settings::{ArtifactSettings, Settings};
+pub use role::Role;
+pub use secrets::{HIDDEN, Params, ParamsMut, SecretField};
+pub use settings::{ArtifactSettings, JournalSettings, Settings, Syslog};
 pub use subnet::{ConflictDetection, Match, Subnet, SubnetMode};
 pub use template::Template;
-pub use user::User;
+pub use user::{Identity, User};
+pub use webhook::Webhook;
 
 use std::fmt;
 use std::str::FromStr;
@@ -86,6 +95,11 @@ pub trait Kind: Clone + Default + PartialEq + Serialize + DeserializeOwned + Jso
         None
     }
 
+    /// Its secret, if it has one outside of params.
+    fn secret(&mut self) -> Option<SecretField<'_>> {
+        None
+    }
+
     /// Its encrypted values, by name.
     fn sealed(&self) -> Vec<(&str, &Sealed)> {
         let all = self.params().into_iter().flat_map(|params| params.sealed);
@@ -94,6 +108,12 @@ pub trait Kind: Clone + Default + PartialEq + Serialize + DeserializeOwned + Jso
 
     /// Its encrypted values, to encrypt them with a new key.
     fn sealed_mut(&mut self) -> Vec<(String, &mut Sealed)> {
+        if self.params().is_none() {
+            let secret = self
+                .secret()
+                .and_then(|it| Some((it.name.to_owned(), it.sealed.as_mut()?)));
+            return Vec::from_iter(secret);
+        }
         let all = self
             .params_mut()
             .into_iter()
@@ -264,6 +284,13 @@ macro_rules! kinds {
                 }
             }
 
+            /// Its secret, if it has one outside of params.
+            pub fn secret(&mut self) -> Option<SecretField<'_>> {
+                match self {
+                    $(Self::$kind(object) => object.secret(),)*
+                }
+            }
+
             /// Its fields, as they are stored.
             pub fn fields(&self) -> Map<String, Value> {
                 let fields = match self {
@@ -311,6 +338,7 @@ macro_rules! kinds {
 
 // A kind stands after those that it names. Large structs are boxed.
 kinds! {
+    Role(Role),
     Settings(Settings),
     Content(Box<Content>),
     Param(Param),
@@ -323,6 +351,9 @@ kinds! {
     Subnet(Box<Subnet>),
     Reservation(Reservation),
     User(User),
+    Provider(Box<Provider>),
+    Webhook(Webhook),
+    Certificate(Certificate),
 }
 
 impl ObjectKind {

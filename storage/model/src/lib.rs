@@ -4,8 +4,10 @@
 //! Nothing here uses disks, sockets, clocks or randomness. Time and random values come with the
 //! [`command::Command`]. So every rule can be tested within seconds. Start reading at [`State::apply`].
 
+pub mod access;
 pub mod command;
 pub mod event;
+pub mod journal;
 mod kinds;
 mod records;
 mod rules;
@@ -18,16 +20,17 @@ pub use command::{
 };
 pub use event::Change;
 pub use kinds::{
-    Artifact, ArtifactSettings, BootFiles, Bootenv, ConflictDetection, Content, HIDDEN, Kind,
-    LOCAL, Listed, Machine, Match, Medium, Object, ObjectKind, Param, Params, ParamsMut, Profile,
-    Reference, RenderedFile, Reservation, Settings, Subnet, SubnetMode, Template, UnknownKind,
-    User, schema_of,
+    Artifact, ArtifactSettings, BootFiles, Bootenv, Certificate, ConflictDetection, Content,
+    HIDDEN, Identity, JournalSettings, Kind, LOCAL, Listed, Machine, Match, Medium, Object,
+    ObjectKind, Param, Params, ParamsMut, Profile, Provider, Reference, RenderedFile, Reservation,
+    Role, SecretField, Settings, Subnet, SubnetMode, Syslog, Template, UnknownKind, User, Webhook,
+    schema_of,
 };
 pub use records::{
     Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt, BootReport, BootStep,
     ClientKey, Ended, FACTS_MAX, Fact, Identifier, Install, InstallPhase, JoinToken, Lease,
-    LeaseRule, LeaseState, Lock, Member, Record, Sealed, SealedKey, Seen, Served, SetName, Status,
-    Step, Timeline, Token, Trouble, UnderWay, Verdict,
+    LeaseRule, LeaseState, Lock, Member, ProviderKeys, Record, Sealed, SealedKey, Seen, Served,
+    Session, SetName, Status, Step, Timeline, Token, Trouble, UnderWay, Verdict,
 };
 pub use state::State;
 pub use values::{

@@ -18,7 +18,7 @@ pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
 pub use member::{Identifier, JoinToken, Member};
 pub use sealed::{Sealed, SealedKey};
 pub use timeline::{BootStep, FACTS_MAX, Fact, Seen, Step, Timeline, UnderWay};
-pub use token::Token;
+pub use token::{ProviderKeys, Session, Token};
 
 use serde::{Deserialize, Serialize};
 

@@ -16,7 +16,7 @@ mod needs;
 pub use needs::needs;
 
 /// The newest schema that this binary supports.
-pub const CURRENT: u16 = 3;
+pub const CURRENT: u16 = 4;
 
 /// The oldest schema that this binary supports. Clusters with an older one have to be upgraded in several steps.
 pub const OLDEST: u16 = 1;
@@ -35,8 +35,13 @@ pub const HISTORY: &[(u16, &str, &str)] = &[
     (
         3,
         "2026-12-19",
-        "not released yet; the cluster remembers which fields each set applied to an object; a machine \
+        "the cluster remembers which fields each set applied to an object; a machine \
          cannot be deleted while an address is reserved for it; steps of boots are events",
+    ),
+    (
+        4,
+        "2026-12-25",
+        "not released yet; roles, named tokens, providers, certificates, webhooks and the journal",
     ),
 ];
 

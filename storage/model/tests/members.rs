@@ -183,6 +183,7 @@ fn a_lost_cluster_goes_on_as_a_new_one_with_its_objects_and_without_its_tokens()
                 hash,
                 user: "admin".into(),
                 expires_at,
+                ..Token::default()
             })
         } else {
             Command::AddJoinToken(JoinToken { hash, expires_at })

@@ -34,6 +34,7 @@ impl Log {
         let proposals = commands.into_iter().map(|(if_match, command)| Proposal {
             request: RequestId(Uuid::nil()),
             actor: Actor("tester".into()),
+            origin: None,
             if_match,
             remember: None,
             command,
@@ -562,6 +563,7 @@ fn tokens_end_with_their_user() {
         hash: Sha256([7; 32]),
         user: "eve".into(),
         expires_at: Timestamp(u64::MAX),
+        ..Token::default()
     };
     let add = Command::AddToken(token.clone());
     assert_eq!(code(log.propose(None, add.clone()).result), "not_found");

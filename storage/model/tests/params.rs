@@ -30,6 +30,7 @@ impl Log {
             proposals: vec![Proposal {
                 request: RequestId(Uuid::nil()),
                 actor: Actor("tester".into()),
+                origin: None,
                 if_match: None,
                 remember: None,
                 command,

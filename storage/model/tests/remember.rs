@@ -57,6 +57,7 @@ fn put(number: u128, remember: Option<Remember>, contents: &str) -> Proposal {
     Proposal {
         request: RequestId(Uuid::from_u128(number)),
         actor: Actor("tester".into()),
+        origin: None,
         if_match: None,
         remember,
         command: Command::Put {

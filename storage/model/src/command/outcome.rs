@@ -156,6 +156,9 @@ pub enum Rejection {
     /// The join token is unknown, expired or revoked.
     #[error("the join token is not valid; make a new one with `muster cluster join-token`")]
     TokenRefused,
+    /// The user or the token was taken back while the write was on its way.
+    #[error("the user or the token is no longer valid")]
+    Revoked,
 }
 
 impl Rejection {
@@ -172,6 +175,7 @@ impl Rejection {
             Self::AddressTaken { .. } => "address_taken",
             Self::NotForClient { .. } => "not_for_client",
             Self::TokenRefused => "token_refused",
+            Self::Revoked => "unauthorized",
             Self::Forgotten => "forgotten",
             Self::KeyReused => "key_reused",
             Self::KeysFull => "keys_full",

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use super::{Bootenv, ObjectKind};
+use super::{Bootenv, ObjectKind, Role};
 use crate::values::{Loaders, Platform};
 
 /// Another object, as an object names it.
@@ -48,6 +48,13 @@ impl<'a> Reference<'a> {
             is_needed,
             ..Self::needed(ObjectKind::Bootenv, name)
         })
+    }
+
+    /// Roles, unless they are built in.
+    pub fn to_roles(names: impl Iterator<Item = &'a String>) -> impl Iterator<Item = Self> {
+        names
+            .filter(|name| !Role::is_built_in(name))
+            .map(|name| Self::needed(ObjectKind::Role, name))
     }
 
     /// Loaders that are uploaded files.

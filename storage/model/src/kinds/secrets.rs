@@ -28,6 +28,19 @@ pub struct ParamsMut<'a> {
     pub sealed: &'a mut BTreeMap<String, Sealed>,
 }
 
+/// A field that is a secret. People write it in plain text, and the node encrypts it before it proposes the object.
+#[derive(Debug)]
+pub struct SecretField<'a> {
+    /// Its name. The encrypted value is stored in `NAME_sealed`.
+    pub name: &'static str,
+    /// The field that says for whom the secret is. If that one changes, the secret must be written again.
+    pub belongs_to: Option<&'static str>,
+    /// The value in plain text.
+    pub plain: &'a mut Option<String>,
+    /// The encrypted value.
+    pub sealed: &'a mut Option<Sealed>,
+}
+
 impl Object {
     /// Whether `other` is the same object, with some secrets encrypted by newer keys.
     pub fn is_but_resealed(&self, other: &Self) -> bool {
@@ -56,6 +69,11 @@ impl Object {
             }
             let sealed = std::mem::take(sealed).into_keys();
             plain.extend(sealed.map(|name| (name, HIDDEN.into())));
+        }
+        if let Some(SecretField { plain, sealed, .. }) = self.secret()
+            && (sealed.take().is_some() || plain.is_some())
+        {
+            *plain = Some(HIDDEN.to_owned());
         }
         self.hide();
         self

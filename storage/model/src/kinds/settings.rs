@@ -1,11 +1,21 @@
+mod journal;
+
+pub use journal::{JournalSettings, Syslog};
+
+use std::net::IpAddr;
+
+use ipnet::IpNet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::bootenv::HOLD;
-use super::{Kind, Reference};
+use super::{Kind, Reference, Role};
 use crate::command::Rejection;
 use crate::rules::{check_attempts, invalid};
 use crate::state::State;
+
+/// The most names of a site, and the most balancers. Each connection is compared with them.
+const HOSTS_MAX: usize = 100;
 
 /// Settings of the whole cluster. There is one object, named `cluster`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -58,6 +68,32 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [["https://portal.example.org"]]))]
     pub browser_origins: Vec<String>,
+    /// The roles of a user that is created with a password and without `roles`. None in a new cluster, `admin` in one
+    /// that was upgraded. If you leave this out, it stays as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [["viewer"]]))]
+    pub default_roles: Option<Vec<String>>,
+    /// The least number of characters in a new password: 8 in a new cluster, 1 in one that was upgraded. If you leave
+    /// this out, it stays as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [15]))]
+    pub password_min_length: Option<u32>,
+    /// DNS names or addresses by which clients reach the API of any node, for example through a balancer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["muster.example.org"]]))]
+    pub site_names: Vec<String>,
+    /// The addresses or networks of load balancers. Only they are believed when they name the address of a client.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["10.77.0.2", "10.78.0.0/28"]]))]
+    pub balancers: Vec<String>,
+    /// How long the audit record and the history of leases are kept.
+    #[serde(default, skip_serializing_if = "JournalSettings::is_default")]
+    #[schemars(extend("examples" = [{"audit_days": 730}]))]
+    pub journal: JournalSettings,
+    /// A syslog server that gets the audit record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [{"address": "logs.example.org:6514"}]))]
+    pub syslog: Option<Syslog>,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -87,6 +123,65 @@ impl Settings {
     /// Key of the one settings object.
     pub fn name() -> String {
         Self::NAME.to_owned()
+    }
+
+    /// The least length of a password, unless another one is set (NIST SP 800-63B).
+    pub const PASSWORD_MIN_LENGTH: u32 = 8;
+
+    /// Whether this is the address of a balancer.
+    pub fn is_balancer(&self, address: IpAddr) -> bool {
+        let mut networks = self.balancers.iter().filter_map(|it| network(it));
+        networks.any(|network| network.contains(&address.to_canonical()))
+    }
+
+    fn against_access(&self, state: &State) -> Vec<Rejection> {
+        let mut found = Role::against_names(
+            state,
+            "default_roles",
+            self.default_roles.as_deref().unwrap_or_default(),
+        );
+        if self
+            .password_min_length
+            .is_some_and(|it| !(1..=128).contains(&it))
+        {
+            found.push(invalid("password_min_length", "must be 1 to 128"));
+        }
+        for name in self.site_names.iter().filter(|it| !is_host(it)) {
+            let problem = format!(
+                "`{name}` is not a DNS name or an address; write it without scheme and port"
+            );
+            found.push(invalid("site_names", &problem));
+        }
+        for wrong in self
+            .balancers
+            .iter()
+            .filter(|it| network(it).is_none_or(|it| it.prefix_len() == 0))
+        {
+            found.push(invalid(
+                "balancers",
+                &format!("`{wrong}` is not the address or the network of a balancer"),
+            ));
+        }
+        for (field, list) in [
+            ("site_names", &self.site_names),
+            ("balancers", &self.balancers),
+        ] {
+            if list.len() > HOSTS_MAX {
+                found.push(invalid(
+                    field,
+                    &format!("can have at most {HOSTS_MAX} items"),
+                ));
+            }
+        }
+        for (name, _) in self
+            .journal
+            .limits()
+            .into_iter()
+            .filter(|(_, limit)| *limit == 0)
+        {
+            found.push(invalid(&format!("journal.{name}"), "must be at least 1"));
+        }
+        found
     }
 
     /// The built-in bootenv for unknown machines.
@@ -133,6 +228,12 @@ impl Default for Settings {
             finalize_after_secs: Self::finalize_after_secs(),
             artifacts: ArtifactSettings::default(),
             browser_origins: Vec::new(),
+            default_roles: None,
+            password_min_length: None,
+            site_names: Vec::new(),
+            balancers: Vec::new(),
+            journal: JournalSettings::default(),
+            syslog: None,
         }
     }
 }
@@ -176,10 +277,12 @@ impl Kind for Settings {
     }
 
     fn references(&self) -> impl Iterator<Item = Reference<'_>> {
-        Reference::to_bootenv(&self.unknown_bootenv, true).into_iter()
+        Reference::to_bootenv(&self.unknown_bootenv, true)
+            .into_iter()
+            .chain(Reference::to_roles(self.default_roles.iter().flatten()))
     }
 
-    fn against(&self, _: &State) -> Vec<Rejection> {
+    fn against(&self, state: &State) -> Vec<Rejection> {
         let at_least_1 =
             |field: &str, value: u32| (value == 0).then(|| invalid(field, "must be at least 1"));
         let is_other = self.name != Self::name();
@@ -195,7 +298,12 @@ impl Kind for Settings {
                 format!("`{origin}` is not an origin; write https://HOST or https://HOST:PORT");
             invalid("browser_origins", &problem)
         });
-        found.into_iter().flatten().chain(wrong).collect()
+        found
+            .into_iter()
+            .flatten()
+            .chain(wrong)
+            .chain(self.against_access(state))
+            .collect()
     }
 }
 
@@ -204,4 +312,20 @@ fn is_origin(text: &str) -> bool {
     let plain = |c: char| c.is_ascii_alphanumeric() || ".-_:[]".contains(c);
     let parts = text.trim_end_matches('/').split_once("://");
     matches!(parts, Some(("http" | "https", host)) if host.chars().all(plain))
+}
+
+fn network(text: &str) -> Option<IpNet> {
+    text.parse()
+        .ok()
+        .or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))
+}
+
+/// RFC 1123 §2.1.
+fn is_host(text: &str) -> bool {
+    let is_label = |it: &str| {
+        (1..=63).contains(&it.len())
+            && it.trim_matches('-') == it
+            && it.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
+    };
+    text.parse::<IpAddr>().is_ok() || text.len() <= 253 && text.split('.').all(is_label)
 }

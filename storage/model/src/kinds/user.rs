@@ -1,7 +1,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HIDDEN, Kind};
+use super::{HIDDEN, Kind, Reference, Role};
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
@@ -17,34 +17,103 @@ pub struct User {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["The deployment pipeline"]))]
     pub description: Option<String>,
-    /// The password. The cluster stores only an Argon2id hash of it (PHC string format), and no answer shows it.
+    /// The password. The cluster stores only an Argon2id hash of it (PHC string format), and no answer shows it. A user
+    /// without a password is a robot, which uses tokens only.
+    #[serde(default)]
     #[schemars(rename = "password", extend("writeOnly" = true))]
     #[schemars(extend("examples" = ["correct horse battery staple"]))]
     pub password_hash: String,
+    /// The names of its roles. No roles means no rights. If you leave this out, the user keeps its roles, and a new user
+    /// with a password gets the `default_roles` of the settings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [["operator"]]))]
+    pub roles: Option<Vec<String>>,
+    /// Whether the user is locked out. Setting this revokes its tokens.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [false]))]
+    pub disabled: bool,
+    /// Who the user is at a provider. Only signing on sets this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("readOnly" = true))]
+    #[schemars(extend("examples" = [{"issuer": "https://id.example.org/realms/main", "subject": "8f14e45f", "groups": ["ops"]}]))]
+    pub identity: Option<Identity>,
+}
+
+/// A person at a provider. Names and e-mail addresses do not count, because others can get them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Identity {
+    /// The URL of the provider.
+    #[schemars(extend("examples" = ["https://id.example.org/realms/main"]))]
+    pub issuer: String,
+    /// The provider's id of the person.
+    #[schemars(extend("examples" = ["8f14e45f"]))]
+    pub subject: String,
+    /// The person's groups at the last sign-on.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["ops"]]))]
+    pub groups: Vec<String>,
+}
+
+impl User {
+    /// Begins the names of people who sign on with a provider. No other user can have a `:` in its name.
+    pub const PERSON: &'static str = "sso:";
+
+    /// Whether it can sign on with a password.
+    pub fn has_password(&self) -> bool {
+        !self.password_hash.is_empty()
+    }
+
+    /// Whether it gets in by tokens only.
+    pub fn is_robot(&self) -> bool {
+        !self.has_password() && self.identity.is_none()
+    }
 }
 
 impl Kind for User {
     const ONE: &'static str = "user";
     const MANY: &'static str = "users";
     const SUMMARY: &'static str = "who may use the API";
-    const COLUMNS: &'static [&'static str] = &["name", "created_at", "updated_at"];
+    const COLUMNS: &'static [&'static str] = &["name", "roles", "created_at", "updated_at"];
 
     fn key(&self) -> String {
         self.name.clone()
     }
 
     fn hide(&mut self) {
-        HIDDEN.clone_into(&mut self.password_hash);
+        // Below schema 4 users have no roles, and an empty hash is hidden too.
+        if self.has_password() || self.roles.is_none() {
+            HIDDEN.clone_into(&mut self.password_hash);
+        }
     }
 
-    fn against(&self, _: &State) -> Vec<Rejection> {
-        let has_separator = self.name.contains(['/', ':']);
+    fn references(&self) -> impl Iterator<Item = Reference<'_>> {
+        Reference::to_roles(self.roles.iter().flatten())
+    }
+
+    fn against(&self, state: &State) -> Vec<Rejection> {
+        let is_person = state
+            .user(&self.name)
+            .is_some_and(|it| it.identity.is_some());
+        let password = (is_person && self.has_password()).then(|| {
+            invalid(
+                "password",
+                "a person who signs on with a provider cannot have a password",
+            )
+        });
+        let has_separator = !is_person && self.name.contains(['/', ':']);
         let separator =
             has_separator.then(|| invalid("name", "a user's name must not contain `/` or `:`"));
         check_name("name", &self.name)
             .err()
             .into_iter()
             .chain(separator)
+            .chain(password)
+            .chain(Role::against_names(
+                state,
+                "roles",
+                self.roles.as_deref().unwrap_or_default(),
+            ))
             .collect()
     }
 }

@@ -10,9 +10,10 @@ use super::CURRENT;
 /// that has fields, and then lists its members.
 ///
 /// Add the names of a schema here when it is released. `tests/names` prints them.
-const FROZEN: [(u16, &str); 2] = [
+const FROZEN: [(u16, &str); 3] = [
     (1, include_str!("names/1.txt")),
     (2, include_str!("names/2.txt")),
+    (3, include_str!("names/3.txt")),
 ];
 
 /// The name of a type, field or variant. `since` is the first schema that has it.

@@ -37,7 +37,11 @@ impl State {
             // shows that only if the order changed the bootenv.
             return Err(Rejection::Stale { current: now });
         }
-        let effect = self.put_object(context, object, PutMode::Apply)?;
+        let effect = self.put_object(
+            context,
+            &self.merged(object, &context.actor.0),
+            PutMode::Apply,
+        )?;
         if self
             .applied(kind, &key, &applied.set)
             .is_none_or(|known| **known != applied)

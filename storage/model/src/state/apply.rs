@@ -40,6 +40,7 @@ impl State {
                     // Not `at`: an earlier proposal in this entry may have corrected the time.
                     at: self.meta.time,
                     actor: &proposal.actor,
+                    origin: proposal.origin.as_deref(),
                 };
                 self.undo.clear();
                 self.changes.clear();
@@ -49,10 +50,15 @@ impl State {
                     Err(rejection) => Err(rejection),
                 };
                 let result = first
+                    .and_then(|()| self.check_author(context, &proposal.command))
                     .and_then(|()| self.check_revision(proposal.if_match, &proposal.command))
-                    .and_then(|()| self.execute(context, &proposal.command));
+                    .and_then(|()| self.execute(context, &proposal.command))
+                    .and_then(|effect| self.check_administrator_stays().map(|()| effect));
                 match &result {
-                    Ok(effect) => self.keep(context, proposal.remember, effect),
+                    Ok(effect) => {
+                        self.audit(context, &proposal.command);
+                        self.keep(context, proposal.remember, effect);
+                    }
                     Err(_) => self.roll_back(),
                 }
                 let changes = std::mem::take(&mut self.changes);
@@ -138,11 +144,23 @@ impl State {
                 }
                 Ok(Effect::Done)
             }
-            Command::AddToken(token) => self.add_token(token),
-            Command::RevokeTokens { user } => {
-                self.revoke_tokens(user);
-                Ok(Effect::Done)
+            Command::AddToken(token) => self.add_token(context, token),
+            Command::RevokeTokens { user } => Ok(self.revoke(|_, it| it.user == *user)),
+            Command::RevokeToken { hash } => {
+                Ok(self.revoke(|_, it| it.hash == *hash || it.parent == Some(*hash)))
             }
+            Command::TokensUsed(uses) => Ok(self.tokens_used(uses)),
+            Command::SignOn { identity, token } => self.sign_on(context, identity, token),
+            Command::EndSessions {
+                issuer,
+                subject,
+                session,
+            } => Ok(self.end_sessions(issuer, subject.as_deref(), session.as_deref())),
+            Command::SetProviderKeys(keys) => self.set_provider_keys(keys),
+            Command::Note(acts) => Ok(self.note_acts(context, acts)),
+            Command::SealJournal(file) => self.seal_journal(file),
+            Command::TrimJournal => Ok(self.trim_journal(context)),
+            Command::Delivered(delivery) => Ok(self.delivered(delivery)),
             Command::AddKey(key) => self.add_key(key),
             Command::DropKeys { below } => self.drop_keys(*below),
             Command::Alert(alert) => {

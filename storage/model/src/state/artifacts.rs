@@ -66,6 +66,7 @@ mod tests {
         let proposal = Proposal {
             request: RequestId(Uuid::nil()),
             actor: Actor("tester".into()),
+            origin: None,
             if_match: None,
             remember: None,
             command: Command::Put { object, mode },

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::table::{Context, State};
 use crate::command::{PutMode, Rejection};
-use crate::{Content, InstallPhase, Machine, Object, ObjectKind, Param, Template};
+use crate::{Content, InstallPhase, Machine, Object, ObjectKind, Param, Role, Template};
 
 /// How a refusal says that it lasts only until an install has ended.
 pub const INSTALL_RUNS: &str = "whose install is running";
@@ -45,8 +45,13 @@ impl State {
         )))
     }
 
-    /// Refuses to change or delete an object of content.
+    /// Refuses to change or delete an object of content, or a built-in role.
     pub(super) fn check_writable(&self, kind: ObjectKind, key: &str) -> Result<(), Rejection> {
+        if kind == ObjectKind::Role && Role::is_built_in(key) {
+            return Err(Rejection::Conflict(format!(
+                "role `{key}` is built in and read-only; create one with another name"
+            )));
+        }
         match self.content_with(kind, key) {
             Some(Content { name, .. }) => Err(Rejection::Conflict(format!(
                 "{kind} `{key}` belongs to content `{name}` and is read-only; use params or hooks, or make a copy \

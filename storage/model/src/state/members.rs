@@ -1,13 +1,14 @@
-//! Founds the cluster, adds and removes nodes, and stores tokens.
+//! Founds the cluster, adds and removes nodes, and forgets what has expired.
 
 use std::net::Ipv4Addr;
 
 use super::row::{Row, RowKey};
 use super::table::{ClusterIdentity, Context, Meta, State};
+use crate::access::ADMIN;
 use crate::command::{Effect, Founding, Refounding, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp, Token, User,
+    Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp, User,
 };
 
 impl State {
@@ -39,10 +40,14 @@ impl State {
         };
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
         self.write_member(context, member, Action::Created);
+        if self.has_roles() {
+            self.store_built_in_roles(context);
+        }
         for object in [
             Object::Settings(Settings::default()),
             Object::User(User {
-                name: "admin".into(),
+                name: ADMIN.into(),
+                roles: self.has_roles().then(|| vec![ADMIN.to_owned()]),
                 password_hash: founding.admin_password_hash.clone(),
                 ..User::default()
             }),
@@ -224,24 +229,6 @@ impl State {
         self.put(RowKey::Member(member.id), Some(Row::Member(record)));
         self.note_raisable(context.at);
         self.changed(context, action, Subject::Member(member));
-    }
-
-    pub(super) fn add_token(&mut self, token: &Token) -> Result<Effect, Rejection> {
-        if self.user(&token.user).is_none() {
-            return Err(Rejection::NotFound {
-                kind: "user".into(),
-                key: token.user.clone(),
-            });
-        }
-        self.put(RowKey::Token(token.hash), Some(Row::Token(token.clone())));
-        Ok(Effect::Done)
-    }
-
-    pub(super) fn revoke_tokens(&mut self, user: &str) {
-        let of_user = self.tokens.values().filter(|token| token.user == user);
-        for hash in of_user.map(|token| token.hash).collect::<Vec<_>>() {
-            self.put(RowKey::Token(hash), None);
-        }
     }
 
     /// The tokens and identifiers that have expired at the time `at`.

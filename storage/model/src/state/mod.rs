@@ -1,15 +1,18 @@
 //! The replicated state, and `State::apply`, the only function that changes it.
 
+mod accounts;
 mod applied;
 mod apply;
 mod arch;
 mod artifacts;
+mod audit;
 mod bind;
 mod boot;
 mod class;
 mod content;
 mod fixed;
 mod install;
+mod journal;
 mod keyring;
 mod labels;
 mod loaders;
@@ -27,11 +30,13 @@ mod sets;
 mod signed;
 mod table;
 mod timeline;
+mod tokens;
 mod upgrade;
 
 pub use boot::{BootClient, BootPlan, BootTarget};
 pub use content::INSTALL_RUNS;
 pub use fixed::{Fixed, addresses_in};
+pub use journal::TAIL_OCTETS_MAX;
 pub use media::no_medium;
 pub use offer::{Claim, Grant, Offer, PoolUsage};
 pub use params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};

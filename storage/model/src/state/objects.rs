@@ -85,7 +85,7 @@ impl State {
             }
             _ => {}
         }
-        let mut object = object.clone();
+        let mut object = self.completed(object, &context.actor.0);
         if let Object::Machine(machine) = &mut object {
             self.settle_uuid(context, machine)?;
         }
@@ -98,9 +98,16 @@ impl State {
             return Err(first);
         }
         self.check_sealed(&object)?;
+        if let Some(secret) = object
+            .secret()
+            .filter(|it| it.plain.is_some() || it.sealed.is_none())
+        {
+            return Err(invalid(secret.name, "is required"));
+        }
         let created = known.is_none();
+        let old = known.as_ref().map(|record| &record.object);
         // An object that is written again as it is does not change. So people can apply the same file many times.
-        if known.is_none_or(|record| record.object != object) {
+        if old != Some(&object) {
             if let Object::Machine(machine) = &object {
                 if mode != PutMode::Reseal {
                     self.check_unlocked(machine)?;
@@ -117,6 +124,7 @@ impl State {
                 self.unpack(context, &key, Some(content))?;
             }
             self.write_object(context, object);
+            self.follow_change(context, old, kind, &key)?;
         }
         Ok(Effect::Stored { kind, key, created })
     }
@@ -213,9 +221,7 @@ impl State {
         }
         self.put(RowKey::Object(kind, key.to_owned()), None);
         self.leave_all_sets(kind, key);
-        if let Object::User(user) = &record.object {
-            self.revoke_tokens(&user.name);
-        }
+        self.follow_change(context, Some(&record.object), kind, key)?;
         self.changed(
             context,
             Action::Deleted,

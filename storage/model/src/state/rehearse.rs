@@ -20,6 +20,7 @@ impl State {
         copy.meta.clone_from(&self.meta);
         copy.members.clone_from(&self.members);
         copy.objects.clone_from(&self.objects);
+        copy.tokens.clone_from(&self.tokens);
         copy.applied.clone_from(&self.applied);
         copy.installs.clone_from(&self.installs);
         copy.locks.clone_from(&self.locks);

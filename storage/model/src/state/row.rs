@@ -12,10 +12,11 @@ use super::remember::Remembered;
 use super::table::{ClusterIdentity, Meta};
 use crate::command::RequestId;
 use crate::event::Change;
+use crate::journal::{Delivery, JournalFile, Receiver, Stream, TailEntry};
 use crate::schema::{self, Corrupt};
 use crate::{
     Applied, BootReport, Identifier, Install, JoinToken, Lease, Lock, Member, NodeId, Object,
-    ObjectKind, Record, Revision, Sha256, Timeline, Token,
+    ObjectKind, ProviderKeys, Record, Revision, Sha256, Timeline, Token,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.
@@ -51,6 +52,14 @@ pub enum RowKey {
     Timeline(Uuid),
     /// The fields that the last apply wrote into an object, by its kind, key and set. Since schema 3.
     Applied(ObjectKind, String),
+    /// An entry in the tail of the journal, by its number. Since schema 4, like all that follow.
+    Tail(Stream, u64),
+    /// A sealed file of the journal, by the number of its first entry.
+    JournalFile(Stream, u64),
+    /// How far a receiver of the journal has come.
+    Delivery(Receiver),
+    /// The keys of a provider, by its issuer.
+    ProviderKeys(String),
 }
 
 /// The value of a row.
@@ -87,6 +96,14 @@ pub enum Row {
     Timeline(Arc<Timeline>),
     /// See [`RowKey::Applied`].
     Applied(Arc<Applied>),
+    /// See [`RowKey::Tail`].
+    Tail(Arc<TailEntry>),
+    /// See [`RowKey::JournalFile`].
+    JournalFile(JournalFile),
+    /// See [`RowKey::Delivery`].
+    Delivery(Delivery),
+    /// See [`RowKey::ProviderKeys`].
+    ProviderKeys(ProviderKeys),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -102,6 +119,9 @@ impl RowKey {
     /// The stored form of the key.
     pub fn encode(&self) -> Vec<u8> {
         let table = |octet: u8, rest: &[u8]| [&[octet], rest].concat();
+        let numbered = |stream: &Stream, number: &u64| {
+            [stream.word().as_bytes(), &number.to_be_bytes()].concat()
+        };
         match self {
             Self::Meta => table(0, &[]),
             Self::Cluster => table(1, &[]),
@@ -121,6 +141,11 @@ impl RowKey {
             Self::Lock(machine) => table(12, machine.as_bytes()),
             Self::Timeline(machine) => table(13, machine.as_bytes()),
             Self::Applied(kind, key) => table(14, format!("{kind}\0{key}").as_bytes()),
+            Self::Tail(stream, number) => table(15, &numbered(stream, number)),
+            Self::JournalFile(stream, first) => table(16, &numbered(stream, first)),
+            Self::Delivery(Receiver::Syslog) => table(17, &[]),
+            Self::Delivery(Receiver::Webhook(name)) => table(17, name.as_bytes()),
+            Self::ProviderKeys(issuer) => table(18, issuer.as_bytes()),
         }
     }
 }
@@ -143,6 +168,10 @@ impl Row {
             Self::Install(install) => RowKey::Install(install.machine),
             Self::Lock(lock) => RowKey::Lock(lock.machine),
             Self::Timeline(timeline) => RowKey::Timeline(timeline.machine),
+            Self::Tail(entry) => RowKey::Tail(entry.stream, entry.number),
+            Self::JournalFile(file) => RowKey::JournalFile(file.stream, file.first),
+            Self::Delivery(delivery) => RowKey::Delivery(delivery.receiver.clone()),
+            Self::ProviderKeys(keys) => RowKey::ProviderKeys(keys.issuer.clone()),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

@@ -8,16 +8,18 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use uuid::Uuid;
 
+use super::journal::Journal;
 use super::pool::{Pools, Reservations};
 use super::remember::Memory;
 use super::row::{Digest, Row, RowKey, RowWrite};
 use crate::command::{Actor, RequestId};
 use crate::event::{Action, Change, Subject};
+use crate::journal::Origin;
 use crate::schema::{self, Corrupt};
 use crate::{
     Applied, BootReport, ClientKey, Identifier, Install, JoinToken, Lease, Lock, Mac, Member,
-    NodeId, Object, ObjectKind, Octets, Record, Revision, SealedKey, Sha256, Timeline, Timestamp,
-    Token,
+    NodeId, Object, ObjectKind, Octets, ProviderKeys, Record, Revision, SealedKey, Sha256,
+    Timeline, Timestamp, Token,
 };
 
 /// The most events that are kept. Clients that ask for older ones get HTTP 410.
@@ -46,6 +48,8 @@ pub struct State {
     pub(super) events: VecDeque<Event>,
     events_octets: usize,
     pub(super) remembered: Memory,
+    pub(super) journal: Journal,
+    pub(super) provider_keys: BTreeMap<String, ProviderKeys>,
     // The fields from here on are computed from the rows by `index`.
     pub(crate) machines_by_mac: BTreeMap<Mac, String>,
     pub(crate) machines_by_uuid: BTreeMap<Uuid, String>,
@@ -146,6 +150,7 @@ pub(super) struct Context<'a> {
     pub revision: Revision,
     pub at: Timestamp,
     pub actor: &'a Actor,
+    pub origin: Option<&'a Origin>,
 }
 
 impl State {
@@ -223,6 +228,8 @@ impl State {
                     .map(Row::Applied),
             )
             .chain(self.remembered.rows())
+            .chain(self.journal.rows())
+            .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
             .map(|row| (row.key(0), row));
         rows.extend(others);
         rows.extend(self.events.iter().map(|event| {
@@ -454,6 +461,16 @@ impl State {
                     _ => None,
                 };
                 self.index_timeline(*machine, new).map(Row::Timeline)
+            }
+            (RowKey::Tail(..) | RowKey::JournalFile(..) | RowKey::Delivery(_), row) => {
+                self.journal.index(key, row)
+            }
+            (RowKey::ProviderKeys(issuer), Some(Row::ProviderKeys(keys))) => self
+                .provider_keys
+                .insert(issuer.clone(), keys)
+                .map(Row::ProviderKeys),
+            (RowKey::ProviderKeys(issuer), _) => {
+                self.provider_keys.remove(issuer).map(Row::ProviderKeys)
             }
             (RowKey::Applied(kind, key), row) => {
                 let table = self.applied.entry(*kind).or_default();

@@ -83,12 +83,16 @@ impl State {
                 found: to,
             });
         }
+        let had_roles = self.has_roles();
         let meta = Meta {
             schema: to,
             ..self.meta.clone()
         };
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
         self.note_raisable(context.at);
+        if self.has_roles() && !had_roles {
+            self.introduce_roles(context);
+        }
         self.changed(context, Action::Updated, Subject::Schema(to));
         Ok(Effect::Done)
     }

@@ -79,6 +79,7 @@ impl World {
         let proposals = commands.into_iter().map(|command| Proposal {
             request: RequestId(Uuid::nil()),
             actor: Actor("tester".into()),
+            origin: None,
             if_match: None,
             remember: None,
             command,

@@ -6,6 +6,7 @@
 mod used;
 mod walk;
 
+use muster_model::journal::JournalEntry;
 use muster_model::state::Row;
 use muster_model::{Command, Entry, schema};
 use serde::Serialize;
@@ -14,15 +15,17 @@ use used::{Used, used_in};
 use walk::{Names, names_in};
 
 /// As in `src/schema/names`: a type or a variant, and what is in it.
-const RELEASED: [&str; 2] = [
+const RELEASED: [&str; 3] = [
     include_str!("../../src/schema/names/1.txt"),
     include_str!("../../src/schema/names/2.txt"),
+    include_str!("../../src/schema/names/3.txt"),
 ];
 
 /// Everything that an entry or a row can hold.
 fn stored() -> Names {
     let mut names = names_in::<Entry>();
     names.extend(names_in::<Row>());
+    names.extend(names_in::<JournalEntry>());
     names
 }
 
@@ -50,19 +53,21 @@ fn names_that_a_released_version_wrote_are_read() {
     }
 }
 
-/// The names in a command or row that is new, if it is read as it was stored.
-fn kept<T: DeserializeOwned + Serialize + PartialEq>(sample: &str) -> Option<Used> {
+/// The names in a command or row of this schema, if it is read as it was stored.
+fn kept<T: DeserializeOwned + Serialize + PartialEq>(sample: &str, schema: u16) -> Option<Used> {
     let value: T = serde_json::from_str(sample).ok()?;
     let stored = rmp_serde::to_vec_named(&value).expect("encode");
     let read: T = rmp_serde::from_slice(&stored).expect("decode");
-    let is_new = schema::needs(&value) == schema::CURRENT;
-    (read == value && is_new).then(|| used_in(&value))
+    (read == value && schema::needs(&value) == schema).then(|| used_in(&value))
 }
 
 #[test]
 fn what_is_new_has_a_sample() {
     let samples = include_str!("new.jsonl").lines().flat_map(|sample| {
-        let used = kept::<Command>(sample).or_else(|| kept::<Row>(sample));
+        let used = kept::<Command>(sample, schema::CURRENT)
+            .or_else(|| kept::<Row>(sample, schema::CURRENT))
+            .or_else(|| kept::<Entry>(sample, schema::CURRENT))
+            .or_else(|| kept::<JournalEntry>(sample, schema::CURRENT));
         used.unwrap_or_else(|| panic!("no command or row that is new: {sample}"))
     });
     let samples: Used = samples.collect();
@@ -74,5 +79,17 @@ fn what_is_new_has_a_sample() {
                  storage/model/tests/names/new.jsonl"
             );
         }
+    }
+}
+
+#[test]
+fn what_schema_3_wrote_needs_no_newer_one() {
+    for sample in include_str!("3.jsonl").lines() {
+        assert!(
+            kept::<Command>(sample, 3)
+                .or_else(|| kept::<Row>(sample, 3))
+                .is_some(),
+            "{sample}"
+        );
     }
 }

@@ -31,6 +31,7 @@ fn entries(cases: Vec<Case>) -> Vec<Entry> {
             proposals: vec![Proposal {
                 request: RequestId(Uuid::from_u128(number)),
                 actor: Actor("admin".into()),
+                origin: None,
                 if_match: case.if_match.map(Revision),
                 remember: None,
                 command: command.unwrap_or_else(|why| panic!("{told}: {why}")),

@@ -57,6 +57,7 @@ pub fn entry(at: Timestamp, command: Command) -> Entry {
         proposals: vec![Proposal {
             request: RequestId(Uuid::nil()),
             actor: Actor("test".into()),
+            origin: None,
             if_match: None,
             remember: None,
             command,

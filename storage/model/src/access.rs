@@ -1,0 +1,20 @@
+//! Who may do what. [`Rights::may`] is the one function that decides it. Rules only allow, so their order never matters.
+//!
+//! [`Rights::check`] asks it for each part of a write.
+
+mod dependents;
+mod rights;
+mod rule;
+mod target;
+mod writes;
+
+pub use rights::Rights;
+pub use rule::{Rule, Verb};
+pub use target::{Labels, Part, Scope, Target};
+pub use writes::Denied;
+
+/// The first user of a cluster, and the role that may do everything. Root is this user on the socket of a node.
+pub const ADMIN: &str = "admin";
+
+/// The first schema with roles and the journal.
+pub const SCHEMA: u16 = 4;

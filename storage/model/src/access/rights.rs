@@ -1,0 +1,183 @@
+//! The rights of a user or a token at one moment.
+
+use std::sync::{Arc, LazyLock};
+
+use super::rule::{Rule, Verb};
+use super::target::{Scope, Target};
+use super::{ADMIN, SCHEMA};
+use crate::{Listed as _, Object, ObjectKind, Provider, Record, Role, State, Token, User};
+
+/// What users other than `admin` may do until an upgrade is finalized.
+static BEFORE_ROLES: LazyLock<[Rule; 2]> = LazyLock::new(|| {
+    let site = "settings content params profiles templates artifacts media bootenvs machines subnets reservations leases";
+    [
+        Rule::new(&[Verb::Admin], site),
+        Rule::new(&[Verb::Read], "*"),
+    ]
+});
+
+static EVERYTHING: LazyLock<[Rule; 1]> = LazyLock::new(|| [Rule::new(&[Verb::Admin], "*")]);
+
+/// The rules of some roles.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Rules {
+    fixed: &'static [Rule],
+    roles: Vec<Arc<Record<Object>>>,
+}
+
+impl Rules {
+    fn fixed(fixed: &'static [Rule]) -> Self {
+        Self {
+            fixed,
+            roles: Vec::new(),
+        }
+    }
+
+    fn of_roles<'a>(state: &State, names: impl IntoIterator<Item = &'a String>) -> Self {
+        let mut rules = Self::default();
+        for name in names {
+            if name == ADMIN {
+                return Self::fixed(&*EVERYTHING);
+            }
+            rules
+                .roles
+                .extend(state.object(ObjectKind::Role, name).cloned());
+        }
+        rules
+    }
+
+    fn iter(&self) -> impl Iterator<Item = &Rule> {
+        let roles = self
+            .roles
+            .iter()
+            .filter_map(|record| Role::of(&record.object));
+        self.fixed.iter().chain(roles.flat_map(|role| &role.rules))
+    }
+
+    /// Whether a selector names this label, in a rule that allows more than the rules without a selector.
+    fn depends_on(&self, label: &str) -> bool {
+        let anyway = |verb, target: &Target<'_>| {
+            self.iter()
+                .any(|it| it.selector.is_none() && it.allows(verb, target))
+        };
+        self.iter().any(|rule| {
+            rule.selector
+                .as_ref()
+                .is_some_and(|it| it.contains_key(label))
+                && !rule.is_within(anyway)
+        })
+    }
+}
+
+/// What somebody may do. Get it anew for each request, because roles change.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Rights {
+    user: String,
+    of_user: Rules,
+    /// Set if the request has a token with roles of its own.
+    of_token: Option<Rules>,
+}
+
+impl Rights {
+    /// Decides whether the verb may be done to the target: a rule of the user must allow it, and one of the token too.
+    pub fn may(&self, verb: Verb, target: &Target<'_>) -> bool {
+        self.sets()
+            .all(|rules| rules.iter().any(|rule| rule.allows(verb, target)))
+    }
+
+    /// The rights of root on the socket of a node. They do not depend on the state.
+    pub fn of_root() -> Self {
+        Self {
+            user: ADMIN.to_owned(),
+            of_user: Rules::fixed(&*EVERYTHING),
+            of_token: None,
+        }
+    }
+
+    /// The rights of a user. None if the user does not exist or is disabled.
+    pub fn of_user(state: &State, name: &str) -> Option<Self> {
+        let user = state.user(name).filter(|user| !user.disabled)?;
+        let of_user = match (state.has_roles(), name) {
+            (true, _) => Rules::of_roles(state, state.roles_of(user)),
+            (false, ADMIN) => Rules::fixed(&*EVERYTHING),
+            (false, _) => Rules::fixed(&*BEFORE_ROLES),
+        };
+        Some(Self {
+            user: name.to_owned(),
+            of_user,
+            of_token: None,
+        })
+    }
+
+    /// The rights of a token. None if its user does not exist or is disabled.
+    pub fn of_token(state: &State, token: &Token) -> Option<Self> {
+        let of_token = token
+            .roles
+            .as_ref()
+            .map(|roles| Rules::of_roles(state, roles));
+        Some(Self {
+            of_token,
+            ..Self::of_user(state, &token.user)?
+        })
+    }
+
+    /// The name of the user.
+    pub fn user(&self) -> &str {
+        &self.user
+    }
+
+    /// Whether the thing is there for the user: at least one of its fields may be read.
+    pub fn sees(&self, target: &Target<'_>) -> bool {
+        self.may(Verb::Read, &target.any_field())
+    }
+
+    /// Whether everything is allowed.
+    pub fn is_administrator(&self) -> bool {
+        Scope::all().all(|scope| self.may(Verb::Admin, &Target::all(scope)))
+    }
+
+    /// Whether these are the rights of a token with roles of its own.
+    pub fn is_narrowed(&self) -> bool {
+        self.of_token.is_some()
+    }
+
+    /// Whether everything is allowed that the role allows.
+    pub fn covers(&self, role: &Role) -> bool {
+        role.rules
+            .iter()
+            .all(|rule| rule.is_within(|verb, target| self.may(verb, target)))
+    }
+
+    /// Whether a change of this label can change these rights.
+    pub(super) fn depends_on(&self, label: &str) -> bool {
+        self.sets().any(|rules| rules.depends_on(label))
+    }
+
+    fn sets(&self) -> impl Iterator<Item = &Rules> {
+        std::iter::once(&self.of_user).chain(&self.of_token)
+    }
+}
+
+impl State {
+    /// Whether the schema of the cluster has roles and the journal.
+    pub fn has_roles(&self) -> bool {
+        self.schema() >= SCHEMA
+    }
+
+    /// The names of a user's roles: its own, and those that its provider gives to its groups. A name may come twice.
+    pub fn roles_of<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a String> {
+        let by_groups = user.identity.iter().flat_map(|identity| {
+            let providers = self
+                .all::<Provider>()
+                .filter(|it| it.issuer == identity.issuer);
+            providers.flat_map(|provider| {
+                identity
+                    .groups
+                    .iter()
+                    .filter_map(|it| provider.groups.get(it))
+                    .flatten()
+            })
+        });
+        user.roles.iter().flatten().chain(by_groups)
+    }
+}

@@ -1,0 +1,267 @@
+//! One rule of a role: what it allows, and when it is well formed. A word that Muster does not know is refused, so that
+//! a typing error never allows more than was meant.
+
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::target::{Labels, Part, Scope, Target};
+use crate::Rejection;
+use crate::rules::{against_labels, invalid};
+
+/// What somebody does.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum Verb {
+    /// See it. Every other verb includes this one.
+    Read,
+    /// Name it in another object or in an install.
+    Use,
+    /// Create or change it. Includes `use`.
+    Write,
+    /// Delete it.
+    Delete,
+    /// Order or cancel its install. Includes `use`.
+    Install,
+    /// Render templates for it, with secrets hidden.
+    Render,
+    /// Read its secrets.
+    Secrets,
+    /// Everything, also orders to nodes, and the tokens of other users.
+    Admin,
+}
+
+impl Verb {
+    /// Every verb.
+    pub const ALL: [Self; 8] = [
+        Self::Read,
+        Self::Use,
+        Self::Write,
+        Self::Delete,
+        Self::Install,
+        Self::Render,
+        Self::Secrets,
+        Self::Admin,
+    ];
+
+    /// Its word in rules.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Use => "use",
+            Self::Write => "write",
+            Self::Delete => "delete",
+            Self::Install => "install",
+            Self::Render => "render",
+            Self::Secrets => "secrets",
+            Self::Admin => "admin",
+        }
+    }
+
+    fn includes(self, other: Self) -> bool {
+        self == other
+            || matches!(
+                (self, other),
+                (Self::Admin, _) | (_, Self::Read) | (Self::Write | Self::Install, Self::Use)
+            )
+    }
+}
+
+impl fmt::Display for Verb {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.word())
+    }
+}
+
+/// Allows verbs on kinds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Rule {
+    /// What is allowed.
+    #[schemars(extend("examples" = [["read", "write"]]))]
+    pub verbs: Vec<Verb>,
+    /// Kinds of objects, or `leases`, `cluster`, `metrics`, `audit` and `backups`. `*` stands for all.
+    #[schemars(extend("examples" = [["machines"]]))]
+    pub kinds: Vec<String>,
+    /// Only machines that have all of these labels with exactly these values, and their leases and reservations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [{"rack": "r1"}]))]
+    pub selector: Option<Labels>,
+    /// Only objects with one of these names. A `*` at the end stands for any text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [["web-*"]]))]
+    pub names: Option<Vec<String>>,
+    /// Only these fields, to read or to write. A `*` at the end stands for any text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [["labels.*", "params.motd"]]))]
+    pub fields: Option<Vec<String>>,
+}
+
+impl Rule {
+    /// Allows these verbs on everything of these kinds, which are separated by spaces.
+    pub(crate) fn new(verbs: &[Verb], kinds: &str) -> Self {
+        Self {
+            verbs: verbs.to_vec(),
+            kinds: kinds.split(' ').map(str::to_owned).collect(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn allows(&self, verb: Verb, target: &Target<'_>) -> bool {
+        self.verbs.iter().any(|own| own.includes(verb))
+            && self.is_about(target.scope)
+            && (target.key == Part::Any || self.selects(target.labels))
+            && admits(self.names.as_deref(), &target.key, matches)
+            && admits(self.fields.as_deref(), &target.field, has_field)
+    }
+
+    fn is_about(&self, scope: Scope) -> bool {
+        self.kinds
+            .iter()
+            .any(|word| word == "*" || scope.is_called(word))
+    }
+
+    fn selects(&self, labels: Option<&Labels>) -> bool {
+        let mut wanted = self.selector.iter().flatten();
+        wanted.all(|(name, value)| labels.and_then(|labels| labels.get(name)) == Some(value))
+    }
+
+    /// Whether `may` holds for all that this rule allows. A pattern is asked for as if it were a name, which only a
+    /// pattern matches that is at least as wide.
+    pub(super) fn is_within(&self, may: impl Fn(Verb, &Target<'_>) -> bool) -> bool {
+        let (keys, fields) = (parts(self.names.as_deref()), parts(self.fields.as_deref()));
+        let labels = self.selector.as_ref();
+        Scope::all()
+            .filter(|scope| self.is_about(*scope))
+            .all(|scope| {
+                keys.iter().all(|key| {
+                    fields.iter().all(|field| {
+                        let target = Target {
+                            scope,
+                            key: key.clone(),
+                            labels,
+                            field: field.clone(),
+                        };
+                        self.verbs.iter().all(|verb| may(*verb, &target))
+                    })
+                })
+            })
+    }
+
+    /// The reasons not to write this rule. `at` is its place in the role.
+    pub(crate) fn against(&self, at: &str) -> Vec<Rejection> {
+        let mut found = Vec::new();
+        let mut refuse =
+            |field: &str, problem: &str| found.push(invalid(&format!("{at}.{field}"), problem));
+        let lengths = [
+            ("verbs", Some(self.verbs.len())),
+            ("kinds", Some(self.kinds.len())),
+            ("selector", self.selector.as_ref().map(Labels::len)),
+            ("names", self.names.as_ref().map(Vec::len)),
+            ("fields", self.fields.as_ref().map(Vec::len)),
+        ];
+        for (field, length) in lengths {
+            if length.is_some_and(|length| !(1..=ITEMS_MAX).contains(&length)) {
+                refuse(field, &format!("must have 1 to {ITEMS_MAX} items"));
+            }
+        }
+        for word in self
+            .kinds
+            .iter()
+            .filter(|word| *word != "*" && Scope::named(word).is_none())
+        {
+            refuse(
+                "kinds",
+                &format!(
+                    "`{word}` is not a kind; `muster explain roles.rules.kinds` says which exist"
+                ),
+            );
+        }
+        let lacking = |has: fn(Scope) -> bool| {
+            Scope::all().find(|scope| self.is_about(*scope) && !has(*scope))
+        };
+        if let Some(selector) = &self.selector {
+            if let Some(scope) = lacking(Scope::has_labels) {
+                refuse(
+                    "selector",
+                    &format!(
+                        "`{scope}` has no labels; give it a rule of its own, without a selector"
+                    ),
+                );
+            }
+            for wrong in against_labels(selector) {
+                refuse("selector", &wrong.to_string());
+            }
+        }
+        for (field, patterns) in [("names", &self.names), ("fields", &self.fields)] {
+            let Some(patterns) = patterns else { continue };
+            if let Some(scope) = lacking(|scope| matches!(scope, Scope::Objects(_))) {
+                refuse(
+                    field,
+                    &format!("`{scope}` cannot be narrowed by {field}; give it a rule of its own"),
+                );
+            }
+            for pattern in patterns.iter().filter(|it| !is_pattern(it)) {
+                refuse(
+                    field,
+                    &format!("`{pattern}` is not valid; write one name, with `*` only at its end"),
+                );
+            }
+        }
+        let whole = self
+            .verbs
+            .iter()
+            .find(|verb| !matches!(verb, Verb::Read | Verb::Write));
+        if let Some(verb) = whole.filter(|_| self.fields.is_some()) {
+            refuse(
+                "fields",
+                &format!(
+                    "`{verb}` is about whole objects; give it a rule of its own, without fields"
+                ),
+            );
+        }
+        found
+    }
+}
+
+/// The most items in one list of a rule. Each decision goes through them.
+const ITEMS_MAX: usize = 256;
+
+fn is_pattern(text: &str) -> bool {
+    !text.is_empty()
+        && !text
+            .strip_suffix('*')
+            .unwrap_or(text)
+            .contains(['*', ',', ' '])
+}
+
+fn parts(patterns: Option<&[String]>) -> Vec<Part<'_>> {
+    patterns.map_or(vec![Part::All], |all| {
+        all.iter().map(|it| Part::One(it.into())).collect()
+    })
+}
+
+fn admits(patterns: Option<&[String]>, part: &Part<'_>, fits: fn(&str, &str) -> bool) -> bool {
+    patterns.is_none_or(|patterns| {
+        patterns.iter().any(|pattern| match part {
+            Part::All => pattern == "*",
+            Part::Any => true,
+            Part::One(name) => fits(pattern, name),
+        })
+    })
+}
+
+fn matches(pattern: &str, name: &str) -> bool {
+    pattern
+        .strip_suffix('*')
+        .map_or(pattern == name, |start| name.starts_with(start))
+}
+
+/// `labels` and `labels.*` mean the same. `labels.a` does not include `labels.a.b`, which is another label.
+fn has_field(pattern: &str, field: &str) -> bool {
+    let top = field.split_once('.').map_or(field, |(top, _)| top);
+    matches(pattern, field) || pattern.strip_suffix(".*").unwrap_or(pattern) == top
+}

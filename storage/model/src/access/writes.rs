@@ -1,0 +1,242 @@
+//! Which rights a write needs. Every way in ends in a command, so every way gets the same answer here.
+
+mod accounts;
+mod objects;
+
+use std::cell::OnceCell;
+
+use uuid::Uuid;
+
+use super::dependents::Dependents;
+use super::{Part, Rights, Scope, Target, Verb};
+use crate::command::PutMode;
+use crate::{Command, Machine, Object, ObjectKind, Reference, State};
+
+/// Why something is not allowed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Denied {
+    /// The user may not read the thing, and is told that it does not exist.
+    #[error("{kind} `{key}` does not exist")]
+    Hidden {
+        /// The word for its kind.
+        kind: &'static str,
+        /// Its key.
+        key: String,
+    },
+    /// A right is missing.
+    #[error("{why}")]
+    Forbidden {
+        /// What was tried.
+        verb: Verb,
+        /// On which kind.
+        scope: Scope,
+        /// On which thing. Empty if on no single one.
+        key: String,
+        /// The reason, for the user.
+        why: String,
+    },
+}
+
+impl Denied {
+    /// A refusal for this reason.
+    pub fn because(verb: Verb, target: &Target<'_>, why: impl Into<String>) -> Self {
+        let key = match &target.key {
+            Part::One(key) => key.to_string(),
+            Part::All | Part::Any => String::new(),
+        };
+        Self::Forbidden {
+            verb,
+            scope: target.scope,
+            key,
+            why: why.into(),
+        }
+    }
+}
+
+impl Rights {
+    /// As [`Rights::may`], with the reason for the user.
+    ///
+    /// # Errors
+    /// When it is not allowed.
+    pub fn require(&self, verb: Verb, target: &Target<'_>) -> Result<(), Denied> {
+        if self.may(verb, target) {
+            Ok(())
+        } else {
+            Err(self.lacks(verb, target))
+        }
+    }
+
+    /// Decides about a write.
+    ///
+    /// # Errors
+    /// When some part of it is not allowed.
+    pub fn check(&self, state: &State, command: &Command) -> Result<(), Denied> {
+        if self.is_administrator() {
+            return Ok(());
+        }
+        Check {
+            rights: self,
+            state,
+            dependents: OnceCell::new(),
+        }
+        .command(command)
+    }
+
+    fn lacks(&self, verb: Verb, target: &Target<'_>) -> Denied {
+        let token = if self.is_narrowed() {
+            "this token of "
+        } else {
+            ""
+        };
+        let why = format!(
+            "{token}user `{}` lacks the right `{verb}` on {target}; ask an administrator for a role that has it",
+            self.user()
+        );
+        Denied::because(verb, target, why)
+    }
+}
+
+/// The check of one write by somebody who is no administrator. All parts are compared with the state before it.
+struct Check<'a> {
+    rights: &'a Rights,
+    state: &'a State,
+    dependents: OnceCell<Dependents<'a>>,
+}
+
+impl<'a> Check<'a> {
+    fn command(&self, command: &Command) -> Result<(), Denied> {
+        let (rights, state) = (self.rights, self.state);
+        match command {
+            Command::Many(commands) => commands.iter().try_for_each(|it| self.command(it)),
+            Command::Put {
+                mode: PutMode::Reseal,
+                ..
+            } => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
+            Command::Put { object, mode } => self.put(object, *mode),
+            // A site's file may list its users.
+            Command::Apply {
+                object: Object::User(user),
+                ..
+            } if !state.has_roles() && state.user(&user.name) == Some(user) => Ok(()),
+            Command::Apply { object, .. } => {
+                self.put(&state.merged(object, rights.user()), PutMode::Apply)?;
+                // The cluster remembers the fields, and the next apply may take any of them back.
+                rights.require(Verb::Write, &Target::object(state, object))
+            }
+            Command::Delete { kind, key } | Command::Prune { kind, key, .. } => {
+                self.delete(*kind, key)
+            }
+            Command::LeaveSet { kind, key, .. } => self.stored(Verb::Write, *kind, key).map(drop),
+            Command::ForgetSet { set } => {
+                let mut members = state.all_applied().filter(|it| it.set == *set);
+                if members.all(|it| self.stored(Verb::Write, it.kind, &it.key).is_ok()) {
+                    return Ok(());
+                }
+                let why = format!(
+                    "to forget set `{set}` you need the right `write` on all of its objects"
+                );
+                Err(Denied::because(
+                    Verb::Write,
+                    &Target::any(ObjectKind::Settings),
+                    why,
+                ))
+            }
+            Command::Expect { kind, key, .. } => match state.object(*kind, key) {
+                Some(record) if !rights.sees(&Target::object(state, &record.object)) => {
+                    Err(rights.lacks(Verb::Write, &Target::named(*kind, key)))
+                }
+                _ => Ok(()),
+            },
+            Command::ExpectLock { machine, .. } => self.machine(*machine).map(drop),
+            Command::EndLease { address } => {
+                rights.require(Verb::Delete, &Target::any(Scope::Leases))?;
+                let lease = state
+                    .lease(*address)
+                    .map(|it| Target::lease(state, &it.object));
+                let lease = lease.unwrap_or_else(|| Target::all(Scope::Leases));
+                match rights.sees(&lease) {
+                    true => rights.require(Verb::Delete, &lease),
+                    false => Err(Denied::Hidden {
+                        kind: "lease",
+                        key: address.to_string(),
+                    }),
+                }
+            }
+            Command::OrderInstall {
+                machine, bootenv, ..
+            } => {
+                rights.require(Verb::Install, &Target::machine(self.machine(*machine)?))?;
+                Reference::to_bootenv(bootenv, true).map_or(Ok(()), |it| self.names(&it))
+            }
+            Command::CancelInstall { machine } => {
+                rights.require(Verb::Install, &Target::machine(self.machine(*machine)?))
+            }
+            Command::LockMachine { machine, .. } | Command::UnlockMachine { machine } => rights
+                .require(
+                    Verb::Write,
+                    &Target::machine(self.machine(*machine)?).field("locked"),
+                ),
+            Command::LabelMachine {
+                machine,
+                set,
+                remove,
+            } => {
+                let mut machine = self.machine(*machine)?.clone();
+                // Also those that stay as they are, or the answer would tell their values.
+                for name in set.keys().chain(remove) {
+                    rights.require(
+                        Verb::Write,
+                        &Target::machine(&machine).field(format!("labels.{name}")),
+                    )?;
+                }
+                machine.labels.retain(|name, _| !remove.contains(name));
+                machine.labels.extend(set.clone());
+                self.put(&Object::Machine(machine), PutMode::Replace)
+            }
+            Command::AddToken(token) => self.add_token(token),
+            Command::RevokeTokens { user } => self.manage_tokens(user),
+            Command::RevokeToken { hash } => {
+                let token = state.tokens().find(|it| it.hash == *hash);
+                self.manage_tokens(token.map_or("", |it| &it.user))
+            }
+            // Commands about members and keys, and those that only nodes write. A new command is among them until it
+            // is listed above.
+            _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
+        }
+    }
+
+    /// A stored object to which the verb may be done. None if it does not exist and the user may know that.
+    fn stored(
+        &self,
+        verb: Verb,
+        kind: ObjectKind,
+        key: &str,
+    ) -> Result<Option<&'a Object>, Denied> {
+        self.rights.require(verb, &Target::any(kind))?;
+        let object = self.state.object(kind, key).map(|record| &record.object);
+        let target = object.map_or_else(
+            || Target::named(kind, key),
+            |it| Target::object(self.state, it),
+        );
+        if !self.rights.sees(&target) {
+            return Err(hidden(kind, key));
+        }
+        self.rights.require(verb, &target).map(|()| object)
+    }
+
+    /// A machine that the user sees.
+    fn machine(&self, uuid: Uuid) -> Result<&'a Machine, Denied> {
+        let machine = self
+            .state
+            .machine_with_uuid(uuid)
+            .filter(|it| self.rights.sees(&Target::machine(it)));
+        machine.ok_or_else(|| hidden(ObjectKind::Machine, &uuid.to_string()))
+    }
+}
+
+fn hidden(kind: ObjectKind, key: &str) -> Denied {
+    Denied::Hidden {
+        kind: kind.singular(),
+        key: key.to_owned(),
+    }
+}

@@ -1,0 +1,103 @@
+//! The rights for whatever gives rights: users, roles, tokens, providers, webhooks and some settings. Nobody gives more
+//! than he has, or takes over somebody who has more.
+
+use super::{Check, Denied};
+use crate::access::{Scope, Target, Verb};
+use crate::{Object, Role, Token, User};
+
+/// The settings that only administrators change: they decide who gets in, what is recorded, or when the schema is raised.
+const ADMIN_SETTINGS: [&str; 8] = [
+    "finalize_after_secs",
+    "browser_origins",
+    "default_roles",
+    "password_min_length",
+    "site_names",
+    "balancers",
+    "journal",
+    "syslog",
+];
+
+impl Check<'_> {
+    /// Checks one version of an object that is written or deleted.
+    pub(super) fn account(&self, verb: Verb, object: &Object) -> Result<(), Denied> {
+        let why = match object {
+            Object::User(user) if !self.covers(user) => {
+                format!("user `{}` has rights that you lack", user.name)
+            }
+            Object::Role(role) if !self.rights.covers(role) => {
+                format!("role `{}` has rights that you lack", role.name)
+            }
+            Object::Provider(_) => "a provider decides who gets in".to_owned(),
+            Object::Webhook(it) if !self.is_self(&it.owner) => format!(
+                "a webhook sees all that its owner `{}` may read, so it needs that user with all of its rights",
+                it.owner
+            ),
+            Object::Settings(_) => {
+                let fields = Object::Settings(self.state.settings()).changed_fields(object);
+                let mut tops = fields.iter().filter_map(|it| it.split('.').next());
+                match tops.find(|it| ADMIN_SETTINGS.contains(it)) {
+                    Some(field) => format!("{field}: you may not change this setting"),
+                    None => return Ok(()),
+                }
+            }
+            _ => return Ok(()),
+        };
+        Err(Denied::because(
+            verb,
+            &Target::object(self.state, object),
+            format!("{why}; ask an administrator"),
+        ))
+    }
+
+    /// Whether a user changes its own password, and nothing else.
+    pub(super) fn is_own_password(&self, new: &Object, fields: &[String]) -> bool {
+        matches!(new, Object::User(user) if self.is_self(&user.name)
+            && user.has_password()
+            && self.state.user(&user.name).is_some_and(User::has_password)
+            && fields.iter().all(|it| it == "password"))
+    }
+
+    pub(super) fn add_token(&self, token: &Token) -> Result<(), Denied> {
+        let parent = token
+            .parent
+            .and_then(|hash| self.state.token(&hash, self.state.time()));
+        if token.user == self.rights.user() && parent.is_some_and(|it| it.roles == token.roles) {
+            return Ok(());
+        }
+        // Otherwise a stolen token of a robot could outlast its revocation.
+        match self.state.user(&token.user).is_some_and(User::is_robot) {
+            true => self.administer(&token.user),
+            false => self.manage_tokens(&token.user),
+        }
+    }
+
+    pub(super) fn manage_tokens(&self, user: &str) -> Result<(), Denied> {
+        if self.is_self(user) {
+            Ok(())
+        } else {
+            self.administer(user)
+        }
+    }
+
+    fn administer(&self, name: &str) -> Result<(), Denied> {
+        self.rights
+            .require(Verb::Admin, &Target::named(Scope::USERS, name))?;
+        let user = self.state.user(name).cloned();
+        user.map_or(Ok(()), |user| {
+            self.account(Verb::Admin, &Object::User(user))
+        })
+    }
+
+    /// A token with roles of its own does not count as its user: it could get the user's other rights.
+    fn is_self(&self, user: &str) -> bool {
+        user == self.rights.user() && !self.rights.is_narrowed()
+    }
+
+    fn covers(&self, user: &User) -> bool {
+        let mut roles = self
+            .state
+            .roles_of(user)
+            .filter_map(|name| self.state.get::<Role>(name));
+        roles.all(|role| self.rights.covers(role))
+    }
+}

@@ -1,0 +1,169 @@
+//! The rights for writing an object: on its fields before and after, on what it names, and on the machines that use it.
+
+use super::{Check, Denied, hidden};
+use crate::access::dependents::{Dependents, template_names};
+use crate::access::{Scope, Target, Verb};
+use crate::command::PutMode;
+use crate::{Machine, Object, ObjectKind, Reference, Settings};
+
+impl Check<'_> {
+    pub(super) fn put(&self, object: &Object, mode: PutMode) -> Result<(), Denied> {
+        let (rights, state) = (self.rights, self.state);
+        let (kind, key) = (object.kind(), object.key());
+        let new = &state.completed(object, rights.user());
+        let stored = state.object(kind, &key).map(|record| &record.object);
+        let fields = stored
+            .map(|old| old.changed_fields(new))
+            .unwrap_or_default();
+        if mode == PutMode::Replace && self.is_own_password(new, &fields) {
+            return Ok(());
+        }
+        rights.require(Verb::Write, &Target::any(kind))?;
+        let after = Target::object(state, new);
+        let old = stored.filter(|old| rights.sees(&Target::object(state, old)));
+        match old.filter(|_| mode != PutMode::Create) {
+            None if mode == PutMode::Replace => return Err(hidden(kind, &key)),
+            // The same answer as for a name that is free but not allowed.
+            None if stored.is_some() && old.is_none() => {
+                return Err(rights.lacks(Verb::Write, &after));
+            }
+            None => rights.require(Verb::Write, &after)?,
+            Some(old) => {
+                let before = Target::object(state, old);
+                rights.require(Verb::Write, &before.any_field())?;
+                if fields.is_empty() {
+                    return Ok(());
+                }
+                for field in &fields {
+                    rights.require(Verb::Write, &before.field(field))?;
+                    if let Some(label) = field
+                        .strip_prefix("labels.")
+                        .filter(|it| rights.depends_on(it))
+                    {
+                        return Err(decides_rights(&before, label));
+                    }
+                }
+                fields
+                    .iter()
+                    .try_for_each(|field| rights.require(Verb::Write, &after.field(field)))?;
+            }
+        }
+        if let (None, Object::Machine(machine)) = (old, new) {
+            self.first_labels(machine)?;
+        }
+        self.new_names(old, new)?;
+        for version in old.into_iter().chain([new]) {
+            self.account(Verb::Write, version)?;
+            self.machines_of(version, &fields)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn delete(&self, kind: ObjectKind, key: &str) -> Result<(), Denied> {
+        match self.stored(Verb::Delete, kind, key)? {
+            None => Ok(()),
+            // The built-in settings take their place.
+            Some(Object::Settings(_)) => {
+                self.account(Verb::Delete, &Object::Settings(Settings::default()))
+            }
+            Some(object) => self
+                .account(Verb::Delete, object)
+                .and_then(|()| self.machines_of(object, &[])),
+        }
+    }
+
+    /// A new machine may have a label that decides about rights only if the user could not create it otherwise.
+    fn first_labels(&self, machine: &Machine) -> Result<(), Denied> {
+        for label in machine
+            .labels
+            .keys()
+            .filter(|it| self.rights.depends_on(it))
+        {
+            let mut others = machine.labels.clone();
+            others.remove(label);
+            let without = Target::machine(machine).labelled(Some(&others));
+            if self.rights.may(Verb::Write, &without) {
+                return Err(decides_rights(&without, label));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks what an object names that it did not name before.
+    fn new_names(&self, old: Option<&Object>, new: &Object) -> Result<(), Denied> {
+        let known = old.map(|old| self.names_in(old)).unwrap_or_default();
+        self.names_in(new)
+            .iter()
+            .filter(|it| !known.contains(it))
+            .try_for_each(|it| self.names(it))
+    }
+
+    fn names_in<'o>(&self, object: &'o Object) -> Vec<Reference<'o>> {
+        let mut templates = template_names(object);
+        templates.retain(|name| self.state.template(name).is_some());
+        templates.sort_unstable();
+        templates.dedup();
+        let templates = templates
+            .into_iter()
+            .map(|name| Reference::needed(ObjectKind::Template, name));
+        object.references().chain(templates).collect()
+    }
+
+    pub(super) fn names(&self, reference: &Reference<'_>) -> Result<(), Denied> {
+        match reference.kind {
+            // `account` compares them with the user's own rights.
+            ObjectKind::Role => Ok(()),
+            ObjectKind::Machine if self.rights.sees(&Target::all(Scope::MACHINES)) => Ok(()),
+            ObjectKind::Machine => self
+                .machine(reference.key.parse().unwrap_or_default())
+                .map(drop),
+            kind => self
+                .rights
+                .require(Verb::Use, &Target::named(kind, &*reference.key)),
+        }
+    }
+
+    /// Changing what machines use is changing these machines. The refusal names none of them.
+    fn machines_of(&self, object: &Object, fields: &[String]) -> Result<(), Denied> {
+        use ObjectKind::{Artifact, Bootenv, Content, Medium, Param, Profile, Template};
+        let kind = object.kind();
+        // A profile sets the same fields as a machine.
+        let may_write = |machine: &Target<'_>| match kind == Profile && !fields.is_empty() {
+            true => fields
+                .iter()
+                .all(|it| self.rights.may(Verb::Write, &machine.field(it))),
+            false => self.rights.may(Verb::Write, machine),
+        };
+        if !matches!(
+            kind,
+            Artifact | Bootenv | Content | Medium | Param | Profile | Template
+        ) || may_write(&Target::all(Scope::MACHINES))
+        {
+            return Ok(());
+        }
+        let machines = self
+            .dependents
+            .get_or_init(|| Dependents::of(self.state))
+            .machines(object);
+        if machines.is_some_and(|all| all.into_iter().all(|it| may_write(&Target::machine(it)))) {
+            return Ok(());
+        }
+        let why = format!(
+            "to change {kind} `{}`, user `{}` needs the right `write` on every machine that uses it; change a copy instead",
+            object.key(),
+            self.rights.user()
+        );
+        Err(Denied::because(
+            Verb::Write,
+            &Target::object(self.state, object),
+            why,
+        ))
+    }
+}
+
+fn decides_rights(machine: &Target<'_>, label: &str) -> Denied {
+    let why = format!(
+        "the label `{label}` decides about your own rights, so you may not write it; ask an administrator"
+    );
+    Denied::because(Verb::Write, machine, why)
+}

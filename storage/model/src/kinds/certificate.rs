@@ -1,0 +1,61 @@
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Kind, SecretField};
+use crate::records::Sealed;
+
+/// How certificates look in examples.
+pub(super) const EXAMPLE: &str = "-----BEGIN CERTIFICATE-----\n...\n-----END CERTIFICATE-----\n";
+
+/// A certificate from another authority. The API shows it to clients that ask for one of its names.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Certificate {
+    /// Unique name.
+    #[schemars(extend("examples" = ["site"]))]
+    pub name: String,
+    /// A note for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["From the company's authority"]))]
+    pub description: Option<String>,
+    /// The certificate, followed by those of intermediate authorities, as PEM.
+    #[schemars(extend("examples" = [EXAMPLE]))]
+    pub chain: String,
+    /// Its private key, as PEM. It is stored encrypted, and no answer shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["<secure>"]))]
+    pub private_key: Option<String>,
+    /// The private key, encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub private_key_sealed: Option<Sealed>,
+}
+
+impl Kind for Certificate {
+    const ONE: &'static str = "certificate";
+    const MANY: &'static str = "certificates";
+    const SUMMARY: &'static str =
+        "certificates of the company's own authority for the names of the site";
+    const COLUMNS: &'static [&'static str] =
+        &["name", "valid_for", "valid_until", "available", "problems"];
+
+    fn key(&self) -> String {
+        self.name.clone()
+    }
+
+    fn sealed(&self) -> Vec<(&str, &Sealed)> {
+        self.private_key_sealed
+            .iter()
+            .map(|it| ("private_key", it))
+            .collect()
+    }
+
+    fn secret(&mut self) -> Option<SecretField<'_>> {
+        Some(SecretField {
+            name: "private_key",
+            belongs_to: None,
+            plain: &mut self.private_key,
+            sealed: &mut self.private_key_sealed,
+        })
+    }
+}

@@ -1,0 +1,125 @@
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Kind;
+use crate::access::{ADMIN, Rule, Verb};
+use crate::command::Rejection;
+use crate::rules::invalid;
+use crate::state::State;
+
+/// The most rules of a role, and the most roles of a user or a token. Each decision goes through them.
+const COUNT_MAX: usize = 256;
+
+/// What its users may do.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Role {
+    /// Unique name, in lower case. `viewer`, `operator`, `admin` and `monitoring` are built in.
+    #[schemars(extend("examples" = ["rack-1"]))]
+    pub name: String,
+    /// A note for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Installs the machines of rack 1"]))]
+    pub description: Option<String>,
+    /// What it allows. Whatever no rule allows is refused.
+    #[serde(default)]
+    #[schemars(extend("examples" = [[{"verbs": ["install"], "kinds": ["machines"], "selector": {"rack": "r1"}}]]))]
+    pub rules: Vec<Rule>,
+}
+
+impl Role {
+    /// The roles that every cluster has. They are stored when it gets schema 4, so they change only with a new schema.
+    pub fn built_in() -> [Self; 4] {
+        use Verb::{Admin, Delete, Install, Read, Render, Use, Write};
+        let role = |name: &str, description: &str, rules: &[Rule]| Self {
+            name: name.to_owned(),
+            description: Some(description.to_owned()),
+            rules: rules.to_vec(),
+        };
+        let booted = "content params profiles templates artifacts media bootenvs";
+        let view = Rule::new(
+            &[Read],
+            &format!("settings {booted} machines subnets reservations leases cluster metrics"),
+        );
+        let operate = [
+            view.clone(),
+            Rule::new(&[Use], booted),
+            Rule::new(&[Write, Delete, Install, Render], "machines"),
+            Rule::new(&[Write, Delete], "reservations leases"),
+        ];
+        [
+            role(ADMIN, "Does everything", &[Rule::new(&[Admin], "*")]),
+            role(
+                "monitoring",
+                "Reads metrics",
+                &[Rule::new(&[Read], "metrics")],
+            ),
+            role("operator", "Installs and changes machines", &operate),
+            role(
+                "viewer",
+                "Reads the site, but no users, secrets or audit record",
+                &[view],
+            ),
+        ]
+    }
+
+    /// Whether every cluster has a role with this name. Nobody can change it.
+    pub fn is_built_in(name: &str) -> bool {
+        matches!(name, ADMIN | "monitoring" | "operator" | "viewer")
+    }
+
+    /// The reasons not to give these roles. They must exist, or whoever creates them later would decide what they mean.
+    pub(crate) fn against_names(state: &State, field: &str, names: &[String]) -> Vec<Rejection> {
+        if names.len() > COUNT_MAX {
+            return vec![invalid(
+                field,
+                &format!("can have at most {COUNT_MAX} roles"),
+            )];
+        }
+        let unknown = names
+            .iter()
+            .filter(|name| !Self::is_built_in(name) && state.get::<Self>(name).is_none());
+        unknown
+            .map(|name| {
+                invalid(
+                    field,
+                    &format!("role `{name}` does not exist; see `muster roles list`"),
+                )
+            })
+            .collect()
+    }
+}
+
+impl Kind for Role {
+    const ONE: &'static str = "role";
+    const MANY: &'static str = "roles";
+    const SUMMARY: &'static str = "what users and tokens may do";
+    const COLUMNS: &'static [&'static str] = &["name", "description", "updated_at"];
+    const CAN_BE_NEEDED: bool = true;
+
+    fn key(&self) -> String {
+        self.name.clone()
+    }
+
+    fn against(&self, _: &State) -> Vec<Rejection> {
+        // So no name looks like that of another role.
+        let is_word = |word: &str| {
+            !word.is_empty() && word.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9'))
+        };
+        if self.name.len() > 63 || !self.name.split(['-', '_', '.']).all(is_word) {
+            let problem = "must have 1 to 63 lower-case letters and digits, with single `-`, `_` or `.` between them";
+            return vec![invalid("name", problem)];
+        }
+        if self.rules.len() > COUNT_MAX {
+            return vec![invalid(
+                "rules",
+                &format!("a role can have at most {COUNT_MAX} rules"),
+            )];
+        }
+        self.rules
+            .iter()
+            .enumerate()
+            .flat_map(|(at, rule)| rule.against(&format!("rules[{at}]")))
+            .collect()
+    }
+}

@@ -1,0 +1,98 @@
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Kind, SecretField};
+use crate::command::Rejection;
+use crate::records::Sealed;
+use crate::rules::{check_name, invalid};
+use crate::state::State;
+
+/// The most webhooks of a cluster. The leader has a connection for each.
+const WEBHOOKS_MAX: usize = 256;
+
+/// A URL to which Muster sends what happens.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Webhook {
+    /// Unique name.
+    #[schemars(extend("examples" = ["cmdb"]))]
+    pub name: String,
+    /// A note for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Keeps the inventory up to date"]))]
+    pub description: Option<String>,
+    /// Where events are posted. To change it, you must give the secret again.
+    #[schemars(extend("examples" = ["https://cmdb.example.org/muster"]))]
+    pub url: String,
+    /// The events to send: `KIND` or `KIND.ACTION`, as in the audit record. Default: all.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["machine", "install.failed"]]))]
+    pub events: Vec<String>,
+    /// The key with which requests are signed. It is stored encrypted, and no answer shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["a long random text"]))]
+    pub secret: Option<String>,
+    /// The secret, encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub secret_sealed: Option<Sealed>,
+    /// The authority of the receiver's certificate, as PEM. Default: the authorities that the nodes' hosts trust.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [super::certificate::EXAMPLE]))]
+    pub ca: Option<String>,
+    /// The webhook gets only what this user may read, and is deleted with the user. Default: who creates it.
+    #[serde(default)]
+    #[schemars(extend("examples" = ["admin"]))]
+    pub owner: String,
+}
+
+impl Kind for Webhook {
+    const ONE: &'static str = "webhook";
+    const MANY: &'static str = "webhooks";
+    const SUMMARY: &'static str = "URLs to which Muster sends what happens";
+    const COLUMNS: &'static [&'static str] =
+        &["name", "url", "events", "owner", "available", "problems"];
+
+    fn key(&self) -> String {
+        self.name.clone()
+    }
+
+    fn sealed(&self) -> Vec<(&str, &Sealed)> {
+        self.secret_sealed.iter().map(|it| ("secret", it)).collect()
+    }
+
+    fn secret(&mut self) -> Option<SecretField<'_>> {
+        Some(SecretField {
+            name: "secret",
+            belongs_to: Some("url"),
+            plain: &mut self.secret,
+            sealed: &mut self.secret_sealed,
+        })
+    }
+
+    fn against(&self, state: &State) -> Vec<Rejection> {
+        let others = state
+            .all::<Self>()
+            .filter(|it| it.name != self.name)
+            .count();
+        let is_unknown = !self.owner.is_empty() && state.user(&self.owner).is_none();
+        let found = [
+            check_name("name", &self.name).err(),
+            is_unknown.then(|| invalid("owner", &format!("user `{}` does not exist", self.owner))),
+            (others >= WEBHOOKS_MAX).then(|| {
+                Rejection::Conflict(format!(
+                    "a cluster can have at most {WEBHOOKS_MAX} webhooks"
+                ))
+            }),
+        ];
+        found.into_iter().flatten().collect()
+    }
+
+    fn problems(&self, state: &State) -> Vec<String> {
+        let delivery = state.delivery(&crate::journal::Receiver::Webhook(self.name.clone()));
+        delivery
+            .and_then(|it| it.problem.clone())
+            .into_iter()
+            .collect()
+    }
+}

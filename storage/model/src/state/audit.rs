@@ -1,0 +1,308 @@
+//! Writes into the journal what a proposal has changed. This happens in the same step as the change, and follows from
+//! the rows that it wrote, so no command can forget it.
+
+use std::collections::BTreeMap;
+
+use uuid::Uuid;
+
+use super::row::{Row, RowKey};
+use super::table::{Context, State};
+use crate::access::Target;
+use crate::event::Subject;
+use crate::journal::{Act, Body, Ending, Stream, Tenure};
+use crate::{
+    Command, Effect, Install, InstallPhase, Lease, LeaseState, Object, ObjectKind, Record, Token,
+    Trouble,
+};
+
+impl Context<'_> {
+    pub fn act(&self, action: &str, kind: &str, key: &str) -> Act {
+        Act::new(self.actor.clone(), self.origin.cloned(), action, kind, key)
+    }
+}
+
+impl State {
+    pub(super) fn append_act(&mut self, context: Context<'_>, act: Act) {
+        let stream = match (&act.subject, act.outcome) {
+            (Some(subject), _) if matches!(**subject, Subject::Alert(_)) => Stream::Alerts,
+            (_, Ending::Done) => Stream::Audit,
+            (_, Ending::Refused | Ending::Failed) => Stream::Refusals,
+        };
+        self.append_entry(context, stream, Body::Act(Box::new(act)));
+    }
+
+    pub(super) fn note_acts(&mut self, context: Context<'_>, acts: &[Act]) -> Effect {
+        for act in acts {
+            self.append_act(context, act.clone());
+        }
+        Effect::Done
+    }
+
+    /// Records a proposal that was applied.
+    pub(super) fn audit(&mut self, context: Context<'_>, command: &Command) {
+        if !self.has_roles() {
+            return;
+        }
+        // What each row was before the proposal.
+        let mut before = BTreeMap::new();
+        for (key, row) in &self.undo {
+            if !matches!(key, RowKey::Tail(..)) {
+                before.entry(key).or_insert(row.as_ref());
+            }
+        }
+        let mut acts = Vec::from_iter(self.act_of_command(context, command));
+        let mut tenures = Vec::new();
+        for (key, row) in before {
+            match row {
+                Some(Row::Lease(old)) => tenures.extend(self.ended_tenure(&old.object)),
+                _ => acts.extend(self.act_of_row(context, key, row)),
+            }
+        }
+        acts.extend(
+            self.changes
+                .iter()
+                .filter_map(|it| self.act_of_event(context, &it.subject)),
+        );
+        for act in acts {
+            self.append_act(context, act);
+        }
+        for tenure in tenures {
+            self.append_entry(context, Stream::Leases, Body::Tenure(tenure));
+        }
+    }
+
+    fn act_of_command(&self, context: Context<'_>, command: &Command) -> Option<Act> {
+        Some(match command {
+            Command::Found(_) => context.act("founded", "cluster", ""),
+            Command::Refound(_) => context.act("restored", "cluster", ""),
+            Command::AddKey(key) => context.act("created", "key", &key.id.to_string()),
+            Command::DropKeys { below } => Act {
+                detail: format!("all keys below {below}"),
+                ..context.act("deleted", "key", "")
+            },
+            Command::ForgetSet { set } => context.act("deleted", "set", &set.to_string()),
+            Command::AddJoinToken(it) => Act {
+                detail: format!("valid until {}", it.expires_at),
+                ..context.act("created", "join_token", "")
+            },
+            Command::RevokeJoinTokens => context.act("revoked", "join_token", ""),
+            Command::EndLease { address } => {
+                let labels = self
+                    .lease(*address)
+                    .and_then(|it| Target::lease(self, &it.object).labels.cloned());
+                Act {
+                    labels: labels.unwrap_or_default(),
+                    ..context.act("deleted", "lease", &address.to_string())
+                }
+            }
+            _ => return None,
+        })
+    }
+
+    fn act_of_event(&self, context: Context<'_>, subject: &Subject) -> Option<Act> {
+        match subject {
+            Subject::Schema(to) => Some(Act {
+                detail: format!("schema {to}"),
+                ..context.act("finalized", "cluster", "")
+            }),
+            Subject::Alert(alert) => match alert.trouble {
+                Trouble::InstallFailed { machine, .. } | Trouble::BootStalled { machine, .. } => {
+                    self.act_on_machine(context, alert.trouble.label(), machine, subject.clone())
+                }
+                _ => Some(about(context, alert.trouble.label(), "", subject.clone())),
+            },
+            _ => None,
+        }
+    }
+
+    fn act_of_row(&self, context: Context<'_>, key: &RowKey, before: Option<&Row>) -> Option<Act> {
+        match (key, before) {
+            (RowKey::Object(kind, key), Some(Row::Object(old))) => {
+                self.act_on_object(context, *kind, key, Some(old))
+            }
+            (RowKey::Object(kind, key), _) => self.act_on_object(context, *kind, key, None),
+            (RowKey::Member(id), before) => {
+                let (action, member) = match (before, self.member(*id)) {
+                    (Some(Row::Member(old)), None) => ("deleted", &old.object),
+                    (Some(Row::Member(old)), Some(new)) if old.object != *new => ("updated", new),
+                    (None, Some(new)) => ("created", new),
+                    _ => return None,
+                };
+                let detail = format!("version {} at {}", member.version, member.address);
+                Some(Act {
+                    detail,
+                    ..about(
+                        context,
+                        action,
+                        &member.name,
+                        Subject::Member(member.clone()),
+                    )
+                })
+            }
+            (RowKey::Token(hash), before) => match (before, self.tokens.get(hash)) {
+                (None, Some(new)) if new.session.is_some() => on_token(context, "signed_on", new),
+                (None, Some(new)) => on_token(context, "created", new),
+                (Some(Row::Token(old)), None) if old.expires_at > context.at => {
+                    on_token(context, "revoked", old)
+                }
+                _ => None,
+            },
+            (RowKey::Install(machine), before) => {
+                let new: &Install = self.installs.get(machine)?;
+                let action = match new.phase {
+                    _ if matches!(before, Some(Row::Install(old)) if (old.order, old.phase) == (new.order, new.phase)) => {
+                        return None;
+                    }
+                    InstallPhase::Armed => "ordered",
+                    InstallPhase::Open => "started",
+                    InstallPhase::Installed => "installed",
+                    InstallPhase::Failed => "failed",
+                    InstallPhase::Cancelled => "cancelled",
+                };
+                let act =
+                    self.act_on_machine(context, action, *machine, Subject::Install(new.clone()))?;
+                Some(Act {
+                    detail: format!("bootenv {}", new.bootenv),
+                    ..act
+                })
+            }
+            (RowKey::Lock(machine), before) => {
+                let (action, lock) = match (before, self.locks.get(machine)) {
+                    (_, Some(new)) => ("created", new),
+                    (Some(Row::Lock(old)), None) => ("deleted", old),
+                    _ => return None,
+                };
+                let act = self.act_on_machine(
+                    context,
+                    action,
+                    *machine,
+                    Subject::Lock((**lock).clone()),
+                )?;
+                Some(Act {
+                    detail: lock.reason.clone(),
+                    ..act
+                })
+            }
+            _ => None,
+        }
+    }
+
+    fn act_on_object(
+        &self,
+        context: Context<'_>,
+        kind: ObjectKind,
+        key: &str,
+        old: Option<&Record<Object>>,
+    ) -> Option<Act> {
+        let new = self.object(kind, key).map(|record| &record.object);
+        let (action, subject, before) = match (old.map(|record| &record.object), new) {
+            (None, Some(new)) => ("created", new, None),
+            (Some(old), Some(new)) if old != new => ("updated", new, Some(old)),
+            (Some(old), None) => ("deleted", old, None),
+            _ => return None,
+        };
+        let public = |object: &Object| self.without_secrets(object.clone());
+        Some(Act {
+            labels: Target::object(self, subject)
+                .labels
+                .cloned()
+                .unwrap_or_default(),
+            fields: before
+                .map(|it| it.changed_fields(subject))
+                .unwrap_or_default(),
+            before: before.map(public).map(Box::new),
+            before_revision: old.map(|record| record.revision),
+            ..about(context, action, key, Subject::Object(public(subject)))
+        })
+    }
+
+    /// An object of any age without its secrets, and without values that have become secrets since.
+    pub fn without_secrets(&self, mut object: Object) -> Object {
+        if let Object::Param(param) = &mut object
+            && let Some(default) = &mut param.default
+            && self.is_secure(&param.name)
+        {
+            *default = crate::HIDDEN.into();
+        }
+        object.without_secrets(|name| self.is_secure(name))
+    }
+
+    fn act_on_machine(
+        &self,
+        context: Context<'_>,
+        action: &str,
+        machine: Uuid,
+        subject: Subject,
+    ) -> Option<Act> {
+        let machine = self.machine_with_uuid(machine)?;
+        Some(Act {
+            labels: machine.labels.clone(),
+            ..about(context, action, &machine.name, subject)
+        })
+    }
+
+    /// The tenure of a lease that was bound before the proposal, if the proposal has ended it.
+    fn ended_tenure(&self, old: &Lease) -> Option<Tenure> {
+        let new = self.lease(old.address).map(|record| &record.object);
+        let goes_on = new.is_some_and(|new| {
+            new.state == LeaseState::Bound
+                && (new.bound_at, &new.client) == (old.bound_at, &old.client)
+        });
+        (old.state == LeaseState::Bound && !goes_on).then(|| Tenure {
+            to: old.expires_at.min(self.time()),
+            ended: new
+                .map(|it| it.state)
+                .filter(|it| *it != LeaseState::Bound)
+                .unwrap_or(LeaseState::Expired),
+            ..self.tenure(old)
+        })
+    }
+
+    /// A lease as a tenure that lasts until its committed end.
+    pub fn tenure(&self, lease: &Lease) -> Tenure {
+        Tenure {
+            address: lease.address,
+            subnet: lease.subnet.clone(),
+            client: lease.client.clone(),
+            mac: lease.mac,
+            hostname: lease.hostname.clone(),
+            machine: lease
+                .mac
+                .and_then(|mac| self.machines_by_mac.get(&mac))
+                .cloned(),
+            from: lease.bound_at,
+            to: lease.expires_at,
+            ended: lease.state,
+        }
+    }
+}
+
+fn about(context: Context<'_>, action: &str, key: &str, subject: Subject) -> Act {
+    let act = context.act(action, subject.kind(), key);
+    Act {
+        subject: Some(Box::new(subject)),
+        ..act
+    }
+}
+
+fn on_token(context: Context<'_>, action: &str, token: &Token) -> Option<Act> {
+    let name = token
+        .name
+        .as_ref()
+        .map(|name| format!(" ({name})"))
+        .unwrap_or_default();
+    let roles = token
+        .roles
+        .as_ref()
+        .map(|roles| format!(", roles [{}]", roles.join(", ")))
+        .unwrap_or_default();
+    let detail = format!(
+        "token {}{name}{roles}, valid until {}",
+        token.id(),
+        token.expires_at
+    );
+    token.parent.is_none().then(|| Act {
+        detail,
+        ..context.act(action, "token", &token.user)
+    })
+}

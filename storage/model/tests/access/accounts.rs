@@ -1,0 +1,141 @@
+//! What becomes of users in an upgrade, and what ends with them.
+
+use muster_model::access::Rights;
+use muster_model::journal::{Origin, Proof};
+use muster_model::{Actor, Command, Identity, Rejection, Revision, Session, Token, schema};
+use serde_json::json;
+
+use crate::site::{Site, entry, member};
+use crate::{change, delete, eve, put, racks, token};
+
+#[test]
+fn an_upgrade_keeps_users_and_their_programs_working() {
+    for from in [2, 3] {
+        let mut site = Site::founded(member(1, from), 1000);
+        let user = |name| put("user", json!({"name": name, "password_hash": "x"}));
+        site.run(user("old"));
+        let viewer = put(
+            "user",
+            json!({"name": "eve", "password_hash": "x", "roles": ["viewer"]}),
+        );
+        assert!(
+            site.try_run(viewer.clone())
+                .unwrap_err()
+                .to_string()
+                .contains("finalize")
+        );
+        site.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
+        site.run(Command::RaiseSchema {
+            to: schema::CURRENT,
+        });
+        let robot = put("user", json!({"name": "robot"}));
+        site.run(Command::Many(vec![
+            viewer,
+            robot,
+            put("settings", json!({})),
+            user("old"),
+            user("new"),
+            user("eve"),
+        ]));
+        let is_admin = |name| {
+            Rights::of_user(&site.state, name)
+                .unwrap()
+                .is_administrator()
+        };
+        assert_eq!(
+            ["admin", "old", "new", "eve", "robot"].map(is_admin),
+            [true, true, true, false, false]
+        );
+    }
+}
+
+#[test]
+fn the_last_administrator_stays() {
+    let mut site = racks();
+    site.run(put("user", json!({"name": "robot", "roles": ["admin"]})));
+    for fields in [
+        json!({"roles": []}),
+        json!({"disabled": true}),
+        json!({"password_hash": ""}),
+    ] {
+        let refused = site
+            .try_run(change(&site, "user", "admin", fields))
+            .unwrap_err();
+        assert!(
+            refused.to_string().contains("last administrator"),
+            "{refused}"
+        );
+    }
+    let other = put(
+        "user",
+        json!({"name": "eve", "password_hash": "x", "roles": ["admin"]}),
+    );
+    site.run(Command::Many(vec![
+        change(&site, "user", "admin", json!({"disabled": true})),
+        other,
+    ]));
+    assert!(site.try_run(delete("user", "eve")).is_err());
+}
+
+#[test]
+fn a_write_that_was_on_its_way_ends_with_its_token() {
+    let mut site = racks();
+    eve(&mut site, "admin *");
+    let token = token(1, "eve");
+    let mut late = entry(site.state.time(), delete("machine", "m1"));
+    late.proposals[0].actor = Actor("eve".to_owned());
+    late.proposals[0].origin = Some(Box::new(Origin {
+        proof: Proof::Token,
+        token: Some(token.id()),
+        ..Origin::default()
+    }));
+    let result = |site: &Site| {
+        site.state
+            .clone()
+            .apply(Revision::new(999, 0), &late)
+            .remove(0)
+            .0
+            .result
+    };
+    site.run(Command::AddToken(token.clone()));
+    assert!(result(&site).is_ok());
+    site.run(Command::RevokeToken { hash: token.hash });
+    assert_eq!(result(&site), Err(Rejection::Revoked));
+}
+
+#[test]
+fn nobody_signs_on_under_the_name_of_another() {
+    let mut site = racks();
+    site.run(put(
+        "provider",
+        json!({"name": "p", "issuer": "i", "client_id": "c"}),
+    ));
+    let sign_on = |subject: &str, name| Command::SignOn {
+        identity: Identity {
+            issuer: "i".to_owned(),
+            subject: subject.to_owned(),
+            groups: vec!["admin".to_owned()],
+        },
+        token: Token {
+            session: Some(Session::Provider { id: None }),
+            ..token(1, name)
+        },
+    };
+    site.run(sign_on("1", "sso:admin"));
+    assert!(
+        !Rights::of_user(&site.state, "sso:admin")
+            .unwrap()
+            .is_administrator()
+    );
+    for name in ["admin", "sso:admin", "node:n1", "free"] {
+        assert!(site.try_run(sign_on("2", name)).is_err(), "{name}");
+    }
+    for name in ["sso:bob", "node:n1", "machine:m1"] {
+        assert!(
+            site.try_run(put("user", json!({"name": name}))).is_err(),
+            "{name}"
+        );
+    }
+    site.run(delete("provider", "p"));
+    assert_eq!(site.state.tokens().count(), 0);
+}
