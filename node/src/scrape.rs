@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use metrics::describe_gauge;
 use muster_raft::Cluster;
 use muster_storage::State;
+use muster_storage::journal::Stream;
 
 /// Series of one name; what is fullest is shown, of more there is a count.
 const SERIES_MAX: usize = 2000;
@@ -42,9 +43,25 @@ const SERIES_HIDDEN: Family = (
     "muster_dhcp_series_hidden",
     "Subnets and pools that are in no metric because there are more than 2,000 of them",
 );
+const JOURNAL_TAIL: Family = (
+    "muster_journal_tail_bytes",
+    "Bytes of the journal that are not sealed into files yet, by stream; the same on every node",
+);
+const JOURNAL_SEALED: Family = (
+    "muster_journal_bytes",
+    "Bytes in the sealed files of the journal, by stream; the same on every node",
+);
+const JOURNAL_MISSING: Family = (
+    "muster_journal_files_missing",
+    "Files of the journal that are not on this node's disk",
+);
+const SITE_CERTIFICATE: Family = (
+    "muster_site_certificate_expiry_timestamp_seconds",
+    "When the last company certificate for a name of the site expires, by name; the same on every node",
+);
 
 /// All of them.
-const FAMILIES: [Family; 7] = [
+const FAMILIES: [Family; 11] = [
     BUILD,
     DRAINING,
     LEASES,
@@ -52,6 +69,10 @@ const FAMILIES: [Family; 7] = [
     POOL_TAKEN,
     RETURNED,
     SERIES_HIDDEN,
+    JOURNAL_TAIL,
+    JOURNAL_SEALED,
+    JOURNAL_MISSING,
+    SITE_CERTIFICATE,
 ];
 
 /// Tells the reference what each is.
@@ -75,7 +96,40 @@ pub fn read(cluster: &Cluster) -> String {
     let draining = u64::from(cluster.is_draining());
     family(&mut text, DRAINING, [([].as_slice(), draining)]);
     cluster.read(|state| of_state(&mut text, state));
+    of_journal(&mut text, cluster);
+    let now = cluster.now();
+    let covered = cluster.read(|state| muster_api::certificates::coverage(state, now));
+    let ends = covered
+        .iter()
+        .map(|it| ([("name", it.name.as_str())], it.until.0 / 1000));
+    family(&mut text, SITE_CERTIFICATE, ends);
     text
+}
+
+fn of_journal(text: &mut String, cluster: &Cluster) {
+    let held = cluster.blobs().held();
+    let by_stream =
+        |value: &dyn Fn(Stream) -> u64| Stream::ALL.map(|it| ([("stream", it.word())], value(it)));
+    cluster.read(|state| {
+        family(
+            text,
+            JOURNAL_TAIL,
+            by_stream(&|it| state.tail_octets(it) as u64),
+        );
+        family(
+            text,
+            JOURNAL_SEALED,
+            by_stream(&|it| state.journal_files(it).map(|file| file.size).sum()),
+        );
+        let missing = state
+            .all_journal_files()
+            .filter(|it| !held.contains(&it.sha256));
+        family(
+            text,
+            JOURNAL_MISSING,
+            [([].as_slice(), missing.count() as u64)],
+        );
+    });
 }
 
 fn of_state(text: &mut String, state: &State) {

@@ -27,6 +27,8 @@ pub enum Purpose {
     MachineTokens,
     /// Digests of what was applied. A new cluster that is made of this one knows them too.
     Applied,
+    /// Proofs that a read of the audit record was recorded with its first page.
+    AuditPages,
 }
 
 /// Makes digests that show whether two texts are equal, and nothing else about them.
@@ -207,6 +209,7 @@ impl Keyring {
             Purpose::Params => [b"muster params", b""],
             Purpose::MachineTokens => [b"muster machine tokens of ", self.cluster.as_bytes()],
             Purpose::Applied => [b"muster applied", b""],
+            Purpose::AuditPages => [b"muster audit pages of ", self.cluster.as_bytes()],
         };
         let mut derived = [0; 32];
         hkdf::Salt::new(hkdf::HKDF_SHA256, b"muster")

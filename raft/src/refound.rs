@@ -7,6 +7,7 @@ use std::path::Path;
 
 use muster_storage::command::Refounding;
 use muster_storage::engine::Engine;
+use muster_storage::journal::Origin;
 use muster_storage::model::{Member, Sha256};
 use muster_storage::state::RowWrite;
 use muster_storage::{
@@ -89,6 +90,15 @@ pub fn refound(
     let authority = Authority::open(&cluster, keyring)?;
     let (cluster_id, sealer, key) = (Uuid::new_v4(), Sealer::generate(), NodeKey::generate()?);
     let index = last.saturating_add(PASSED_OVER);
+    // No node runs that could check this name. It is the best that the audit record can get.
+    let login = ["SUDO_USER", "LOGNAME"]
+        .into_iter()
+        .find_map(|name| std::env::var(name).ok());
+    let origin = Origin {
+        node: member.name.clone(),
+        login,
+        ..Origin::default()
+    };
     let command = Command::Refound(Box::new(Refounding {
         cluster_id,
         ca_key_sealed: authority.sealed_key(&sealer, cluster_id)?,
@@ -100,7 +110,7 @@ pub fn refound(
             ..member
         },
     }));
-    let member = apply(&mut state, index, command)?;
+    let member = apply(&mut state, index, origin, command)?;
     let files = Files::open(dir)?;
     let identity = Identity {
         cluster_id,
@@ -131,12 +141,13 @@ pub fn refound(
 }
 
 /// Makes the state a new cluster's; its member as it is recorded.
-fn apply(state: &mut State, index: u64, command: Command) -> Result<Member, Error> {
+fn apply(state: &mut State, index: u64, origin: Origin, command: Command) -> Result<Member, Error> {
     let entry = Entry {
         at: Timestamp(Host::Real.wall()),
         proposals: vec![Proposal {
             request: RequestId(Uuid::new_v4()),
             actor: Actor("node:recovery".to_owned()),
+            origin: state.has_roles().then(|| Box::new(origin)),
             if_match: None,
             remember: None,
             command,

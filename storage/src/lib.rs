@@ -1,12 +1,13 @@
-//! Stores the data of the cluster on disk: rows and log in RocksDB, artifacts as files, and backups. The state
-//! itself and its rules are in the crate [`model`].
+//! Stores the data of the cluster on disk: rows and log in RocksDB, artifacts and the journal as files, and backups.
+//! The state itself and its rules are in the crate [`model`].
 
 pub mod backup;
 pub mod blobs;
 pub mod engine;
+pub mod journal_file;
 
 pub use muster_model as model;
 pub use muster_model::{
     Actor, Change, Command, Effect, Entry, Mac, NodeId, Outcome, Proposal, Rejection, Remember,
-    RequestId, Revision, State, Timestamp, command, event, schema, state,
+    RequestId, Revision, State, Timestamp, access, command, event, journal, schema, state,
 };

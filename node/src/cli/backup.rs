@@ -10,6 +10,8 @@ use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use muster_api::client::Call;
 use muster_raft::Backup;
+use muster_storage::journal::JournalFile;
+use muster_storage::journal_file;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -99,6 +101,7 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
             "at": restored.header.at.to_string(),
         },
         "artifacts_missing": missing,
+        "journal_missing": report_missing(&restored.journal_missing),
     }))?;
     printer.done(
         "Make sure that no node of the old cluster runs. Then start this node with `muster serve` on \
@@ -117,7 +120,18 @@ fn described(file: &Path, backup: &Backup) -> Value {
         "rows": backup.rows,
         "digest": backup.header.digest.to_string(),
         "artifacts": {"named": backup.artifacts.len(), "included": included.count()},
+        "journal_missing": report_missing(&backup.journal_missing),
     })
+}
+
+/// Warns if files of the journal are missing, and returns which entries they had.
+fn report_missing(files: &[JournalFile]) -> Vec<String> {
+    if !files.is_empty() {
+        eprintln!(
+            "muster: the backup lacks a part of the journal that no live node had; keep older backups, which may have it"
+        );
+    }
+    files.iter().map(journal_file::describe).collect()
 }
 
 fn passphrase(file: Option<&Path>) -> Result<String, Error> {

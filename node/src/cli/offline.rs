@@ -220,7 +220,10 @@ fn line(
 fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
     let whole = state.revision();
     Some(match row {
-        Row::Event(_) => return None,
+        Row::Event(_) | Row::Tail(_) => return None,
+        Row::JournalFile(file) => (whole, "journal_file".into(), json!(file)),
+        Row::Delivery(delivery) => (whole, "delivery".into(), json!(delivery)),
+        Row::ProviderKeys(keys) => (whole, "provider_keys".into(), json!(keys)),
         Row::Meta(meta) => {
             let object = json!({"schema": meta.schema, "time": view::time(meta.time)});
             (meta.revision, "meta".into(), object)
@@ -240,7 +243,7 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
             (whole, "join_token".into(), object)
         }
         Row::Token(token) => {
-            let object = json!({"user": token.user, "expires_at": view::time(token.expires_at), "hash": SEALED});
+            let object = json!({"id": token.id(), "name": token.name, "user": token.user, "expires_at": view::time(token.expires_at), "hash": SEALED});
             (whole, "token".into(), object)
         }
         Row::Object(record) => {

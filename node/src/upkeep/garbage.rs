@@ -1,4 +1,4 @@
-//! Removes files that no artifact uses any more. It waits for a grace period first, because boot
+//! Removes files that the state no longer names. It waits for a grace period first, because boot
 //! scripts from before may still ask for a file by its digest.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,10 +65,14 @@ pub(super) async fn run(cluster: Cluster) {
     }
 }
 
-/// Digests that artifacts have.
+/// The digests of the artifacts and of the files of the journal.
 fn named(state: &State) -> BTreeSet<Sha256> {
     let artifacts = state.all::<Artifact>();
-    artifacts.map(|artifact| artifact.sha256).collect()
+    let journal = state.all_journal_files().map(|file| file.sha256);
+    artifacts
+        .map(|artifact| artifact.sha256)
+        .chain(journal)
+        .collect()
 }
 
 async fn remove(cluster: &Cluster, due: Vec<Sha256>) -> io::Result<()> {

@@ -1,5 +1,5 @@
-//! How a node looks after the artifacts on its disk: it removes files that no artifact uses any
-//! more, and verifies the others from time to time.
+//! How a node looks after the artifacts and the files of the journal on its disk: it removes those that are no
+//! longer used, and verifies the others from time to time.
 
 mod garbage;
 mod verify;

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::{Stream, TryStreamExt};
 use muster_storage::blobs::Blobs;
+use muster_storage::journal::{JournalFile, digest};
 use muster_storage::model::Sha256;
 use rand::seq::SliceRandom as _;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
@@ -60,7 +61,10 @@ pub async fn read_from(
     let pieces = tokio::time::timeout(STALL, call)
         .await
         .map_err(|_| stalled())?
-        .map_err(io::Error::other)?
+        .map_err(|status| match status.code() {
+            tonic::Code::NotFound => io::Error::new(io::ErrorKind::NotFound, status),
+            _ => io::Error::other(status),
+        })?
         .into_inner();
     Ok(Box::pin(futures::stream::try_unfold(
         (pieces, length),
@@ -156,4 +160,31 @@ async fn open_next(
         }
     }
     None
+}
+
+/// The checked bytes of a file of the journal, from a peer. None only if every other member has shown that it lacks them.
+pub async fn fetch_journal_file(node: &Node, file: &JournalFile) -> Result<Option<Vec<u8>>, Error> {
+    let mut lacking = vec![node.id.0];
+    for peer in sources(node, None) {
+        let whole = async {
+            let pieces = read_from(node, peer, file.sha256, 0..file.size).await?;
+            pieces.map_ok(Vec::<u8>::from).try_concat().await
+        };
+        match whole.await.map_err(|error: io::Error| error.kind()) {
+            Ok(packed) if digest(&packed) == file.sha256 => return Ok(Some(packed)),
+            Ok(_) | Err(io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => {
+                lacking.push(peer)
+            }
+            Err(error) => tracing::debug!(peer, %error, "cannot fetch a file of the journal"),
+        }
+    }
+    node.memory.read(
+        |state| match state.members().find(|it| !lacking.contains(&it.id.0)) {
+            Some(silent) => Err(Error::NotYet(format!(
+                "node {} may have the file, but does not answer; start or remove that node",
+                silent.name
+            ))),
+            None => Ok(None),
+        },
+    )
 }

@@ -1,4 +1,4 @@
-//! A node fetches by itself the artifacts that the state names and that it lacks.
+//! A node fetches by itself the artifacts and the files of the journal that the state names and that it lacks.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,6 +16,8 @@ use super::Artifacts;
 const PULLS: usize = 2;
 /// Until what could not be pulled is tried again.
 const RETRY: Duration = Duration::from_secs(5);
+/// Files also disappear while nothing is written.
+const LOOK: Duration = Duration::from_secs(600);
 
 /// Digests and sizes of all artifacts that the state names and this node lacks. Updates the metric.
 fn missing(artifacts: &Artifacts) -> BTreeMap<Sha256, u64> {
@@ -46,6 +48,19 @@ fn missing(artifacts: &Artifacts) -> BTreeMap<Sha256, u64> {
     lacking
 }
 
+/// The same for the journal. It has thousands of files, so the disk is not asked for each.
+fn missing_of_journal(artifacts: &Artifacts) -> Vec<(Sha256, u64)> {
+    let held = artifacts.blobs.held();
+    let mut named: Vec<_> = artifacts.node.memory.read(|state| {
+        state
+            .all_journal_files()
+            .map(|it| (it.sha256, it.size))
+            .collect()
+    });
+    named.retain(|(sha, _)| !held.contains(sha));
+    named
+}
+
 /// Keeps fetching the artifacts that this node lacks. If there is no room for one, it is tried
 /// again later.
 pub async fn pull(artifacts: Arc<Artifacts>) {
@@ -56,6 +71,7 @@ pub async fn pull(artifacts: Arc<Artifacts>) {
         let lacking = missing(&artifacts);
         let mut pulls: FuturesUnordered<_> = lacking
             .into_iter()
+            .chain(missing_of_journal(&artifacts))
             .map(|(sha, size)| {
                 let (artifacts, permits) = (&artifacts, &permits);
                 async move {
@@ -78,9 +94,8 @@ pub async fn pull(artifacts: Arc<Artifacts>) {
         told = kind;
         // Changes come in bursts; looking once a second is enough.
         tokio::time::sleep(Duration::from_secs(1)).await;
-        if told.is_some() {
-            let _ = tokio::time::timeout(RETRY, progress.changed()).await;
-        } else if progress.changed().await.is_err() {
+        let wait = if told.is_some() { RETRY } else { LOOK };
+        if let Ok(Err(_)) = tokio::time::timeout(wait, progress.changed()).await {
             return;
         }
     }

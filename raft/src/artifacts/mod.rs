@@ -1,5 +1,6 @@
 //! The bytes of artifacts: a quorum has them before an upload is confirmed, the other nodes fetch them
-//! by themselves, and a node that lacks one streams it from those that have it.
+//! by themselves, and a node that lacks one streams it from those that have it. The files of the journal
+//! travel in the same way.
 
 mod fetch;
 mod holdings;
@@ -9,7 +10,7 @@ mod pull;
 mod uploads;
 mod writer;
 
-pub use fetch::{fetch, read};
+pub use fetch::{fetch, fetch_journal_file, read};
 pub use holdings::Placement;
 pub use keep::{Keep, Kept};
 pub use pull::Arriving;

@@ -4,6 +4,7 @@
 mod restore;
 mod seal;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
@@ -11,7 +12,9 @@ use std::path::Path;
 use muster_storage::backup::{self, ArtifactNote, Header, Writer};
 use muster_storage::blobs::Blobs;
 use muster_storage::engine::Rows;
-use muster_storage::model::Object;
+use muster_storage::journal::JournalFile;
+use muster_storage::journal_file::{self, OnDisk};
+use muster_storage::model::{Object, Sha256};
 use muster_storage::state::{Digest, Row};
 use prost::Message;
 use tempfile::TempDir;
@@ -19,6 +22,7 @@ use tempfile::TempDir;
 pub use restore::{Restored, restore};
 
 use crate::Error;
+use crate::artifacts::fetch_journal_file;
 use crate::node::Node;
 use crate::secrets::Secrets;
 use crate::store::note;
@@ -49,19 +53,36 @@ pub fn write(
     let mut sections = || -> io::Result<()> {
         writer.section(backup::HEADER, &serde_json::to_vec_pretty(&header)?)?;
         writer.section(backup::KEYS, &keys)?;
-        let mut notes = Vec::new();
+        let (mut notes, mut journal) = (Vec::new(), Vec::new());
         writer.rows(&*rows, |key, value| {
-            notes.extend(artifact(key, value, artifacts)?);
+            match Row::decode(key, value).map_err(io::Error::other)?.1 {
+                Row::Object(record) => {
+                    if let Object::Artifact(it) = record.object {
+                        notes.push(ArtifactNote {
+                            path: it.path,
+                            sha256: it.sha256,
+                            size: it.size,
+                            included: artifacts,
+                        });
+                    }
+                }
+                Row::JournalFile(file) => journal.push(file),
+                _ => {}
+            }
             Ok(())
         })?;
         writer.section(backup::ARTIFACTS, &serde_json::to_vec_pretty(&notes)?)?;
+        for file in &journal {
+            if let Some(packed) = journal_bytes(node, blobs, file) {
+                writer.section(&section(file.sha256), &packed)?;
+            }
+        }
         // Two paths may name the same bytes.
         notes.sort_by_key(|note| note.sha256);
         notes.dedup_by_key(|note| note.sha256);
         for note in notes.iter().filter(|note| note.included) {
             let file = File::open(blobs.path(&note.sha256))?;
-            let name = format!("{}{}", backup::BLOBS, note.sha256);
-            if writer.stream(&name, note.size, file)? != note.sha256 {
+            if writer.stream(&section(note.sha256), note.size, file)? != note.sha256 {
                 return Err(io::Error::other(format!(
                     "artifact {} is damaged on this node",
                     note.path
@@ -108,21 +129,29 @@ fn header(rows: &dyn Rows, version: &str) -> Result<Header, Error> {
     })
 }
 
-/// The artifact that a row is of.
-fn artifact(key: &[u8], value: &[u8], included: bool) -> io::Result<Option<ArtifactNote>> {
-    let (_, row) = Row::decode(key, value).map_err(io::Error::other)?;
-    let Row::Object(record) = row else {
-        return Ok(None);
-    };
-    Ok(match record.object {
-        Object::Artifact(artifact) => Some(ArtifactNote {
-            path: artifact.path,
-            sha256: artifact.sha256,
-            size: artifact.size,
-            included,
-        }),
-        _ => None,
-    })
+/// The name of the section with a blob.
+fn section(sha256: Sha256) -> String {
+    format!("{}{sha256}", backup::BLOBS)
+}
+
+/// A file of the journal, from the disk or from a peer. A backup without it is better than none. Blocks.
+fn journal_bytes(node: &Node, blobs: &Blobs, file: &JournalFile) -> Option<Vec<u8>> {
+    if let Ok(OnDisk::Whole(packed)) = journal_file::read(blobs, file) {
+        return Some(packed);
+    }
+    let runtime = tokio::runtime::Handle::try_current().ok()?;
+    let fetched = runtime
+        .block_on(fetch_journal_file(node, file))
+        .ok()
+        .flatten();
+    if fetched.is_none() {
+        let entries = journal_file::describe(file);
+        tracing::warn!(
+            entries,
+            "a backup lacks a file of the journal, because no live node has it"
+        );
+    }
+    fetched
 }
 
 /// A backup that is whole.
@@ -134,6 +163,8 @@ pub struct Backup {
     pub rows: u64,
     /// Artifacts that the state names.
     pub artifacts: Vec<ArtifactNote>,
+    /// The files of the journal that it lacks, because no live node had them.
+    pub journal_missing: Vec<JournalFile>,
 }
 
 impl Backup {
@@ -147,6 +178,7 @@ impl Backup {
         let (mut count, mut digest) = (0u64, Digest::default());
         let mut artifacts = Vec::new();
         let mut keys = Vec::new();
+        let mut journal = BTreeMap::new();
         // Reported at the end only, because a wrong checksum says more.
         let mut bad = None;
         let header = read(file, |name, contents| {
@@ -156,10 +188,18 @@ impl Backup {
                 let pairs = rows.iter().map(|(key, value)| (&key[..], &value[..]));
                 digest = digest.plus(Digest::of(pairs));
                 for (key, value) in &rows {
-                    if let Err(error) = Row::decode(key, value) {
-                        bad.get_or_insert(damaged(name, &error));
+                    match Row::decode(key, value) {
+                        Ok((_, Row::JournalFile(file))) => {
+                            journal.insert(section(file.sha256), file);
+                        }
+                        Ok(_) => {}
+                        Err(error) => {
+                            bad.get_or_insert(damaged(name, &error));
+                        }
                     }
                 }
+            } else if name.starts_with(backup::BLOBS) {
+                journal.remove(name);
             } else if name == backup::KEYS {
                 contents
                     .read_to_end(&mut keys)
@@ -189,10 +229,13 @@ impl Backup {
         if let Some(passphrase) = passphrase {
             seal::open(&keys, passphrase, header.cluster_id)?;
         }
+        let mut journal_missing: Vec<JournalFile> = journal.into_values().collect();
+        journal_missing.sort_by_key(|it| (it.stream, it.first));
         Ok(Self {
             header,
             rows: count,
             artifacts,
+            journal_missing,
         })
     }
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 use muster_storage::State;
 use muster_storage::backup::{self, ArtifactNote, Header};
 use muster_storage::blobs::Blobs;
+use muster_storage::journal::JournalFile;
 use muster_storage::model::Sha256;
 
 use super::{Backup, read, seal};
@@ -22,6 +23,8 @@ pub struct Restored {
     pub refounded: Refounded,
     /// Artifacts that the state names and the backup does not hold.
     pub missing: Vec<ArtifactNote>,
+    /// The same for the files of the journal.
+    pub journal_missing: Vec<JournalFile>,
 }
 
 /// Prepares the empty directory `dir`, so that the node that is started on it is a new cluster with
@@ -37,7 +40,10 @@ pub fn restore(
 ) -> Result<Restored, Error> {
     check_empty(dir)?;
     let Backup {
-        header, artifacts, ..
+        header,
+        artifacts,
+        journal_missing,
+        ..
     } = Backup::check(file, Some(passphrase))?;
     fs::create_dir_all(dir).map_err(Error::io(format!("cannot create {}", dir.display())))?;
     let writing = || Error::io(format!("cannot write to {}", dir.display()));
@@ -68,6 +74,7 @@ pub fn restore(
     Ok(Restored {
         header,
         refounded,
+        journal_missing,
         missing: artifacts
             .into_iter()
             .filter(|note| !note.included)

@@ -6,7 +6,7 @@
 //! | `keys.json` | the key to the cluster's secrets, encrypted with a passphrase |
 //! | `rows/000000` … | the rows of the state in the order of their keys, some MiB in each section |
 //! | `artifacts.json` | an [`ArtifactNote`] for each artifact |
-//! | `artifacts/SHA256` … | the bytes of the artifacts, if the backup includes them |
+//! | `artifacts/SHA256` … | the bytes of the artifacts, if the backup includes them, and the files of the journal |
 //! | `SHA256SUMS` | the checksums of all sections before this one, in the format of `sha256sum` |
 //! | `END` | the checksum of `SHA256SUMS`; a backup without this section is not complete |
 //!

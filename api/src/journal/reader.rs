@@ -1,0 +1,242 @@
+//! Reads one stream in either direction, from its tail and its files. A reader holds one file at a time, and finds its
+//! place by number, so sealing and trimming can go on meanwhile.
+
+use std::collections::VecDeque;
+use std::fmt::Display;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use muster_raft::Cluster;
+use muster_storage::journal::{Act, Body, JournalEntry, JournalFile, Stream, TailEntry, digest};
+use muster_storage::model::Sha256;
+use muster_storage::{State, Timestamp, journal_file};
+use regex::bytes::Regex;
+
+use super::files::{self, in_turn};
+use crate::problem::Problem;
+
+/// How many entries are taken from the tail, or decoded, at a time.
+const STEP: usize = 256;
+
+/// Only so many bytes of a text are searched for. They leave few entries, and keep the search small.
+const MENTION_MAX: usize = 64;
+
+/// An entry that was read.
+#[derive(Clone, Debug)]
+pub struct Found {
+    /// Its stream.
+    pub stream: Stream,
+    /// The entry.
+    pub entry: JournalEntry,
+    /// The digest of its stored form.
+    pub digest: Sha256,
+}
+
+impl Found {
+    /// Its name, as in `audit-17`.
+    pub fn id(&self) -> String {
+        format!("{}-{}", self.stream.word(), self.entry.number)
+    }
+
+    /// Its act. None in the stream of leases.
+    pub fn act(&self) -> Option<&Act> {
+        match &self.entry.body {
+            Body::Act(act) => Some(act),
+            Body::Tenure(_) => None,
+        }
+    }
+}
+
+/// A place in a stream. Entries that were trimmed or are lost are skipped, so numbers can jump.
+pub struct Reader {
+    cluster: Cluster,
+    stream: Stream,
+    is_forward: bool,
+    /// The numbers that were not loaded yet.
+    numbers: RangeInclusive<u64>,
+    times: RangeInclusive<Timestamp>,
+    mentions: Arc<Vec<Regex>>,
+    loaded: VecDeque<Bytes>,
+    decoded: VecDeque<Found>,
+    lost: Vec<String>,
+}
+
+/// Where the next entries are.
+enum Source {
+    /// In the tail. They are in the order of reading.
+    Tail(Vec<Arc<TailEntry>>),
+    File(JournalFile),
+}
+
+impl Reader {
+    /// Reads the entry with this number and all newer ones. At the end it can be asked again later.
+    pub fn forward(cluster: &Cluster, stream: Stream, from: u64) -> Self {
+        Self {
+            cluster: cluster.clone(),
+            stream,
+            is_forward: true,
+            numbers: from..=u64::MAX,
+            times: Timestamp(0)..=Timestamp(u64::MAX),
+            mentions: Arc::default(),
+            loaded: VecDeque::new(),
+            decoded: VecDeque::new(),
+            lost: Vec::new(),
+        }
+    }
+
+    /// Reads the entry with this number and all older ones.
+    pub fn backward(cluster: &Cluster, stream: Stream, from: u64) -> Self {
+        Self {
+            is_forward: false,
+            numbers: 0..=from,
+            ..Self::forward(cluster, stream, 0)
+        }
+    }
+
+    /// Only entries that were written in this time, both ends included. Other files are not opened.
+    #[must_use]
+    pub fn between(self, since: Timestamp, until: Timestamp) -> Self {
+        Self {
+            times: since..=until,
+            ..self
+        }
+    }
+
+    /// Saves the decoding of entries whose stored form lacks these bytes. The caller still has to check the others.
+    #[must_use]
+    pub fn mentioning(mut self, bytes: &[u8]) -> Self {
+        let escaped: Vec<String> = bytes
+            .iter()
+            .take(MENTION_MAX)
+            .map(|it| format!("\\x{it:02x}"))
+            .collect();
+        Arc::make_mut(&mut self.mentions)
+            .extend(Regex::new(&format!("(?-u:{})", escaped.concat())));
+        self
+    }
+
+    /// A sentence for each file that was skipped because no member has it.
+    pub fn lost(&self) -> &[String] {
+        &self.lost
+    }
+
+    /// The next entry. Nothing is skipped if the call is cancelled or fails.
+    ///
+    /// # Errors
+    /// When a file cannot be had now, or cannot be decoded.
+    pub async fn next(&mut self) -> Result<Option<Found>, Problem> {
+        while self.decoded.is_empty() {
+            if self.loaded.is_empty() {
+                match self.cluster.read(|state| self.source(state)) {
+                    Some(Source::Tail(entries)) => self.load_tail(&entries),
+                    Some(Source::File(file)) => self.load_file(&file).await?,
+                    None => return Ok(None),
+                }
+            }
+            self.decode().await?;
+        }
+        Ok(self.decoded.pop_front())
+    }
+
+    fn source(&self, state: &State) -> Option<Source> {
+        let (from, to) = (*self.numbers.start(), *self.numbers.end());
+        let (since, until) = (*self.times.start(), *self.times.end());
+        let files = state.journal_files(self.stream);
+        let mut files = files.filter(|it| {
+            it.last >= from && it.first <= to && it.last_at >= since && it.first_at <= until
+        });
+        let tail = |start: u64| -> Vec<Arc<TailEntry>> {
+            let entries = state.tail(self.stream, start).take(STEP);
+            entries.take_while(|it| it.number <= to).cloned().collect()
+        };
+        let unless_empty = |entries: Vec<_>| (!entries.is_empty()).then_some(Source::Tail(entries));
+        if self.is_forward {
+            return files
+                .next()
+                .cloned()
+                .map(Source::File)
+                .or_else(|| unless_empty(tail(from)));
+        }
+        let newest = state
+            .tail(self.stream, 0)
+            .next_back()
+            .map_or(0, |it| it.number);
+        let mut entries = tail(newest.min(to).saturating_sub(STEP as u64 - 1));
+        entries.reverse();
+        unless_empty(entries).or_else(|| files.next_back().cloned().map(Source::File))
+    }
+
+    fn load_tail(&mut self, entries: &[Arc<TailEntry>]) {
+        for entry in entries {
+            if self.times.contains(&entry.at) {
+                self.loaded
+                    .push_back(Bytes::copy_from_slice(&entry.stored.0));
+            }
+            self.pass(entry.number, entry.number);
+        }
+    }
+
+    async fn load_file(&mut self, file: &JournalFile) -> Result<(), Problem> {
+        if let Some(packed) = files::anywhere(&self.cluster, file).await? {
+            let entries = in_turn(move || journal_file::unpack(&packed))
+                .await?
+                .map_err(damaged)?;
+            let wanted = (file.first..)
+                .zip(entries)
+                .filter(|(number, _)| self.numbers.contains(number));
+            self.loaded = wanted.map(|(_, stored)| stored).collect();
+            if !self.is_forward {
+                self.loaded.make_contiguous().reverse();
+            }
+        } else if files::is_kept(&self.cluster, file) {
+            self.lost.push(format!(
+                "no node has the file with {}",
+                journal_file::describe(file)
+            ));
+        }
+        self.pass(file.first, file.last);
+        Ok(())
+    }
+
+    /// Moves beyond these numbers.
+    fn pass(&mut self, first: u64, last: u64) {
+        self.numbers = match self.is_forward {
+            true => last.saturating_add(1)..=u64::MAX,
+            false => 0..=first.saturating_sub(1),
+        };
+    }
+
+    async fn decode(&mut self) -> Result<(), Problem> {
+        let loaded: Vec<Bytes> = self.loaded.iter().cloned().collect();
+        let (stream, mentions) = (self.stream, Arc::clone(&self.mentions));
+        let decode = move || {
+            let mut rest = loaded.into_iter();
+            let wanted = rest
+                .by_ref()
+                .filter(|stored| mentions.iter().all(|it| it.is_match(stored)));
+            let decoded: Result<VecDeque<Found>, _> = wanted
+                .take(STEP)
+                .map(|stored| {
+                    JournalEntry::decode(&stored).map(|entry| Found {
+                        stream,
+                        entry,
+                        digest: digest(&stored),
+                    })
+                })
+                .collect();
+            decoded.map(|decoded| (decoded, rest.collect::<VecDeque<Bytes>>()))
+        };
+        (self.decoded, self.loaded) = in_turn(decode).await?.map_err(damaged)?;
+        self.decoded
+            .retain(|found| self.times.contains(&found.entry.at));
+        Ok(())
+    }
+}
+
+fn damaged(error: impl Display) -> Problem {
+    Problem::new(
+        "internal",
+        format!("the journal cannot be read: {error}; run `muster audit verify`"),
+    )
+}

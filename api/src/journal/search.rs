@@ -1,0 +1,154 @@
+//! Searches the audit record: its two streams, merged in the order in which they were written.
+
+use muster_raft::Cluster;
+use muster_storage::journal::{Act, Ending, Stream};
+use muster_storage::{Revision, Timestamp};
+use serde::Deserialize;
+
+use super::RECORD;
+use super::reader::{Found, Reader};
+use crate::problem::Problem;
+
+/// Which entries come first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Order {
+    /// The newest.
+    #[default]
+    Newest,
+    /// The oldest.
+    Oldest,
+}
+
+/// Which entries are wanted. All that is set must match.
+#[derive(Clone, Debug)]
+pub struct Filter {
+    /// The actor, or the login name behind it.
+    pub actor: Option<String>,
+    /// The kind, in the singular.
+    pub kind: Option<String>,
+    /// The key.
+    pub key: Option<String>,
+    /// The action.
+    pub action: Option<String>,
+    /// The outcome.
+    pub outcome: Option<Ending>,
+    /// The earliest time.
+    pub since: Timestamp,
+    /// The latest time.
+    pub until: Timestamp,
+    /// The latest revision, so that a search ends although writes go on.
+    pub through: Revision,
+}
+
+impl Filter {
+    fn wants(&self, act: &Act) -> bool {
+        let is =
+            |wanted: &Option<String>, found: &String| wanted.as_ref().is_none_or(|it| it == found);
+        let login = act.origin.as_ref().and_then(|it| it.login.as_ref());
+        (is(&self.actor, &act.actor.0) || self.actor.as_ref() == login)
+            && is(&self.kind, &act.kind)
+            && is(&self.key, &act.key)
+            && is(&self.action, &act.action)
+            && self.outcome.is_none_or(|it| it == act.outcome)
+    }
+}
+
+/// One stream of a search, with its next match.
+struct Lane {
+    reader: Reader,
+    next: Option<Found>,
+    is_done: bool,
+}
+
+/// A search that is under way.
+pub struct Search {
+    filter: Filter,
+    order: Order,
+    lanes: [Lane; 2],
+}
+
+impl Search {
+    /// Begins at the start, or at what [`Search::place`] returned.
+    pub fn new(cluster: &Cluster, filter: Filter, order: Order, place: Option<[u64; 2]>) -> Self {
+        let lane = |stream: Stream, from: Option<u64>| {
+            let reader = match order {
+                Order::Newest => Reader::backward(cluster, stream, from.unwrap_or(u64::MAX)),
+                Order::Oldest => Reader::forward(cluster, stream, from.unwrap_or(1)),
+            };
+            let texts = [&filter.key, &filter.actor, &filter.action, &filter.kind]
+                .into_iter()
+                .flatten();
+            let reader = texts.fold(reader, |reader, text| reader.mentioning(text.as_bytes()));
+            let has_none = filter
+                .outcome
+                .is_some_and(|it| (it == Ending::Done) != (stream == Stream::Audit));
+            Lane {
+                reader: reader.between(filter.since, filter.until),
+                next: None,
+                is_done: has_none || from == Some(0),
+            }
+        };
+        let lanes = [0, 1].map(|at| lane(RECORD[at], place.map(|numbers| numbers[at])));
+        Self {
+            filter,
+            order,
+            lanes,
+        }
+    }
+
+    /// The next match. It stays the next one until [`Search::advance`] is called.
+    ///
+    /// # Errors
+    /// As [`Reader::next`].
+    pub async fn peek(&mut self) -> Result<Option<&Found>, Problem> {
+        for lane in &mut self.lanes {
+            while lane.next.is_none() && !lane.is_done {
+                match lane.reader.next().await? {
+                    None => lane.is_done = true,
+                    Some(found) if found.entry.revision > self.filter.through => {
+                        lane.is_done = self.order == Order::Oldest
+                    }
+                    found => {
+                        lane.next =
+                            found.filter(|it| it.act().is_some_and(|act| self.filter.wants(act)))
+                    }
+                }
+            }
+        }
+        Ok(self.leading().and_then(|lane| lane.next.as_ref()))
+    }
+
+    /// Moves beyond the match that [`Search::peek`] returned.
+    pub fn advance(&mut self) {
+        if let Some(lane) = self.leading() {
+            lane.next = None;
+        }
+    }
+
+    /// After [`Search::peek`]: for each stream the number of its next match, or 0 if it has no more. So no page reads
+    /// what an earlier one has searched in vain.
+    pub fn place(&self) -> [u64; 2] {
+        self.lanes
+            .each_ref()
+            .map(|lane| lane.next.as_ref().map_or(0, |it| it.entry.number))
+    }
+
+    /// As [`Reader::lost`].
+    pub fn lost(&self) -> Vec<&String> {
+        self.lanes
+            .iter()
+            .flat_map(|lane| lane.reader.lost())
+            .collect()
+    }
+
+    fn leading(&mut self) -> Option<&mut Lane> {
+        let lanes = self.lanes.iter_mut().filter(|lane| lane.next.is_some());
+        let written =
+            |lane: &&mut Lane| lane.next.as_ref().map(|it| (it.entry.revision, it.stream));
+        match self.order {
+            Order::Newest => lanes.max_by_key(written),
+            Order::Oldest => lanes.min_by_key(written),
+        }
+    }
+}

@@ -1,0 +1,278 @@
+//! Reads and verifies the audit record. Both are recorded before they are answered.
+
+use axum::extract::State;
+use axum::routing::get;
+use axum::{Json, Router};
+use muster_raft::Purpose;
+use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::journal::{Act, Ending, Stream};
+use muster_storage::model::ObjectKind;
+use muster_storage::{Revision, Timestamp};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::extract::Params;
+use super::search::{PAGE_DEFAULT, PAGE_MAX, PAGE_OCTETS};
+use crate::access::Access;
+use crate::journal::{self, Filter, Head, Order, RECORD, Search};
+use crate::problem::Problem;
+use crate::{App, Shared, audit, auth, input, nearest};
+
+/// The kinds of acts that are not about objects.
+const OTHER_KINDS: &str =
+    "audit backup cluster install join_token key lease lock metrics node request secret set token";
+
+/// The longest text in a filter. Filters go into the record.
+const TEXT_MAX: usize = 512;
+
+/// Further pages of one read are recorded again in each period of this length.
+const RECORDED_MILLIS: u64 = 3_600_000;
+
+pub fn router() -> Router<Shared> {
+    Router::new()
+        .route("/audit", get(list))
+        .route("/audit/verify", get(verify))
+}
+
+#[derive(Deserialize)]
+struct Asked {
+    actor: Option<String>,
+    kind: Option<String>,
+    key: Option<String>,
+    action: Option<String>,
+    outcome: Option<Ending>,
+    since: Option<String>,
+    until: Option<String>,
+    #[serde(default)]
+    order: Order,
+    limit: Option<usize>,
+    after: Option<String>,
+}
+
+impl Asked {
+    fn filter(&self, through: Revision) -> Result<Filter, Problem> {
+        let time = |name, text: &Option<String>, default| match text {
+            Some(text) => {
+                journal::parse_time(text).map_err(|why| Problem::of_parameter(name, &why))
+            }
+            None => Ok(Timestamp(default)),
+        };
+        let (since, until) = (
+            time("since", &self.since, 0)?,
+            time("until", &self.until, u64::MAX)?,
+        );
+        if since > until {
+            return Err(Problem::of_parameter(
+                "since",
+                "must not be later than `until`",
+            ));
+        }
+        Ok(Filter {
+            actor: self.actor.clone(),
+            kind: self.kind.as_deref().map(singular).transpose()?,
+            key: self.key.clone(),
+            action: self.action.clone(),
+            outcome: self.outcome,
+            since,
+            until,
+            through,
+        })
+    }
+
+    /// What is searched for, as the record will say it.
+    fn described(&self) -> Result<String, Problem> {
+        let outcome = json!(self.outcome).as_str().map(str::to_owned);
+        let parts = [
+            ("actor", &self.actor),
+            ("kind", &self.kind),
+            ("key", &self.key),
+            ("action", &self.action),
+            ("outcome", &outcome),
+            ("since", &self.since),
+            ("until", &self.until),
+        ];
+        let mut words = Vec::new();
+        for (name, text) in parts {
+            match text {
+                Some(text) if text.len() > TEXT_MAX => {
+                    return Err(Problem::of_parameter(
+                        name,
+                        &format!("can have at most {TEXT_MAX} bytes"),
+                    ));
+                }
+                Some(text) => words.push(format!("{name} {text:?}")),
+                None => {}
+            }
+        }
+        Ok(words.join(", "))
+    }
+}
+
+/// The word that acts have for a kind. A typing error is refused, or it would look as if nothing had happened.
+fn singular(word: &str) -> Result<String, Problem> {
+    let word = word.to_lowercase().replace('-', "_");
+    if let Some(Scope::Objects(kind)) = Scope::named(&word) {
+        return Ok(kind.singular().to_owned());
+    }
+    let objects = ObjectKind::ALL.into_iter().map(ObjectKind::singular);
+    let known: Vec<&str> = objects.chain(OTHER_KINDS.split(' ')).collect();
+    match known
+        .iter()
+        .find(|it| matches!(word.strip_prefix(**it), Some("" | "s")))
+    {
+        Some(kind) => Ok((*kind).to_owned()),
+        None => Err(Problem::of_parameter(
+            "kind",
+            &format!(
+                "there is no kind `{word}`; {}",
+                nearest::advice(&word, &known)
+            ),
+        )),
+    }
+}
+
+/// Where the next page begins.
+struct Cursor {
+    place: [u64; 2],
+    through: Revision,
+    /// Shows that the first page was recorded, for this reader and this filter.
+    proof: Vec<u8>,
+}
+
+impl Cursor {
+    fn parse(text: &str) -> Result<Self, Problem> {
+        let parse = || {
+            let mut parts = text.splitn(4, '.');
+            let mut number = || parts.next()?.parse::<u64>().ok();
+            let (place, through) = ([number()?, number()?], Revision(number()?));
+            Some(Self {
+                place,
+                through,
+                proof: hex::decode(parts.next()?).ok()?,
+            })
+        };
+        parse().ok_or_else(|| Problem::of_parameter("after", "must be `next` of the previous page"))
+    }
+
+    fn text(&self) -> String {
+        let [done, refused] = self.place;
+        format!(
+            "{done}.{refused}.{}.{}",
+            self.through.0,
+            hex::encode(&self.proof)
+        )
+    }
+}
+
+async fn admit(app: &App, access: &Access) -> Result<(), Problem> {
+    access
+        .rights
+        .require(Verb::Read, &Target::all(Scope::Audit))?;
+    auth::informed_for(app, access).await?;
+    match app.cluster.read(|state| state.has_roles()) {
+        true => Ok(()),
+        false => Err(Problem::new(
+            "conflict",
+            "the audit record begins when the upgrade is complete; run `muster cluster finalize`",
+        )),
+    }
+}
+
+/// Records a read, unless the cursor proves that this was done. Returns the proof for the next page.
+async fn record_once(
+    app: &App,
+    act: Act,
+    through: Revision,
+    cursor: Option<&Cursor>,
+) -> Result<Vec<u8>, Problem> {
+    let from = act
+        .origin
+        .as_ref()
+        .map(|it| (&it.token, &it.login, it.address));
+    let period = app.cluster.now().0 / RECORDED_MILLIS;
+    let claim = json!([act.actor.0, from, act.detail, through.0, period]).to_string();
+    let keyring = app.cluster.keyring()?;
+    if !cursor.is_some_and(|it| keyring.verify(Purpose::AuditPages, claim.as_bytes(), &it.proof)) {
+        audit::record(app, act).await?;
+    }
+    Ok(keyring
+        .sign(Purpose::AuditPages, claim.as_bytes())?
+        .to_vec())
+}
+
+async fn list(
+    State(app): State<Shared>,
+    access: Access,
+    Params(asked): Params<Asked>,
+) -> Result<Json<Value>, Problem> {
+    admit(&app, &access).await?;
+    let act = Act {
+        detail: asked.described()?,
+        ..access.act("read", "audit", "")
+    };
+    let cursor = asked.after.as_deref().map(Cursor::parse).transpose()?;
+    let present = app.cluster.read(|state| state.revision());
+    let through = cursor
+        .as_ref()
+        .map_or(present, |it| it.through.min(present));
+    let filter = asked.filter(through)?;
+    let proof = record_once(&app, act, through, cursor.as_ref()).await?;
+
+    let mut search = Search::new(&app.cluster, filter, asked.order, cursor.map(|it| it.place));
+    let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
+    let (mut items, mut octets, mut next) = (Vec::new(), 0, None);
+    while let Some(found) = search.peek().await? {
+        if let Some(item) = app
+            .cluster
+            .read(|state| journal::shown(&access.rights, state, found))
+        {
+            if items.len() >= limit || octets >= PAGE_OCTETS {
+                next = Some(
+                    Cursor {
+                        place: search.place(),
+                        through,
+                        proof,
+                    }
+                    .text(),
+                );
+                break;
+            }
+            octets += input::weight(&item);
+            items.push(item);
+        }
+        search.advance();
+        tokio::task::yield_now().await;
+    }
+    let partial = !journal::reads_everything(&access.rights);
+    let mut page = json!({"next": next, "partial": partial, "lost": search.lost()});
+    page["items"] = Value::Array(items);
+    Ok(Json(page))
+}
+
+#[derive(Deserialize)]
+struct Noted {
+    head: Option<String>,
+}
+
+async fn verify(
+    State(app): State<Shared>,
+    access: Access,
+    Params(noted): Params<Noted>,
+) -> Result<Json<Value>, Problem> {
+    admit(&app, &access).await?;
+    let head = noted.head.as_deref().map(str::parse::<Head>).transpose();
+    let head = head.map_err(|why| Problem::of_parameter("head", why))?;
+    let streams: &[Stream] = if journal::reads_everything(&access.rights) {
+        &Stream::ALL
+    } else {
+        &RECORD
+    };
+    if head.is_some_and(|it| !streams.contains(&it.stream)) {
+        return Err(Problem::of_parameter(
+            "head",
+            "must be an entry of the audit record",
+        ));
+    }
+    audit::record(&app, access.act("verified", "audit", "")).await?;
+    journal::verify(&app.cluster, streams, head).await.map(Json)
+}
