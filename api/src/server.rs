@@ -3,33 +3,42 @@
 //! A server is up before the node belongs to a cluster: what it serves, and with which
 //! certificate, is set when that is known.
 
+mod balancers;
+mod certificate;
 mod prompt;
+mod shares;
 
-use std::collections::HashMap;
+pub use balancers::client_address;
+pub(crate) use shares::REFUSED;
+pub use shares::{Share, Shares};
+
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
-use axum::http::Request;
+use axum::http::{Extensions, Request};
 use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use hyper_util::service::TowerToHyperService;
-use parking_lot::{Mutex, RwLock};
+use muster_raft::Cluster;
+use parking_lot::RwLock;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
-use tokio::net::{TcpListener, UnixListener};
+use tokio::net::{TcpListener, TcpStream, UnixListener};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 
 use crate::auth::Peer;
+use balancers::{Announced, Unnamed};
 use prompt::{Prompt, Requests};
 
 /// Connections at a time, on each of the two listeners.
@@ -54,27 +63,49 @@ const STOP_WAIT: Duration = Duration::from_secs(5);
 /// After an error of `accept` (no file descriptors, mostly) we wait a little.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
+/// The id of the process that sent a request on the socket.
+#[derive(Clone, Copy, Debug)]
+pub struct PeerProcess(pub i32);
+
 /// What is served now.
 #[derive(Clone)]
-pub struct Serving(Arc<RwLock<(Router, Arc<rustls::ServerConfig>)>>);
+pub struct Serving {
+    served: Arc<RwLock<(Router, Arc<rustls::ServerConfig>)>>,
+    cluster: Arc<OnceLock<Cluster>>,
+}
 
 impl Serving {
     /// Serves `router` with the certificate in `tls`.
     pub fn new(router: Router, tls: Arc<rustls::ServerConfig>) -> Self {
-        Self(Arc::new(RwLock::new((router, tls))))
+        Self {
+            served: Arc::new(RwLock::new((router, tls))),
+            cluster: Arc::default(),
+        }
     }
 
     /// Serves something else from now on, also on connections that are open.
     pub fn set(&self, router: Router, tls: Arc<rustls::ServerConfig>) {
-        *self.0.write() = (router, tls);
+        *self.served.write() = (router, tls);
+    }
+
+    /// As [`Serving::set`], with the certificates and the balancers of a cluster.
+    pub fn set_for(&self, router: Router, cluster: &Cluster) {
+        self.cluster.get_or_init(|| cluster.clone());
+        self.set(router, certificate::tls(cluster));
+    }
+
+    fn is_balancer(&self, address: IpAddr) -> bool {
+        self.cluster
+            .get()
+            .is_some_and(|it| it.read(|state| balancers::is_balancer(state, address)))
     }
 
     fn router(&self) -> Router {
-        self.0.read().0.clone()
+        self.served.read().0.clone()
     }
 
     fn tls(&self) -> Arc<rustls::ServerConfig> {
-        Arc::clone(&self.0.read().1)
+        Arc::clone(&self.served.read().1)
     }
 }
 
@@ -83,34 +114,78 @@ pub async fn serve_tls(listener: TcpListener, serving: Serving, stop: Cancellati
     let connections = Connections::new(serving);
     let shares = Shares::of(CONNECTIONS_MAX / 2, "api");
     while let Some((stream, peer, permit)) = connections.accept(&stop, || listener.accept()).await {
-        let Some(share) = shares.take(peer.ip()) else {
-            continue;
-        };
-        let serving = connections.serving.clone();
+        let (serving, shares) = (connections.serving.clone(), shares.clone());
         let watcher = connections.graceful.watcher();
         tokio::spawn(async move {
-            // Small answers must not wait for more to send.
-            let _ = stream.set_nodelay(true);
-            let acceptor = TlsAcceptor::from(serving.tls());
-            match tokio::time::timeout(HANDSHAKE_WAIT, acceptor.accept(stream)).await {
-                Ok(Ok(stream)) => {
+            let greeted = greet(stream, peer, &serving, &shares);
+            match tokio::time::timeout(HANDSHAKE_WAIT, greeted).await {
+                Ok(Ok(Some(Greeted {
+                    stream,
+                    known,
+                    share,
+                }))) => {
                     let version = match stream.get_ref().1.alpn_protocol() {
                         Some(b"h2") => Http::Two,
                         _ => Http::One,
                     };
-                    let peer = (Peer::Remote, Some(ConnectInfo(peer)));
-                    serve(stream, version, peer, serving, watcher).await;
+                    serve(stream, version, (Peer::Remote, known), serving, watcher).await;
+                    drop(share);
                 }
+                Ok(Ok(None)) => {}
                 Ok(Err(error)) => {
                     metrics::counter!(MALFORMED, "service" => "api").increment(1);
-                    tracing::debug!(%error, "TLS handshake failed");
+                    tracing::debug!(%peer, %error, "TLS handshake failed");
                 }
                 Err(_) => tracing::debug!("TLS handshake took too long"),
             }
-            drop((permit, share));
+            drop(permit);
         });
     }
     connections.finish().await;
+}
+
+/// A connection after its handshake.
+struct Greeted {
+    stream: TlsStream<TcpStream>,
+    known: Extensions,
+    /// A balancer has none, because it connects for many clients.
+    share: Option<Share>,
+}
+
+/// Finds out who the client is, and shakes hands with it. None if it has too many connections.
+async fn greet(
+    mut stream: TcpStream,
+    mut client: SocketAddr,
+    serving: &Serving,
+    shares: &Shares,
+) -> io::Result<Option<Greeted>> {
+    // Small answers must not wait for more to send.
+    let _ = stream.set_nodelay(true);
+    let mut known = Extensions::new();
+    if serving.is_balancer(client.ip()) {
+        match balancers::announced(&mut stream).await {
+            Some(Announced::Nothing) => {}
+            Some(Announced::Nobody) => {
+                known.insert(Unnamed);
+            }
+            Some(Announced::Client(named)) => client = named,
+            None => return Err(io::Error::other("the PROXY header is malformed")),
+        }
+    }
+    known.insert(ConnectInfo(client));
+    let mut share = None;
+    if !serving.is_balancer(client.ip()) {
+        share = shares.take(client.ip());
+        if share.is_none() {
+            return Ok(None);
+        }
+    }
+    let stream = TlsAcceptor::from(serving.tls()).accept(stream).await?;
+    Ok(Some(Greeted {
+        stream,
+        known,
+        share,
+    }))
 }
 
 /// Serves HTTP on a Unix socket until `stop`.
@@ -122,8 +197,12 @@ pub async fn serve_unix(listener: UnixListener, serving: Serving, stop: Cancella
         tokio::spawn(async move {
             match stream.peer_cred() {
                 Ok(peer) => {
+                    let mut known = Extensions::new();
+                    if let Some(process) = peer.pid() {
+                        known.insert(PeerProcess(process));
+                    }
                     let peer = Peer::Local { uid: peer.uid() };
-                    serve(stream, Http::One, (peer, None), serving, watcher).await;
+                    serve(stream, Http::One, (peer, known), serving, watcher).await;
                 }
                 Err(error) => tracing::debug!(%error, "no credentials of a socket's peer"),
             }
@@ -233,8 +312,6 @@ impl Connections {
     }
 }
 
-/// Connections turned away.
-pub(crate) const REFUSED: &str = "muster_connections_refused_total";
 /// Name of a metric.
 pub(crate) const MALFORMED: &str = "muster_http_malformed_total";
 
@@ -245,74 +322,17 @@ pub fn count_malformed(service: &'static str, error: &hyper::Error) {
     }
 }
 
-/// Connections by address: so many for each that one client cannot keep all others out.
-#[derive(Clone, Debug)]
-pub struct Shares {
-    open: Arc<Mutex<HashMap<IpAddr, usize>>>,
-    most: usize,
-    service: &'static str,
-}
-
-impl Shares {
-    /// Of the connections of a service each address has so many at most.
-    pub fn of(most: usize, service: &'static str) -> Self {
-        Self {
-            open: Arc::default(),
-            most,
-            service,
-        }
-    }
-
-    /// One more connection from an address; none, and counted, when it has its share.
-    pub fn take(&self, address: IpAddr) -> Option<Share> {
-        let address = address.to_canonical();
-        let mut open = self.open.lock();
-        let count = open.entry(address).or_default();
-        if *count >= self.most {
-            self.refuse(address);
-            return None;
-        }
-        *count += 1;
-        let shares = self.clone();
-        Some(Share { shares, address })
-    }
-
-    /// Counts a connection that is turned away.
-    pub fn refuse(&self, address: IpAddr) {
-        metrics::counter!(REFUSED, "service" => self.service).increment(1);
-        tracing::debug!(%address, service = self.service, "too many connections");
-    }
-}
-
-/// A connection that is counted for as long as this lives.
-#[derive(Debug)]
-pub struct Share {
-    shares: Shares,
-    address: IpAddr,
-}
-
-impl Drop for Share {
-    fn drop(&mut self) {
-        let mut open = self.shares.open.lock();
-        if let Some(count) = open.get_mut(&self.address) {
-            *count -= 1;
-            if *count == 0 {
-                open.remove(&self.address);
-            }
-        }
-    }
-}
-
 /// What is spoken on a connection.
 enum Http {
     One,
     Two,
 }
 
+/// Serves one connection. Each of its requests gets what is `known` about the client.
 async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     version: Http,
-    (peer, address): (Peer, Option<ConnectInfo<SocketAddr>>),
+    (peer, known): (Peer, Extensions),
     serving: Serving,
     watcher: Watcher,
 ) {
@@ -322,9 +342,7 @@ async fn serve(
         let served = counted.begin();
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(peer);
-        if let Some(address) = address {
-            request.extensions_mut().insert(address);
-        }
+        request.extensions_mut().extend(known.clone());
         let answer = serving.router().oneshot(request);
         async move { answer.await.map(|response| served.until_sent(response)) }
     });
@@ -395,7 +413,14 @@ mod tests {
         let (client, server) = tokio::io::duplex(4096);
         tokio::spawn(async move {
             let graceful = GracefulShutdown::new();
-            serve(server, Http::One, (peer, None), serving, graceful.watcher()).await;
+            serve(
+                server,
+                Http::One,
+                (peer, Extensions::new()),
+                serving,
+                graceful.watcher(),
+            )
+            .await;
         });
         client
     }

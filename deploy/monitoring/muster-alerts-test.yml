@@ -184,6 +184,50 @@ tests:
         eval_time: 65m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterCertificateEnds", alertstate="firing", severity="warning", cluster="s", instance="n1", job="muster"}', value: 1}
+  - name: MusterSiteCertificateEnds
+    interval: 1m
+    input_series:
+      - {series: 'muster_site_certificate_expiry_timestamp_seconds{cluster="s", instance="n1", job="muster", name="m.example.org"}', values: '864000+0x120'}
+      - {series: 'muster_site_certificate_expiry_timestamp_seconds{cluster="t", instance="n2", job="muster", name="m.example.org"}', values: '2592000+0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterSiteCertificateEnds", alertstate="firing"}', eval_time: 30m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterSiteCertificateEnds", alertstate="firing"}'
+        eval_time: 65m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterSiteCertificateEnds", alertstate="firing", severity="warning", cluster="s", name="m.example.org"}', value: 1}
+  - name: MusterJournalNotSealed
+    interval: 1m
+    input_series:
+      - {series: 'muster_journal_tail_bytes{cluster="s", instance="n1", job="muster", stream="audit"}', values: '40000000+0x120'}
+      - {series: 'muster_journal_tail_bytes{cluster="t", instance="n2", job="muster", stream="audit"}', values: '1000000+0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterJournalNotSealed", alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterJournalNotSealed", alertstate="firing"}'
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterJournalNotSealed", alertstate="firing", severity="warning", cluster="s", stream="audit"}', value: 1}
+  - name: MusterJournalFilesMissing
+    interval: 1m
+    input_series:
+      - {series: 'muster_journal_files_missing{cluster="s", instance="n1", job="muster"}', values: '2+0x120'}
+      - {series: 'muster_journal_files_missing{cluster="t", instance="n2", job="muster"}', values: '0+0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterJournalFilesMissing", alertstate="firing"}', eval_time: 20m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterJournalFilesMissing", alertstate="firing"}'
+        eval_time: 35m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterJournalFilesMissing", alertstate="firing", severity="warning", cluster="s", instance="n1", job="muster"}', value: 1}
+  - name: MusterDeliveryFails
+    interval: 1m
+    input_series:
+      - {series: 'muster_delivery_failures_total{cluster="s", instance="n1", job="muster", receiver="syslog"}', values: '0+1x120'}
+      - {series: 'muster_delivery_failures_total{cluster="s", instance="n1", job="muster", receiver="webhook"}', values: '0+1x5 5+0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterDeliveryFails", alertstate="firing"}', eval_time: 20m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterDeliveryFails", alertstate="firing"}'
+        eval_time: 40m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterDeliveryFails", alertstate="firing", severity="warning", cluster="s", receiver="syslog"}', value: 1}
   - name: MusterDiskNearlyFull
     interval: 1m
     input_series:

@@ -182,6 +182,50 @@ groups:
             nodes ignore the date, but API clients reject the node once the certificate has expired.
           action: Run `muster cluster renew-certificates NODE`. It renews the certificate or says what is wrong.
 
+      - alert: MusterSiteCertificateEnds
+        expr: max by (cluster, name) (muster_site_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate for {{ $labels.name }} expires in {{ $value | humanizeDuration }}."
+          description: >-
+            Muster cannot renew a certificate of your company's authority. After its end, clients that trust only this
+            authority cannot connect by this name. Nodes and machines are not affected.
+          action: Get a new one, then run `muster certificates set NAME --chain FILE --key FILE`.
+
+  - name: muster-journal
+    rules:
+      - alert: MusterJournalNotSealed
+        expr: max by (cluster, stream) (muster_journal_tail_bytes) > 32 * 1024 * 1024
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} cannot write its journal ({{ $labels.stream }}) to files."
+          description: >-
+            The entries stay in memory. At 128 MiB of the audit record users can change nothing more. The other streams
+            lose their oldest entries then.
+          action: Make room on the disks of the nodes. The log of the leader says why it cannot write the files.
+
+      - alert: MusterJournalFilesMissing
+        expr: muster_journal_files_missing > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lacks {{ $value }} files of the journal."
+          description: >-
+            The node could not fetch them from its peers. If no node has a file, that part of the audit record or of the
+            history of leases cannot be read.
+          action: Run `muster doctor`, and `muster audit verify` on this node. Keep your older backups.
+
+      - alert: MusterDeliveryFails
+        expr: sum by (cluster, receiver) (increase(muster_delivery_failures_total[5m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} cannot send to a {{ $labels.receiver }} receiver."
+          description: The cluster keeps trying, and sends what was missed as long as the journal has it.
+          action: Run `muster doctor`. It names the receiver and the cause.
+
   - name: muster-disk
     rules:
       - alert: MusterDiskNearlyFull

@@ -198,9 +198,9 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     let app = App::new(cluster.clone(), node_api, stopping.clone());
     let tree = Tree::new(cluster.clone(), &options.loader_dir, recorder.clone());
     let router = rest::router(app.clone()).merge(https::router(tree));
-    api.serving.set(router, cluster.api_tls());
+    api.serving.set_for(router, &cluster);
     let mut services = services::start(
-        &cluster, options, &settings, dhcp, minority, recorder, &stopping,
+        &app, options, &settings, dhcp, minority, recorder, &stopping,
     );
     notify("READY=1");
     tokio::spawn(feed_watchdog(cluster.clone()));
@@ -215,15 +215,15 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         () = stop_signal.wait() => None,
         failure = services.failure() => Some(failure),
         why = cluster.diverges() => {
-            let router = rest::out_of_service(app, why);
-            api.serving.set(router, cluster.api_tls());
+            let router = rest::out_of_service(app.clone(), why);
+            api.serving.set_for(router, &cluster);
             step_out(&stopping, &mut services).await;
             stop_signal.wait().await;
             None
         }
     };
     notify("STOPPING=1");
-    drain(&cluster, &stopping, services, api).await;
+    drain(&app, &stopping, services, api).await;
     match failure {
         None => Ok(()),
         Some(failure) => Err(failure),

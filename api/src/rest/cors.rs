@@ -4,6 +4,7 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use muster_raft::site_names;
 use muster_storage::State;
 use reqwest::Url;
 
@@ -62,9 +63,15 @@ pub async fn pass(app: &App, request: Request, next: Next) -> Response {
 }
 
 fn is_allowed(state: &State, origin: &str) -> bool {
+    let site = site_names(state);
     let own = state.members().flat_map(|node| {
-        [node.address.to_string(), node.name.clone()]
-            .map(|host| format!("https://{host}:{}", node.api_port))
+        let hosts = [node.address.to_string(), node.name.clone()]
+            .into_iter()
+            .chain(site.clone());
+        hosts.map(|host| match host.contains(':') {
+            true => format!("https://[{host}]:{}", node.api_port),
+            false => format!("https://{host}:{}", node.api_port),
+        })
     });
     // Browsers write an origin in lower case, and without its default port.
     own.chain(state.settings().browser_origins)

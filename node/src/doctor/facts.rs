@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::access::Access;
 use crate::dhcp::links::Links;
 
 /// A site, as far as one node sees it or can ask the others.
@@ -20,6 +21,9 @@ pub struct Site {
     pub nodes: Vec<Node>,
     /// Nodes that said nothing.
     pub unheard: Vec<Unheard>,
+    /// Who gets in. It names users and tokens, so only its findings leave the node.
+    #[serde(skip)]
+    pub access: Access,
 }
 
 /// A node that said nothing.

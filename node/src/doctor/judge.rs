@@ -5,8 +5,10 @@ use serde::{Deserialize, Serialize};
 
 use super::facts::Site;
 
+mod access;
 mod cluster;
 mod dhcp;
+mod journal;
 mod loaders;
 mod node;
 mod objects;
@@ -41,6 +43,22 @@ pub struct Finding {
     pub meaning: String,
     /// What to do next.
     pub next: String,
+    /// The kind of the object that it is about. Who may not read the object does not get the finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kind: Option<String>,
+    /// The key of that object.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+}
+
+impl Finding {
+    fn about(self, kind: &str, key: &str) -> Self {
+        Self {
+            kind: Some(kind.to_owned()),
+            key: Some(key.to_owned()),
+            ..self
+        }
+    }
 }
 
 /// All findings, the worst first.
@@ -49,6 +67,8 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     if let Some(cluster) = &site.cluster {
         findings.extend(cluster::findings(cluster, &site.nodes));
     }
+    findings.extend(access::findings(&site.access));
+    findings.extend(journal::findings(&site.access));
     findings.extend(site.unheard.iter().map(node::unheard));
     for node in &site.nodes {
         findings.extend(node::findings(node));
@@ -71,5 +91,7 @@ fn found(
         finding: finding.into(),
         meaning: meaning.to_owned(),
         next: next.into(),
+        kind: None,
+        key: None,
     }
 }

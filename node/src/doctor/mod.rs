@@ -1,7 +1,8 @@
 //! What is wrong with a site, and what to do about it.
 //!
-//! `host` and `site` gather [`facts`]. [`judge`] turns them into findings; it is a pure function.
+//! `access`, `host` and `site` gather [`facts`]. [`judge`] turns them into findings; it is a pure function.
 
+pub mod access;
 pub mod facts;
 pub mod host;
 pub mod judge;

@@ -12,6 +12,7 @@ use muster_storage::model::{Lease, NodeId, Object, ObjectKind, Record, SubnetMod
 use muster_storage::{State, Timestamp};
 use serde_json::Value;
 
+use super::access::Access;
 use super::facts::{
     Alert, Clock, ClusterFacts, Host, Incomplete, Kept, Member, Node, Site, Subnet, Unavailable,
     Unheard,
@@ -110,6 +111,7 @@ impl Inspector {
         });
         let mut site = Site {
             cluster: Some(self.cluster()),
+            access: Access::of(&self.cluster, self.cluster.now()),
             ..Site::default()
         };
         for answer in futures::future::join_all(asked).await {
@@ -292,7 +294,8 @@ fn faulty(cluster: &Cluster) -> (Vec<Unavailable>, Vec<Unavailable>) {
             if !others.is_empty() && doubtful.len() < TOLD_MAX {
                 doubtful.push(of(others));
             }
-            if !problems.is_empty() && unavailable.len() < TOLD_MAX {
+            // Webhooks that fail have a finding of their own.
+            if kind != ObjectKind::Webhook && !problems.is_empty() && unavailable.len() < TOLD_MAX {
                 unavailable.push(of(problems));
             }
         });

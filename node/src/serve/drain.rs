@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use muster_raft::Cluster;
+use muster_api::{App, audit};
 use tokio_util::sync::CancellationToken;
 
 use super::api::Api;
@@ -13,6 +13,9 @@ const DRAIN: Duration = Duration::from_secs(10);
 
 /// How much of that time running transfers may take.
 const WIND_DOWN: Duration = Duration::from_secs(5);
+
+/// How much of it the last entries of the audit record may take. Without a quorum they cannot be written.
+const FLUSH: Duration = Duration::from_secs(1);
 
 /// Stops all services, because their answers cannot be trusted. The API goes on and says why.
 pub(super) async fn step_out(stopping: &CancellationToken, services: &mut Services) {
@@ -26,22 +29,17 @@ pub(super) async fn step_out(stopping: &CancellationToken, services: &mut Servic
 }
 
 /// Drains the node; what has not ended after [`DRAIN`] is left.
-pub(super) async fn drain(
-    cluster: &Cluster,
-    stopping: &CancellationToken,
-    services: Services,
-    api: Api,
-) {
-    let left = leave(cluster, stopping, services, api);
+pub(super) async fn drain(app: &App, stopping: &CancellationToken, services: Services, api: Api) {
+    let left = leave(app, stopping, services, api);
     if tokio::time::timeout(DRAIN, left).await.is_err() {
         tracing::warn!("the node did not drain in time");
     }
 }
 
 /// Hands over what others can do, waits for running transfers, and stops.
-async fn leave(cluster: &Cluster, stopping: &CancellationToken, mut services: Services, api: Api) {
+async fn leave(app: &App, stopping: &CancellationToken, mut services: Services, api: Api) {
     tracing::info!("draining");
-    cluster.prepare_to_stop().await;
+    app.cluster.prepare_to_stop().await;
     stopping.cancel();
     let wound_down = async {
         tokio::join!(services.finish(), api.finish());
@@ -49,6 +47,12 @@ async fn leave(cluster: &Cluster, stopping: &CancellationToken, mut services: Se
     if tokio::time::timeout(WIND_DOWN, wound_down).await.is_err() {
         tracing::warn!("some transfers did not end in time");
     }
-    cluster.stop().await;
+    if tokio::time::timeout(FLUSH, audit::flush(app))
+        .await
+        .is_err()
+    {
+        tracing::warn!("the last refusals are not in the audit record");
+    }
+    app.cluster.stop().await;
     tracing::info!("stopped");
 }

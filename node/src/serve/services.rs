@@ -1,5 +1,6 @@
 //! The services of a node that belongs to a cluster.
 
+use muster_api::Shared;
 use muster_raft::Cluster;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -61,7 +62,7 @@ pub fn dhcp(
 
 /// Starts all services; each ends when `stop` is cancelled.
 pub fn start(
-    cluster: &Cluster,
+    app: &Shared,
     options: &ServeOptions,
     settings: &Settings,
     dhcp: dhcp::Server,
@@ -70,7 +71,14 @@ pub fn start(
     stop: &CancellationToken,
 ) -> Services {
     let failed = |error: &dyn std::error::Error| Error::Service(muster_api::client::chain(error));
+    let cluster = &app.cluster;
     let mut services = JoinSet::new();
+
+    let work = app.clone().work();
+    services.spawn(async move {
+        work.await;
+        Ok(())
+    });
 
     let isos = boot::Isos::default();
     let boot_options = boot::Options {

@@ -1,4 +1,7 @@
 //! `muster doctor` and `muster support bundle`, with the program: what they find, and what they give away.
+
+mod access;
+
 use std::fs::File;
 use std::io::Read as _;
 use std::net::UdpSocket;

@@ -5,6 +5,11 @@
 //! The old key signs for the new one, so all peers accept the new key at once, even before they
 //! have applied the member record with it. See ADR 10.
 
+mod site;
+
+pub use crate::tls::is_peer_name;
+pub use site::site_names;
+
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,6 +30,7 @@ use crate::tls::{
     peer_name, peer_server,
 };
 use crate::wire::proto;
+use site::{ToClients, other_addresses};
 
 /// How long to wait until this node has applied the record with the new key. This is less than the
 /// time for which the caller waits.
@@ -104,7 +110,7 @@ impl Credentials {
             secrets: Arc::clone(secrets),
             files: files.cloned(),
             ca_pem: own.ca_pem.clone(),
-            api_tls: Arc::new(api_server(&holder)?),
+            api_tls: Arc::new(api_server(ToClients::new(node, secrets, &holder))?),
             holder,
             key_hash: watch::Sender::new(own.key.hash()),
             own: Mutex::new(own),
@@ -157,7 +163,7 @@ impl Credentials {
     async fn renew_if_due(&self, now: Timestamp) -> Result<(), Error> {
         let mut own = self.own.lock().await;
         let mut certified = self.certified.lock().await;
-        let others = self.other_addresses();
+        let others = other_addresses(&self.node);
         if !is_due(own.certificate.until, now) && *certified == others {
             return Ok(());
         }
@@ -175,25 +181,11 @@ impl Credentials {
         self.holder.renew(&own)
     }
 
-    /// Where machines in other networks reach this node. They check its certificate when they fetch secrets.
-    fn other_addresses(&self) -> Vec<Ipv4Addr> {
-        let node = &self.node;
-        node.memory.read(|state| {
-            let all = state
-                .member(node.id)
-                .into_iter()
-                .flat_map(|own| &own.identifiers);
-            all.copied()
-                .filter(|it| *it != node.options.advertise)
-                .collect()
-        })
-    }
-
     /// A certificate for a key of this node; absent before this node has the state.
     fn certify(&self, key: &NodeKey, now: Timestamp) -> Result<Option<Certificate>, Error> {
         let node = &self.node;
         let names = Names {
-            others: &self.other_addresses(),
+            others: &other_addresses(node),
             ..node.options.names(node.cluster_id, node.id.0)
         };
         self.secrets.certify(&names, key, now)

@@ -4,6 +4,7 @@
 //! a certificate is good concerns clients of the API only; see ADR 10.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use chacha20poly1305::aead::{Aead, KeyInit, Payload};
@@ -14,11 +15,14 @@ use muster_storage::state;
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateSigningRequestParams, DnType,
     ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, PublicKeyData, SanType,
+    SubjectPublicKeyInfo,
 };
 use rustls::pki_types::CertificateSigningRequestDer;
+use rustls::sign::{CertifiedKey, SigningKey};
 use sha2::{Digest, Sha256 as Hasher};
 use uuid::Uuid;
 
+use super::parse_pem;
 use crate::Error;
 
 /// Seals secrets that are replicated, under a key that only members hold.
@@ -95,6 +99,11 @@ pub struct Names<'a> {
 /// The name by which peers check that they reached this very node.
 pub fn peer_name(cluster: Uuid, node: u64) -> String {
     format!("n{node}.{cluster}.muster.internal")
+}
+
+/// Whether a name is of those by which peers know each other.
+pub fn is_peer_name(name: &str) -> bool {
+    name.to_ascii_lowercase().ends_with(".muster.internal")
 }
 
 /// The cluster in a name that [`peer_name`] made, wherever it stands in `text`.
@@ -202,6 +211,26 @@ impl Authority {
         self.certify(names, &request.0.public_key, end(now))
     }
 
+    /// A certificate for a node and for the names of its site, which only clients of the API accept.
+    pub fn sign_for_site(
+        &self,
+        names: &Names<'_>,
+        site: &[String],
+        key: &Arc<dyn SigningKey>,
+        now: Timestamp,
+    ) -> Result<CertifiedKey, Error> {
+        let public = key.public_key().ok_or(rcgen::Error::CouldNotParseKeyPair);
+        let public = public
+            .and_then(|it| SubjectPublicKeyInfo::from_der(&it))
+            .map_err(bad)?;
+        let mut params = server_params(names, site, end(now))?;
+        // By default it follows from the key, and browsers refuse a second certificate with the same number.
+        params.serial_number = Some(rand::random::<u64>().into());
+        let certificate = params.signed_by(&public, &self.issuer).map_err(bad)?;
+        let chain = vec![certificate.der().clone(), parse_pem(&self.pem)?];
+        Ok(CertifiedKey::new(chain, Arc::clone(key)))
+    }
+
     /// A certificate that ends at a given time.
     pub fn certify(
         &self,
@@ -227,13 +256,22 @@ fn purpose(cluster: Uuid) -> String {
 }
 
 fn node_params(names: &Names<'_>, until: Timestamp) -> Result<CertificateParams, Error> {
-    let dns = [
-        peer_name(names.cluster, names.node),
-        ANY_PEER.to_owned(),
-        names.name.to_owned(),
-        "localhost".to_owned(),
-    ];
-    let mut params = CertificateParams::new(dns.to_vec()).map_err(bad)?;
+    let as_peer = [peer_name(names.cluster, names.node), ANY_PEER.to_owned()];
+    let mut params = server_params(names, &as_peer, until)?;
+    params
+        .extended_key_usages
+        .push(ExtendedKeyUsagePurpose::ClientAuth);
+    Ok(params)
+}
+
+/// For a server with the name and addresses of a node, and with `more` names or addresses.
+fn server_params(
+    names: &Names<'_>,
+    more: &[String],
+    until: Timestamp,
+) -> Result<CertificateParams, Error> {
+    let own = [names.name.to_owned(), "localhost".to_owned()];
+    let mut params = CertificateParams::new([more, &own].concat()).map_err(bad)?;
     let mut addresses = vec![
         IpAddr::V4(Ipv4Addr::LOCALHOST),
         IpAddr::V6(Ipv6Addr::LOCALHOST),
@@ -249,10 +287,7 @@ fn node_params(names: &Names<'_>, until: Timestamp) -> Result<CertificateParams,
         .push(DnType::CommonName, names.name);
     params.is_ca = IsCa::ExplicitNoCa;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-    params.extended_key_usages = vec![
-        ExtendedKeyUsagePurpose::ServerAuth,
-        ExtendedKeyUsagePurpose::ClientAuth,
-    ];
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     params.use_authority_key_identifier_extension = true;
     set_end(&mut params, until);
     Ok(params)

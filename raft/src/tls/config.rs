@@ -7,14 +7,14 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
+use rustls::server::{ParsedCertificate, ResolvesServerCert, WebPkiClientVerifier};
 use rustls::time_provider::TimeProvider;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
-use super::holder::{CertificateHolder, ToClients, ToPeers};
+use super::holder::{CertificateHolder, ToPeers};
 use super::parse_pem;
 use crate::Error;
 
@@ -101,12 +101,12 @@ pub fn peer_client(holder: &Arc<CertificateHolder>, ca_pem: &str) -> Result<Dial
 }
 
 /// The server side of the API.
-pub fn api_server(holder: &Arc<CertificateHolder>) -> Result<ServerConfig, Error> {
+pub fn api_server(shown: impl ResolvesServerCert + 'static) -> Result<ServerConfig, Error> {
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .map_err(bad)?
         .with_no_client_auth()
-        .with_cert_resolver(Arc::new(ToClients(Arc::clone(holder))));
+        .with_cert_resolver(Arc::new(shown));
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     Ok(config)
 }

@@ -68,6 +68,11 @@ impl CertificateHolder {
         self.shown().replaced
     }
 
+    /// What clients of the API are shown that ask for this node.
+    pub fn to_clients(&self) -> Arc<CertifiedKey> {
+        self.shown().to_clients
+    }
+
     fn shown(&self) -> Shown {
         let shown = self.0.read();
         shown.clone()
@@ -109,15 +114,5 @@ impl ResolvesClientCert for ToPeers {
 
     fn has_certs(&self) -> bool {
         true
-    }
-}
-
-/// What clients of the API are shown.
-#[derive(Debug)]
-pub struct ToClients(pub Arc<CertificateHolder>);
-
-impl ResolvesServerCert for ToClients {
-    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(self.0.shown().to_clients)
     }
 }

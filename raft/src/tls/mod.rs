@@ -8,7 +8,8 @@ mod key_succession;
 mod token;
 
 pub use authority::{
-    ANY_PEER, Authority, Certificate, LIFE, Names, NodeKey, Request, Sealer, cluster_in, peer_name,
+    ANY_PEER, Authority, Certificate, LIFE, Names, NodeKey, Request, Sealer, cluster_in,
+    is_peer_name, peer_name,
 };
 pub use config::{Dialler, api_server, crypto, join_client, peer_client, peer_server};
 pub use holder::{CertificateHolder, Credential};

@@ -25,7 +25,7 @@ fn listed(objects: &[Unavailable], meaning: &str, more_are: &str) -> Vec<Finding
     let listed = objects.iter().take(MANY).map(|object| {
         let (kind, key) = (&object.kind, &object.key);
         let finding = format!("{kind} `{key}`: {}", object.problems.join("; "));
-        found(Severity::Warning, "objects", finding, meaning, next(object))
+        found(Severity::Warning, "objects", finding, meaning, next(object)).about(kind, key)
     });
     let more = objects.len().saturating_sub(MANY);
     let counted = (more > 0).then(|| {

@@ -67,7 +67,7 @@ fn site() -> Site {
             ..ClusterFacts::default()
         }),
         nodes: names.map(node).to_vec(),
-        unheard: Vec::new(),
+        ..Site::default()
     }
 }
 

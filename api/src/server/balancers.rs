@@ -1,0 +1,122 @@
+//! The address of a client behind a load balancer. Only the `balancers` of the settings are believed.
+//!
+//! One that passes TCP on names the client by the PROXY protocol, and one that speaks HTTP by `X-Forwarded-For`.
+
+use std::net::{IpAddr, SocketAddr};
+
+use axum::extract::ConnectInfo;
+use axum::http::{Extensions, HeaderMap};
+use muster_storage::State;
+use muster_storage::model::Settings;
+use tokio::io::AsyncReadExt as _;
+use tokio::net::TcpStream;
+
+/// How many balancers a request can have passed.
+const HOPS_MAX: usize = 16;
+
+/// The longest header of version 1.
+const LINE_MAX: usize = 107;
+
+/// How a header of version 2 begins.
+const SIGNATURE: [u8; 12] = *b"\r\n\r\n\0\r\nQUIT\n";
+
+/// Marks the requests of a client that a TCP balancer has not named. Their headers are not the balancer's.
+#[derive(Clone, Copy)]
+pub struct Unnamed;
+
+/// What a balancer says before the TLS handshake.
+pub enum Announced {
+    /// Nothing: it speaks HTTP itself.
+    Nothing,
+    /// It names no client, for example in a health check.
+    Nobody,
+    /// It passes on what this client sends.
+    Client(SocketAddr),
+}
+
+pub fn is_balancer(state: &State, address: IpAddr) -> bool {
+    state
+        .get::<Settings>(Settings::NAME)
+        .is_some_and(|it| it.is_balancer(address))
+}
+
+/// The address of who sent a request. None on the socket.
+pub fn client_address(
+    state: &State,
+    headers: &HeaderMap,
+    extensions: &Extensions,
+) -> Option<IpAddr> {
+    let mut client = extensions.get::<ConnectInfo<SocketAddr>>()?.ip();
+    if extensions.get::<Unnamed>().is_none() {
+        // Each balancer appends the address that it saw. What stands before the client's is the client's own word.
+        let lines = headers.get_all("x-forwarded-for").into_iter().rev();
+        let hops = lines.flat_map(|line| line.as_bytes().rsplit(|it| *it == b','));
+        for before in hops.take(HOPS_MAX).map_while(hop) {
+            if !is_balancer(state, client) {
+                break;
+            }
+            client = before;
+        }
+    }
+    Some(client.to_canonical())
+}
+
+/// Some balancers add the port, or brackets.
+fn hop(text: &[u8]) -> Option<IpAddr> {
+    let text = std::str::from_utf8(text).ok()?.trim();
+    let with_port = text.parse::<SocketAddr>().map(|it| it.ip());
+    with_port
+        .or_else(|_| text.trim_matches(['[', ']']).parse())
+        .ok()
+}
+
+/// Reads a header of the PROXY protocol if one comes, and no byte after it. None if it is malformed or cut off.
+pub async fn announced(stream: &mut TcpStream) -> Option<Announced> {
+    let mut first = [0];
+    stream.peek(&mut first).await.ok()?;
+    match first {
+        [b'P'] => version_1(stream).await,
+        [b'\r'] => version_2(stream).await,
+        _ => Some(Announced::Nothing),
+    }
+}
+
+/// The PROXY protocol, §2.1.
+async fn version_1(stream: &mut TcpStream) -> Option<Announced> {
+    let mut line = Vec::new();
+    while line.len() < LINE_MAX && !line.ends_with(b"\n") {
+        line.push(stream.read_u8().await.ok()?);
+    }
+    let line = std::str::from_utf8(&line).ok()?.strip_suffix("\r\n")?;
+    match line.split(' ').collect::<Vec<_>>()[..] {
+        ["PROXY", "UNKNOWN", ..] => Some(Announced::Nobody),
+        ["PROXY", "TCP4" | "TCP6", address, _, port, _] => Some(Announced::Client(
+            SocketAddr::new(address.parse().ok()?, port.parse().ok()?),
+        )),
+        _ => None,
+    }
+}
+
+/// The PROXY protocol, §2.2.
+async fn version_2(stream: &mut TcpStream) -> Option<Announced> {
+    const LOCAL: u8 = 0x20;
+    const PROXY: u8 = 0x21;
+    const TCP4: u8 = 0x11;
+    const TCP6: u8 = 0x21;
+    let mut head = [0; 16];
+    stream.read_exact(&mut head).await.ok()?;
+    let [signature @ .., command, family, high, low] = head;
+    if signature != SIGNATURE {
+        return None;
+    }
+    let mut rest = vec![0; u16::from_be_bytes([high, low]).into()];
+    stream.read_exact(&mut rest).await.ok()?;
+    let (address, ports) = match (command, family) {
+        (PROXY, TCP4) => (IpAddr::from(*rest.first_chunk::<4>()?), rest.get(8..)?),
+        (PROXY, TCP6) => (IpAddr::from(*rest.first_chunk::<16>()?), rest.get(32..)?),
+        (LOCAL | PROXY, _) => return Some(Announced::Nobody),
+        _ => return None,
+    };
+    let port = u16::from_be_bytes(*ports.first_chunk()?);
+    Some(Announced::Client(SocketAddr::new(address, port)))
+}
