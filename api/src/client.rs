@@ -11,7 +11,7 @@ pub use stream::{Event, Events};
 pub use upload::Upload;
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use reqwest::{Response, StatusCode, Url, header};
@@ -129,6 +129,7 @@ pub struct Client {
     credentials: Option<Credentials>,
     timeout: Duration,
     preferred: AtomicUsize,
+    stale: AtomicBool,
 }
 
 impl Client {
@@ -156,7 +157,10 @@ impl Client {
                 // This host may have no authorities, and needs none: nothing is encrypted.
                 let nobody: [reqwest::Certificate; 0] = [];
                 (
-                    builder.unix_socket(path).tls_certs_only(nobody),
+                    builder
+                        .unix_socket(path)
+                        .default_headers(sudo_user())
+                        .tls_certs_only(nobody),
                     vec!["http://localhost".to_owned()],
                     vec![name],
                 )
@@ -197,8 +201,14 @@ impl Client {
             way,
             credentials,
             timeout,
+            stale: AtomicBool::new(false),
             preferred: AtomicUsize::new(0),
         })
+    }
+
+    /// Whether the last answer came from a node without a quorum, and so may be out of date.
+    pub fn was_stale(&self) -> bool {
+        self.stale.load(Ordering::Relaxed)
     }
 
     /// One client for each endpoint. The endpoint that answered last comes first.
@@ -213,6 +223,7 @@ impl Client {
                 way: self.way,
                 credentials: self.credentials.clone(),
                 timeout: self.timeout,
+                stale: AtomicBool::new(false),
                 preferred: AtomicUsize::new(0),
             })
             .collect();
@@ -236,6 +247,10 @@ impl Client {
                 match self.attempt(index, &call, deadline).await {
                     Attempt::Answer(response) => {
                         self.preferred.store(index, Ordering::Relaxed);
+                        self.stale.store(
+                            response.headers().contains_key("muster-stale"),
+                            Ordering::Relaxed,
+                        );
                         return succeeded(response).await;
                     }
                     Attempt::Next(error) => {
@@ -362,6 +377,15 @@ impl Client {
             }
         })
     }
+}
+
+/// Tells the node on this host who is behind `sudo`, in case its kernel does not.
+fn sudo_user() -> header::HeaderMap {
+    let login = std::env::var("SUDO_USER")
+        .ok()
+        .and_then(|it| it.parse().ok());
+    let name = header::HeaderName::from_static(crate::auth::LOGIN_HEADER);
+    login.map(|login| (name, login)).into_iter().collect()
 }
 
 /// Whether another attempt may succeed, without applying the request twice.

@@ -3,6 +3,7 @@
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use muster_storage::Rejection;
+use muster_storage::access::Denied;
 use muster_storage::state::Gone;
 use serde_json::{Map, Value, json};
 
@@ -25,10 +26,6 @@ pub struct Problem {
     /// Further members: `field`, `line`, `column`.
     pub more: Map<String, Value>,
 }
-
-/// The code of a problem, stored as an extension of the response.
-#[derive(Clone, Copy, Debug)]
-pub struct Code(pub &'static str);
 
 /// Every code with its status and title; the reference is generated from it.
 pub const CODES: &[(&str, StatusCode, &str)] = &[
@@ -165,6 +162,11 @@ pub const CODES: &[(&str, StatusCode, &str)] = &[
         "The request cannot be handled right now",
     ),
     (
+        "slowed",
+        StatusCode::TOO_MANY_REQUESTS,
+        "There were too many wrong passwords; wait, or use a token",
+    ),
+    (
         "no_space",
         StatusCode::INSUFFICIENT_STORAGE,
         "The disk is full",
@@ -265,10 +267,26 @@ impl Problem {
     }
 }
 
+impl From<Denied> for Problem {
+    fn from(denied: Denied) -> Self {
+        match denied {
+            Denied::Hidden { kind, key } => Self::not_found(kind, &key),
+            Denied::Forbidden {
+                verb,
+                scope,
+                key,
+                why,
+            } => Self::new("forbidden", why)
+                .with("verb", verb.word())
+                .with("kind", scope.word())
+                .with("key", key),
+        }
+    }
+}
+
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let mut response = (self.status, axum::Json(self.to_value())).into_response();
-        response.extensions_mut().insert(Code(self.code));
         let headers = response.headers_mut();
         headers.insert(
             header::CONTENT_TYPE,
@@ -285,11 +303,13 @@ impl IntoResponse for Problem {
                     HeaderValue::from_static("Bearer realm=\"muster\""),
                 );
             }
-            StatusCode::SERVICE_UNAVAILABLE => {
+            StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS => {
                 headers.insert(header::RETRY_AFTER, HeaderValue::from(RETRY_AFTER_SECS));
             }
             _ => {}
         }
+        // For the layers around the handler.
+        response.extensions_mut().insert(self);
         response
     }
 }
@@ -328,6 +348,7 @@ impl From<Rejection> for Problem {
             | Rejection::AddressTaken { .. }
             | Rejection::NotForClient { .. }
             | Rejection::TokenRefused
+            | Rejection::Revoked
             | Rejection::KeyReused
             | Rejection::KeysFull
             | Rejection::TooLarge { .. } => problem,

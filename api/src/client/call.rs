@@ -65,6 +65,7 @@ impl Part {
 #[derive(Clone, Debug)]
 pub struct Call {
     pub(super) method: Method,
+    root: &'static [&'static str],
     path: Vec<String>,
     query: Vec<(String, String)>,
     pub(super) headers: Vec<(&'static str, String)>,
@@ -80,6 +81,7 @@ impl Call {
     pub fn new(method: Method, path: &[&str]) -> Self {
         Self {
             method,
+            root: &["api", "v1"],
             path: path.iter().map(|part| (*part).to_owned()).collect(),
             query: Vec::new(),
             headers: vec![("accept", "application/json".to_owned())],
@@ -89,6 +91,13 @@ impl Call {
             patience: None,
             is_new: false,
         }
+    }
+
+    /// Says that the path is not below `/api/v1`.
+    #[must_use]
+    pub fn at_root(mut self) -> Self {
+        self.root = &[];
+        self
     }
 
     /// Tries only once: the caller decides whether to try again.
@@ -207,7 +216,7 @@ impl Call {
         url.path_segments_mut()
             .map_err(|()| bad())?
             .pop_if_empty()
-            .extend(["api", "v1"].into_iter().chain(parts));
+            .extend(self.root.iter().copied().chain(parts));
         if !self.query.is_empty() {
             url.query_pairs_mut().extend_pairs(&self.query);
         }

@@ -2,42 +2,52 @@
 //! than the token is valid.
 //!
 //! For each upload the cluster stores a second token, which is valid only for that file. It is derived from the
-//! first one, so the client does not need to receive it. It ends when the tokens of the user are revoked, and when
-//! the user is deleted.
+//! first one, so the client does not need to receive it. It has the same rights, and is revoked with the first.
 
-use axum::Extension;
 use axum::extract::{FromRequestParts as _, State};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use futures::future::join_all;
 use muster_raft::{NodeStatus, UPLOAD_KEPT, room_for_artifacts};
+use muster_storage::Command;
 use muster_storage::model::{Sha256, Token};
-use muster_storage::{Actor, Command};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use sha2::Digest as _;
 
 use super::DONE;
+use super::artifacts::check_upload;
 use super::body::Document;
 use super::extract::{Key, On};
+use super::tokens::token_of;
 use super::uploads::metadata;
 use super::write::{Caller, write};
-use crate::auth::{self, Bearer};
+use crate::access::{Access, Credential};
 use crate::node::Question;
 use crate::problem::Problem;
-use crate::{App, Shared, input};
+use crate::{App, Shared, auth, input};
 
 /// The stored hash of a token that is valid for one file.
-fn hash(Bearer(token): Bearer, path: &str) -> Sha256 {
+fn hash(token: Sha256, path: &str) -> Sha256 {
     let hash = sha2::Sha256::new().chain_update(b"upload ");
     let hash = hash.chain_update(token.0).chain_update(path);
     Sha256(hash.finalize().into())
 }
 
-/// The user who continues an upload with an expired token.
-pub async fn goes_on(app: &App, parts: &mut Parts, bearer: Bearer) -> Option<Actor> {
-    let path = file(app, parts).await?;
-    auth::user_by(app, hash(bearer, &path)).await
+/// The token by which a request may continue an upload that began with this one.
+pub async fn upload_token(app: &App, parts: &mut Parts, token: Sha256) -> Option<Sha256> {
+    Some(hash(token, &file(app, parts).await?))
+}
+
+/// The caller for the write that ends an upload: with the token of the upload, if its own has expired meanwhile.
+pub fn continued(app: &App, mut caller: Caller, path: &str) -> Caller {
+    if let Credential::Token(own) = caller.access.credential
+        && token_of(app, &caller.access).is_none()
+        && let Some(sender) = auth::by_token(app, hash(own, path), &caller.access.origin)
+    {
+        caller.access = Access(sender.into());
+    }
+    caller
 }
 
 /// The file of a request, if the request belongs to an upload.
@@ -64,28 +74,44 @@ async fn file(app: &App, parts: &mut Parts) -> Option<String> {
 pub async fn keep_going<'a>(
     app: &App,
     caller: &Caller,
-    bearer: Option<Bearer>,
     paths: impl IntoIterator<Item = &'a str>,
 ) -> Result<(), Problem> {
     let now = app.cluster.now();
     let until = now.plus_secs(UPLOAD_KEPT.as_secs());
-    let Some(bearer) = bearer else {
+    // A token that is valid for longer needs no second one.
+    let own =
+        token_of(app, &caller.access).filter(|it| it.expires_at < until && it.parent.is_none());
+    let Some(own) = own else {
         return Ok(());
     };
-    // A token that is valid for longer needs no second one.
-    let ends = |state: &muster_storage::State| state.token(&bearer.0, now).map(|it| it.expires_at);
-    if app.cluster.read(ends).is_none_or(|ends| ends >= until) {
-        return Ok(());
-    }
-    let tokens = paths.into_iter().map(|path| {
-        Command::AddToken(Token {
-            hash: hash(bearer, path),
-            user: caller.actor.0.clone(),
-            expires_at: until,
-        })
+    let tokens: Vec<Command> = app.cluster.read(|state| {
+        let parent = state.has_roles().then_some(own.hash);
+        let hashes = paths.into_iter().map(|path| hash(own.hash, path));
+        let lacking = hashes.filter(|hash| {
+            state
+                .token(hash, now.plus_secs(UPLOAD_KEPT.as_secs() / 2))
+                .is_none()
+        });
+        lacking
+            .map(|hash| {
+                Command::AddToken(Token {
+                    hash,
+                    expires_at: until,
+                    parent,
+                    ..own.clone()
+                })
+            })
+            .collect()
     });
-    let tokens = Command::Many(tokens.collect());
-    write(app, caller.clone().without_key(), None, tokens).await?;
+    if !tokens.is_empty() {
+        write(
+            app,
+            caller.clone().without_key(),
+            None,
+            Command::Many(tokens),
+        )
+        .await?;
+    }
     Ok(())
 }
 
@@ -114,7 +140,6 @@ struct File {
 pub async fn announce(
     State(app): State<Shared>,
     On(caller): On,
-    bearer: Option<Extension<Bearer>>,
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let Announced { files, everywhere } = input::parse(body.into())?;
@@ -125,18 +150,15 @@ pub async fn announce(
         );
         return Err(Problem::new("too_large", detail));
     }
-    app.cluster.read(|state| {
-        files.iter().try_for_each(|file| {
-            let taken = state.check_artifact(&file.path, file.size);
-            taken.map_err(|error| Problem::from(error).inside(&file.path))
-        })
-    })?;
+    for file in &files {
+        check_upload(&app, &caller, &file.path, file.size)
+            .map_err(|problem| problem.inside(&file.path))?;
+    }
     if everywhere {
         check_room(&app, &caller, &files).await?;
     }
-    let bearer = bearer.map(|Extension(bearer)| bearer);
     let paths = files.iter().map(|file| file.path.as_str());
-    keep_going(&app, &caller, bearer, paths).await?;
+    keep_going(&app, &caller, paths).await?;
     Ok(DONE)
 }
 
@@ -150,7 +172,7 @@ async fn check_room(app: &App, caller: &Caller, files: &[File]) -> Result<(), Pr
         let is_here = node.id == app.cluster.node_id();
         let lacking = files.iter().map(|file| {
             let begun = app.cluster.interrupted_upload(|it| {
-                is_here && it.path == file.path && it.actor == caller.actor.0
+                is_here && it.path == file.path && it.actor == caller.access.actor.0
             });
             file.size
                 .saturating_sub(begun.map_or(0, |(_, length)| length))

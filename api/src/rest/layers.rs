@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use axum::extract::{Request, State};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Method};
+use axum::extract::{Extension, Query, Request, State};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
 use axum::middleware::Next;
 use axum::response::Response;
 use muster_storage::Revision;
@@ -15,12 +16,12 @@ use super::body::whole;
 use super::cors;
 use super::extract::{Params, text};
 use super::negotiate::Wanted;
+use super::routes::ROOT;
 use super::write::IdempotencyKey;
-use crate::auth::CATCH_UP;
-use crate::problem::{Code, Problem};
-use crate::{App, Shared};
+use crate::problem::Problem;
+use crate::{App, Shared, auth};
 
-/// How long a read waits for the leader, or for a revision to arrive at this node.
+/// How long a read waits for a revision to arrive at this node.
 const READ_WAIT: Duration = Duration::from_secs(5);
 
 /// Name of this node.
@@ -104,12 +105,59 @@ pub enum Consistency {
     Local,
 }
 
-/// Makes sure that a read includes every write that was confirmed before, or at least `min_revision`. With
-/// `consistency=local` the answer is what this node has. Without a quorum it is the same, unless the client demands
-/// `consistency=linear`. An answer that may be out of date is marked.
+/// How new the data of this node was when a request came.
+#[derive(Clone, Copy)]
+pub struct Knowledge {
+    /// As new as the request needs it.
+    pub is_current: bool,
+    leads: bool,
+}
+
+impl Knowledge {
+    /// Gets every write that was confirmed before. A request for what this node has needs only those that are over a
+    /// second old, for its credentials. Without a quorum reads go on, and of the writes only those of root.
+    pub async fn get(app: &App, parts: &Parts, is_root: bool) -> Result<Self, Problem> {
+        let (reads, leads) = (is_read(&parts.method), app.cluster.is_leader());
+        let is_current = match reads {
+            true if is_local(&parts.uri) => {
+                app.cluster.has_quorum()
+                    && (is_root || auth::is_informed(app) || auth::catches_up(app).await)
+            }
+            true => auth::confirm(app).await.is_ok(),
+            // Writes are checked and completed with the data of this node. So it needs recent changes, such as an
+            // object that another node created a moment ago, or the value of a hidden param.
+            false if is_root => leads || auth::catches_up(app).await,
+            false if leads && auth::is_informed(app) => true,
+            false => auth::confirm(app).await.map(|()| true)?,
+        };
+        Ok(Self { is_current, leads })
+    }
+
+    /// Marks the answer to a read if it may be out of date.
+    pub fn mark(self, response: &mut Response) {
+        if !self.is_current {
+            set(response.headers_mut(), STALE, "true");
+        }
+    }
+}
+
+/// Whether a read is answered as this node sees things. Its metrics and the state of the cluster always are.
+fn is_local(uri: &Uri) -> bool {
+    let asked = uri
+        .query()
+        .and_then(|_| Query::<Freshness>::try_from_uri(uri).ok());
+    uri.path()
+        .strip_prefix(ROOT)
+        .is_none_or(|path| path == "/cluster")
+        || asked.is_some_and(|it| it.consistency == Some(Consistency::Local))
+}
+
+/// Refuses a read whose `min_revision` or `consistency=linear` cannot be met. Withdraws the refusal of a write if it
+/// may rest on old data.
 pub async fn consistency(
     State(app): State<Shared>,
     Params(asked): Params<Freshness>,
+    Extension(Knowledge { is_current, leads }): Extension<Knowledge>,
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
@@ -125,68 +173,38 @@ pub async fn consistency(
             })?;
     }
     let reads = is_read(request.method());
-    let leads = app.cluster.is_leader();
-    // Writes are checked and completed with the data of this node. So it needs recent changes, such as an object
-    // that another node created a moment ago, or the value of a hidden param.
-    let caught_up = reads || leads || is_current(&app).await;
-    // The state of the cluster itself is always answered as this node sees it.
-    let path = request.uri().path().trim_end_matches('/');
-    let about_cluster = path == "/cluster";
-    let on_cluster = path.starts_with("/cluster/");
-    let mut stale = false;
-    match asked.consistency {
-        _ if !reads => {}
-        Some(Consistency::Linear) if !about_cluster => confirm(&app).await?,
-        // An answer that is marked as possibly old is better than none.
-        None if !about_cluster => {
-            stale = !app.cluster.outlast_election().await || confirm(&app).await.is_err();
-        }
-        _ => stale = !app.cluster.has_quorum(),
+    let path = request.uri().path();
+    if reads && !is_current && asked.consistency == Some(Consistency::Linear) && path != "/cluster"
+    {
+        return Err(Problem::new(
+            "unavailable",
+            "the leader does not answer; to read what this node has, add ?consistency=local",
+        ));
     }
-    let mut response = next.run(request).await;
+    let on_cluster = path.starts_with("/cluster/");
+    let response = next.run(request).await;
     // A refusal does not count if it is based on old data. A leader may also have been replaced meanwhile.
     let refused = !reads && !on_cluster && rests_on_state(&response);
-    let led_on = async || is_current(&app).await && app.cluster.is_leader();
-    if refused && !(caught_up && (!leads || led_on().await)) {
+    let led_on = async || auth::catches_up(&app).await && app.cluster.is_leader();
+    if refused && !(is_current && (!leads || led_on().await)) {
         return Err(Problem::new(
             "unavailable",
             "this node cannot reach a quorum, so it cannot check the request against current data; try \
              again, or use another node",
         ));
     }
-    if stale {
-        set(response.headers_mut(), STALE, "true");
-    }
     Ok(response)
-}
-
-/// Whether this node has every write that was confirmed before, or gets them within a moment.
-async fn is_current(app: &App) -> bool {
-    let read = app.cluster.read_linear(|_| ());
-    matches!(tokio::time::timeout(CATCH_UP, read).await, Ok(Ok(())))
 }
 
 /// Whether a request was refused because of stored data, and not because of its own contents.
 fn rests_on_state(response: &Response) -> bool {
-    let code = response.extensions().get::<Code>();
-    code.is_some_and(|code| {
+    let problem = response.extensions().get::<Problem>();
+    problem.is_some_and(|problem| {
         matches!(
-            code.0,
+            problem.code,
             "not_found" | "exists" | "conflict" | "in_use" | "locked" | "stale" | "unrenderable"
         )
     })
-}
-
-/// Waits until this node has every write that was confirmed before.
-async fn confirm(app: &App) -> Result<(), Problem> {
-    let read = app.cluster.read_linear(|_| ());
-    tokio::time::timeout(READ_WAIT, read).await.map_err(|_| {
-        Problem::new(
-            "unavailable",
-            "the leader does not answer; to read what this node has, add ?consistency=local",
-        )
-    })??;
-    Ok(())
 }
 
 /// Stores the `Idempotency-Key` of a write in the request, with a digest of the request
@@ -230,7 +248,7 @@ pub async fn idempotency(mut request: Request, next: Next) -> Result<Response, P
     Ok(next.run(request).await)
 }
 
-fn is_read(method: &Method) -> bool {
+pub fn is_read(method: &Method) -> bool {
     matches!(*method, Method::GET | Method::HEAD)
 }
 

@@ -1,83 +1,29 @@
-//! Passwords and tokens of users.
+//! Passwords of users.
 
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
-use axum::routing::post;
+use axum::routing::put;
+use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::command::PutMode;
-use muster_storage::model::{Object, ObjectKind, Token};
-use muster_storage::{Command, State as Remembered};
+use muster_storage::model::{HIDDEN, Object, ObjectKind, Settings};
+use muster_storage::{Command, Revision, State as Remembered};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::DONE;
 use super::body::Document;
 use super::conditions::Conditions;
-use super::extract::{On, location};
+use super::extract::On;
 use super::objects::{ATTEMPTS, busy};
 use super::write::write;
-use crate::input::{Draft, PASSWORD_HASH};
+use crate::input::{Draft, PASSWORD, PASSWORD_HASH};
 use crate::problem::Problem;
-use crate::{App, Shared, auth, input, view};
-
-/// Longest validity of a token, in seconds: ten years.
-const TTL_SECS_MAX: u64 = 10 * 365 * 24 * 3600;
+use crate::{App, Shared, auth, input};
 
 pub fn router() -> Router<Shared> {
-    Router::new()
-        .route("/{name}/tokens", post(new_token).delete(revoke_tokens))
-        .route("/{name}/password", axum::routing::put(set_password))
-}
-
-/// An order for a token.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NewToken {
-    /// How long it is valid, in seconds.
-    #[schemars(range(min = 1, max = TTL_SECS_MAX))]
-    ttl_secs: u64,
-}
-
-async fn new_token(
-    State(app): State<Shared>,
-    On(caller): On,
-    Path(user): Path<String>,
-    Document(body): Document,
-) -> Result<Response, Problem> {
-    let NewToken { ttl_secs } = input::read_as(body)?;
-    if ttl_secs == 0 || ttl_secs > TTL_SECS_MAX {
-        return Err(Problem::invalid(
-            "ttl_secs",
-            format!("must be from 1 to {TTL_SECS_MAX}"),
-        ));
-    }
-    let (token, hash) = auth::new_token()?;
-    let expires_at = app.cluster.now().plus_secs(ttl_secs);
-    let stored = Token {
-        hash,
-        user: user.clone(),
-        expires_at,
-    };
-    let once = caller.without_key();
-    write(&app, once, None, Command::AddToken(stored)).await?;
-    let body = json!({"token": token, "user": user, "expires_at": view::time(expires_at)});
-    Ok((
-        StatusCode::CREATED,
-        location(&["users", &user, "tokens"]),
-        axum::Json(body),
-    )
-        .into_response())
-}
-
-async fn revoke_tokens(
-    State(app): State<Shared>,
-    On(caller): On,
-    Path(user): Path<String>,
-) -> Result<StatusCode, Problem> {
-    write(&app, caller, None, Command::RevokeTokens { user }).await?;
-    Ok(DONE)
+    Router::new().route("/{name}/password", put(set_password))
 }
 
 /// A new password for a user.
@@ -96,22 +42,28 @@ async fn set_password(
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let NewPassword { password } = input::read_as(body)?;
-    let known = |state: &Remembered| state.object(ObjectKind::User, &name).cloned();
-    let missing = || Problem::not_found("user", &name);
-    app.cluster.read(known).ok_or_else(missing)?;
+    // Hashing is expensive, so the rights are first checked with a placeholder.
+    app.cluster.read(|state| {
+        caller
+            .access
+            .rights
+            .check(state, &with_hash(state, &name, HIDDEN)?.0)?;
+        check_length(state, &password)
+    })?;
     conditions.check_there()?;
-    let password_hash = auth::hash_password(password).await?;
+    let hash = auth::hash_password(password).await?;
     let once = caller.without_key();
     for _ in 0..ATTEMPTS {
         // Everything else stays as it is, also when somebody changes it at the same time.
-        let record = app.cluster.read(known).ok_or_else(missing)?;
-        let mut object = record.object.clone();
-        if let Object::User(user) = &mut object {
-            user.password_hash.clone_from(&password_hash);
-        }
-        let mode = PutMode::Replace;
-        let read = conditions.revision.or(Some(record.revision));
-        match write(&app, once.clone(), read, Command::Put { object, mode }).await {
+        let (command, read) = app.cluster.read(|state| with_hash(state, &name, &hash))?;
+        match write(
+            &app,
+            once.clone(),
+            conditions.revision.or(Some(read)),
+            command,
+        )
+        .await
+        {
             Err(problem) if problem.code == "stale" && conditions.revision.is_none() => {}
             done => return done.map(|_| DONE),
         }
@@ -119,20 +71,74 @@ async fn set_password(
     Err(busy())
 }
 
+/// The write that gives a user this hash, and the revision that it is made from.
+fn with_hash(state: &Remembered, name: &str, hash: &str) -> Result<(Command, Revision), Problem> {
+    let record = state
+        .object(ObjectKind::User, name)
+        .ok_or_else(|| Problem::not_found("user", name))?;
+    let mut object = record.object.clone();
+    if let Object::User(user) = &mut object {
+        hash.clone_into(&mut user.password_hash);
+    }
+    Ok((
+        Command::Put {
+            object,
+            mode: PutMode::Replace,
+        },
+        record.revision,
+    ))
+}
+
 /// Replaces the password in a draft with its hash. If user `key` already has this password, its hash stays the same,
 /// so that writing it again is not a change.
-pub async fn hashed(app: &App, key: &str, mut draft: Draft) -> Result<Draft, Problem> {
+pub async fn hashed(
+    app: &App,
+    rights: &Rights,
+    key: &str,
+    mut draft: Draft,
+) -> Result<Draft, Problem> {
     if draft.kind == ObjectKind::User
         && !draft.fields.contains_key(PASSWORD_HASH)
-        && let Some(Value::String(password)) = draft.fields.get("password")
-        && let Some(known) = app
-            .cluster
-            .read(|state| Some(state.user(key)?.password_hash.clone()))
-        && auth::is_password(password, &known).await?
+        && let Some(Value::String(password)) = draft.fields.get(PASSWORD)
     {
-        draft.fields.remove("password");
-        draft.fields.insert(PASSWORD_HASH.to_owned(), known.into());
-        return Ok(draft);
+        if let Some(known) = app
+            .cluster
+            .read(|state| comparable_hash(state, rights, key))
+            && auth::is_password(password, &known).await?
+        {
+            draft.fields.remove(PASSWORD);
+            draft.fields.insert(PASSWORD_HASH.to_owned(), known.into());
+            return Ok(draft);
+        }
+        app.cluster.read(|state| check_length(state, password))?;
     }
     draft.with_password_hashed().await
+}
+
+/// The answer "unchanged" tells that a guess is right. So it is only for somebody who can act as that user anyway.
+fn comparable_hash(state: &Remembered, rights: &Rights, name: &str) -> Option<String> {
+    let user = state.user(name).filter(|it| it.has_password())?;
+    let administers = rights.may(Verb::Admin, &Target::named(Scope::USERS, name))
+        && rights
+            .check(
+                state,
+                &Command::RevokeTokens {
+                    user: name.to_owned(),
+                },
+            )
+            .is_ok();
+    (administers || !state.has_roles()).then(|| user.password_hash.clone())
+}
+
+fn check_length(state: &Remembered, password: &str) -> Result<(), Problem> {
+    let least = state
+        .settings()
+        .password_min_length
+        .unwrap_or(Settings::PASSWORD_MIN_LENGTH);
+    if state.has_roles() && password.chars().take(least as usize).count() < least as usize {
+        let problem =
+            format!("must have at least {least} characters (the setting `password_min_length`)");
+        return Err(Problem::invalid(PASSWORD, problem));
+    }
+    Ok(())
 }

@@ -120,7 +120,9 @@ impl Connection {
 
     /// Whose password is meant: the user that is given, or else the last one at this site.
     pub(super) fn user_at<'a>(&'a self, site: Option<&'a Site>) -> &'a str {
-        let last = site.and_then(|site| site.user.as_deref());
+        let last = site
+            .filter(|site| site.provider.is_none())
+            .and_then(|site| site.user.as_deref());
         last.filter(|_| self.source("username").is_none())
             .unwrap_or(&self.username)
     }

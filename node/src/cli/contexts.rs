@@ -4,11 +4,13 @@ pub mod choice;
 pub mod store;
 
 use clap::Subcommand;
+use muster_api::auth::token_id;
+use muster_api::client::Error as ClientError;
 use serde_json::json;
 
 use super::login::authority::Authority;
 use super::output::Printer;
-use super::{Connection, Error};
+use super::{Connection, Error, tokens};
 use store::{LOCAL, Store};
 
 /// `muster context`.
@@ -23,15 +25,15 @@ pub enum ContextCommand {
     },
     /// Remove a context with its token and its authority from this host.
     ///
-    /// The token stays valid until it expires. `muster users token NAME --revoke` revokes all
-    /// tokens of a user.
+    /// This logs you out: the token that `muster login` made is revoked. A token that you gave with
+    /// `--token` stays valid.
     Remove {
         /// Name of the context.
         name: String,
     },
 }
 
-/// Lists or changes the contexts. It needs no server.
+/// Lists or changes the contexts. It works without a server.
 pub fn run(
     printer: Printer,
     connection: &Connection,
@@ -52,6 +54,7 @@ pub fn run(
             printer.done(&format!("the current context is `{name}`"))
         }
         ContextCommand::Remove { name } => {
+            log_out(connection, &store, name)?;
             let was_current = store.change(|contexts| {
                 contexts.get(name)?;
                 contexts.sites.remove(name);
@@ -69,6 +72,33 @@ pub fn run(
     }
 }
 
+/// Revokes the token that the login made. If the cluster does not do that, the user gets a warning.
+fn log_out(given: &Connection, store: &Store, name: &str) -> Result<(), Error> {
+    let contexts = store.read()?;
+    let site = contexts.get(name)?;
+    // Others may use a token that was given.
+    let Some(end) = &site.expires_at else {
+        return Ok(());
+    };
+    let mut connection = given.clone();
+    connection.token = Some(site.token.clone());
+    choice::lead_to(&mut connection, store, name, site);
+    let id = token_id(&site.token);
+    let revoke = async {
+        Ok(connection
+            .client()?
+            .send(tokens::revocation(&id).once())
+            .await?)
+    };
+    match super::runtime()?.block_on(revoke) {
+        Ok(_) | Err(Error::Api(ClientError::Problem { status: 401, .. })) => {}
+        Err(error) => {
+            eprintln!("muster: token {id} is not revoked, and stays valid until {end}: {error}")
+        }
+    }
+    Ok(())
+}
+
 fn list(printer: Printer, store: &Store) -> Result<(), Error> {
     let contexts = store.read()?;
     if contexts.sites.is_empty() && !printer.for_programs() {
@@ -83,7 +113,7 @@ fn list(printer: Printer, store: &Store) -> Result<(), Error> {
             "expires_at": site.expires_at,
             "endpoints": site.endpoints,
             "fingerprint": Authority::read(&ca_file).ok().map(|it| it.fingerprint.to_string()),
-            "ca_file": ca_file.display().to_string(),
+            "ca_file": (!site.trusts_host).then(|| ca_file.display().to_string()),
         })
     });
     printer.list(

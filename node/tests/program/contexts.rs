@@ -195,7 +195,9 @@ fn a_changed_authority_is_refused() {
 fn an_expired_token_is_renewed_for_the_same_user() {
     let desk = Workstation::new();
     let site = desk.site("lab");
-    Operator::of(&site.dir).apply(&format!("{{kind: user, name: eve, password: {PASSWORD}}}"));
+    Operator::of(&site.dir).apply(&format!(
+        "{{kind: user, name: eve, roles: [viewer], password: {PASSWORD}}}"
+    ));
     desk.done(&format!("{} --username eve --ttl 1s", site.login));
     until("the token to expire", || {
         !desk
@@ -208,6 +210,28 @@ fn an_expired_token_is_renewed_for_the_same_user() {
     desk.check("machines list", 1, "run `muster login");
     desk.check("login --password-file password", 0, "as eve");
     desk.done("machines list");
+}
+
+#[test]
+fn removing_a_context_revokes_only_the_token_that_its_login_made() {
+    let desk = Workstation::new();
+    let mut site = desk.site("lab");
+    let token = desk.done("--data-dir lab users token admin");
+    desk.done(&format!(
+        "login {} --ca-file lab/ca.pem --token {token} --context given",
+        site.url
+    ));
+    for name in ["first", "second"] {
+        desk.done(&format!("{} --context {name}", site.login));
+    }
+    for name in ["first", "given"] {
+        desk.done(&format!("MUSTER_SOCKET=none context remove {name}"));
+    }
+    assert_eq!(desk.done("tokens list").matches("admin").count(), 2);
+    desk.done(&format!("--token {token} whoami"));
+    site.node = None;
+    desk.check("context remove second", 0, "is not revoked");
+    assert!(contexts(&desk).is_empty());
 }
 
 #[test]

@@ -4,7 +4,7 @@
 use clap::parser::ValueSource::{CommandLine, EnvVariable};
 use muster_api::client::Error as ClientError;
 
-use super::store::{LOCAL, Store};
+use super::store::{LOCAL, Site, Store};
 use crate::cli::login::trust;
 use crate::cli::{Connection, Error};
 
@@ -55,13 +55,19 @@ pub fn resolve(given: &Connection) -> Result<Connection, Error> {
         connection.token = Some(site.token.clone());
     }
     connection.username = given.user_at(Some(site)).to_owned();
-    connection.endpoint.clone_from(&site.endpoints);
-    connection.ca_file = Some(store.ca_file(name));
+    lead_to(&mut connection, &store, name, site);
     connection.chosen = Some(Chosen {
         name: name.clone(),
         uses_token,
     });
     Ok(connection)
+}
+
+/// Gives a connection the endpoints and the authority of a context.
+pub fn lead_to(connection: &mut Connection, store: &Store, name: &str, site: &Site) {
+    connection.socket = None;
+    connection.endpoint.clone_from(&site.endpoints);
+    connection.ca_file = (!site.trusts_host).then(|| store.ca_file(name));
 }
 
 /// Drops the node that the environment names, and the credentials that are meant for that node.

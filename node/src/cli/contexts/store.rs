@@ -40,6 +40,12 @@ pub struct Site {
     pub user: Option<String>,
     /// When the token expires. Unknown after a login with a token.
     pub expires_at: Option<String>,
+    /// The provider of the last sign-on, if it had one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provider: Option<String>,
+    /// Whether the authorities of this host verify the site. Then it has no file with an authority.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub trusts_host: bool,
 }
 
 impl Contexts {
