@@ -8,6 +8,7 @@ use std::sync::Arc;
 use jsonschema::Validator;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
+use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Listed as _, Object, ObjectKind, Param, Record};
 use muster_storage::state::{Kept, Owner, value_in};
 use parking_lot::Mutex;
@@ -142,8 +143,8 @@ impl Schemas {
 /// Objects with values of params whose schemas are about to change.
 pub struct Affected(Vec<(Param, Vec<Arc<Record<Object>>>)>);
 
-/// Takes it out of the state.
-pub fn affected(state: &State, objects: &[Object]) -> Affected {
+/// Takes it out of the state. Only values count that the user may read: a schema can be a guess of one.
+pub fn affected(rights: &Rights, state: &State, objects: &[Object]) -> Affected {
     let params = objects.iter().filter_map(Param::of);
     let changed = params.filter(|param| {
         let known = state
@@ -162,6 +163,13 @@ pub fn affected(state: &State, objects: &[Object]) -> Affected {
     };
     let with_holders = changed.map(|param| {
         let holders = state.holders(&param.name).filter(|record| !written(record));
+        let holders = holders.filter(|record| {
+            let target = Target::object(state, &record.object);
+            match value_in(&record.object, &param.name) {
+                Some(Kept::Sealed(_)) => rights.may(Verb::Secrets, &target),
+                _ => rights.may(Verb::Read, &target.field(format!("params.{}", param.name))),
+            }
+        });
         let holders = holders.take(LOOKED_AT_MAX).cloned().collect();
         (param.clone(), holders)
     });

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{
     Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, Record, SetName, Settings,
@@ -14,7 +15,6 @@ use serde_json::Value;
 use super::digests::Digests;
 use super::fit::required;
 use super::merge::{Before, Digest, Fields, changes, edited, left, merge, remembered};
-use super::seal::newly_sealed;
 use super::sets::{Versions, contested, subtract};
 use super::{Draft, PASSWORD, PASSWORD_HASH, Warning, bootenv};
 use crate::options::code_of;
@@ -59,6 +59,10 @@ pub struct Applying {
     remembers: bool,
     /// Whether it was read from the cluster and edited. Then it has a revision.
     was_read: bool,
+    /// Whether the user may write only some of its fields.
+    is_limited: bool,
+    /// Whether the user may read its secrets.
+    reads_secrets: bool,
     /// What the next apply must know about the bootenv of a machine.
     bootenv: Option<AppliedBootenv>,
     /// Whether the machine has its bootenv from an install.
@@ -152,7 +156,12 @@ impl Applying {
     ///
     /// # Errors
     /// When that would abort an install.
-    pub fn new(state: &State, set: &SetName, draft: Draft) -> Result<(Self, Draft), Problem> {
+    pub fn new(
+        rights: &Rights,
+        state: &State,
+        set: &SetName,
+        draft: Draft,
+    ) -> Result<(Self, Draft), Problem> {
         let Draft {
             kind,
             fields: mut file,
@@ -164,7 +173,18 @@ impl Applying {
             kind => text(&file, kind.key_field()).unwrap_or_default().to_owned(),
         };
         let known = state.object(kind, &key).cloned();
-        let last = state.applied(kind, &key, set).cloned();
+        let may = |verb| {
+            known
+                .as_ref()
+                .is_none_or(|it| rights.may(verb, &Target::object(state, &it.object)))
+        };
+        let (is_limited, reads_secrets) =
+            (state.has_roles() && !may(Verb::Write), may(Verb::Secrets));
+        // For such a user the file is a patch. It takes nothing back, and is not remembered.
+        let last = state
+            .applied(kind, &key, set)
+            .filter(|_| !is_limited)
+            .cloned();
         let others = state.sets_of(kind, &key).filter(|it| it.set != *set);
         let others: Vec<_> = others.cloned().collect();
         let mut own = last
@@ -177,7 +197,7 @@ impl Applying {
             own.retain(|name, _| !required(kind).contains(name) && name != PASSWORD_HASH);
         }
         let mut fields = match &known {
-            Some(record) => view::public_fields(state, &record.object),
+            Some(record) => editable(rights, state, &record.object),
             None => Fields::new(),
         };
         let names = |owner: &&str| file.get(*owner).is_some_and(|value| !value.is_null());
@@ -187,7 +207,8 @@ impl Applying {
         name_options_alike(&mut file, &fields);
         merge(&mut fields, &file, Some(&own));
         // An edited copy is a change by hand. It must not bring its object into a set, which could then prune it.
-        let is_by_hand = read_at.is_some() && known.is_some() && last.is_none() && set.is_default();
+        let is_by_hand = is_limited
+            || read_at.is_some() && known.is_some() && last.is_none() && set.is_default();
         let said = text(&file, BOOTENV).filter(|_| kind == ObjectKind::Machine);
         let mut applying = Self {
             bootenv: said.map(|said| AppliedBootenv {
@@ -201,6 +222,8 @@ impl Applying {
             others: if is_by_hand { Vec::new() } else { others },
             remembers: state.schema() >= REMEMBERED_SINCE && !is_by_hand,
             was_read: read_at.is_some(),
+            is_limited,
+            reads_secrets,
             by_install: false,
             warning: None,
         };
@@ -243,7 +266,11 @@ impl Applying {
         let Some(known) = self.known.as_deref().filter(|_| !self.others.is_empty()) else {
             return Vec::new();
         };
-        let (stored, mut written) = (digests.look_into(&known.object), digests.look_into(object));
+        let stored = digests.look_into(&known.object);
+        let mut written = match self.reads_secrets {
+            true => digests.look_into(object),
+            false => digests.look_into_change(&known.object, object),
+        };
         if let Some(bootenv) = self.bootenv.as_ref().filter(|_| !self.was_read) {
             // An install may have changed it.
             written.insert(BOOTENV.to_owned(), bootenv.said.clone().into());
@@ -343,7 +370,11 @@ impl Applying {
                 blank: &blank,
                 digest: &|path, value| digest.as_ref().map_or(0, |(_, digest)| digest(path, value)),
             };
-            for change in changes(&digests.look_into(known), written, &before) {
+            for change in changes(
+                &digests.look_into(known),
+                &digests.look_into_change(known, object),
+                &before,
+            ) {
                 if change.over_others && !(self.by_install && change.field == BOOTENV) {
                     became.over.push(change.field.clone());
                 }
@@ -352,18 +383,13 @@ impl Applying {
                 }
                 became.fields.push(change.field);
             }
-            // The value may be the same, but it is now stored encrypted.
-            for name in newly_sealed(known, object) {
-                let field = format!("params.{name}");
-                if !became.fields.contains(&field) {
-                    became.fields.push(field);
-                }
-            }
         }
-        if self.last.is_none() && self.others.is_empty() || self.was_read {
+        if !self.is_limited && (self.last.is_none() && self.others.is_empty() || self.was_read) {
             became.left = left(written, &self.file, &blank);
-            // Every user has one, and it is never shown.
-            became.left.retain(|name| name != "password_hash");
+            // Nobody keeps these in a file.
+            became.left.retain(|name| {
+                name != PASSWORD_HASH && name != "owner" && !name.starts_with("identity.")
+            });
         }
         for names in [
             &mut became.fields,
@@ -409,6 +435,20 @@ impl Applying {
             None => named,
         }
     }
+}
+
+/// The fields of a stored object that changes are merged into. A hidden machine is given by its UUID.
+pub fn editable(rights: &Rights, state: &State, object: &Object) -> Fields {
+    let mut fields = view::public_fields(state, object);
+    if let Object::Reservation(reservation) = object
+        && let Some(machine) = reservation
+            .machine
+            .and_then(|uuid| state.machine_with_uuid(uuid))
+        && !rights.sees(&Target::machine(machine))
+    {
+        fields.insert("machine".to_owned(), machine.uuid.to_string().into());
+    }
+    fields
 }
 
 /// Gives the options of a file the same names as the stored ones. An option by number and by name is the same.

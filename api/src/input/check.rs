@@ -16,20 +16,6 @@ use crate::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX};
 /// A problem of an object, with the position of the object among those that were checked.
 pub type Found = (usize, Problem);
 
-/// As [`check_all`], but returns only the first problem.
-pub fn check(
-    state: &State,
-    objects: &[Object],
-) -> impl FnOnce(&[Object]) -> Result<(), Problem> + use<> {
-    let check = check_all(state, objects);
-    move |objects| {
-        check(objects)
-            .into_iter()
-            .next()
-            .map_or(Ok(()), |(_, problem)| Err(problem))
-    }
-}
-
 /// Takes from the state what is needed to check `objects`, which are written together. The returned function
 /// does the check, and does not need the state.
 pub fn check_all(

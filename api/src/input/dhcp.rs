@@ -12,7 +12,7 @@ use crate::options::{self, Written};
 const ROUTER: u8 = 3;
 
 /// Warnings about `object`, which is stored or about to be.
-pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
+pub(super) fn warnings(_: &State, object: &Object) -> Vec<String> {
     let mut warnings = Vec::new();
     let written = options::written(object);
     for (place, key, value) in &written {
@@ -32,6 +32,16 @@ pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
                 machine.name
             ));
         }
+        Object::Subnet(subnet) => warnings.extend(said_twice(subnet)),
+        _ => {}
+    }
+    warnings
+}
+
+/// Warnings about addresses in `object` that something else uses.
+pub(super) fn clashes(state: &State, object: &Object) -> Vec<String> {
+    let mut warnings = Vec::new();
+    match object {
         Object::Reservation(reservation) => {
             let address = reservation.address;
             if let Some(fixed) = state.withheld_from(reservation) {
@@ -43,10 +53,7 @@ pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
                 ));
             }
         }
-        Object::Subnet(subnet) => {
-            warnings.extend(said_twice(subnet));
-            warnings.extend(in_use(state, subnet, &written));
-        }
+        Object::Subnet(subnet) => warnings.extend(in_use(state, subnet, &options::written(object))),
         _ => {}
     }
     warnings

@@ -58,25 +58,37 @@ impl Digests {
 
     /// Whether two objects with the same kind and key are equal, encrypted or not.
     pub fn are_same(&self, one: &Object, other: &Object) -> bool {
-        let open = |object| self.open(object, |secret| secret);
-        one == other || open(one) == open(other)
+        let open = |object| self.open(object, object, |secret| secret);
+        open(one) == open(other)
     }
 
     /// The fields of an object without its key, with its secrets decrypted: only to compare them, never to show
     /// them. A secret counts as one value, because the names in it are secret too. So a map becomes the only
     /// item of a list.
     pub fn look_into(&self, object: &Object) -> Fields {
-        self.open(object, |secret| match secret {
+        self.look_into_change(object, object)
+    }
+
+    /// As [`Self::look_into`] for `new`, but secrets that were encrypted anew differ from all other values. So a
+    /// comparison with `old` does not tell whether they are the same.
+    pub fn look_into_change(&self, old: &Object, new: &Object) -> Fields {
+        self.open(old, new, |secret| match secret {
             Value::Object(map) => json!([map]),
             value => value,
         })
     }
 
-    fn open(&self, object: &Object, shown: fn(Value) -> Value) -> Fields {
+    /// Decrypts those secrets of `object` that `old` has in the same form.
+    fn open(&self, old: &Object, object: &Object, shown: fn(Value) -> Value) -> Fields {
         let (kind, key) = (object.kind(), object.key());
+        let kept: BTreeMap<_, _> = old.sealed().collect();
         let open = |param: &str, sealed: &Sealed| {
             let place = Owner { kind, key: &key }.place(param);
-            let opened = self.keyring.as_ref().and_then(|keyring| {
+            let keyring = self
+                .keyring
+                .as_ref()
+                .filter(|_| kept.get(param) == Some(&sealed));
+            let opened = keyring.and_then(|keyring| {
                 let text = keyring.open_sealed(Purpose::Params, sealed, &place).ok()?;
                 serde_json::from_slice(&text).ok()
             });
@@ -84,9 +96,7 @@ impl Digests {
             opened.map_or_else(|| sealed.octets.to_string().into(), shown)
         };
         let mut fields = object.fields();
-        for name in [kind.key_field(), "sealed", "default_sealed"] {
-            fields.remove(name);
-        }
+        fields.retain(|name, _| name != kind.key_field() && !name.ends_with("sealed"));
         if kind == ObjectKind::Machine {
             // It identifies the machine, like the key.
             fields.remove("uuid");
@@ -98,6 +108,8 @@ impl Digests {
             fields.extend(sealed.map(|(_, value)| ("default".to_owned(), value)));
         } else if let Some(params) = fields.get_mut("params").and_then(Value::as_object_mut) {
             params.extend(sealed);
+        } else {
+            fields.extend(sealed);
         }
         fields
     }

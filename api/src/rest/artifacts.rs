@@ -14,11 +14,12 @@ use muster_storage::{Command, Effect, Revision, State as Remembered};
 use serde::Deserialize;
 use tokio::sync::Semaphore;
 
+use super::announced;
 use super::conditions::Conditions;
 use super::extract::{Key, On, Params, created};
 use super::incoming::{Sink, disk, pour, thread_failed};
 use super::objects::{self, ATTEMPTS, busy};
-use super::write::{Caller, write};
+use super::write::{Caller, permit, write};
 use crate::problem::Problem;
 use crate::query::Resource;
 use crate::{App, Shared};
@@ -57,19 +58,18 @@ async fn upload(
     conditions: Conditions,
     body: Body,
 ) -> Result<Response, Problem> {
+    // The length that the client announced, if it did.
+    let length = body.size_hint().lower();
+    check_upload(&app, &caller, &path, length)?;
     let _permit = UPLOADS.try_acquire().map_err(|_| {
         Problem::new(
             "unavailable",
             "too many uploads are running; try again later",
         )
     })?;
-    // The length that the client announced, if it did.
-    let announced = body.size_hint().lower();
-    let room = app.cluster.read(|state| {
-        state.check_artifact(&path, announced)?;
-        Ok::<_, Problem>(state.artifact_room(&path))
-    })?;
-    let writer = app.cluster.artifact_writer(announced);
+    announced::keep_going(&app, &caller, [path.as_str()]).await?;
+    let room = app.cluster.read(|state| state.artifact_room(&path));
+    let writer = app.cluster.artifact_writer(length);
     let writer = writer.map_err(|error| disk(&error))?;
     let (writer, ended) = pour(body, room, writer).await?;
     if ended
@@ -91,7 +91,7 @@ async fn upload(
     let (_kept, sha256, size) = finished.map_err(|error| disk(&error))?;
     let new = publish(
         &app,
-        caller,
+        caller.clone(),
         conditions.revision,
         conditions.mode(),
         &path,
@@ -100,7 +100,33 @@ async fn upload(
     )
     .await?;
     let told = objects::Told::default();
-    objects::show(&app, ObjectKind::Artifact, &path, created(new), &told).await
+    objects::show(
+        caller.rights(),
+        &app,
+        ObjectKind::Artifact,
+        &path,
+        created(new),
+        &told,
+    )
+    .await
+}
+
+/// Refuses a file before its bytes arrive, if the caller may not write it or if it is too large.
+pub fn check_upload(app: &App, caller: &Caller, path: &str, size: u64) -> Result<(), Problem> {
+    let known = app.cluster.read(|state| state.artifact(path).cloned());
+    let other = Artifact {
+        path: path.to_owned(),
+        sha256: Sha256::default(),
+        size,
+        ..known.unwrap_or_default()
+    };
+    permit::objects(
+        app,
+        caller.rights(),
+        [&Object::Artifact(other)],
+        PutMode::Apply,
+    )?;
+    Ok(app.cluster.read(|state| state.check_artifact(path, size))?)
 }
 
 /// Copies a complete file to other nodes, and writes the record. Returns whether the artifact is new.
@@ -119,6 +145,7 @@ pub async fn publish(
         muster_raft::Error::Refused(detail) => Problem::new("unavailable", detail),
         other => other.into(),
     })?;
+    let caller = announced::continued(app, caller, path);
     for _ in 0..ATTEMPTS {
         let known = |state: &Remembered| state.object(ObjectKind::Artifact, path).cloned();
         let known = app.cluster.read(known);

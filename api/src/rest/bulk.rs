@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use axum::Router;
 use axum::extract::State;
+use axum::http::Method;
 use axum::routing::post;
 use futures::future::join_all;
 use muster_storage::Entry;
@@ -19,12 +20,13 @@ use serde_json::{Value, json};
 use super::body::Document;
 use super::extract::{On, Params};
 use super::named;
+use super::routes::ROOT;
 use super::trial::Force;
 use super::write::{Caller, write};
 use crate::problem::Problem;
-use crate::query::{Condition, Item, Order, Reader, Resource, Scan};
+use crate::query::{self, Condition, Item, Order, Reader, Resource, Scan};
 use crate::read::Node;
-use crate::{App, Shared, input};
+use crate::{App, Shared, audit, input};
 use action::{Action, Plan};
 pub use action::{InstallAll, LabelAll, Verb};
 
@@ -87,9 +89,12 @@ async fn change(
         selector.r#where.as_deref(),
         selector.label.as_deref(),
     )?;
+    let rights = caller.rights();
+    query::require(rights, resource, condition.fields())?;
     let mut work = Work {
         app: &app,
-        caller,
+        caller: &caller,
+        path: format!("{ROOT}/bulk/{}/{}", resource.plural(), verb.name()),
         action: Action::read(resource, verb, body)?,
         force,
         until: Instant::now() + WORK_TIME,
@@ -108,16 +113,16 @@ async fn change(
             ));
         }
         Some(keys) => {
-            let reader = Reader::new(&app.cluster, resource, condition.fields());
+            let reader = Reader::new(rights, &app.cluster, resource, condition.fields());
             for key in keys
                 .into_iter()
                 .filter(|key| Some(key) > selector.after.as_ref())
             {
-                let item = match named::find(&app, resource, &key) {
+                let item = match named::find(rights, &app, resource, &key) {
                     Some(item) if reader.matches(&app.cluster, &item, &condition) => Ok(Some(item)),
                     Some(_) => Err(Problem::new("conflict", "it does not match the selector")),
                     None if verb == Verb::Delete => Ok(None),
-                    None => Err(named::missing(&app, resource, &key)),
+                    None => Err(named::missing(rights, &app, resource, &key)),
                 };
                 work.take(key, item).await;
             }
@@ -125,6 +130,7 @@ async fn change(
         None if condition.is_empty() => return Err(unselected()),
         None => {
             let mut scan = Scan::new(
+                rights,
                 &app.cluster,
                 resource,
                 condition,
@@ -144,7 +150,9 @@ async fn change(
 
 struct Work<'a> {
     app: &'a App,
-    caller: Caller,
+    caller: &'a Caller,
+    /// For the audit record.
+    path: String,
     action: Action,
     force: Force,
     until: Instant,
@@ -170,7 +178,11 @@ impl Work<'_> {
         }
         let plan = match item {
             _ if self.caller.for_object(&key).repeats(self.app) => Ok(None),
-            Ok(Some(item)) => self.action.plan(self.app, &item, self.force).await,
+            Ok(Some(item)) => {
+                self.action
+                    .plan(self.app, self.caller.rights(), &item, self.force)
+                    .await
+            }
             other => other.map(|_| None),
         };
         self.planned += usize::from(matches!(plan, Ok(Some(_))));
@@ -180,7 +192,7 @@ impl Work<'_> {
 
     /// Proposes all planned writes at once, so that they share log entries.
     async fn write_pending(&mut self) {
-        let (app, caller) = (self.app, &self.caller);
+        let (app, caller) = (self.app, self.caller);
         let writes = self.pending.drain(..).map(|(key, plan)| async move {
             let written = match plan {
                 Ok(Some(plan)) => carry_out(app, &caller.for_object(&key), plan)
@@ -205,6 +217,12 @@ impl Work<'_> {
                     } else {
                         Outcome::Refused
                     };
+                    // The request as a whole succeeds, so nothing else records this.
+                    if problem.code == "forbidden"
+                        || outcome == Outcome::Refused && caller.dry_run.is_none()
+                    {
+                        audit::refusal(app, &caller.access, &problem, &Method::POST, &self.path);
+                    }
                     self.answer.add(
                         key,
                         outcome,
@@ -228,7 +246,7 @@ async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<Value, Prob
         details["warnings"] = input::told(&plan.warnings);
     }
     if let Some(dry_run) = &caller.dry_run {
-        details["changes"] = dry_run.differences(app, &outcome).into();
+        details["changes"] = dry_run.differences(app, caller.rights(), &outcome).into();
     }
     Ok(details)
 }

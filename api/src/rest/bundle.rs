@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
+use muster_storage::access::Rights;
+use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, SetName};
 use muster_storage::{Command, Effect};
 use serde::Deserialize;
@@ -14,15 +16,16 @@ use serde_json::{Value, json};
 
 use super::body::{Document, word};
 use super::conditions::unchanged_since;
+use super::dry_run::readable;
 use super::extract::{On, Params};
 use super::merged::merged;
-use super::objects::{ATTEMPTS, busy, check_file, settle_together};
+use super::objects::settle::{admitted, check_file, settle_together};
+use super::objects::{ATTEMPTS, busy};
 use super::problems::{self, Sent};
 use super::sets::Set;
 use super::trial::{self, Force, Report};
-use super::users::hashed;
-use super::write::{Caller, write};
-use crate::input::{self, Applying, Became, Digests, Draft, Repeated, Warning, warnings};
+use super::write::{Caller, permit, write};
+use crate::input::{self, Applying, Became, Digests, Draft, Repeated, Warning, warnings_for};
 use crate::problem::Problem;
 use crate::read::{Content, Node};
 use crate::{App, Shared, view};
@@ -83,7 +86,7 @@ pub async fn apply(
         let of_sets = Command::ForgetSet { set: set.clone() };
         app.cluster.read(|state| state.check_needs(&of_sets))?;
     }
-    let sent = valid(&app, &set, options, items).await?;
+    let sent = valid(&app, caller.rights(), &set, options, items).await?;
     let bundle = Bundle {
         app: &app,
         caller,
@@ -103,6 +106,7 @@ pub async fn apply(
             Err(problem) => {
                 return Err(problems::with_all(
                     &app,
+                    bundle.caller.rights(),
                     &bundle.set,
                     options.prune,
                     &bundle.sent,
@@ -118,6 +122,7 @@ pub async fn apply(
 /// Reads the objects of a request.
 async fn valid(
     app: &App,
+    rights: &Rights,
     set: &SetName,
     options: Options,
     items: Vec<Node>,
@@ -129,20 +134,27 @@ async fn valid(
         );
         return Err(Problem::new("too_large", detail));
     }
-    let sent = read(app, items).await;
+    let sent = read(app, rights, items).await?;
     let broken = sent.iter().find_map(|it| {
         let problem = it.draft.as_ref().err()?.clone();
         Some(problem.inside(&format!("object {}", it.index + 1)))
     });
     let repeated = || Some(problems::repeated(&sent).into_iter().next()?.problem);
     match broken.or_else(repeated) {
-        Some(problem) => Err(problems::with_all(app, set, options.prune, &sent, problem)),
+        Some(problem) => Err(problems::with_all(
+            app,
+            rights,
+            set,
+            options.prune,
+            &sent,
+            problem,
+        )),
         None => Ok(sent),
     }
 }
 
 /// The objects of a bundle. An object that is sent several times with the same contents is kept once.
-async fn read(app: &App, items: Vec<Node>) -> Vec<Sent> {
+async fn read(app: &App, rights: &Rights, items: Vec<Node>) -> Result<Vec<Sent>, Problem> {
     let read =
         items.into_iter().map(
             |mut item| match item.take("if").map(input::read_as).transpose() {
@@ -164,7 +176,10 @@ async fn read(app: &App, items: Vec<Node>) -> Vec<Sent> {
         let draft = match draft {
             Ok(draft) => {
                 let key = draft.key().unwrap_or_default().to_owned();
-                hashed(app, &key, draft).await
+                match admitted(app, rights, &key, draft, PutMode::Apply).await {
+                    Err(problem) if problem.code == "forbidden" => return Err(problem),
+                    draft => draft,
+                }
             }
             Err(problem) => Err(problem),
         };
@@ -174,12 +189,12 @@ async fn read(app: &App, items: Vec<Node>) -> Vec<Sent> {
             expectation,
         });
     }
-    sent
+    Ok(sent)
 }
 
 fn draft(item: Node) -> Result<Draft, Problem> {
     let mut draft = Draft::changes(None, item)?;
-    // A user always has a password, so an empty one means no change.
+    // An empty password means no change.
     if draft.fields.get("password").is_some_and(Value::is_null) {
         draft.fields.remove("password");
     }
@@ -221,8 +236,14 @@ impl Bundle<'_> {
         if self.options.prune && !repeats {
             Pruning::plan(app, caller, set, &mut prepared).await?;
         }
-        let report =
-            trial::before_write(app, &prepared.objects, &prepared.deleted, self.force()).await?;
+        let report = trial::before_write(
+            app,
+            caller.rights(),
+            &prepared.objects,
+            &prepared.deleted,
+            self.force(),
+        )
+        .await?;
         if caller.dry_run.is_none() {
             prune::check_count(
                 &prepared.deleted,
@@ -243,24 +264,30 @@ impl Bundle<'_> {
     }
 
     fn prepare(&self, repeats: bool) -> Result<Prepared, Problem> {
-        let app = self.app;
+        let (app, rights) = (self.app, self.caller.rights());
         let digests = Digests::new(app);
         let mut prepared = Prepared::default();
         if !repeats {
-            prepared.first = expectation::guards(app, &self.sent)?;
+            prepared.first = expectation::guards(app, rights, &self.sent)?;
         }
         let drafts = self.sent.iter().flat_map(|it| it.draft.clone()).collect();
-        let merged = app.cluster.read(|state| merged(state, &self.set, drafts));
+        let merged = app
+            .cluster
+            .read(|state| merged(rights, state, &self.set, drafts));
         let (mut all, mut objects) = (Vec::new(), Vec::new());
         for (applying, draft) in merged.into_iter().collect::<Result<Vec<_>, _>>()? {
             let (place, read_at) = (place(&draft), draft.read_at.filter(|_| !repeats));
             let object = draft.parse().map_err(|problem| problem.inside(&place))?;
+            let object = app
+                .cluster
+                .read(|state| state.merged(&object, rights.user()));
             check_file(app, &object).map_err(|problem| problem.inside(&place))?;
-            unchanged_since(app, &digests, read_at, &object)?;
+            unchanged_since(app, rights, &digests, read_at, &object)?;
             all.push(applying);
             objects.push(object);
         }
-        let before = settle_together(app, &mut objects, self.force())?;
+        permit::objects(app, rights, &objects, PutMode::Apply)?;
+        let before = settle_together(app, rights, &mut objects, self.force())?;
 
         let mut all: Vec<(Applying, Object)> = all.into_iter().zip(objects).collect();
         let conflicts = self
@@ -294,10 +321,10 @@ impl Bundle<'_> {
     }
 
     fn answer(&self, mut prepared: Prepared, mut revision: u64, report: Option<Report>) -> Value {
-        let cluster = &self.app.cluster;
+        let (cluster, rights) = (&self.app.cluster, self.caller.rights());
         let mut items: Vec<Value> = prepared.items.iter().map(|item| json!(item)).collect();
         if let Some(dry_run) = &self.caller.dry_run {
-            let (told, shown) = dry_run.result(&prepared.objects);
+            let (told, shown) = dry_run.result(rights, &prepared.objects);
             prepared.told.extend(told);
             let keys = prepared.objects.iter().map(|it| (it.kind(), it.key()));
             let mut shown: BTreeMap<_, _> = keys.zip(shown).collect();
@@ -308,7 +335,7 @@ impl Bundle<'_> {
             {
                 item["before"] = cluster.read(|state| {
                     let known = state.object(became.kind, &became.key);
-                    json!(known.map(|record| view::public_fields(state, &record.object)))
+                    json!(known.and_then(|record| readable(rights, state, &record.object)))
                 });
                 item["after"] = shown.remove(&(became.kind, became.key)).into();
             }
@@ -316,7 +343,7 @@ impl Bundle<'_> {
         } else {
             prepared
                 .told
-                .extend(cluster.read(|state| warnings(state, &prepared.objects)));
+                .extend(cluster.read(|state| warnings_for(rights, state, &prepared.objects)));
         }
         let mut answer = json!({"items": items, "revision": revision});
         answer[view::WARNINGS] = input::told(&prepared.told);

@@ -13,6 +13,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, Object, ObjectKind};
 use muster_storage::{Command, Effect, Outcome, Revision, State};
@@ -21,6 +22,7 @@ use sha2::Digest as _;
 
 use super::objects::find;
 use super::write::{Caller, write};
+use crate::access::{Access, visible};
 use crate::input::Digests;
 use crate::problem::Problem;
 use crate::view::{self, Checks};
@@ -100,10 +102,11 @@ struct Now {
 }
 
 impl Now {
-    /// `None` when the path names no existing object.
+    /// `None` when the path names no object that the user sees.
     async fn of(parts: &mut Parts, app: &App) -> Option<Self> {
         let keys = RawPathParams::from_request_parts(parts, &()).await.ok()?;
         let key = keys.iter().next()?.1;
+        let rights = &parts.extensions.get::<Access>()?.rights;
         let record = |revision| Self {
             revision,
             said: None,
@@ -113,8 +116,9 @@ impl Now {
             Some(kind) => {
                 let checks = Checks::of(&app.cluster, *kind);
                 app.cluster.read(|state| {
-                    let found = find(state, *kind, key)?;
-                    let said = digest(&view::object(state, &checks, found));
+                    let found = find(rights, state, *kind, key)?;
+                    let said = view::object(state, &checks, found);
+                    let said = digest(&visible::object(rights, state, &found.object, said)?);
                     Some(Self {
                         revision: found.revision,
                         said: Some(said),
@@ -123,9 +127,12 @@ impl Now {
                 })
             }
             None => match key.parse::<Ipv4Addr>() {
-                Ok(address) => app
-                    .cluster
-                    .read(|state| state.lease(address).map(|lease| record(lease.revision))),
+                Ok(address) => app.cluster.read(|state| {
+                    let lease = state.lease(address)?;
+                    rights
+                        .sees(&Target::lease(state, &lease.object))
+                        .then(|| record(lease.revision))
+                }),
                 Err(_) => {
                     let node = app.cluster.find(key).ok()?;
                     app.cluster.read(|state| {
@@ -338,6 +345,7 @@ fn tags(headers: &HeaderMap, name: header::HeaderName) -> Result<Option<Vec<Stri
 /// contents, can always be written.
 pub fn unchanged_since(
     app: &App,
+    rights: &Rights,
     digests: &Digests,
     read_at: Option<Revision>,
     object: &Object,
@@ -347,7 +355,7 @@ pub fn unchanged_since(
     let Some((read_at, record)) = read_at.and_then(|read_at| Some((read_at, record()?))) else {
         return Ok(None);
     };
-    if record.revision == read_at || digests.are_same(&record.object, object) {
+    if record.revision == read_at || is_same(app, rights, digests, &record.object, object) {
         return Ok(Some(record.revision));
     }
     let detail = format!(
@@ -358,6 +366,23 @@ pub fn unchanged_since(
     Err(stale(detail)
         .with("current", record.revision.0)
         .with("read", read_at.0))
+}
+
+/// Whether an object that was sent is like the stored one. Secrets are compared only for who may read them.
+pub fn is_same(
+    app: &App,
+    rights: &Rights,
+    digests: &Digests,
+    stored: &Object,
+    sent: &Object,
+) -> bool {
+    let (sent, reads_secrets) = app.cluster.read(|state| {
+        (
+            state.completed(sent, rights.user()),
+            rights.may(Verb::Secrets, &Target::object(state, stored)),
+        )
+    });
+    *stored == sent || reads_secrets && digests.are_same(stored, &sent)
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract;
+use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Content, Machine, Object};
 use muster_storage::state::INSTALL_RUNS;
@@ -13,9 +14,9 @@ use serde_json::{Value, json};
 
 use super::body::Document;
 use super::extract::{On, Params};
-use super::objects::settle_together;
-use super::trial::{self, Cases, Force};
-use super::write::write;
+use super::objects::settle::settle_together;
+use super::trial::{self, Cases, Force, insight};
+use super::write::{permit, write};
 use crate::problem::Problem;
 use crate::template::trial::{Case, Overlay, varied};
 use crate::{App, Shared, input, template, view};
@@ -39,9 +40,10 @@ pub async fn install(
         .into_iter()
         .map(|it| Object::Content(it.into()))
         .collect();
-    let mut commands = settle_together(&app, &mut objects, force)?;
-    let report = trial::before_write(&app, &objects, &[], force).await?;
-    let mode = PutMode::Apply;
+    let (rights, mode) = (caller.rights(), PutMode::Apply);
+    permit::objects(&app, rights, &objects, mode)?;
+    let mut commands = settle_together(&app, rights, &mut objects, force)?;
+    let report = trial::before_write(&app, rights, &objects, &[], force).await?;
     commands.extend(
         objects
             .iter()
@@ -59,13 +61,13 @@ pub async fn install(
     };
     let mut answer = json!({});
     if let Some(dry_run) = &caller.dry_run {
-        answer = changed_texts(&app, &objects).await?;
-        answer["items"] = dry_run.differences(&app, &outcome).into();
+        answer = changed_texts(&app, rights, &objects).await?;
+        answer["items"] = dry_run.differences(&app, rights, &outcome).into();
         answer[view::WARNINGS] = held_up.into_iter().collect();
     } else {
         let warnings = app
             .cluster
-            .read(|state| input::warnings(state, &*input::unpacked(&objects)));
+            .read(|state| input::warnings_for(rights, state, &*input::unpacked(&objects)));
         answer[view::WARNINGS] = input::told(&warnings);
     }
     if let Some(report) = report {
@@ -75,23 +77,27 @@ pub async fn install(
     Ok(axum::Json(answer))
 }
 
-/// The machines that boot a bootenv, and those that were installed by one, as if they booted it.
-fn users(state: &State) -> Vec<Machine> {
-    let users = state.all::<Machine>().filter_map(|machine| {
-        let last = || state.bootenv(&state.install(machine.uuid)?.bootenv);
-        let bootenv = state.bootenv(&machine.bootenv).or_else(last)?;
-        Some(Machine {
-            bootenv: bootenv.name.clone(),
-            ..machine.clone()
-        })
-    });
+/// The machines that boot a bootenv, and those that were installed by one, as if they booted it. Only those
+/// whose texts the user may see.
+fn users(rights: &Rights, state: &State) -> Vec<Machine> {
+    let users = state
+        .all::<Machine>()
+        .filter(|it| insight::sees_texts(rights, state, it))
+        .filter_map(|machine| {
+            let last = || state.bootenv(&state.install(machine.uuid)?.bootenv);
+            let bootenv = state.bootenv(&machine.bootenv).or_else(last)?;
+            Some(Machine {
+                bootenv: bootenv.name.clone(),
+                ..machine.clone()
+            })
+        });
     users.collect()
 }
 
 /// Renders the texts of machines of each sort, with and without the change.
-async fn changed_texts(app: &App, content: &[Object]) -> Result<Value, Problem> {
+async fn changed_texts(app: &App, rights: &Rights, content: &[Object]) -> Result<Value, Problem> {
     let cases = Cases::new(app);
-    let users = app.cluster.read(users);
+    let users = app.cluster.read(|state| users(rights, state));
     let compared = varied(users.iter().collect());
     let written = input::unpacked(content);
     let [before, after] = app.cluster.read(|state| {

@@ -8,14 +8,16 @@ use std::sync::Arc;
 use axum::extract::{self, Request};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use muster_storage::access::Rights;
 use muster_storage::event::{Action, Subject};
-use muster_storage::model::Object;
+use muster_storage::model::{Object, Token};
 use muster_storage::state::Rehearsal;
 use muster_storage::{Change, Command, Outcome, Proposal, Revision, State};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::trial::Report;
+use crate::access::{Access, visible};
 use crate::input::{self, Digests, PASSWORD, PASSWORD_HASH, Warning, changed_fields};
 use crate::problem::Problem;
 use crate::{App, Shared, view};
@@ -32,6 +34,8 @@ struct Progress {
     /// What changes without an event.
     unrecorded: Option<Value>,
     trial: Option<Value>,
+    /// Warnings that do not follow from the written objects.
+    warnings: Vec<String>,
 }
 
 /// Makes a request a dry run.
@@ -43,6 +47,7 @@ pub async fn begin(mut request: Request) -> Request {
 /// Makes a request a dry run, and answers with what it would change. A refusal stays as it is.
 pub async fn report(
     extract::State(app): extract::State<Shared>,
+    access: Access,
     mut request: Request,
     next: Next,
 ) -> Response {
@@ -56,13 +61,17 @@ pub async fn report(
     let changes = || progress.changes.values().flatten();
     let warnings = progress.copy.iter().flat_map(|copy| {
         let written = changes().filter_map(|change| stored(copy.state(), &change.subject));
-        input::warnings(copy.state(), written)
+        input::warnings_for(&access.rights, copy.state(), written)
     });
+    let items = progress.differences(&app, &access.rights, changes());
     let mut answer = json!({
-        "items": Vec::from_iter(progress.differences(&app, changes()).into_iter().chain(progress.unrecorded.clone())),
+        "items": Vec::from_iter(items.into_iter().chain(progress.unrecorded.clone())),
         "revision": app.cluster.read(State::revision).0,
         view::WARNINGS: input::told(&warnings.collect::<Vec<_>>()),
     });
+    if let Some(told) = answer[view::WARNINGS].as_array_mut() {
+        told.extend(progress.warnings.iter().cloned().map(Value::from));
+    }
     if let Some(trial) = &progress.trial {
         answer[view::TRIAL] = trial.clone();
     }
@@ -104,15 +113,21 @@ impl DryRun {
         self.0.lock().copy = Some(copy);
     }
 
+    /// Adds warnings to the answer.
+    pub fn warn(&self, texts: Vec<String>) {
+        self.0.lock().warnings.extend(texts);
+    }
+
     pub fn tried(&self, report: &Report) {
         self.0.lock().trial = Some(report.to_value());
     }
 
     /// What one of the writes would change.
-    pub fn differences(&self, app: &App, outcome: &Outcome) -> Vec<Value> {
+    pub fn differences(&self, app: &App, rights: &Rights, outcome: &Outcome) -> Vec<Value> {
         let progress = self.0.lock();
         progress.differences(
             app,
+            rights,
             progress
                 .changes
                 .get(&outcome.revision)
@@ -122,7 +137,7 @@ impl DryRun {
     }
 
     /// The warnings that these objects would have after the writes, and the objects as they would be shown.
-    pub fn result(&self, objects: &[Object]) -> (Vec<Warning>, Vec<Value>) {
+    pub fn result(&self, rights: &Rights, objects: &[Object]) -> (Vec<Warning>, Vec<Value>) {
         let progress = self.0.lock();
         let Some(state) = progress.copy.as_ref().map(Rehearsal::state) else {
             return Default::default();
@@ -131,9 +146,9 @@ impl DryRun {
             let mut fields = view::public_fields(state, object);
             // The cluster chooses it only when it writes the machine.
             fields.retain(|name, value| name != "uuid" || *value != json!(uuid::Uuid::nil()));
-            fields.into()
+            visible::object(rights, state, object, fields.into()).unwrap_or_default()
         });
-        (input::warnings(state, objects), shown.collect())
+        (input::warnings_for(rights, state, objects), shown.collect())
     }
 }
 
@@ -141,13 +156,14 @@ impl Progress {
     fn differences<'a>(
         &self,
         app: &App,
+        rights: &Rights,
         changes: impl Iterator<Item = &'a Arc<Change>>,
     ) -> Vec<Value> {
         let digests = Digests::new(app);
         let of = |change: &Arc<Change>| {
             let copy = self.copy.as_ref()?.state();
             app.cluster
-                .read(|state| difference(state, copy, &digests, change))
+                .read(|state| difference(rights, state, copy, &digests, change))
         };
         changes.filter_map(of).collect()
     }
@@ -158,15 +174,30 @@ fn unrecorded(command: &Command) -> Option<Value> {
         Command::ForgetSet { set } => ("set", set.to_string(), "deleted"),
         Command::AddToken(token) => ("token", token.user.clone(), "created"),
         Command::RevokeTokens { user } => ("token", user.clone(), "deleted"),
+        Command::RevokeToken { hash } => (
+            "token",
+            Token {
+                hash: *hash,
+                ..Token::default()
+            }
+            .id(),
+            "deleted",
+        ),
         _ => return None,
     };
     Some(json!({"kind": kind, "key": key, "result": result, "fields": []}))
 }
 
 /// The subject of a change in the real state and in the copy.
-fn difference(real: &State, copy: &State, digests: &Digests, change: &Change) -> Option<Value> {
+fn difference(
+    rights: &Rights,
+    real: &State,
+    copy: &State,
+    digests: &Digests,
+    change: &Change,
+) -> Option<Value> {
     let subject = &change.subject;
-    let (before, after) = (shown(real, subject), shown(copy, subject));
+    let (before, after) = (shown(rights, real, subject), shown(rights, copy, subject));
     let fields = match (
         stored(real, subject).zip(stored(copy, subject)),
         &before,
@@ -174,7 +205,9 @@ fn difference(real: &State, copy: &State, digests: &Digests, change: &Change) ->
     ) {
         (_, None, None) => return None,
         // Secrets look the same before and after, so compare what is stored.
-        (Some((old, new)), ..) => changed_fields(&digests.look_into(old), &digests.look_into(new)),
+        (Some((old, new)), ..) => {
+            changed_fields(&digests.look_into(old), &digests.look_into_change(old, new))
+        }
         (None, Some(Value::Object(old)), Some(Value::Object(new))) => changed_fields(old, new),
         _ => Vec::new(),
     };
@@ -204,11 +237,22 @@ fn stored<'a>(state: &'a State, subject: &Subject) -> Option<&'a Object> {
     }
 }
 
-fn shown(state: &State, subject: &Subject) -> Option<Value> {
-    match subject {
-        Subject::Lease(it) => Some(view::lease(state, state.lease(it.address)?)),
-        Subject::Install(it) => Some(view::install(state, state.install(it.machine)?)),
-        Subject::Lock(it) => Some(view::lock(state, state.lock(it.machine)?)),
-        _ => Some(view::public_fields(state, stored(state, subject)?).into()),
-    }
+fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
+    let shown = match subject {
+        Subject::Lease(it) => view::lease(state, state.lease(it.address)?),
+        Subject::Install(it) => view::install(state, state.install(it.machine)?),
+        Subject::Lock(it) => view::lock(state, state.lock(it.machine)?),
+        _ => return readable(rights, state, stored(state, subject)?),
+    };
+    visible::subject(rights, state, subject, shown)
+}
+
+/// One version of an object, as a dry run shows it.
+pub fn readable(rights: &Rights, state: &State, object: &Object) -> Option<Value> {
+    visible::object(
+        rights,
+        state,
+        object,
+        view::public_fields(state, object).into(),
+    )
 }

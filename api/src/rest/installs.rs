@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::{get, patch, post, put};
+use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Effect};
 use schemars::JsonSchema;
@@ -18,7 +19,9 @@ use super::body::Document;
 use super::conditions::Conditions;
 use super::extract::{Key, On, Params, location};
 use super::trial::{self, Force};
+use super::write::permit;
 use super::{DONE, named};
+use crate::access::Access;
 use crate::problem::Problem;
 use crate::{App, Shared, input, view};
 
@@ -31,15 +34,19 @@ pub fn machine_router() -> Router<Shared> {
         .route("/{key}/timeline", get(timeline))
 }
 
-/// The UUID of a machine. `key` may be its name, UUID, MAC or address.
-fn uuid(app: &App, key: &str) -> Result<Uuid, Problem> {
-    object(app, key).map(|(uuid, _)| uuid)
+/// The UUID of a machine of which a part is read. `key` may be its name, UUID, MAC or address.
+fn uuid(rights: &Rights, app: &App, key: &str, part: &str) -> Result<Uuid, Problem> {
+    app.cluster.read(|state| {
+        let machine = named::machine(rights, state, key)?;
+        rights.require(Verb::Read, &Target::machine(machine).field(part))?;
+        Ok(machine.uuid)
+    })
 }
 
-/// As [`uuid`], with the object that conditions refer to.
-fn object(app: &App, key: &str) -> Result<(Uuid, (ObjectKind, String)), Problem> {
+/// The UUID of a machine that is written, with the object that conditions refer to.
+fn object(rights: &Rights, app: &App, key: &str) -> Result<(Uuid, (ObjectKind, String)), Problem> {
     app.cluster.read(|state| {
-        let machine = named::machine(state, key)?;
+        let machine = named::machine(rights, state, key)?;
         Ok((machine.uuid, (ObjectKind::Machine, machine.name.clone())))
     })
 }
@@ -63,15 +70,16 @@ async fn order(
     Document(body): Document,
 ) -> Result<impl IntoResponse, Problem> {
     let Order { bootenv, attempts } = input::read_as(body)?;
-    let (machine, object) = object(&app, &key)?;
-    let report = trial::before_install(&app, machine, &bootenv, force).await?;
-    caller.tried(report.as_ref());
-    let location = location(&["machines", &object.1, "install"]);
+    let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = Command::OrderInstall {
         machine,
-        bootenv,
+        bootenv: bootenv.clone(),
         attempts,
     };
+    permit::command(&app, caller.rights(), &command)?;
+    let report = trial::before_install(&app, caller.rights(), machine, &bootenv, force).await?;
+    caller.tried(report.as_ref());
+    let location = location(&["machines", &object.1, "install"]);
     let outcome = conditions.write(&app, caller, object, command).await?;
     match outcome.result {
         Ok(Effect::Install(install)) => {
@@ -88,8 +96,12 @@ async fn order(
     }
 }
 
-async fn show(State(app): State<Shared>, Key(key): Key) -> Result<axum::Json<Value>, Problem> {
-    let uuid = uuid(&app, &key)?;
+async fn show(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<axum::Json<Value>, Problem> {
+    let uuid = uuid(&access.rights, &app, &key, view::INSTALL)?;
     let found = app
         .cluster
         .read(|state| Some(view::install(state, state.install(uuid)?)));
@@ -108,7 +120,7 @@ async fn cancel(
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let (machine, object) = object(&app, &key)?;
+    let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = Command::CancelInstall { machine };
     conditions.write(&app, caller, object, command).await?;
     Ok(DONE)
@@ -131,7 +143,7 @@ async fn lock(
     Document(body): Document,
 ) -> Result<axum::Json<Value>, Problem> {
     let Why { reason } = input::read_as(body)?;
-    let (machine, object) = object(&app, &key)?;
+    let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = Command::LockMachine { machine, reason };
     conditions.write(&app, caller, object, command).await?;
     let lock = app
@@ -147,7 +159,7 @@ async fn unlock(
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let (machine, object) = object(&app, &key)?;
+    let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = Command::UnlockMachine { machine };
     conditions.write(&app, caller, object, command).await?;
     Ok(DONE)
@@ -162,7 +174,7 @@ async fn label(
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let changes: LabelChanges = input::read_as(body)?;
-    let (machine, object) = object(&app, &key)?;
+    let (machine, object) = object(caller.rights(), &app, &key)?;
     conditions
         .write(&app, caller, object, labelling(machine, &changes))
         .await?;
@@ -184,8 +196,12 @@ pub fn labelling(machine: Uuid, changes: &LabelChanges) -> Command {
     }
 }
 
-async fn report(State(app): State<Shared>, Key(key): Key) -> Result<axum::Json<Value>, Problem> {
-    let uuid = uuid(&app, &key)?;
+async fn report(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<axum::Json<Value>, Problem> {
+    let uuid = uuid(&access.rights, &app, &key, "report")?;
     let report = app.cluster.read(|state| state.report(uuid).cloned());
     let report = report.ok_or_else(|| {
         Problem::new(
@@ -199,8 +215,12 @@ async fn report(State(app): State<Shared>, Key(key): Key) -> Result<axum::Json<V
 }
 
 /// The facts, ordered by time. Each time comes from the node that saw the fact.
-async fn timeline(State(app): State<Shared>, Key(key): Key) -> Result<axum::Json<Value>, Problem> {
-    let uuid = uuid(&app, &key)?;
+async fn timeline(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<axum::Json<Value>, Problem> {
+    let uuid = uuid(&access.rights, &app, &key, "timeline")?;
     Ok(axum::Json(app.cluster.read(|state| {
         let mut facts = state
             .timeline(uuid)

@@ -3,26 +3,29 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_storage::State;
-use muster_storage::model::{Mac, ObjectKind, SetName};
+use muster_storage::access::Rights;
+use muster_storage::model::{Mac, Machine, ObjectKind, SetName};
 use serde_json::Value;
 use uuid::Uuid;
 
+use super::objects::settle::machine_uuid;
 use crate::input::{Applying, Draft};
 use crate::problem::Problem;
 
 /// Returns for each object what to write, or its problem.
 pub fn merged(
+    rights: &Rights,
     state: &State,
     set: &SetName,
     drafts: Vec<Draft>,
 ) -> Vec<Result<(Applying, Draft), Problem>> {
-    let merge = |draft| Applying::new(state, set, draft);
+    let merge = |draft| Applying::new(rights, state, set, draft);
     let mut all: Vec<_> = drafts.into_iter().map(merge).collect();
     let good = all.iter_mut().flatten().map(|(_, draft)| draft);
     let machines = name_machines(state, good.collect());
     let find = |text: &str| {
         let sent = machines.get(text).or_else(|| machines.get(&plain(text)));
-        let known = || state.machine(text).map(|machine| machine.uuid);
+        let known = || machine_uuid(rights, state, text);
         sent.copied().or_else(known)
     };
     for merged in &mut all {
@@ -58,7 +61,7 @@ fn name_machines(state: &State, drafts: Vec<&mut Draft>) -> BTreeMap<String, Uui
         if names.is_empty() {
             continue;
         }
-        let known = draft.key().and_then(|name| state.machine(name));
+        let known = draft.key().and_then(|name| state.get::<Machine>(name));
         let sent = draft.fields.get("uuid").and_then(Value::as_str);
         let uuid = known
             .map(|machine| machine.uuid)

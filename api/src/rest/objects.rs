@@ -1,10 +1,13 @@
 //! The routes that all kinds of objects have in common.
 
+pub mod settle;
+
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
+use muster_storage::access::{Rights, Target};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, Record};
 use muster_storage::{Command, Effect, Revision};
@@ -13,17 +16,18 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use super::body::Document;
-use super::conditions::{Conditions, etag, unchanged_since};
+use super::conditions::{Conditions, etag};
 use super::extract::{Key, On, Params, created, location};
 use super::trial::{self, Force, Report};
-use super::users::hashed;
-use super::write::{Caller, write};
+use super::write::{Caller, permit, write};
 use super::{DONE, named, patch, search};
-use crate::input::{self, Digests, Draft, Warning, warnings};
+use crate::access::{Access, visible};
+use crate::input::{self, Draft, Warning, warnings_for};
 use crate::problem::Problem;
 use crate::query::Resource;
 use crate::view::Checks;
-use crate::{App, Shared, param_schemas, view};
+use crate::{App, Shared, view};
+use settle::{Settled, admitted, settle};
 
 /// How often a write is tried that depends on the stored object, while others change that object.
 pub const ATTEMPTS: usize = 8;
@@ -39,25 +43,39 @@ pub fn router(kind: ObjectKind, key: &str) -> Router<Shared> {
         )
 }
 
-/// An object by key. A machine also by UUID, MAC or address.
+/// An object by its key, unless it is hidden.
+pub fn stored<'a>(
+    rights: &Rights,
+    state: &'a muster_storage::State,
+    kind: ObjectKind,
+    key: &str,
+) -> Option<&'a Arc<Record<Object>>> {
+    state
+        .object(kind, key)
+        .filter(|record| rights.sees(&Target::object(state, &record.object)))
+}
+
+/// As [`stored`]. Finds a machine also by UUID, MAC or address.
 pub fn find<'a>(
+    rights: &Rights,
     state: &'a muster_storage::State,
     kind: ObjectKind,
     key: &str,
 ) -> Option<&'a Arc<Record<Object>>> {
     match kind {
-        ObjectKind::Machine => named::record(state, key),
-        _ => state.object(kind, key),
+        ObjectKind::Machine => named::record(rights, state, key),
+        _ => stored(rights, state, kind, key),
     }
 }
 
 /// As [`find`], but a missing object is a problem.
 pub fn there<'a>(
+    rights: &Rights,
     state: &'a muster_storage::State,
     kind: ObjectKind,
     key: &str,
 ) -> Result<&'a Arc<Record<Object>>, Problem> {
-    find(state, kind, key).ok_or_else(|| named::not_found(state, kind, key))
+    find(rights, state, kind, key).ok_or_else(|| named::not_found(rights, state, kind, key))
 }
 
 /// What the answer to a write contains besides the object.
@@ -80,6 +98,7 @@ impl Told {
 
 /// The object as an answer.
 pub async fn show(
+    rights: &Rights,
     app: &App,
     kind: ObjectKind,
     key: &str,
@@ -88,12 +107,13 @@ pub async fn show(
 ) -> Result<Response, Problem> {
     let checks = Checks::of(&app.cluster, kind);
     let placement = view::placement(&app.cluster, kind);
-    let (said, mut body, revision, name) = app.cluster.read(|state| {
-        let record = there(state, kind, key)?;
+    let (said, mut body, record) = app.cluster.read(|state| {
+        let record = there(rights, state, kind, key)?;
         let said = view::object(state, &checks, record);
         let body = view::placed(state, said.clone(), &record.object, &placement);
-        Ok::<_, Problem>((said, body, record.revision, record.object.key()))
+        Ok::<_, Problem>((said, body, Arc::clone(record)))
     })?;
+    let name = record.object.key();
     if kind == ObjectKind::Machine {
         let problems = match &told.report {
             Some(report) => report.problems_of(&name),
@@ -101,7 +121,14 @@ pub async fn show(
         };
         view::add_problems(&mut body, problems);
     }
-    let headers = [(header::ETAG, etag(app, revision, &said, &body))];
+    // An ETag of all fields would tell whether a guess of a hidden one is right.
+    let (said, mut body) = app.cluster.read(|state| {
+        let [said, body] =
+            [said, body].map(|it| visible::object(rights, state, &record.object, it));
+        said.zip(body)
+            .ok_or_else(|| named::not_found(rights, state, kind, key))
+    })?;
+    let headers = [(header::ETAG, etag(app, record.revision, &said, &body))];
     told.add_to(&mut body);
     let location = (status == StatusCode::CREATED).then(|| location(&[kind.plural(), &name]));
     Ok((status, headers, location, axum::Json(body)).into_response())
@@ -111,9 +138,18 @@ pub async fn show(
 pub async fn get_one(
     State(app): State<Shared>,
     Extension(kind): Extension<ObjectKind>,
+    access: Access,
     Key(key): Key,
 ) -> Result<Response, Problem> {
-    show(&app, kind, &key, StatusCode::OK, &Told::default()).await
+    show(
+        &access.rights,
+        &app,
+        kind,
+        &key,
+        StatusCode::OK,
+        &Told::default(),
+    )
+    .await
 }
 
 async fn create(
@@ -126,11 +162,16 @@ async fn create(
     // A new object does not depend on anything that was read.
     let mut draft = Draft::new(Some(kind), body)?;
     draft.read_at = None;
-    let settled = settle(&app, draft.with_password_hashed().await?, force)?;
-    let report = trial::before_write(&app, settled.objects(), &[], force).await?;
+    let (rights, mode) = (caller.rights(), PutMode::Create);
+    let key = draft.key().unwrap_or_default().to_owned();
+    let draft = admitted(&app, rights, &key, draft, mode).await?;
+    let settled = settle(&app, rights, draft, mode, force)?;
+    let report = trial::before_write(&app, rights, settled.objects(), &[], force).await?;
     caller.tried(report.as_ref());
-    let written = put_object(&app, caller, None, settled, PutMode::Create).await?;
-    written.show(&app, StatusCode::CREATED, report).await
+    let written = put_object(&app, caller.clone(), None, settled, mode).await?;
+    written
+        .show(rights, &app, StatusCode::CREATED, report)
+        .await
 }
 
 async fn put(
@@ -142,22 +183,69 @@ async fn put(
     conditions: Conditions,
     Document(body): Document,
 ) -> Result<Response, Problem> {
-    let mut draft = Draft::new(Some(kind), body)?;
-    draft.read_at = draft.read_at.filter(|_| !caller.repeats(&app));
-    let known = name(&app, kind, &key);
+    let draft = Draft::new(Some(kind), body)?;
+    let known = name(caller.rights(), &app, kind, &key);
     // An address in the path may be the name of a new machine, unless the machine that has it was sent.
     let key = match key.parse::<Ipv4Addr>() {
         Ok(_) if draft.key() != Some(&known) => key,
         _ => known,
     };
+    put_draft(
+        &app,
+        caller,
+        &key,
+        draft,
+        conditions.revision,
+        conditions.mode(),
+        force,
+    )
+    .await
+}
+
+/// Writes a whole object as PUT does, and answers with it. `meant` is the revision that the stored one must have.
+async fn put_draft(
+    app: &App,
+    caller: Caller,
+    key: &str,
+    mut draft: Draft,
+    meant: Option<Revision>,
+    mode: PutMode,
+    force: Force,
+) -> Result<Response, Problem> {
+    let rights = caller.rights();
+    draft.read_at = draft.read_at.filter(|_| !caller.repeats(app));
     // Hashing takes long, so do it once and not for each attempt.
-    let draft = hashed(&app, &key, draft.with_key(&key)?).await?;
+    let draft = admitted(app, rights, key, draft.with_key(key)?, mode).await?;
     // Secrets that are put back belong to the revision that was read.
-    let prepare = || std::future::ready(settle(&app, draft.clone(), force));
-    let (meant, mode) = (conditions.revision, conditions.mode());
-    let (written, report) = put_over(&app, caller, meant, mode, force, prepare).await?;
-    let status = created(written.new);
-    written.show(&app, status, report).await
+    let prepare = || std::future::ready(settle(app, rights, draft.clone(), mode, force));
+    let (written, report) = put_over(app, &caller, meant, mode, force, prepare).await?;
+    written
+        .show(rights, app, created(written.new), report)
+        .await
+}
+
+/// As [`put_draft`], for an object as answers show it.
+#[allow(clippy::too_many_arguments)] // They are the parts of a PUT request.
+pub async fn put_document(
+    app: &App,
+    caller: Caller,
+    kind: ObjectKind,
+    key: &str,
+    body: Value,
+    meant: Option<Revision>,
+    mode: PutMode,
+    force: Force,
+) -> Result<Response, Problem> {
+    put_draft(
+        app,
+        caller,
+        key,
+        Draft::new(Some(kind), body)?,
+        meant,
+        mode,
+        force,
+    )
+    .await
 }
 
 /// Writes the object that `prepare` builds from the stored one, on the condition that the stored one has not
@@ -165,7 +253,7 @@ async fn put(
 /// effect on machines.
 pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
     app: &App,
-    caller: Caller,
+    caller: &Caller,
     meant: Option<Revision>,
     mode: PutMode,
     force: Force,
@@ -174,7 +262,8 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
     for _ in 0..ATTEMPTS {
         let settled = prepare().await?;
         let read = settled.read;
-        let report = trial::before_write(app, settled.objects(), &[], force).await?;
+        let report =
+            trial::before_write(app, caller.rights(), settled.objects(), &[], force).await?;
         caller.tried(report.as_ref());
         match put_object(app, caller.clone(), meant.or(read), settled, mode).await {
             Err(problem) if problem.code == "stale" && meant.is_none() => {}
@@ -192,27 +281,6 @@ pub fn busy() -> Problem {
     )
 }
 
-/// Refuses an artifact whose file would be another one.
-pub fn check_file(app: &App, object: &Object) -> Result<(), Problem> {
-    let Object::Artifact(new) = object else {
-        return Ok(());
-    };
-    let is_other = |state: &muster_storage::State| {
-        let known = state.artifact(&new.path);
-        known.is_none_or(|known| (known.sha256, known.size) != (new.sha256, new.size))
-    };
-    match app.cluster.read(is_other) {
-        true => Err(Problem::invalid(
-            "sha256",
-            format!(
-                "the cluster does not have this file; run `muster artifacts upload FILE --path {}`",
-                new.path
-            ),
-        )),
-        false => Ok(()),
-    }
-}
-
 /// Answers DELETE of one object.
 pub async fn delete(
     State(app): State<Shared>,
@@ -222,40 +290,28 @@ pub async fn delete(
     Params(force): Params<Force>,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let known = name(&app, kind, &key);
-    let deleted = [(kind, known.clone())];
-    caller.tried(
-        trial::before_write(&app, &[], &deleted, force)
-            .await?
-            .as_ref(),
-    );
-    let command = Command::Delete { kind, key: known };
+    let rights = caller.rights();
+    let key = name(rights, &app, kind, &key);
+    let command = Command::Delete {
+        kind,
+        key: key.clone(),
+    };
+    if !caller.repeats(&app) {
+        permit::command(&app, rights, &command)?;
+        let report = trial::before_write(&app, rights, &[], &[(kind, key)], force).await?;
+        caller.tried(report.as_ref());
+    }
     write(&app, caller, conditions.revision, command).await?;
     Ok(DONE)
 }
 
 /// The name of a machine that is given by UUID, MAC or address. Other keys stay as they are.
-pub fn name(app: &App, kind: ObjectKind, key: &str) -> String {
+pub fn name(rights: &Rights, app: &App, kind: ObjectKind, key: &str) -> String {
     if kind != ObjectKind::Machine {
         return key.to_owned();
     }
-    let found = |state: &_| named::record(state, key).map(|record| record.object.key());
+    let found = |state: &_| named::record(rights, state, key).map(|record| record.object.key());
     app.cluster.read(found).unwrap_or_else(|| key.to_owned())
-}
-
-/// An object that was sent, ready to be proposed.
-pub struct Settled {
-    pub object: Object,
-    /// The revision that it depends on.
-    pub read: Option<Revision>,
-    /// What must be written before it.
-    pub before: Vec<Command>,
-}
-
-impl Settled {
-    pub fn objects(&self) -> &[Object] {
-        std::slice::from_ref(&self.object)
-    }
 }
 
 /// An object that was written.
@@ -271,18 +327,22 @@ impl Written {
     /// The answer: the object as it is now. If somebody has deleted it since, the object as it was written.
     pub async fn show(
         &self,
+        rights: &Rights,
         app: &App,
         status: StatusCode,
         report: Option<Report>,
     ) -> Result<Response, Problem> {
         let (kind, key) = (self.object.kind(), self.object.key());
-        let warnings = app.cluster.read(|state| warnings(state, [&self.object]));
+        let warnings = app
+            .cluster
+            .read(|state| warnings_for(rights, state, [&self.object]));
         let told = Told { report, warnings };
-        match show(app, kind, &key, status, &told).await {
+        match show(rights, app, kind, &key, status, &told).await {
             Err(problem) if problem.code == "not_found" => {
-                let mut body = app
-                    .cluster
-                    .read(|state| view::written(state, &self.object, self.revision));
+                let mut body = app.cluster.read(|state| {
+                    let written = view::written(state, &self.object, self.revision);
+                    visible::object(rights, state, &self.object, written).unwrap_or_default()
+                });
                 let headers = [(header::ETAG, etag(app, self.revision, &body, &body))];
                 told.add_to(&mut body);
                 Ok((status, headers, axum::Json(body)).into_response())
@@ -290,53 +350,6 @@ impl Written {
             shown => shown,
         }
     }
-}
-
-/// Prepares the object that was sent: checks it as far as possible before it is applied, and encrypts its secrets.
-/// It depends on the revision from which secrets were put back, or on the one that the client read.
-pub fn settle(app: &App, mut draft: Draft, force: Force) -> Result<Settled, Problem> {
-    let read = app.cluster.read(|state| {
-        let read = draft.keep_secrets(state);
-        draft.settle_machine(|key| state.machine(key).map(|machine| machine.uuid))?;
-        Ok::<_, Problem>(read)
-    })?;
-    let read_at = draft.read_at;
-    let mut object = draft.parse()?;
-    let unchanged = match read_at {
-        Some(_) => unchanged_since(app, &Digests::new(app), read_at, &object)?,
-        None => None,
-    };
-    let objects = std::slice::from_mut(&mut object);
-    let before = settle_together(app, objects, force)?;
-    Ok(Settled {
-        object,
-        read: read.or(unchanged),
-        before,
-    })
-}
-
-/// Checks objects that are written together, as far as possible before they are applied, and encrypts their
-/// secrets. Returns what must be written before them.
-pub fn settle_together(
-    app: &App,
-    objects: &mut [Object],
-    Force { force }: Force,
-) -> Result<Vec<Command>, Problem> {
-    let (check, affected, sealing) = app.cluster.read(|state| {
-        let all = input::unpacked(objects);
-        let sealing = input::sealing(state, &all);
-        let affected = param_schemas::affected(state, &all);
-        (input::check(state, objects), affected, sealing)
-    });
-    check(objects)?;
-    if !force && !affected.is_none() {
-        affected.check(app.cluster.keyring().ok().as_ref())?;
-    }
-    let sealing = sealing?;
-    if !sealing.is_needed() {
-        return Ok(Vec::new());
-    }
-    sealing.seal(&app.cluster.keyring()?, objects)
 }
 
 /// Writes one object.

@@ -5,6 +5,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::Response;
 use json_patch::{PatchErrorKind, PatchOperation};
+use muster_storage::access::{Rights, Target};
 use muster_storage::command::PutMode;
 use muster_storage::model::ObjectKind;
 use serde_json::Value;
@@ -12,13 +13,15 @@ use serde_json::Value;
 use super::body::{BODY_MAX, Document, JSON_PATCH, word};
 use super::conditions::Conditions;
 use super::extract::{Key, On, Params};
-use super::objects::{Settled, check_file, name, put_over, settle, there};
+use super::objects::settle::{Settled, admitted, check_file, settle};
+use super::objects::{name, put_over, there};
 use super::trial::Force;
-use super::users::hashed;
+use super::write::unreadable;
+use crate::access::visible;
 use crate::input::{self, Draft};
 use crate::problem::Problem;
 use crate::read::{Content, DEPTH_MAX};
-use crate::{App, Shared, view};
+use crate::{App, Shared};
 
 /// The most operations in one patch.
 const OPERATIONS_MAX: usize = 1000;
@@ -39,7 +42,8 @@ pub async fn patch(
     headers: HeaderMap,
     Document(body): Document,
 ) -> Result<Response, Problem> {
-    let key = name(&app, kind, &key);
+    let rights = caller.rights();
+    let key = name(rights, &app, kind, &key);
     let patch = match body.content {
         // The cluster answers with the first outcome, whatever is proposed.
         _ if caller.repeats(&app) => Patch::Operations(Vec::new()),
@@ -54,10 +58,10 @@ pub async fn patch(
         }
         _ => Patch::Merge(Draft::changes(Some(kind), body)?),
     };
-    let prepare = || patch.applied_to(&app, kind, &key, force);
+    let prepare = || patch.applied_to(&app, rights, kind, &key, force);
     let (meant, mode) = (conditions.revision, PutMode::Replace);
-    let (written, report) = put_over(&app, caller, meant, mode, force, prepare).await?;
-    written.show(&app, StatusCode::OK, report).await
+    let (written, report) = put_over(&app, &caller, meant, mode, force, prepare).await?;
+    written.show(rights, &app, StatusCode::OK, report).await
 }
 
 impl Patch {
@@ -65,18 +69,26 @@ impl Patch {
     pub async fn applied_to(
         &self,
         app: &App,
+        rights: &Rights,
         kind: ObjectKind,
         key: &str,
         force: Force,
     ) -> Result<Settled, Problem> {
         let (mut fields, revision) = app.cluster.read(|state| {
-            let record = there(state, kind, key)?;
-            let fields = view::public_fields(state, &record.object);
-            Ok::<_, Problem>((Value::Object(fields), record.revision))
+            let record = there(rights, state, kind, key)?;
+            let mut fields = Value::Object(unreadable::left_out(rights, state, &record.object));
+            if matches!(self, Self::Operations(_)) {
+                let target = Target::object(state, &record.object);
+                add_empty(kind, &mut fields, |name| {
+                    visible::field(rights, &target, name)
+                });
+            }
+            Ok::<_, Problem>((fields, record.revision))
         })?;
+        let mode = PutMode::Replace;
         let draft = match self {
             Self::Merge(changes) => {
-                let changes = hashed(app, key, changes.clone()).await?;
+                let changes = admitted(app, rights, key, changes.clone(), mode).await?;
                 json_patch::merge(&mut fields, &changes.fields.into());
                 let mut draft = Draft::of_fields(kind, input::parse(fields)?)?;
                 draft.read_at = changes.read_at;
@@ -84,14 +96,17 @@ impl Patch {
             }
             Self::Operations(operations) => {
                 fields["revision"] = revision.0.into();
-                add_empty(kind, &mut fields);
                 operate(&mut fields, operations)?;
-                let mut draft = hashed(app, key, Draft::new(Some(kind), fields)?).await?;
+                let mut draft =
+                    admitted(app, rights, key, Draft::new(Some(kind), fields)?, mode).await?;
                 draft.read_at = draft.read_at.filter(|read_at| *read_at != revision);
                 draft
             }
         };
-        let mut settled = settle(app, draft.with_key(key)?, force)?;
+        let mut settled = settle(app, rights, draft.with_key(key)?, mode, force)?;
+        settled.object = app
+            .cluster
+            .read(|state| state.merged(&settled.object, rights.user()));
         check_file(app, &settled.object)?;
         settled.read = Some(revision);
         Ok(settled)
@@ -99,14 +114,14 @@ impl Patch {
 }
 
 /// Adds the maps and lists that answers leave out when they are empty, so that the first label can be added.
-fn add_empty(kind: ObjectKind, fields: &mut Value) {
+fn add_empty(kind: ObjectKind, fields: &mut Value, is_readable: impl Fn(&str) -> bool) {
     for (name, shape) in input::shapes(kind) {
         match shape.form {
             _ if shape.optional || fields.get(name).is_some() => {}
             input::Form::Map(..) | input::Form::Fields(_) => {
                 fields[name] = serde_json::Map::new().into()
             }
-            input::Form::List(_) => fields[name] = Value::Array(Vec::new()),
+            input::Form::List(_) if is_readable(name) => fields[name] = Value::Array(Vec::new()),
             _ => {}
         }
     }

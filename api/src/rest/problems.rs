@@ -1,13 +1,16 @@
 //! Lists all problems of objects that were sent together, so that people can fix a file in one go.
 
+use muster_storage::access::Rights;
+use muster_storage::command::PutMode;
 use muster_storage::model::{Mac, Object, ObjectKind, SetName};
 use muster_storage::state::Rehearsal;
 use muster_storage::{Rejection, State};
 
 use super::bundle::{Expectation, dropped, turn};
-use super::conditions::unchanged_since;
+use super::conditions::{is_same, unchanged_since};
 use super::merged::merged;
-use super::objects::check_file;
+use super::objects::settle::{check_file, faults};
+use super::write::{permit, rejected};
 use crate::App;
 use crate::input::{self, Digests, Draft, Finding, listed};
 use crate::problem::Problem;
@@ -64,6 +67,7 @@ impl Sent {
 /// The first problem, with a list of all problems of the sent objects.
 pub fn with_all(
     app: &App,
+    rights: &Rights,
     set: &SetName,
     prunes: bool,
     sent: &[Sent],
@@ -75,7 +79,10 @@ pub fn with_all(
     {
         return first;
     }
-    let mut findings = all(app, set, prunes, sent);
+    let mut findings = match all(app, rights, set, prunes, sent) {
+        Ok(findings) => findings,
+        Err(refusal) => return refusal,
+    };
     let unnamed = |it: &&Finding| it.problem.detail == first.detail && first.field().is_some();
     if let Some(finding) = findings.iter().find(unnamed) {
         first = named(finding, first);
@@ -108,10 +115,22 @@ fn named(finding: &Finding, problem: Problem) -> Problem {
     }
 }
 
-/// All problems that the sent objects have.
-fn all(app: &App, set: &SetName, prunes: bool, sent: &[Sent]) -> Vec<Finding> {
+/// All problems that the sent objects have. Fails if one of them may not be written.
+fn all(
+    app: &App,
+    rights: &Rights,
+    set: &SetName,
+    prunes: bool,
+    sent: &[Sent],
+) -> Result<Vec<Finding>, Problem> {
     let mut findings = repeated(sent);
-    let objects = parsed(app, set, sent, &mut findings);
+    let objects = parsed(app, rights, set, sent, &mut findings);
+    permit::objects(
+        app,
+        rights,
+        objects.iter().map(|(_, object)| object),
+        PutMode::Apply,
+    )?;
     let mut rehearsal = app.cluster.read(State::rehearse);
     if prunes {
         // Nothing conflicts with an object that is deleted.
@@ -119,12 +138,12 @@ fn all(app: &App, set: &SetName, prunes: bool, sent: &[Sent]) -> Vec<Finding> {
             .iter()
             .filter_map(Sent::key)
             .map(|(kind, key)| (kind, key.to_owned()));
-        for (kind, key) in dropped(rehearsal.state(), set, &present.collect()).1 {
+        for (kind, key) in dropped(rights, rehearsal.state(), set, &present.collect()).1 {
             rehearsal.remove(kind, &key);
         }
     }
-    findings.extend(against(app, rehearsal, objects));
-    findings
+    findings.extend(against(app, rights, rehearsal, objects));
+    Ok(findings)
 }
 
 /// Objects that were sent twice with different contents. One of them would be lost silently.
@@ -151,12 +170,13 @@ pub fn repeated(sent: &[Sent]) -> Vec<Finding> {
 /// The objects that can be read. Adds the problems of the others to `findings`.
 fn parsed<'a>(
     app: &App,
+    rights: &Rights,
     set: &SetName,
     sent: &'a [Sent],
     findings: &mut Vec<Finding>,
 ) -> Vec<(&'a Sent, Object)> {
     let drafts = sent.iter().flat_map(|it| it.draft.clone()).collect();
-    let merged = app.cluster.read(|state| merged(state, set, drafts));
+    let merged = app.cluster.read(|state| merged(rights, state, set, drafts));
     let mut merged = merged.into_iter();
     let mut objects = Vec::new();
     for it in sent {
@@ -180,13 +200,17 @@ fn parsed<'a>(
 }
 
 /// The problems of objects with their contents, and with stored objects.
-fn against(app: &App, mut rehearsal: Rehearsal, mut objects: Vec<(&Sent, Object)>) -> Vec<Finding> {
+fn against(
+    app: &App,
+    rights: &Rights,
+    mut rehearsal: Rehearsal,
+    mut objects: Vec<(&Sent, Object)>,
+) -> Vec<Finding> {
     let digests = &Digests::new(app);
     // In the order in which they would be written.
     objects.sort_by_key(|(_, object)| turn(object));
     let (places, objects): (Vec<&Sent>, Vec<Object>) = objects.into_iter().unzip();
-    let check = app.cluster.read(|state| input::check_all(state, &objects));
-    let checked = check(&objects).into_iter();
+    let checked = faults(app, rights, &objects).into_iter();
     let mut findings: Vec<Finding> = checked
         .filter_map(|(index, problem)| Some(places.get(index)?.finding(problem)))
         .collect();
@@ -194,7 +218,7 @@ fn against(app: &App, mut rehearsal: Rehearsal, mut objects: Vec<(&Sent, Object)
         let (kind, key) = (object.kind(), object.key());
         let known = app.cluster.read(|state| state.object(kind, &key).cloned());
         // An unchanged object is not written.
-        if known.is_some_and(|known| digests.are_same(&known.object, &object)) {
+        if known.is_some_and(|known| is_same(app, rights, digests, &known.object, &object)) {
             continue;
         }
         findings.extend(
@@ -203,11 +227,11 @@ fn against(app: &App, mut rehearsal: Rehearsal, mut objects: Vec<(&Sent, Object)
                 .map(|problem| it.finding(problem)),
         );
         let read_at = it.draft.as_ref().ok().and_then(|draft| draft.read_at);
-        let outdated = unchanged_since(app, digests, read_at, &object).err();
+        let outdated = unchanged_since(app, rights, digests, read_at, &object).err();
         findings.extend(outdated.and_then(|problem| it.named_by(&problem)));
         for rejection in rehearsal.write(object.clone()) {
             let field = field_of(&object, &rejection);
-            let problem = Problem::from(rejection);
+            let problem = rejected::problem(rights, rehearsal.state(), rejection);
             let problem = match field {
                 Some(field) => problem.with("field", field),
                 None => problem,

@@ -1,18 +1,22 @@
 //! Sets: which ones exist, and which objects they have. [`super::bundle`] applies them.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{FromRequestParts, Path, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use muster_storage::Command;
-use muster_storage::model::SetName;
+use muster_storage::access::Rights;
+use muster_storage::model::{Applied, SetName};
 use serde_json::{Value, json};
 
 use super::DONE;
 use super::extract::On;
+use super::objects::stored;
 use super::write::write;
+use crate::access::Access;
 use crate::nearest::nearest;
 use crate::problem::Problem;
 use crate::{App, Shared};
@@ -32,30 +36,44 @@ impl<S: Send + Sync> FromRequestParts<S> for Set {
     }
 }
 
-/// The number of objects in each set.
-fn sizes(state: &muster_storage::State) -> BTreeMap<&SetName, usize> {
+/// The objects of a set that the user sees. Without any, the set is hidden too.
+pub fn members<'a>(
+    rights: &'a Rights,
+    state: &'a muster_storage::State,
+    set: &'a SetName,
+) -> impl Iterator<Item = &'a Arc<Applied>> {
+    state
+        .all_applied()
+        .filter(move |it| it.set == *set && stored(rights, state, it.kind, &it.key).is_some())
+}
+
+/// The number of objects that the user sees in each set.
+fn sizes<'a>(rights: &Rights, state: &'a muster_storage::State) -> BTreeMap<&'a SetName, usize> {
     let mut sizes = BTreeMap::new();
-    for applied in state.all_applied() {
+    for applied in state
+        .all_applied()
+        .filter(|it| stored(rights, state, it.kind, &it.key).is_some())
+    {
         *sizes.entry(&applied.set).or_default() += 1;
     }
     sizes
 }
 
-fn missing(app: &App, set: &SetName) -> Problem {
+fn missing(rights: &Rights, app: &App, set: &SetName) -> Problem {
     let name = set.to_string();
     let mut problem = Problem::not_found("set", &name);
     if let Some(near) = app
         .cluster
-        .read(|state| nearest(&name, sizes(state).keys().map(ToString::to_string)))
+        .read(|state| nearest(&name, sizes(rights, state).keys().map(ToString::to_string)))
     {
         problem.detail += &format!("; did you mean `{near}`?");
     }
     problem
 }
 
-pub async fn list(State(app): State<Shared>) -> Json<Value> {
+pub async fn list(State(app): State<Shared>, access: Access) -> Json<Value> {
     app.cluster.read(|state| {
-        let sets = sizes(state).into_iter();
+        let sets = sizes(&access.rights, state).into_iter();
         let items: Value = sets
             .map(|(name, size)| json!({"name": name, "objects": size}))
             .collect();
@@ -63,16 +81,16 @@ pub async fn list(State(app): State<Shared>) -> Json<Value> {
     })
 }
 
-pub async fn get(State(app): State<Shared>, Set(set): Set) -> Result<Json<Value>, Problem> {
-    let members: Vec<_> = app.cluster.read(|state| {
-        state
-            .all_applied()
-            .filter(|it| it.set == set)
-            .cloned()
-            .collect()
-    });
+pub async fn get(
+    State(app): State<Shared>,
+    access: Access,
+    Set(set): Set,
+) -> Result<Json<Value>, Problem> {
+    let members: Vec<_> = app
+        .cluster
+        .read(|state| members(&access.rights, state, &set).cloned().collect());
     if members.is_empty() {
-        return Err(missing(&app, &set));
+        return Err(missing(&access.rights, &app, &set));
     }
     let items: Value = members
         .iter()
@@ -86,8 +104,14 @@ pub async fn forget(
     On(caller): On,
     Set(set): Set,
 ) -> Result<StatusCode, Problem> {
-    match write(&app, caller, None, Command::ForgetSet { set: set.clone() }).await {
-        Err(problem) if problem.code == "not_found" => Err(missing(&app, &set)),
-        done => done.map(|_| DONE),
+    let rights = caller.rights();
+    if !caller.repeats(&app)
+        && app
+            .cluster
+            .read(|state| members(rights, state, &set).next().is_none())
+    {
+        return Err(missing(rights, &app, &set));
     }
+    write(&app, caller, None, Command::ForgetSet { set }).await?;
+    Ok(DONE)
 }

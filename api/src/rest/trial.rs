@@ -1,13 +1,17 @@
 //! Tries out a write before it is made, so that it does not break templates of machines unnoticed.
 
+pub mod insight;
+
 use std::collections::BTreeSet;
 
 use muster_storage::State;
+use muster_storage::access::{Rights, Target};
 use muster_storage::model::{Machine, Medium, Object, ObjectKind, Subnet};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::access::visible;
 use crate::kernel::{Language, Line, loaded};
 use crate::machine_token::{HIDDEN, as_long};
 use crate::options;
@@ -53,7 +57,10 @@ impl Report {
     pub fn warn(&self, answer: &mut Value) {
         let warnings = &self.tried.warnings;
         if !warnings.is_empty() {
-            answer[view::WARNINGS] = warnings.iter().take(TOLD_MAX).cloned().collect();
+            let told = warnings.iter().take(TOLD_MAX);
+            answer[view::WARNINGS] = told
+                .map(|(machine, text)| format!("machine `{machine}`: {text}"))
+                .collect();
         }
     }
 
@@ -77,6 +84,7 @@ fn told<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Vec<Value> {
 /// When templates render for a machine now and would no longer do so, unless the write is forced.
 pub async fn before_write(
     app: &App,
+    rights: &Rights,
     written: &[Object],
     deleted: &[(ObjectKind, String)],
     Force { force }: Force,
@@ -100,29 +108,35 @@ pub async fn before_write(
     if !kinds.any(rendered) {
         return Ok(None);
     }
-    let (cases, concerned) = {
-        let cases = Cases::new(app);
-        app.cluster.read(|state| {
-            if written.is_empty() && deleted.iter().all(|(kind, key)| is_kept(state, *kind, key)) {
-                return (Vec::new(), 0);
-            }
-            let all = input::unpacked(written);
-            let overlay = Overlay::new(state, &all, &input::all_deleted(state, written, deleted));
-            let (machines, count) = overlay.concerned();
-            (cases.of(&overlay, machines), count)
-        })
-    };
-    if cases.is_empty() {
+    let mut maker = Cases::new(app);
+    let (cases, concerned, explained) = app.cluster.read(|state| {
+        if written.is_empty() && deleted.iter().all(|(kind, key)| is_kept(state, *kind, key)) {
+            return (Vec::new(), 0, BTreeSet::new());
+        }
+        let all = input::unpacked(written);
+        let can_probe = !rights.is_administrator() && insight::brings_code(state, &all);
+        maker.masks = can_probe && !insight::reads_secrets(rights);
+        let overlay = Overlay::new(state, &all, &input::all_deleted(state, written, deleted));
+        let (mut machines, count) = overlay.concerned(|it| rights.sees(&Target::machine(it)));
+        machines.retain(|it| !can_probe || insight::reads_values(rights, state, it));
+        let explained = machines
+            .iter()
+            .filter(|it| insight::sees_texts(rights, state, it));
+        let explained = explained.map(|it| it.name.clone()).collect();
+        (maker.of(&overlay, machines), count, explained)
+    });
+    if concerned == 0 {
         return Ok(None);
     }
-    let tried = try_out(cases).await;
+    let mut tried = try_out(cases).await;
+    insight::conceal(rights, &explained, &mut tried);
     let failing: BTreeSet<&str> = tried
         .failures
         .iter()
         .map(|failure| failure.machine.as_str())
         .collect();
     if !failing.is_empty() && !force {
-        let broken = broken(app, &failing).await;
+        let broken = broken(app, &maker, &failing).await;
         let failures = tried.failures.iter();
         let failures: Vec<&Failure> = failures
             .filter(|failure| broken.contains(&failure.machine))
@@ -155,6 +169,7 @@ fn is_kept(state: &State, kind: ObjectKind, key: &str) -> bool {
 /// When it could not boot the bootenv, unless the install is forced.
 pub async fn before_install(
     app: &App,
+    rights: &Rights,
     machine: Uuid,
     bootenv: &str,
     Force { force }: Force,
@@ -170,6 +185,9 @@ pub async fn before_install(
         let mut missing = state.lacking(bootenv, Some(&machine));
         let medium = state.medium_of(&bootenv.name, Some(&machine));
         missing.extend(medium.and_then(outdated));
+if !missing.is_empty() && !visible::site(rights) {
+missing = vec!["a file that it needs is missing or outdated, and somebody who may read the whole site sees which".to_owned()];
+}
         if bootenv.kernel.is_none() && bootenv.system.is_none() {
             missing.push("the bootenv has no kernel".to_owned());
         }
@@ -183,14 +201,22 @@ pub async fn before_install(
         let files = loaded(state, bootenv, medium, false);
         let is_ipxe = !may_have_another_loader(state, &machine);
         let texts = cases.of(&Overlay::none(state), vec![&machine]);
-        Some((machine.name, missing, texts, (arguments, files, is_ipxe)))
+// Who reads the site sees the same reasons in the problems of a machine.
+let explains = visible::site(rights) || insight::sees_texts(rights, state, &machine);
+        Some((machine.name, missing, texts, explains, (arguments, files, is_ipxe)))
     });
-    let Some((machine, missing, texts, (arguments, files, is_ipxe))) = prepared.filter(|_| !force)
+    let Some((machine, missing, texts, explains, (arguments, files, is_ipxe))) =
+        prepared.filter(|_| !force)
     else {
         return Ok(None);
     };
     let tried = template::on_pool(|| run_with(texts, vec![arguments])).await;
-    let (tried, arguments) = tried.unwrap_or_default();
+    let (mut tried, arguments) = tried.unwrap_or_default();
+    insight::conceal(
+        rights,
+        &BTreeSet::from_iter(explains.then(|| machine.clone())),
+        &mut tried,
+    );
     let has_checks = |state: &State| state.bootenv(bootenv).is_some_and(|it| it.checks.is_some());
     if !tried.complete && app.cluster.read(has_checks) {
         let detail = "this node is too busy to check the order; try again";
@@ -213,7 +239,13 @@ pub async fn before_install(
     let problems: Vec<String> = missing
         .into_iter()
         .chain(failures)
-        .chain(unusable)
+        .chain(unusable.map(|why| {
+            if explains {
+                why
+            } else {
+                "its kernel arguments cannot be used".to_owned()
+            }
+        }))
         .collect();
     let told = problems.get(..TOLD_MAX).unwrap_or(&problems);
     let reasons = match told {
@@ -255,8 +287,7 @@ fn may_have_another_loader(state: &State, machine: &Machine) -> bool {
 }
 
 /// Those of these machines for which templates render now. The write would break them.
-async fn broken(app: &App, failing: &BTreeSet<&str>) -> BTreeSet<String> {
-    let cases = Cases::new(app);
+async fn broken(app: &App, cases: &Cases, failing: &BTreeSet<&str>) -> BTreeSet<String> {
     let (cases, mut well) = app.cluster.read(|state| {
         let machines: Vec<&Machine> = failing
             .iter()
@@ -308,6 +339,8 @@ pub struct Cases {
     node: NodeView,
     nodes: Vec<NodeView>,
     keyring: Option<muster_raft::Keyring>,
+    /// Whether templates get placeholders for secrets.
+    masks: bool,
 }
 
 impl Cases {
@@ -317,15 +350,18 @@ impl Cases {
             node,
             nodes,
             keyring: app.cluster.keyring().ok(),
+            masks: false,
         }
     }
 
     pub fn of(&self, overlay: &Overlay<'_>, machines: Vec<&Machine>) -> Vec<Case> {
         let keyring = self.keyring.as_ref();
-        machines
-            .into_iter()
-            .filter_map(|machine| overlay.case(machine, &self.node, &self.nodes, keyring))
-            .collect()
+        let case = |machine| overlay.case(machine, &self.node, &self.nodes, keyring);
+        let mut cases: Vec<Case> = machines.into_iter().filter_map(case).collect();
+        if self.masks {
+            cases.iter_mut().for_each(Case::mask);
+        }
+        cases
     }
 }
 

@@ -3,25 +3,25 @@
 
 use std::time::SystemTime;
 
+use axum::Router;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{head, options, post};
-use axum::{Extension, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_raft::{UPLOAD_KEPT, Upload, UploadNote};
+use muster_storage::access::{Target, Verb};
 use muster_storage::command::PutMode;
-use muster_storage::model::Sha256;
+use muster_storage::model::{ObjectKind, Sha256};
 use uuid::Uuid;
 
-use super::artifacts::publish;
+use super::artifacts::{check_upload, publish};
 use super::extract::{Key, On, text};
 use super::incoming::{Sink, disk, pour, thread_failed};
 use super::write::Caller;
 use super::{DONE, announced};
-use crate::auth::Bearer;
 use crate::problem::Problem;
 use crate::{App, Shared};
 
@@ -99,7 +99,6 @@ pub fn metadata(headers: &HeaderMap, name: &str) -> Result<String, Problem> {
 async fn begin(
     State(app): State<Shared>,
     On(caller): On,
-    bearer: Option<Extension<Bearer>>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     check_version(&headers)?;
@@ -111,12 +110,10 @@ async fn begin(
         path: metadata(&headers, "path")?,
         sha256,
         size: number(&headers, UPLOAD_LENGTH)?,
-        actor: caller.actor.0.clone(),
+        actor: caller.access.actor.0.clone(),
     };
-    app.cluster
-        .read(|state| state.check_artifact(&note.path, note.size))?;
-    let bearer = bearer.map(|Extension(bearer)| bearer);
-    announced::keep_going(&app, &caller, bearer, [note.path.as_str()]).await?;
+    check_upload(&app, &caller, &note.path, note.size)?;
+    announced::keep_going(&app, &caller, [note.path.as_str()]).await?;
     let cluster = app.cluster.clone();
     let resumes = metadata(&headers, "resume").is_ok();
     let begin = move || match cluster.interrupted_upload(|it| resumes && *it == note) {
@@ -169,7 +166,10 @@ async fn take(
 ) -> Result<Upload, Problem> {
     check_version(headers)?;
     let parsed: Uuid = id.parse().map_err(|_| unknown(id))?;
-    let upload = app.cluster.take_upload(parsed, &caller.actor.0).await;
+    let upload = app
+        .cluster
+        .take_upload(parsed, &caller.access.actor.0)
+        .await;
     upload.ok_or_else(|| unknown(id))
 }
 
@@ -202,6 +202,10 @@ async fn append(
     }
     let offset = number(&headers, UPLOAD_OFFSET)?;
     let upload = take(&app, &caller, &id, &headers).await?;
+    caller.rights().require(
+        Verb::Write,
+        &Target::named(ObjectKind::Artifact, &upload.note().path).any_field(),
+    )?;
     if offset != upload.length() {
         let detail = format!(
             "the upload is at offset {}, not at {offset}; continue from there",

@@ -1,17 +1,22 @@
 //! Proposes a write, and waits until this node has applied it.
 
+pub mod permit;
+pub mod rejected;
+pub mod unreadable;
+
 use std::time::Duration;
 
+use muster_storage::access::Rights;
 use muster_storage::model::Sha256;
-use muster_storage::{Actor, Command, Outcome, Proposal, Rejection, Remember, RequestId, Revision};
+use muster_storage::{Command, Outcome, Proposal, Remember, RequestId, Revision};
 use sha2::Digest as _;
 use uuid::{Builder, Uuid};
 
 use super::dry_run::DryRun;
-use super::named;
 use super::trial::Report;
+use crate::App;
+use crate::access::Access;
 use crate::problem::Problem;
-use crate::{App, rights};
 
 /// How long a write may take: a little longer than two elections.
 const WRITE_WAIT: Duration = Duration::from_secs(10);
@@ -19,8 +24,8 @@ const WRITE_WAIT: Duration = Duration::from_secs(10);
 /// The user of a request, and its idempotency key.
 #[derive(Clone, Debug)]
 pub struct Caller {
-    /// The user.
-    pub actor: Actor,
+    /// The user, and its rights.
+    pub access: Access,
     /// Set when the client may send the request again, and wants it to be applied only once.
     pub key: Option<IdempotencyKey>,
     /// Set when writes go to a copy of the state.
@@ -37,6 +42,11 @@ pub struct IdempotencyKey {
 }
 
 impl Caller {
+    /// What the user could do when the request was let in.
+    pub fn rights(&self) -> &Rights {
+        &self.access.rights
+    }
+
     /// The same caller without its key. For requests that cannot be answered a second time: the answer contains a
     /// secret, or the body is not part of the digest.
     pub fn without_key(self) -> Self {
@@ -76,7 +86,7 @@ impl Caller {
                 (RequestId(Uuid::new_v4()), Remember::Retry { since })
             }
             Some(IdempotencyKey { key, asked }) => {
-                let name = format!("{}\0{key}", self.actor.0);
+                let name = format!("{}\0{key}", self.access.actor.0);
                 let digest: [u8; 32] = sha2::Sha256::digest(name).into();
                 let half = digest.first_chunk::<16>().copied().unwrap_or_default();
                 let id = Builder::from_custom_bytes(half);
@@ -93,12 +103,23 @@ pub async fn write(
     if_match: Option<Revision>,
     command: Command,
 ) -> Result<Outcome, Problem> {
-    app.cluster
-        .read(|state| rights::check_command(state, &caller.actor, &command))?;
+    let (access, now) = (&caller.access, app.cluster.now());
     let (request, remember) = caller.identity(app);
+    let (rights, origin, command) = app.cluster.read(|state| {
+        let rights = access.rights_now(state, now)?;
+        let command = match permit::check(&rights, state, &command) {
+            // The first try has deleted the object. The cluster answers with that outcome, whatever is proposed.
+            Err(problem) if problem.code == "not_found" && state.remembers(request) => {
+                Command::Many(Vec::new())
+            }
+            checked => checked.map(|()| command)?,
+        };
+        Ok::<_, Problem>((rights, access.stored_origin(state), command))
+    })?;
     let proposal = Proposal {
         request,
-        actor: caller.actor,
+        actor: access.actor.clone(),
+        origin,
         if_match,
         remember: Some(remember),
         command,
@@ -117,12 +138,10 @@ pub async fn write(
             "the write may or may not have been applied; read the object before you retry",
         )
     })??;
-    match &outcome.result {
+    match outcome.result {
         Ok(_) => Ok(outcome),
-        Err(Rejection::NotFound { kind, key }) => Err(match kind.parse() {
-            Ok(kind) => app.cluster.read(|state| named::not_found(state, kind, key)),
-            Err(_) => Problem::not_found(kind, key),
-        }),
-        Err(rejection) => Err(rejection.clone().into()),
+        Err(rejection) => Err(app
+            .cluster
+            .read(|state| rejected::problem(&rights, state, rejection))),
     }
 }

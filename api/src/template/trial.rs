@@ -47,20 +47,18 @@ impl Case {
         self
     }
 
+    /// Lets its templates see only that secrets are set, and not their values.
+    pub fn mask(&mut self) {
+        for text in &mut self.texts {
+            text.job.masks = true;
+        }
+    }
+
     /// Its texts by place, without the values of secrets. Blocks, so do not call it from an async task.
-    pub fn masked_texts(self) -> BTreeMap<String, Result<String, Problem>> {
+    pub fn masked_texts(mut self) -> BTreeMap<String, Result<String, Problem>> {
+        self.mask();
         let texts = self.texts.into_iter().filter(|text| text.place != CHECKS);
-        let (places, jobs): (Vec<_>, _) = texts
-            .map(|it| {
-                (
-                    it.place,
-                    Job {
-                        masks: true,
-                        ..it.job
-                    },
-                )
-            })
-            .unzip();
+        let (places, jobs): (Vec<_>, _) = texts.map(|it| (it.place, it.job)).unzip();
         places.into_iter().zip(super::run_all(jobs)).collect()
     }
 }
@@ -85,6 +83,15 @@ pub struct Failure {
 }
 
 impl Failure {
+    /// Leaves only that a text of the machine fails.
+    pub fn withhold(&mut self) {
+        "templates".clone_into(&mut self.place);
+        self.problem = Problem::message(
+            "to see the reason you need the rights to render for the machine, and to read templates, profiles and params",
+        );
+        self.has_secrets = false;
+    }
+
     /// For programs.
     pub fn to_value(&self) -> Value {
         let Problem {
@@ -307,8 +314,8 @@ pub struct Tried {
     pub texts: usize,
     /// Texts that do not render.
     pub failures: Vec<Failure>,
-    /// What the checks of bootenvs warn about.
-    pub warnings: Vec<String>,
+    /// What the checks of bootenvs warn about, with the name of the machine.
+    pub warnings: Vec<(String, String)>,
     /// Whether there was enough time for all texts.
     pub complete: bool,
 }
@@ -325,7 +332,7 @@ impl Tried {
             match line.strip_prefix("warning:") {
                 Some(warning) => self
                     .warnings
-                    .push(format!("machine `{machine}`: {}", warning.trim())),
+                    .push((machine.to_owned(), warning.trim().to_owned())),
                 None => self.failures.push(Failure {
                     machine: machine.to_owned(),
                     place: CHECKS.to_owned(),

@@ -255,7 +255,7 @@ async fn secrets_are_compared_and_never_told() {
     let api = site(Cluster::solo().await).await;
     let param = json!({"kind": "param", "name": "pw", "secure": true, "default": "sesame"});
     let machine = m1(json!({"params": {"pw": {"root": "hush"}}}));
-    let user = json!({"kind": "user", "name": "ann", "password": "hunter2"});
+    let user = json!({"kind": "user", "name": "ann", "password": "hunter2 again"});
     let file = json!([param, machine, user]);
     api.apply(&file).await.expect(200);
     let again = api.apply(&file).await.expect(200).json();
@@ -271,7 +271,7 @@ async fn secrets_are_compared_and_never_told() {
     assert_eq!(became(&answer), ("changed", over.clone(), over, vec![]));
     let hidden = m1(json!({"params": {"pw": "<secure>"}}));
     assert_eq!(became(&apply(&api, &hidden).await).0, "unchanged");
-    let password = json!({"password": "else"});
+    let password = json!({"password": "else password"});
     api.put("/api/v1/users/ann/password", &password).await;
     let over = vec!["password"];
     assert_eq!(
@@ -427,7 +427,7 @@ async fn null_takes_away_what_others_set() {
     api.apply(&json!([{"kind": "machine", "name": "m1", "macs": null}]))
         .await
         .problem(422);
-    let user = json!({"kind": "user", "name": "ann", "password": "hunter2"});
+    let user = json!({"kind": "user", "name": "ann", "password": "hunter2 again"});
     apply(&api, &user).await;
     let user = json!({"kind": "user", "name": "ann", "password": null});
     assert_eq!(became(&apply(&api, &user).await), UNCHANGED);

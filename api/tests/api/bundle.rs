@@ -277,7 +277,7 @@ async fn what_two_files_say_alike_is_written_once() {
     for cluster in [Cluster::solo_at(2).await, Cluster::solo().await] {
         let api = Api::on(cluster);
         let profile = json!({"kind": "profile", "name": "p", "params": {"a": 1}});
-        let user = json!({"kind": "user", "name": "ann", "password": "hunter2"});
+        let user = json!({"kind": "user", "name": "ann", "password": "hunter2 again"});
         let both = json!([profile, user, user, profile]);
         for created in [true, false] {
             let answer = api.apply(&both).await.expect(200).json();

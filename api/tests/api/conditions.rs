@@ -185,7 +185,7 @@ async fn a_condition_is_heeded_or_refused() {
     let (_, detail) = answer.problem(400);
     assert!(detail.contains("`revision`"), "{detail}");
     api.get("/api/v1/templates/t").await.problem(404);
-    let password = json!({"password": "x"});
+    let password = json!({"password": "x password"});
     let path = "/api/v1/users/admin/password";
     conditional(&api, "PUT", path, "\"1\"", &password)
         .await
@@ -244,7 +244,7 @@ async fn an_edited_copy_can_be_written_again_with_its_secrets() {
             {"kind": "param", "name": "pw", "secure": true, "default": "old"},
             {"kind": "machine", "name": "m1", "macs": ["52:54:00:00:00:50"], "params": {"pw": "old"}},
             {"kind": "profile", "name": "p", "params": {"pw": "old"}},
-            {"kind": "user", "name": "ann", "password": "old"},
+            {"kind": "user", "name": "ann", "password": "old password"},
         ]);
         api.apply(&objects).await.expect(200);
         let write = async |path: &str, copy: &Value| match way {
@@ -264,7 +264,7 @@ async fn an_edited_copy_can_be_written_again_with_its_secrets() {
             }
             // Also one with names in it.
             *copy.pointer_mut(field).unwrap() = match field {
-                "/password" => "new".into(),
+                "/password" => "new password".into(),
                 _ => json!({"root": "new"}),
             };
             write(path, &copy).await.expect(200);
@@ -273,7 +273,7 @@ async fn an_edited_copy_can_be_written_again_with_its_secrets() {
             write(path, &copy).await.expect(200);
             assert_eq!(api.get(path).await.json(), now, "{way} {path}");
             // Another one is a change of what is newer.
-            *copy.pointer_mut(field).unwrap() = "else".into();
+            *copy.pointer_mut(field).unwrap() = "something else".into();
             assert_eq!(
                 write(path, &copy).await.problem(412).0,
                 "stale",

@@ -59,7 +59,7 @@ async fn each_write_has_a_dry_run() {
         (
             "PUT",
             "users/admin/password",
-            json!({"password": "hunter2"}),
+            json!({"password": "hunter2 again"}),
             "user: changed",
         ),
         ("DELETE", "sets/default", none(), "set: deleted"),

@@ -187,7 +187,7 @@ async fn refusals_say_what_is_wrong() {
         ),
         (
             "users",
-            json!({"name": "u"}),
+            json!({"name": "u", "robot": false}),
             422,
             "invalid",
             "password: is missing",

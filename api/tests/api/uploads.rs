@@ -211,7 +211,7 @@ async fn an_upload_is_its_users_own() {
     let api = Api::new().await;
     api.post(
         "/api/v1/users",
-        &json!({"name": "eve", "password": "a long password"}),
+        &json!({"name": "eve", "password": "a long password", "roles": ["admin"]}),
     )
     .await
     .expect(201);
@@ -297,7 +297,7 @@ async fn the_quota_refuses_before_bytes_are_taken() {
 #[tokio::test]
 async fn an_upload_goes_on_when_its_token_ends_but_not_when_it_is_revoked() {
     let api = Api::new().await;
-    let user = json!({"name": "eve", "password": "one"});
+    let user = json!({"name": "eve", "password": "one password", "roles": ["admin"]});
     api.post("/api/v1/users", &user).await.expect(201);
     let token = async |secs: u64| {
         let path = "/api/v1/users/eve/tokens";

@@ -84,7 +84,7 @@ fn a_site_of_a_hundred_machines_follows_its_files() {
 const SECRETS: &str = "
 - {kind: param, name: key, default: one}
 - {kind: machine, name: m1, params: {key: two}}
-- {kind: user, name: eve, password: three}
+- {kind: user, name: eve, password: three-words}
 - {kind: artifact, path: vmlinuz, file: base.yaml}
 ";
 
@@ -95,7 +95,7 @@ fn an_export_rebuilds_the_site_on_an_empty_cluster() {
         + "params: {key: two, empty: []}\n---
 - {kind: param, name: key, secure: true, default: one}
 - {kind: param, name: list, default: []}
-- {kind: user, name: eve, password: three}
+- {kind: user, name: eve, password: three-words}
 - {kind: settings, lease_secs: 60}
 - {kind: subnet, name: lab, cidr: 192.0.2.0/24, mode: 'off'}
 - {kind: reservation, address: 192.0.2.9, machine: m1}
@@ -104,7 +104,7 @@ fn an_export_rebuilds_the_site_on_an_empty_cluster() {
     user.done("apply -f site.yaml");
     user.done("machines install m1 --bootenv deb");
     let exported = user.done("export");
-    for part in ["uuid", "revision", "_at:", "two", "three"] {
+    for part in ["uuid", "revision", "_at:", "two", "three-words"] {
         assert!(!exported.contains(part), "{part}: {exported}");
     }
     user.done("export out");
@@ -130,7 +130,7 @@ fn an_export_rebuilds_the_site_on_an_empty_cluster() {
     user.check("apply -f out --secrets secrets.yaml", 6, "artifact vmlinuz");
     user.check("apply -f out --prune", 1, "while files are missing");
     for (from, to) in [
-        ("three", "abc,HUNTER2"),
+        ("three-words", "abc,HUNTER2"),
         ("two", "!HUNTER2 "),
         ("base.yaml", "absent"),
     ] {

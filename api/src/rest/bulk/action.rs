@@ -1,5 +1,6 @@
 //! What a bulk request does to each object.
 
+use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{InstallPhase, LeaseState, Machine, Object, Record};
 use muster_storage::{Command, Revision};
@@ -9,6 +10,7 @@ use serde::Deserialize;
 use super::super::installs::{LabelChanges, labelling};
 use super::super::patch::Patch;
 use super::super::trial::{self, Force, Report};
+use super::super::write::permit;
 use crate::App;
 use crate::input::{self, Draft, Warning};
 use crate::problem::Problem;
@@ -117,18 +119,20 @@ impl Action {
     pub async fn plan(
         &self,
         app: &App,
+        rights: &Rights,
         item: &Item,
         force: Force,
     ) -> Result<Option<Plan>, Problem> {
         match (self, item) {
-            (_, Item::Object(record)) => self.plan_object(app, record, force).await,
-            (Self::Delete, Item::Lease(record))
-                if record.object.free || record.object.state == LeaseState::Bound =>
-            {
-                Ok(Some(Plan {
-                    command: Command::EndLease {
-                        address: record.object.address,
-                    },
+            (_, Item::Object(record)) => self.plan_object(app, rights, record, force).await,
+            (Self::Delete, Item::Lease(record)) => {
+                let command = Command::EndLease {
+                    address: record.object.address,
+                };
+                permit::command(app, rights, &command)?;
+                let is_needed = record.object.free || record.object.state == LeaseState::Bound;
+                Ok(is_needed.then_some(Plan {
+                    command,
                     if_match: Some(record.revision),
                     report: None,
                     warnings: Vec::new(),
@@ -141,6 +145,7 @@ impl Action {
     async fn plan_object(
         &self,
         app: &App,
+        rights: &Rights,
         record: &Record<Object>,
         force: Force,
     ) -> Result<Option<Plan>, Problem> {
@@ -151,16 +156,18 @@ impl Action {
             revision: record.revision,
         }];
         let (mut report, mut warnings) = (None, Vec::new());
+        // Also for objects that need no change, or `unchanged` would tell that a guess is right.
+        let allowed = |command| permit::command(app, rights, &command).map(|()| command);
         match (self, &record.object) {
             (Self::Patch(patch), stored) => {
-                let settled = patch.applied_to(app, kind, &key, force).await?;
+                let settled = patch.applied_to(app, rights, kind, &key, force).await?;
                 if settled.object == *stored {
                     return Ok(None);
                 }
-                report = trial::before_write(app, settled.objects(), &[], force).await?;
+                report = trial::before_write(app, rights, settled.objects(), &[], force).await?;
                 warnings = app
                     .cluster
-                    .read(|state| input::warnings(state, settled.objects()));
+                    .read(|state| input::warnings_for(rights, state, settled.objects()));
                 commands.extend(settled.before);
                 commands.push(Command::Put {
                     object: settled.object,
@@ -168,23 +175,32 @@ impl Action {
                 });
             }
             (Self::Delete, _) => {
-                report = trial::before_write(app, &[], &[(kind, key.clone())], force).await?;
-                commands.push(Command::Delete { kind, key });
+                commands.push(allowed(Command::Delete {
+                    kind,
+                    key: key.clone(),
+                })?);
+                report = trial::before_write(app, rights, &[], &[(kind, key)], force).await?;
             }
-            (Self::Install(order), Object::Machine(machine)) if order.is_needed(app, machine) => {
-                report = trial::before_install(app, machine.uuid, &order.bootenv, force).await?;
-                commands.push(Command::OrderInstall {
+            (Self::Install(order), Object::Machine(machine)) => {
+                commands.push(allowed(Command::OrderInstall {
                     machine: machine.uuid,
                     bootenv: order.bootenv.clone(),
                     attempts: order.attempts,
-                });
+                })?);
+                if !order.is_needed(app, machine) {
+                    return Ok(None);
+                }
+                report =
+                    trial::before_install(app, rights, machine.uuid, &order.bootenv, force).await?;
             }
-            (Self::Label(LabelAll { labels }), Object::Machine(machine))
+            (Self::Label(LabelAll { labels }), Object::Machine(machine)) => {
+                commands.push(allowed(labelling(machine.uuid, labels))?);
                 if labels
                     .iter()
-                    .any(|(name, value)| machine.labels.get(name) != value.as_ref()) =>
-            {
-                commands.push(labelling(machine.uuid, labels));
+                    .all(|(name, value)| machine.labels.get(name) == value.as_ref())
+                {
+                    return Ok(None);
+                }
             }
             (Self::Install(_) | Self::Label(_), _) => return Ok(None),
         }

@@ -1,14 +1,16 @@
 //! Conditions inside a bundle: the field `if` of an object. If one does not hold, nothing is written.
 
+use muster_storage::access::Rights;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Revision};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::super::objects::stored;
 use super::super::problems::{self, Sent};
 use crate::App;
 use crate::problem::Problem;
-use crate::query::{Condition, Item, Reader, Resource};
+use crate::query::{self, Condition, Item, Reader, Resource};
 
 /// What the stored object must be like. Otherwise no object of the bundle is written.
 #[derive(Debug, PartialEq, Deserialize, JsonSchema)]
@@ -23,11 +25,11 @@ pub struct Expectation {
 }
 
 /// Checks all conditions. Returns commands that fail if one of these objects changes before the bundle is applied.
-pub fn guards(app: &App, sent: &[Sent]) -> Result<Vec<Command>, Problem> {
+pub fn guards(app: &App, rights: &Rights, sent: &[Sent]) -> Result<Vec<Command>, Problem> {
     let (mut guards, mut unmet) = (Vec::new(), Vec::new());
     for it in sent {
         if let Some((expectation, (kind, key))) = it.expectation.as_ref().zip(it.key()) {
-            match expectation.check(app, kind, key) {
+            match expectation.check(app, rights, kind, key) {
                 Ok(revision) => guards.push(Command::Expect {
                     kind,
                     key: key.to_owned(),
@@ -41,9 +43,16 @@ pub fn guards(app: &App, sent: &[Sent]) -> Result<Vec<Command>, Problem> {
 }
 
 impl Expectation {
-    fn check(&self, app: &App, kind: ObjectKind, key: &str) -> Result<Revision, Problem> {
+    fn check(
+        &self,
+        app: &App,
+        rights: &Rights,
+        kind: ObjectKind,
+        key: &str,
+    ) -> Result<Revision, Problem> {
         let resource = Resource::Objects(kind);
         let condition = Condition::selector(resource, self.r#where.as_deref(), None)?;
+        query::require(rights, resource, condition.fields())?;
         if let Some(field) = condition
             .fields()
             .iter()
@@ -61,7 +70,10 @@ impl Expectation {
                 format!("the condition in `if` is not met: {why}"),
             ))
         };
-        let Some(record) = app.cluster.read(|state| state.object(kind, key).cloned()) else {
+        let Some(record) = app
+            .cluster
+            .read(|state| stored(rights, state, kind, key).cloned())
+        else {
             let is_needed =
                 self.exists == Some(true) || self.revision.is_some() || !condition.is_empty();
             return if is_needed {
@@ -75,7 +87,7 @@ impl Expectation {
             unmet("the object exists")
         } else if self.revision.is_some_and(|wanted| wanted != revision.0) {
             unmet(&format!("the object is at revision {revision}"))
-        } else if !Reader::new(&app.cluster, resource, []).matches(
+        } else if !Reader::new(rights, &app.cluster, resource, condition.fields()).matches(
             &app.cluster,
             &Item::Object(record),
             &condition,

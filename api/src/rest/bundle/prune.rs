@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use muster_storage::access::Rights;
 use muster_storage::model::{
     Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet,
 };
@@ -13,9 +14,11 @@ use serde_json::{Map, json};
 use uuid::Uuid;
 
 use super::super::merged::merged;
-use super::super::write::Caller;
+use super::super::sets::members;
+use super::super::write::{Caller, permit, rejected};
 use super::Prepared;
 use crate::App;
+use crate::access::visible;
 use crate::input::{Became, Digests, Draft, PASSWORD, required};
 use crate::problem::Problem;
 use crate::query::{Condition, Item, Order, Resource, Scan};
@@ -58,12 +61,38 @@ impl<'a> Pruning<'a> {
             .iter()
             .map(|it| (it.kind, it.key.clone()))
             .collect();
-        let (mut shared, own) = app.cluster.read(|state| dropped(state, set, &present));
+        let rights = caller.rights();
+        let (mut shared, own) = app
+            .cluster
+            .read(|state| dropped(rights, state, set, &present));
         if shared.is_empty() && own.is_empty() {
             return Ok(());
         }
+        let deletions = own
+            .iter()
+            .cloned()
+            .map(|(kind, key)| Command::Delete { kind, key });
+        let leavings = shared
+            .iter()
+            .cloned()
+            .map(|((kind, key), _)| Command::LeaveSet {
+                kind,
+                key,
+                set: set.clone(),
+            });
+        permit::command(
+            app,
+            rights,
+            &Command::Many(deletions.chain(leavings).collect()),
+        )?;
         let subnets: Vec<&Subnet> = prepared.objects.iter().filter_map(Subnet::of).collect();
         let mut in_use = in_use(app, &own, &subnets).await?;
+        if !visible::site(rights) {
+            // The reasons tell of leases.
+            in_use
+                .values_mut()
+                .for_each(|reason| "it is in use".clone_into(reason));
+        }
         let copy = app.cluster.read(State::rehearse);
         let mut pruning = Self {
             app,
@@ -73,7 +102,9 @@ impl<'a> Pruning<'a> {
             copy,
         };
         let writes = std::mem::take(&mut pruning.prepared.writes);
-        pruning.try_out(pruning.prepared.first.clone())?;
+        pruning
+            .try_out(pruning.prepared.first.clone())
+            .map_err(|it| pruning.problem(it))?;
 
         let objects = pruning.prepared.objects.iter();
         let named = objects
@@ -96,7 +127,7 @@ impl<'a> Pruning<'a> {
                 later.push((kind, key));
             }
         }
-        pruning.write(writes)?;
+        pruning.write(writes).map_err(|it| pruning.problem(it))?;
         let digests = Digests::new(app);
         while let Some(((kind, key), reason)) = shared.pop() {
             let became = match pruning.leave(kind, &key, &digests) {
@@ -112,9 +143,12 @@ impl<'a> Pruning<'a> {
         for (kind, key) in later {
             if let Err(rejection) = pruning.delete(kind, &key) {
                 let reason = match rejection {
-                    Rejection::InUse { by, .. } => format!("it is used by {by}"),
+                    Rejection::InUse { by, .. } => format!(
+                        "it is used by {}",
+                        rejected::without_hidden(rights, pruning.copy.state(), &by)
+                    ),
                     Rejection::Stale { .. } => return Err(rejection.into()),
-                    other => other.to_string(),
+                    other => pruning.problem(other).detail,
                 };
                 pruning.prepared.items.push(Became::kept(kind, key, reason));
             }
@@ -128,6 +162,10 @@ impl<'a> Pruning<'a> {
             return Err(Problem::new("too_large", detail));
         }
         Ok(())
+    }
+
+    fn problem(&self, rejection: Rejection) -> Problem {
+        rejected::problem(self.caller.rights(), self.copy.state(), rejection)
     }
 
     fn delete(&mut self, kind: ObjectKind, key: &str) -> Result<(), Rejection> {
@@ -144,21 +182,23 @@ impl<'a> Pruning<'a> {
 
     /// Takes the fields of this set out of an object that stays.
     fn leave(&mut self, kind: ObjectKind, key: &str, digests: &Digests) -> Result<Became, Problem> {
+        let rights = self.caller.rights();
         let empty = Draft::of_fields(kind, Map::new())?.with_key(key)?;
         let merged = self
             .app
             .cluster
-            .read(|state| merged(state, self.set, vec![empty]).pop());
+            .read(|state| merged(rights, state, self.set, vec![empty]).pop());
         let (applying, draft) =
             merged.ok_or_else(|| Problem::not_found(kind.singular(), key))??;
-        let object = draft.parse()?;
+        let object = self.copy.state().merged(&draft.parse()?, rights.user());
         let step = applying.step(object.clone(), digests);
         let leave = Command::LeaveSet {
             kind,
             key: key.to_owned(),
             set: self.set.clone(),
         };
-        self.write(step.write.into_iter().chain([leave]).collect())?;
+        self.write(step.write.into_iter().chain([leave]).collect())
+            .map_err(|it| self.problem(it))?;
         self.prepared.objects.push(object);
         Ok(step.became)
     }
@@ -173,7 +213,8 @@ impl<'a> Pruning<'a> {
     fn try_out(&mut self, commands: Vec<Command>) -> Result<(), Rejection> {
         let proposal = Proposal {
             request: RequestId(Uuid::new_v4()),
-            actor: self.caller.actor.clone(),
+            actor: self.caller.access.actor.clone(),
+            origin: None,
             if_match: None,
             remember: None,
             command: Command::Many(commands),
@@ -184,13 +225,15 @@ impl<'a> Pruning<'a> {
 }
 
 /// The objects of a set that are not `present`: those that it shares with others, with the reason, and its own.
+/// Hidden ones stay in the set.
 pub fn dropped(
+    rights: &Rights,
     state: &State,
     set: &SetName,
     present: &BTreeSet<Key>,
 ) -> (Vec<(Key, String)>, BTreeSet<Key>) {
     let (mut shared, mut own) = (Vec::new(), BTreeSet::new());
-    for applied in state.all_applied().filter(|it| it.set == *set) {
+    for applied in members(rights, state, set) {
         let key = (applied.kind, applied.key.clone());
         if !present.contains(&key) {
             match why_shared(state, applied) {
@@ -245,7 +288,10 @@ async fn in_use(
         }
     });
     // The state has no index from a machine to the leases that are stored under its client id.
+    // A machine is in use even if its lease is hidden.
+    let all = Rights::of_root();
     let mut leases = Scan::new(
+        &all,
         &app.cluster,
         Resource::Leases,
         Condition::default(),

@@ -46,8 +46,8 @@ impl Whose {
 }
 
 impl<'a> Overlay<'a> {
-    /// Of the machines that what changes concerns those that are to be tried, and how many it concerns.
-    pub fn concerned(&self) -> (Vec<&'a Machine>, usize) {
+    /// The machines to try, and how many the change concerns. Only those count for which `counts` holds.
+    pub fn concerned(&self, counts: impl Fn(&Machine) -> bool) -> (Vec<&'a Machine>, usize) {
         let mut whose = Whose::default();
         let mut own = BTreeMap::new();
         for ((kind, key), object) in &self.changed {
@@ -69,12 +69,14 @@ impl<'a> Overlay<'a> {
             }
         }
         let written = own.values().copied();
-        let written: Vec<&Machine> = written.filter(|it| self.has_texts(it)).collect();
+        let written: Vec<&Machine> = written
+            .filter(|it| self.has_texts(it) && counts(it))
+            .collect();
         let mut others = match whose.is_nobody() {
             true => Vec::new(),
             false => self.concerned_by(whose),
         };
-        others.retain(|machine| !own.contains_key(machine.name.as_str()));
+        others.retain(|machine| !own.contains_key(machine.name.as_str()) && counts(machine));
         let count = written.len() + others.len();
         let mut found = varied(written);
         found.extend(varied(others));

@@ -101,6 +101,21 @@ impl InstallOptions {
 
 /// Installs the built-in content of this name, if there is such content and the cluster lacks it.
 pub async fn ensure(context: &Context, name: &str) -> Result<(), Error> {
+    let mut done = add_built_in(context, name).await;
+    if let Err(Error::Api(ClientError::Problem {
+        status: 403,
+        detail,
+        ..
+    })) = &mut done
+    {
+        *detail = format!(
+            "this needs the content `{name}`, which you may not install; ask an administrator to run `muster content install {name}`"
+        );
+    }
+    done
+}
+
+async fn add_built_in(context: &Context, name: &str) -> Result<(), Error> {
     let options = InstallOptions {
         names: vec![name.to_owned()],
         ..InstallOptions::default()

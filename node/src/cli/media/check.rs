@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::future::join_all;
-use muster_api::client::{Call, Payload};
+use muster_api::client::{Call, Error as ClientError, Payload};
 use muster_api::input::outdated_advice;
 use muster_storage::model::Medium;
 use reqwest::Method;
@@ -78,6 +78,14 @@ pub async fn before_install(context: &Context, bootenv: &str, mode: Mode) -> Res
     let Some(system) = bootenv["system"].as_str() else {
         return Ok(());
     };
+    match mark_outdated(context, system, mode).await {
+        // The user may not read the media or their mirrors. The node still knows what the last check has found.
+        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Ok(()),
+        done => done,
+    }
+}
+
+async fn mark_outdated(context: &Context, system: &str, mode: Mode) -> Result<(), Error> {
     let mut media = site::media(context).await?;
     media.retain(|it| it.system.as_deref() == Some(system));
     for (medium, fit) in media
@@ -184,10 +192,18 @@ impl Fit {
             && site::medium(context, &medium.name).await? == *medium
         {
             let patch = Payload::Json(json!({"outdated": outdated}));
-            context
+            match context
                 .client
                 .json(call(Method::PATCH, &medium.name).payload(patch))
-                .await?;
+                .await
+            {
+                Err(ClientError::Problem { status: 403, .. }) => eprintln!(
+                    "muster: medium `{0}` is {1}, but you may not mark it so; ask an administrator to run `muster media check {0}`",
+                    medium.name,
+                    self.word()
+                ),
+                answer => drop(answer?),
+            }
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use std::path::Path;
 use muster_api::client::Error as ClientError;
 use muster_api::view::{ADDED, INSTALL, LOCKED, OWNED_BY};
 use muster_storage::Command;
-use muster_storage::model::{LOCAL, ObjectKind};
+use muster_storage::model::{LOCAL, ObjectKind, Role, User};
 use serde_json::{Map, Value, json};
 
 use super::super::output::yaml;
@@ -22,16 +22,20 @@ const MARK: &str = "# Written by `muster export`. The next export replaces this 
 const FILE_OBJECTS_MAX: usize = Command::MANY_MAX / 2;
 
 pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> {
-    let (mut files, mut all) = (Vec::new(), Vec::new());
+    let (mut files, mut all, mut unread) = (Vec::new(), Vec::new(), Vec::new());
     for kind in ObjectKind::ALL {
         let blank = kind.blank().fields();
         let objects = match pages(context, &list_of(kind), None).await {
             Err(Error::Api(ClientError::OlderNode(_))) => continue,
+            Err(Error::Api(ClientError::Problem { status: 403, .. })) => {
+                unread.push(kind.plural());
+                continue;
+            }
             objects => objects?,
         };
         let objects: Vec<_> = objects
             .into_iter()
-            .filter(|object| object.get(OWNED_BY).is_none())
+            .filter(|object| is_written_by_people(kind, object))
             .map(|object| portable(kind, &blank, object))
             .collect();
         for (part, number) in objects.chunks(FILE_OBJECTS_MAX).zip(1..) {
@@ -48,6 +52,17 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
         }
         all.extend(objects);
     }
+    if unread.len() == ObjectKind::ALL.len() {
+        return Err(Error::Failed(
+            "you may read no objects; `muster whoami` shows your rights".to_owned(),
+        ));
+    }
+    if !unread.is_empty() {
+        eprintln!(
+            "muster: the export lacks what you may not read: {}",
+            unread.join(", ")
+        );
+    }
     let Some(dir) = dir.filter(|dir| dir.as_os_str() != "-") else {
         return match context.printer.is_json() {
             true => context.printer.object(&json!(all)),
@@ -56,7 +71,7 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
                 .try_for_each(|(_, text)| context.printer.text(text)),
         };
     };
-    write(dir, &files)
+    write(dir, &files, &unread)
         .map_err(|error| Error::Failed(format!("cannot export to {}: {error}", dir.display())))?;
     if all.len() > Command::MANY_MAX {
         let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
@@ -73,6 +88,16 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
     ))
 }
 
+/// Other objects come with content, with every cluster, or when a person signs on.
+fn is_written_by_people(kind: ObjectKind, object: &Value) -> bool {
+    let name = object["name"].as_str().unwrap_or_default();
+    match kind {
+        ObjectKind::Role => !Role::is_built_in(name),
+        ObjectKind::User => !name.starts_with(User::PERSON),
+        _ => object.get(OWNED_BY).is_none(),
+    }
+}
+
 /// The kind of an object, and the fields that people write.
 pub fn writable(object: Value) -> Map<String, Value> {
     let Value::Object(mut fields) = object else {
@@ -85,7 +110,12 @@ pub fn writable(object: Value) -> Map<String, Value> {
 /// An object without empty fields, and without what holds only in this cluster or at this moment.
 fn portable(kind: ObjectKind, blank: &Map<String, Value>, object: Value) -> Map<String, Value> {
     let is_being_installed = matches!(object[INSTALL]["phase"].as_str(), Some("armed" | "open"));
+    // This makes another cluster ask for the password. Only clusters with roles have robots.
+    let has_password = object["robot"] == false && object["roles"].is_array();
     let mut fields = writable(object);
+    if has_password {
+        fields.insert("robot".to_owned(), false.into());
+    }
     if kind == ObjectKind::Machine {
         fields.remove("uuid");
     }
@@ -107,7 +137,8 @@ pub fn document(kind: ObjectKind, fields: &Map<String, Value>) -> String {
         .collect()
 }
 
-fn write(dir: &Path, files: &[(String, String)]) -> io::Result<()> {
+/// Replaces the files of an earlier export. Those of `unread` kinds stay, or the next prune would delete their objects.
+fn write(dir: &Path, files: &[(String, String)], unread: &[&str]) -> io::Result<()> {
     fs::create_dir_all(dir)?;
     let names: BTreeSet<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
     let mut outdated = Vec::new();
@@ -123,7 +154,9 @@ fn write(dir: &Path, files: &[(String, String)]) -> io::Result<()> {
                     "{name} is not from an export; move it away, or choose another directory"
                 )));
             }
-            (false, true) => outdated.push(entry.path()),
+            (false, true) if !unread.iter().any(|kind| name.starts_with(kind)) => {
+                outdated.push(entry.path())
+            }
             _ => {}
         }
     }

@@ -1,0 +1,115 @@
+//! Asks for rights before a request costs or tells anything. [`super::write`] asks again, and has the last word.
+
+use muster_storage::access::{Denied, Labels, Rights, Target, Verb};
+use muster_storage::command::PutMode;
+use muster_storage::model::{Object, ObjectKind, Settings};
+use muster_storage::{Command, State};
+use serde_json::Value;
+
+use super::super::named;
+use super::super::objects::stored;
+use super::unreadable;
+use crate::App;
+use crate::input::Draft;
+use crate::problem::Problem;
+
+/// Refuses a command that may not be written.
+pub fn command(app: &App, rights: &Rights, command: &Command) -> Result<(), Problem> {
+    app.cluster.read(|state| check(rights, state, command))
+}
+
+/// As [`command`]. A hidden object gets the answer of a missing one, with the same advice.
+pub(super) fn check(rights: &Rights, state: &State, command: &Command) -> Result<(), Problem> {
+    rights.check(state, command).map_err(|denied| match denied {
+        Denied::Hidden { kind, key } => missing(rights, state, kind, &key),
+        Denied::Forbidden { .. } => denied.into(),
+    })
+}
+
+pub(super) fn missing(rights: &Rights, state: &State, kind: &str, key: &str) -> Problem {
+    match kind.parse() {
+        Ok(kind) => named::not_found(rights, state, kind, key),
+        Err(_) => Problem::not_found(kind, key),
+    }
+}
+
+/// Refuses objects that may not be written.
+pub fn objects<'a>(
+    app: &App,
+    rights: &Rights,
+    objects: impl IntoIterator<Item = &'a Object>,
+    mode: PutMode,
+) -> Result<(), Problem> {
+    if can_wait(app, rights) {
+        return Ok(());
+    }
+    let puts = objects
+        .into_iter()
+        .cloned()
+        .map(|object| Command::Put { object, mode });
+    command(app, rights, &Command::Many(puts.collect()))
+}
+
+/// Refuses what was sent for an object that may not be written at all, or for a field that may not be read. The answer
+/// never depends on the value of such a field, so it tells nobody whether a guess is right.
+pub fn draft(
+    app: &App,
+    rights: &Rights,
+    key: &str,
+    draft: &Draft,
+    mode: PutMode,
+) -> Result<(), Problem> {
+    if can_wait(app, rights) {
+        return Ok(());
+    }
+    let kind = draft.kind;
+    let key = &if kind == ObjectKind::Settings {
+        Settings::name()
+    } else {
+        key.to_owned()
+    };
+    rights.require(Verb::Write, &Target::any(kind))?;
+    app.cluster.read(|state| {
+        let known = stored(rights, state, kind, key);
+        if let Some(record) = known.filter(|_| mode != PutMode::Create) {
+            let target = Target::object(state, &record.object);
+            rights.require(Verb::Write, &target.any_field())?;
+            return unreadable::refuse(rights, &target, draft);
+        }
+        if mode == PutMode::Replace {
+            return Err(named::not_found(rights, state, kind, key));
+        }
+        // The name of a hidden object is refused like a free one that is not allowed.
+        let is_hidden = known.is_none() && state.object(kind, key).is_some();
+        let labels = labels(rights, state, draft).filter(|_| !is_hidden);
+        Ok(rights.require(
+            Verb::Write,
+            &Target::named(kind, key).labelled(labels.as_ref()),
+        )?)
+    })
+}
+
+/// Whether the check of the write itself is enough. Before there are roles, nothing is hidden from anybody.
+fn can_wait(app: &App, rights: &Rights) -> bool {
+    rights.is_administrator() || !app.cluster.read(State::has_roles)
+}
+
+/// The labels that a new object would have.
+fn labels(rights: &Rights, state: &State, draft: &Draft) -> Option<Labels> {
+    let text = |name: &str| draft.fields.get(name).and_then(Value::as_str);
+    if draft.kind == ObjectKind::Reservation {
+        let machine = match text("machine") {
+            Some(key) => state
+                .machine(key)
+                .filter(|it| rights.sees(&Target::machine(it))),
+            None => state.machine_with_mac(text("mac")?.parse().ok()?),
+        };
+        return machine.map(|it| it.labels.clone());
+    }
+    let labels = draft.fields.get("labels")?.as_object()?.iter();
+    Some(
+        labels
+            .filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned())))
+            .collect(),
+    )
+}

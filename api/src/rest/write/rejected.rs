@@ -1,0 +1,67 @@
+//! The reasons of the cluster against a write, without what the writer may not read.
+//!
+//! The cluster gives everybody the same reason, as text. In it, a name stands in backticks after the word for its kind.
+
+use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::{Rejection, State};
+
+use super::permit::missing;
+use crate::problem::Problem;
+use crate::view::LOCKED;
+
+/// The answer to a write that the cluster has rejected.
+pub fn problem(rights: &Rights, state: &State, mut rejection: Rejection) -> Problem {
+    match &mut rejection {
+        Rejection::NotFound { kind, key } => return missing(rights, state, kind, key),
+        Rejection::Conflict(text) | Rejection::InUse { by: text, .. } => {
+            *text = without_hidden(rights, state, text)
+        }
+        // Roles are named as they were sent.
+        Rejection::Invalid { field, problem } if !field.contains("roles") => {
+            *problem = without_hidden(rights, state, problem)
+        }
+        Rejection::Locked { machine, reason }
+            if !rights.may(
+                Verb::Read,
+                &target(state, Scope::MACHINES, machine).field(LOCKED),
+            ) =>
+        {
+            reason.clear()
+        }
+        _ => {}
+    }
+    rejection.into()
+}
+
+/// Replaces the names of hidden things, also in the commands that the text recommends.
+pub fn without_hidden(rights: &Rights, state: &State, text: &str) -> String {
+    let (mut told, mut hidden, mut rest) = (String::new(), Vec::new(), text);
+    while let Some((before, after)) = rest.split_once('`')
+        && let Some((quoted, after)) = after.split_once('`')
+    {
+        let word = before.split_whitespace().next_back().unwrap_or_default();
+        if Scope::named(word).is_some_and(|scope| !rights.sees(&target(state, scope, quoted))) {
+            let start = before.trim_end().strip_suffix(word).unwrap_or_default();
+            told += &format!("{start}some {word} that you may not read");
+            hidden.push(quoted);
+        } else {
+            let words = quoted
+                .split(' ')
+                .map(|word| if hidden.contains(&word) { "NAME" } else { word });
+            told += &format!("{before}`{}`", Vec::from_iter(words).join(" "));
+        }
+        rest = after;
+    }
+    told + rest
+}
+
+fn target<'a>(state: &'a State, scope: Scope, key: &'a str) -> Target<'a> {
+    let record = match scope {
+        Scope::Objects(kind) => state.object(kind, key),
+        _ => None,
+    };
+    record.map_or_else(
+        || Target::named(scope, key),
+        |it| Target::object(state, &it.object),
+    )
+}

@@ -1,0 +1,105 @@
+//! Fields that a writer may not read. A write cannot name them, and leaves them as they are.
+
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{Object, ObjectKind};
+use muster_storage::{Revision, State};
+use serde_json::{Map, Value};
+
+use super::super::objects::stored;
+use crate::access::visible;
+use crate::input::{Draft, editable};
+use crate::problem::Problem;
+
+type Fields = Map<String, Value>;
+
+/// The fields of a stored object that a patch works on.
+pub fn left_out(rights: &Rights, state: &State, object: &Object) -> Fields {
+    split(
+        rights,
+        &Target::object(state, object),
+        object.kind(),
+        editable(rights, state, object),
+    )
+    .0
+}
+
+/// Refuses a draft that names such a field.
+pub fn refuse(rights: &Rights, target: &Target<'_>, draft: &Draft) -> Result<(), Problem> {
+    let (_, hidden) = split(rights, target, draft.kind, draft.fields.clone());
+    for (name, value) in hidden {
+        let inner = value
+            .as_object()
+            .filter(|_| has_maps(draft.kind))
+            .and_then(|map| map.keys().next());
+        let field = inner.map_or_else(|| name.clone(), |inner| format!("{name}.{inner}"));
+        rights.require(Verb::Write, &target.field(field))?;
+    }
+    Ok(())
+}
+
+/// Adds their stored values to a draft. Returns the revision that they come from, if the writer is limited to fields.
+pub fn put_back(rights: &Rights, state: &State, draft: &mut Draft) -> Option<Revision> {
+    let record = stored(rights, state, draft.kind, draft.key()?)?;
+    let target = Target::object(state, &record.object);
+    if rights.may(Verb::Read, &target) {
+        return None;
+    }
+    for (name, value) in split(
+        rights,
+        &target,
+        draft.kind,
+        editable(rights, state, &record.object),
+    )
+    .1
+    {
+        match (draft.fields.get_mut(&name), value) {
+            (Some(Value::Object(sent)), Value::Object(hidden)) => sent.extend(hidden),
+            (_, value) => drop(draft.fields.insert(name, value)),
+        }
+    }
+    Some(record.revision)
+}
+
+/// A problem of an object, without the reason if that is about such a field: it may quote the value.
+pub fn conceal(rights: &Rights, state: &State, object: &Object, problem: Problem) -> Problem {
+    let field = problem
+        .field()
+        .and_then(|path| path.split(['/', '[']).next());
+    match field.is_none_or(|field| visible::field(rights, &Target::object(state, object), field)) {
+        true => problem,
+        false => Problem::new(
+            "invalid",
+            "a field that you may not read is not valid; ask an administrator to correct it",
+        ),
+    }
+}
+
+/// Whether rules can name the values in maps. The schema and the default of a param are single values.
+fn has_maps(kind: ObjectKind) -> bool {
+    kind != ObjectKind::Param
+}
+
+/// The fields that may be read, and the others.
+fn split(
+    rights: &Rights,
+    target: &Target<'_>,
+    kind: ObjectKind,
+    fields: Fields,
+) -> (Fields, Fields) {
+    let (mut readable, mut hidden) = (Fields::new(), Fields::new());
+    let reads = |name: &str| visible::field(rights, target, name);
+    for (name, value) in fields {
+        match value {
+            value if reads(&name) => drop(readable.insert(name, value)),
+            Value::Object(map) if has_maps(kind) => {
+                let (some, others): (Fields, Fields) = map
+                    .into_iter()
+                    .partition(|(key, _)| reads(&format!("{name}.{key}")));
+                readable.extend((!some.is_empty()).then(|| (name.clone(), some.into())));
+                hidden.extend((!others.is_empty()).then(|| (name, others.into())));
+            }
+            value => drop(hidden.insert(name, value)),
+        }
+    }
+    (readable, hidden)
+}

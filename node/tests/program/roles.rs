@@ -1,0 +1,110 @@
+//! Commands that write, run by users with few rights.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::process::workstation::{Site, Workstation};
+use crate::site_files::{logged_in, machines};
+
+const ACCOUNTS: &str = "---
+- {kind: user, name: ops, roles: [operator]}
+- {kind: user, name: deploy, roles: [rack-1]}
+- kind: role
+  name: rack-1
+  rules:
+    - {verbs: [install], kinds: [machines], selector: {rack: r1}}
+    - {verbs: [use], kinds: [bootenvs]}
+";
+
+/// A site with `m9` in rack `r0`, and `m10` and `m11` in rack `r1`.
+fn site() -> (Workstation, Site) {
+    let (user, site) = logged_in();
+    fs::write(user.path("site.yaml"), machines(9..=11) + ACCOUNTS).unwrap();
+    user.done("apply -f site.yaml");
+    (user, site)
+}
+
+/// The start of a command line of this robot.
+fn by(user: &Workstation, site: &Site, name: &str) -> String {
+    let made = user
+        .command(&format!("users token {name} -o json"))
+        .output()
+        .unwrap();
+    let made: Value = serde_json::from_slice(&made.stdout).unwrap();
+    format!(
+        "--endpoint {} --ca-file a/ca.pem --token {}",
+        site.url,
+        made["token"].as_str().unwrap()
+    )
+}
+
+#[test]
+fn an_operator_and_a_robot_order_installs() {
+    let (user, site) = site();
+    let [ops, deploy] = ["ops", "deploy"].map(|name| by(&user, &site, name));
+    for who in [&ops, &deploy] {
+        let output = user
+            .command(&format!("{who} machines install m10 --bootenv debian-13"))
+            .output()
+            .unwrap();
+        let said = crate::process::said(&output);
+        assert!(
+            !output.status.success() && said.contains("muster content install debian-13"),
+            "{said}"
+        );
+    }
+    user.done("content install debian-13");
+    for who in [&ops, &deploy] {
+        user.check(
+            &format!("{who} machines install m10 --bootenv debian-13"),
+            1,
+            "could not boot",
+        );
+        user.done(&format!(
+            "{who} machines install m10 --bootenv debian-13 --force"
+        ));
+        user.done(&format!("{who} machines cancel m10"));
+    }
+    for command in [
+        "content list",
+        "content show debian-13",
+        "media list",
+        "media check",
+        "media mirror",
+    ] {
+        user.done(&format!("{ops} {command}"));
+    }
+    user.done(&format!(
+        "{deploy} machines install -l rack --bootenv deb --yes"
+    ));
+    assert_eq!(
+        user.done("machines list --where phase=armed --fields name"),
+        "NAME\nm10\nm11\n"
+    );
+}
+
+#[test]
+fn an_export_has_what_people_wrote_and_the_user_may_read() {
+    let (user, site) = site();
+    user.done("export out");
+    let roles = fs::read_to_string(user.path("out/roles.yaml")).unwrap();
+    assert_eq!(roles.matches("kind: role").count(), 1, "{roles}");
+    assert_eq!(user.done("diff -f out"), "");
+
+    let own = user.check(
+        &format!("{} export", by(&user, &site, "deploy")),
+        0,
+        "name: m10",
+    );
+    assert!(!own.contains("m9") && !own.contains("kind: user"), "{own}");
+    user.check(
+        &format!("{} export out", by(&user, &site, "ops")),
+        0,
+        "may not read: roles, users",
+    );
+    assert_eq!(
+        fs::read_to_string(user.path("out/roles.yaml")).unwrap(),
+        roles
+    );
+}
