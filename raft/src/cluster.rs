@@ -10,8 +10,9 @@ use bytes::Bytes;
 use futures::Stream;
 use muster_storage::backup::Header;
 use muster_storage::blobs::Blobs;
+use muster_storage::journal::JournalFile;
 use muster_storage::model::{Lease, Sha256};
-use muster_storage::{Actor, Command, NodeId, Outcome, Proposal, Revision, State, Timestamp};
+use muster_storage::{Command, NodeId, Outcome, Proposal, Revision, State, Timestamp};
 use tokio::sync::{OnceCell, broadcast, watch};
 use uuid::Uuid;
 
@@ -26,7 +27,7 @@ use crate::leadership::Leadership;
 use crate::lease_promises::{LeasePromises, VouchedByAll};
 use crate::membership::{self, Membership};
 use crate::node::Node;
-use crate::proposals::Proposals;
+use crate::proposals::{Author, Proposals};
 use crate::pulse::Pulse;
 use crate::questions::{Answerer, Questions};
 use crate::reads::Reads;
@@ -201,7 +202,8 @@ impl Cluster {
     /// When that node cannot lead.
     pub async fn transfer(&self, to: Option<NodeId>) -> Result<(), Error> {
         let order = Order::TransferTo(to.map_or(0, |id| id.0));
-        self.parts.membership.order(order).await
+        let author = self.parts.node.actor().into();
+        self.parts.membership.order(order, author).await
     }
 
     /// The state of the cluster as this node sees it.
@@ -237,23 +239,28 @@ impl Cluster {
     ///
     /// # Errors
     /// When it cannot be committed.
-    pub async fn join_token(&self, ttl: Duration, actor: Actor) -> Result<String, Error> {
+    pub async fn join_token(
+        &self,
+        ttl: Duration,
+        author: impl Into<Author>,
+    ) -> Result<String, Error> {
         let Parts {
             membership,
             credentials,
             ..
         } = &*self.parts;
         let pin = tls::pin(credentials.ca_pem())?;
-        membership.join_token(pin, ttl, actor).await
+        membership.join_token(pin, ttl, author.into()).await
     }
 
     /// Removes a node, by name or number, for good.
     ///
     /// # Errors
     /// When there is no such node, or the rest would have no majority.
-    pub async fn remove(&self, node: &str) -> Result<(), Error> {
+    pub async fn remove(&self, node: &str, author: impl Into<Author>) -> Result<(), Error> {
         let id = self.find(node)?;
-        self.parts.membership.order(Order::Remove(id.0)).await
+        let order = Order::Remove(id.0);
+        self.parts.membership.order(order, author.into()).await
     }
 
     /// Puts a node that has joined in the place of one that does not answer any more: waits until
@@ -264,7 +271,12 @@ impl Cluster {
     /// [`Error::NotYet`] while the new node is catching up; nothing was removed then. Refused when
     /// there is no such dead node, when it answers, when the new one has not joined or is not live,
     /// or when the rest would have no majority.
-    pub async fn replace(&self, dead: &str, new: &str) -> Result<(), Error> {
+    pub async fn replace(
+        &self,
+        dead: &str,
+        new: &str,
+        author: impl Into<Author>,
+    ) -> Result<(), Error> {
         self.parts.reads.barrier().await?;
         let new = self.find(new).map_err(|_| membership::not_joined(new))?;
         let dead = match self.find(dead) {
@@ -275,7 +287,7 @@ impl Cluster {
         };
         let (dead, new) = (dead.0, new.0);
         let order = Order::Replace(proto::Replace { dead, new });
-        self.parts.membership.order(order).await
+        self.parts.membership.order(order, author.into()).await
     }
 
     /// The transfers that run on this node, which its services count.
@@ -321,7 +333,7 @@ impl Cluster {
     ///
     /// # Errors
     /// When a node is not live, and without a quorum.
-    pub async fn finalize(&self, actor: Actor) -> Result<u16, Error> {
+    pub async fn finalize(&self, author: impl Into<Author>) -> Result<u16, Error> {
         let Parts {
             node,
             proposals,
@@ -329,7 +341,7 @@ impl Cluster {
             ..
         } = &*self.parts;
         reads.barrier().await?;
-        upgrade::finalize(node, proposals, &self.status(), actor).await
+        upgrade::finalize(node, proposals, &self.status(), author.into()).await
     }
 
     /// Why it is not certain which versions the members run, if it is not.
@@ -404,10 +416,10 @@ impl Cluster {
     ///
     /// # Errors
     /// When it cannot be committed, or others add one as well.
-    pub async fn add_key(&self, actor: Actor) -> Result<u32, Error> {
+    pub async fn add_key(&self, author: impl Into<Author>) -> Result<u32, Error> {
         let key = self.parts.secrets.next_key()?;
         let id = key.id;
-        let adding = self.parts.proposals.command(actor, Command::AddKey(key));
+        let adding = self.parts.proposals.command(author, Command::AddKey(key));
         let outcome = adding.await?;
         self.applied(outcome.revision).await;
         match outcome.result {
@@ -493,6 +505,14 @@ impl Cluster {
         range: std::ops::Range<u64>,
     ) -> Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static, Error> {
         artifacts::fetch(&self.parts.node, sha, range).await
+    }
+
+    /// The checked bytes of a file of the journal, from a peer. None if no other member has them.
+    ///
+    /// # Errors
+    /// When a member that may have them does not answer.
+    pub async fn fetch_journal_file(&self, file: &JournalFile) -> Result<Option<Vec<u8>>, Error> {
+        artifacts::fetch_journal_file(&self.parts.node, file).await
     }
 
     /// Keeps an artifact's bytes on this node although nothing names them, for as long as what is

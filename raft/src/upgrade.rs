@@ -3,12 +3,12 @@
 //! [`judge`] only gives advice to those who upgrade the nodes. [`crate::drain`] refuses by itself what would
 //! stop writes.
 
-use muster_storage::{Actor, Command, NodeId, State, Timestamp};
+use muster_storage::{Command, NodeId, State, Timestamp};
 use semver::Version;
 
 use crate::Error;
 use crate::node::Node;
-use crate::proposals::Proposals;
+use crate::proposals::{Author, Proposals};
 use crate::status::{NodeStatus, Role, Status};
 
 /// Entries by which a node may be behind the furthest, at any moment of a busy cluster.
@@ -128,7 +128,7 @@ pub async fn finalize(
     node: &Node,
     proposals: &Proposals,
     status: &Status,
-    actor: Actor,
+    author: Author,
 ) -> Result<u16, Error> {
     // The newest that any node supports. The refusal names the nodes that do not support it.
     let (schema, to) = node.memory.read(|state| {
@@ -142,8 +142,9 @@ pub async fn finalize(
         return Err(Error::Refused(why));
     }
     let outcome = proposals
-        .command(actor, Command::RaiseSchema { to })
+        .command(author, Command::RaiseSchema { to })
         .await?;
+    node.wait_applied(outcome.revision.log_index()).await;
     outcome
         .result
         .map(|_| to)

@@ -9,6 +9,7 @@ use tonic::Status;
 
 use super::Membership;
 use crate::Error;
+use crate::proposals::Author;
 use crate::tls::{Names, Request, Token};
 use crate::types::Address;
 use crate::wire::proto;
@@ -20,14 +21,14 @@ impl Membership {
         &self,
         pin: [u8; 32],
         ttl: Duration,
-        actor: Actor,
+        author: Author,
     ) -> Result<String, Error> {
         let token = Token::generate(pin);
         let command = Command::AddJoinToken(JoinToken {
             hash: Token::hash(&token.secret),
             expires_at: self.node.memory.now().plus_secs(ttl.as_secs()),
         });
-        match self.proposals.command(actor, command).await?.result {
+        match self.proposals.command(author, command).await?.result {
             Ok(_) => Ok(token.to_string()),
             Err(rejection) => Err(Error::Refused(rejection.to_string())),
         }

@@ -41,7 +41,10 @@ pub async fn remove(membership: &Membership, view: &View, silent: &mut Silent) {
     let learners = view.nodes.keys().filter(|id| !voters.contains(id));
     let unheard = learners.filter(|id| **id != node.id.0 && !node.peers.is_live(**id));
     for learner in silent.look(Instant::now(), unheard.copied()) {
-        match membership.propose_removal(learner).await {
+        match membership
+            .propose_removal(learner, node.actor().into())
+            .await
+        {
             Ok(()) => tracing::warn!(
                 node = learner,
                 hours = PATIENCE.as_secs() / 3600,

@@ -23,7 +23,7 @@ use tokio::time::Instant;
 
 use crate::leadership::Leadership;
 use crate::node::Node;
-use crate::proposals::Proposals;
+use crate::proposals::{Author, Proposals};
 use crate::secrets::Secrets;
 use crate::wire::proto::{self, manage_request::Order};
 use crate::{Error, orders};
@@ -59,10 +59,16 @@ impl Membership {
     }
 
     /// Gives an order to the leader, which may be this node.
-    pub async fn order(&self, order: Order) -> Result<(), Error> {
+    pub async fn order(&self, order: Order, author: Author) -> Result<(), Error> {
         let deadline = Instant::now() + DEADLINE;
-        let request = proto::ManageRequest { order: Some(order) };
+        let author =
+            serde_json::to_vec(&author).map_err(|error| Error::Refused(error.to_string()))?;
+        let request = proto::ManageRequest {
+            order: Some(order),
+            author: author.into(),
+        };
         loop {
+            let request = request.clone();
             let (leading, leader) = self.node.leadership();
             let reply = match leader {
                 _ if leading => self.serve(request).await,
@@ -106,6 +112,9 @@ impl Membership {
         if !self.node.view().leading {
             return Err(Error::NoLeader);
         }
+        // An older node names nobody.
+        let author: Author =
+            serde_json::from_slice(&request.author).unwrap_or_else(|_| self.node.actor().into());
         match request.order {
             // A leader does not remove itself. It hands leadership over, and the next leader removes it.
             Some(Order::Remove(node)) if node == self.node.id.0 => {
@@ -113,8 +122,10 @@ impl Membership {
                 self.leadership.transfer(None).await?;
                 Err(Error::NoLeader)
             }
-            Some(Order::Remove(node)) => self.remove(node).await,
-            Some(Order::Replace(proto::Replace { dead, new })) => self.replace(dead, new).await,
+            Some(Order::Remove(node)) => self.remove(node, author).await,
+            Some(Order::Replace(proto::Replace { dead, new })) => {
+                self.replace(dead, new, author).await
+            }
             Some(Order::TransferTo(node)) => {
                 self.leadership.transfer((node != 0).then_some(node)).await
             }
@@ -141,8 +152,8 @@ impl Membership {
     }
 
     /// Removes a node, and waits until Raft has removed it too.
-    async fn remove(&self, node: u64) -> Result<(), Error> {
-        self.propose_removal(node).await?;
+    async fn remove(&self, node: u64, author: Author) -> Result<(), Error> {
+        self.propose_removal(node, author).await?;
         let mut view = self.node.view.clone();
         let gone = view.wait_for(|view| !view.nodes.contains_key(&node) || !view.leading);
         let gone = tokio::time::timeout(DEADLINE, gone).await.is_ok();
@@ -151,10 +162,10 @@ impl Membership {
 
     /// Removes a node from the state, if the others can go on without it. [`follow_state`] then removes
     /// it from Raft.
-    async fn propose_removal(&self, node: u64) -> Result<(), Error> {
+    async fn propose_removal(&self, node: u64, author: Author) -> Result<(), Error> {
         self.check_removable(node)?;
         let command = Command::RemoveMember { node: NodeId(node) };
-        let outcome = self.proposals.command(self.node.actor(), command).await?;
+        let outcome = self.proposals.command(author, command).await?;
         outcome
             .result
             .map_err(|rejection| Error::Refused(rejection.to_string()))?;

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::Membership;
 use super::voters::confirm;
 use crate::Error;
+use crate::proposals::Author;
 
 /// How long one order waits for the new node. This is less than the time for which the caller waits
 /// for the leader.
@@ -132,7 +133,7 @@ impl Membership {
     }
 
     /// Replaces a node, as leader.
-    pub(super) async fn replace(&self, dead: u64, new: u64) -> Result<(), Error> {
+    pub(super) async fn replace(&self, dead: u64, new: u64, author: Author) -> Result<(), Error> {
         if !confirm(&self.node).await {
             return Err(Error::NoLeader);
         }
@@ -146,7 +147,7 @@ impl Membership {
                 Step::Done => return Ok(()),
                 Step::Remove => {
                     tracing::info!(node = new, replaced = dead, "replacing a node");
-                    self.remove(dead).await?;
+                    self.remove(dead, author.clone()).await?;
                 }
                 Step::Wait if Instant::now() >= deadline => return Err(self.not_yet(dead, new)),
                 Step::Wait => tokio::time::sleep(LOOK).await,

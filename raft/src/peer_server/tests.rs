@@ -38,7 +38,7 @@ async fn an_established_connection_ends_with_the_membership() {
     let ask = || proto::ReadIndexRequest {};
     client.read_index(ask()).await.unwrap();
 
-    founder.remove("n1").await.unwrap();
+    founder.remove("n1", Actor("test".into())).await.unwrap();
     let refused = client.read_index(ask()).await.unwrap_err();
     assert_eq!(refused.code(), Code::PermissionDenied, "{refused:?}");
     assert_eq!(refused.message(), REMOVED);

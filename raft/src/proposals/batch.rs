@@ -90,6 +90,7 @@ mod tests {
         let proposal = Proposal {
             request: RequestId(Uuid::nil()),
             actor: Actor("test".into()),
+            origin: None,
             if_match: None,
             remember: None,
             command,

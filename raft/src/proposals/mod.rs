@@ -4,16 +4,19 @@
 //! A proposal that is alone does not wait for others: a batch is what has queued up while earlier ones
 //! are on their way.
 
+mod author;
 mod batch;
 mod entries;
 mod forward;
 mod propose;
 mod ticket;
 
+pub use author::Author;
+
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{Actor, Command, Outcome, Proposal, RequestId};
+use muster_storage::{Command, Outcome, Proposal, RequestId, State};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
@@ -51,10 +54,17 @@ impl Proposals {
     }
 
     /// Proposes a command under a new request id and without conditions, and waits for the outcome.
-    pub async fn command(&self, actor: Actor, command: Command) -> Result<Outcome, Error> {
+    pub async fn command(
+        &self,
+        author: impl Into<Author>,
+        command: Command,
+    ) -> Result<Outcome, Error> {
+        let Author { actor, origin } = author.into();
         self.propose(Proposal {
             request: RequestId(Uuid::new_v4()),
             actor,
+            // Nodes of older schemas cannot read an origin.
+            origin: origin.filter(|_| self.node.memory.read(State::has_roles)),
             if_match: None,
             remember: None,
             command,

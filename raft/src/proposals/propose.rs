@@ -141,6 +141,7 @@ mod tests {
         let proposal = Proposal {
             request: RequestId(Uuid::nil()),
             actor: Actor("x".repeat(PROPOSAL_BYTES_MAX)),
+            origin: None,
             if_match: None,
             remember: None,
             command: Command::RemoveMember { node: NodeId(7) },

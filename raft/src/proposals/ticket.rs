@@ -118,6 +118,7 @@ pub fn encode(at: Timestamp, tickets: &mut [Ticket]) -> Result<Bytes, schema::Co
         let spare = Proposal {
             request: ticket.proposal.request,
             actor: ticket.proposal.actor.clone(),
+            origin: None,
             if_match: None,
             remember: None,
             command: Command::Expire,
@@ -148,6 +149,7 @@ mod tests {
         let proposal = Proposal {
             request: RequestId(Uuid::nil()),
             actor: Actor("test".into()),
+            origin: None,
             if_match: None,
             remember: None,
             command: Command::RevokeJoinTokens,

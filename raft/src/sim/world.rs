@@ -254,6 +254,7 @@ impl World {
         let proposal = Proposal {
             request: RequestId(Uuid::new_v4()),
             actor: Actor("world".into()),
+            origin: None,
             if_match: None,
             remember: None,
             command,
@@ -430,10 +431,11 @@ impl World {
         let life = self.life(leader).ok_or(Error::NoLeader)?;
         self.oracle.note(format!("node {id} is to be removed"));
         let order = crate::wire::proto::manage_request::Order::Remove(id);
+        let author = life.cluster.parts.node.actor().into();
         tokio::select! {
             biased;
             () = life.dead.cancelled() => return Err(Error::Timeout),
-            done = life.cluster.parts.membership.order(order) => done?,
+            done = life.cluster.parts.membership.order(order, author) => done?,
         }
         self.forget(id);
         Ok(())

@@ -44,7 +44,10 @@ async fn a_follower_that_differs_is_out_until_it_joins_anew() {
     assert!(matches!(again, Some(Error::Diverged(_))), "{again:?}");
 
     let leader = &three.nodes[leader];
-    leader.remove(&format!("n{wrong}")).await.unwrap();
+    leader
+        .remove(&format!("n{wrong}"), Actor("test".into()))
+        .await
+        .unwrap();
     let start = Start::Join {
         peers: vec![format!("127.0.0.1:{}", leader.peer_port())],
         token: leader
@@ -81,7 +84,10 @@ async fn of_two_that_differ_the_follower_is_out() {
     let leader = three.leader();
     let (gone, follower) = ((leader + 1) % 3, (leader + 2) % 3);
     let (leader, follower) = (&three.nodes[leader], &three.nodes[follower]);
-    leader.remove(&format!("n{gone}")).await.unwrap();
+    leader
+        .remove(&format!("n{gone}"), Actor("test".into()))
+        .await
+        .unwrap();
     until("both know", || follower.status().nodes.len() == 2).await;
     leader.diverge(put("only-there"));
     is_out(follower).await;

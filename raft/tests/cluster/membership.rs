@@ -40,14 +40,16 @@ async fn a_removed_node_is_out() {
     let gone = (leader + 1) % 3;
     let id = three.nodes[gone].node_id();
     three.nodes[leader]
-        .remove(&format!("n{gone}"))
+        .remove(&format!("n{gone}"), Actor("test".into()))
         .await
         .unwrap();
     let status = three.nodes[leader].status();
     assert!(status.nodes.iter().all(|node| node.id != id));
     write(&three.nodes[leader], "without-it").await;
     assert!(matches!(
-        three.nodes[leader].remove("nobody").await,
+        three.nodes[leader]
+            .remove("nobody", Actor("test".into()))
+            .await,
         Err(Error::NoSuchNode(_))
     ));
     three.stop().await;
@@ -58,7 +60,9 @@ async fn a_removed_leader_hands_over_first_and_learns_that_it_is_out() {
     let three = Three::start().await;
     let leader = three.leader();
     let gone = &three.nodes[leader];
-    gone.remove(&format!("n{leader}")).await.unwrap();
+    gone.remove(&format!("n{leader}"), Actor("test".into()))
+        .await
+        .unwrap();
     let other = &three.nodes[(leader + 1) % 3];
     until("it is out", || {
         let nodes = other.status().nodes;
@@ -157,7 +161,7 @@ async fn a_dead_learner_is_seen_and_can_be_removed() {
     })
     .await;
     let name = format!("n{learner}");
-    leader.remove(&name).await.unwrap();
+    leader.remove(&name, Actor("test".into())).await.unwrap();
     assert!(matches!(leader.find(&name), Err(Error::NoSuchNode(_))));
     three.stop().await;
 }
@@ -172,15 +176,18 @@ async fn a_removal_that_would_leave_no_majority_is_refused() {
         sees_dead(leader, dead.node_id())
     })
     .await;
-    let refused = leader.remove(other.node_name()).await;
+    let refused = leader.remove(other.node_name(), Actor("test".into())).await;
     assert!(
         matches!(&refused, Err(Error::Refused(why)) if why.contains("not be a majority")),
         "{refused:?}"
     );
     // The dead one can go, and then the other of two cannot.
-    leader.remove(dead.node_name()).await.unwrap();
+    leader
+        .remove(dead.node_name(), Actor("test".into()))
+        .await
+        .unwrap();
     other.stop().await;
-    let late = leader.remove(other.node_name()).await;
+    let late = leader.remove(other.node_name(), Actor("test".into())).await;
     assert!(late.is_err(), "{late:?}");
     assert!(leader.find(other.node_name()).is_ok());
     three.stop().await;

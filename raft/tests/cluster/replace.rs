@@ -1,13 +1,17 @@
 //! A node whose disk is gone, and the one that takes its place.
 
 use muster_raft::{Cluster, Error};
+use muster_storage::Actor;
 
 use crate::common::{Three, sees_dead, until, voters, write};
 
 /// Gives the order again for as long as the new node is catching up.
 async fn replace(asked: &Cluster, dead: &Cluster, new: &Cluster) {
     loop {
-        match asked.replace(dead.node_name(), new.node_name()).await {
+        match asked
+            .replace(dead.node_name(), new.node_name(), Actor("test".into()))
+            .await
+        {
             Ok(()) => return,
             Err(Error::NotYet(_)) => {}
             Err(error) => panic!("{error}"),
@@ -56,8 +60,13 @@ async fn a_new_node_takes_the_place_of_a_dead_one() {
     replace(&leader, &dead, &new).await;
     asked.applied(leader.status().revision).await;
     let by_number = dead.node_id().to_string();
-    asked.replace(&by_number, new.node_name()).await.unwrap();
-    let unknown = asked.replace("n9", new.node_name()).await;
+    asked
+        .replace(&by_number, new.node_name(), Actor("test".into()))
+        .await
+        .unwrap();
+    let unknown = asked
+        .replace("n9", new.node_name(), Actor("test".into()))
+        .await;
     assert!(matches!(unknown, Err(Error::NoSuchNode(_))), "{unknown:?}");
     // The third of three may now be away.
     asked.stop().await;
@@ -88,7 +97,7 @@ async fn a_replacement_that_would_harm_is_refused() {
     let new = three.nodes[new].clone();
     until("the new one votes", || voters(&leader) == 4).await;
     let refused = async |dead: &str, new: &str, words: &str| {
-        let refused = asked.replace(dead, new).await;
+        let refused = asked.replace(dead, new, Actor("test".into())).await;
         assert!(
             matches!(&refused, Err(Error::Refused(why)) if why.contains(words)),
             "{refused:?}"
@@ -105,7 +114,7 @@ async fn a_replacement_that_would_harm_is_refused() {
     dead.stop().await;
     // Two of four.
     until("there is no quorum", || !leader.has_quorum()).await;
-    let alone = asked.replace(was, is).await;
+    let alone = asked.replace(was, is, Actor("test".into())).await;
     assert!(
         matches!(&alone, Err(Error::NoLeader | Error::Timeout)),
         "{alone:?}"

@@ -195,7 +195,7 @@ async fn a_leader_whose_snapshot_is_damaged_makes_another_for_a_new_node() {
         let new = common::options(joined.path(), &name, start);
         let new = Cluster::start(new).await.unwrap();
         until("it has all", || has(&new, "p149")).await;
-        leader.remove(&name).await.unwrap();
+        leader.remove(&name, Actor("test".into())).await.unwrap();
         new.stop().await;
     }
     leader.stop().await;
