@@ -4,20 +4,23 @@ use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
-use axum::extract::State;
-use axum::http::{HeaderMap, HeaderName, header};
+use axum::extract::{OriginalUri, State};
+use axum::http::{HeaderMap, HeaderName, Method, header};
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures::StreamExt as _;
+use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::journal::Act;
 use muster_storage::model::Artifact;
 use serde::Deserialize;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::extract::{On, Params, text};
+use super::extract::{Params, text};
+use crate::access::Access;
 use crate::problem::Problem;
-use crate::{App, Shared};
+use crate::{App, Shared, audit, auth};
 
 /// The passphrase in Base64, so that it may have any characters.
 pub const PASSPHRASE: HeaderName = HeaderName::from_static("muster-passphrase");
@@ -42,10 +45,15 @@ pub struct Wanted {
 /// without its end is incomplete, so check it.
 pub async fn get(
     State(app): State<Shared>,
-    On(caller): On,
+    access: Access,
+    OriginalUri(uri): OriginalUri,
     Params(Wanted { artifacts }): Params<Wanted>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
+    auth::informed_for(&app, &access).await?;
+    access
+        .rights
+        .require(Verb::Secrets, &Target::all(Scope::Backups))?;
     let passphrase = passphrase(&headers)?;
     if artifacts {
         check_artifacts(&app)?;
@@ -56,14 +64,22 @@ pub async fn get(
             "too many backups are running; try again later",
         )
     })?;
-    tracing::info!(actor = caller.actor.0, artifacts, "making a backup");
-    let cluster = app.cluster.clone();
+    let detail = if artifacts { "with artifacts" } else { "" }.to_owned();
+    let act = Act {
+        detail,
+        ..access.act("created", "backup", "")
+    };
+    audit::record(&app, act).await?;
+    tracing::info!(actor = access.actor.0, artifacts, "making a backup");
     let (sender, mut pieces) = mpsc::channel(PIECES_MAX);
     tokio::task::spawn_blocking(move || {
         let _permit = permit;
         let out = BufWriter::with_capacity(PIECE, Pieces(sender.clone()));
-        if let Err(error) = cluster.backup(&passphrase, artifacts, out) {
+        if let Err(error) = app.cluster.backup(&passphrase, artifacts, out) {
             tracing::warn!(%error, "a backup was not finished");
+            let problem =
+                Problem::new("unavailable", error.to_string()).with("kind", Scope::Backups.word());
+            audit::refusal(&app, &access, &problem, &Method::GET, uri.path());
             // The client may be gone: that may be the error.
             let _ = sender.blocking_send(Err(error));
         }

@@ -15,9 +15,9 @@ use serde_json::{Value, json};
 use super::body::Document;
 use super::extract::{On, Params, location};
 use super::write::write;
-use super::{DONE, backup, keyring};
+use super::{DONE, backup, keyring, orders};
 use crate::problem::Problem;
-use crate::{Shared, input, view};
+use crate::{Shared, audit, input, view};
 
 /// Longest validity of a join token, in seconds: a year.
 const TTL_SECS_MAX: u64 = 365 * 24 * 3600;
@@ -79,9 +79,10 @@ async fn new_join_token(
             format!("must be from 1 to {TTL_SECS_MAX}"),
         ));
     }
+    let author = orders::authorize(&app, &caller.access)?;
     let token = app
         .cluster
-        .join_token(Duration::from_secs(ttl_secs), caller.actor)
+        .join_token(Duration::from_secs(ttl_secs), author)
         .await?;
     Ok((
         StatusCode::CREATED,
@@ -111,11 +112,12 @@ pub struct Which {
 /// Hands leadership to a node, or to any other node if none is named.
 async fn transfer(
     State(app): State<Shared>,
-    On(_): On,
+    On(caller): On,
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let Which { node } = input::read_as(body)?;
     let node = node.map(|key| app.cluster.find(&key)).transpose()?;
+    orders::record(&app, &caller.access, node, "transfer leadership").await?;
     let handed_over = app.cluster.transfer(node).await;
     handed_over.map_err(|error| app.refusal(error))?;
     Ok(DONE)
@@ -138,13 +140,14 @@ async fn replace(
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
     let Replacement { dead, new } = input::read_as(body)?;
+    let author = orders::authorize(&app, &caller.access)?;
     tracing::info!(
         node = new,
         replaced = dead,
-        actor = caller.actor.0,
+        actor = caller.access.actor.0,
         "replacing a node"
     );
-    let replaced = app.cluster.replace(&dead, &new).await;
+    let replaced = app.cluster.replace(&dead, &new, author).await;
     replaced.map_err(|error| app.refusal(error))?;
     Ok(DONE)
 }
@@ -157,9 +160,10 @@ async fn renew_certificates(
 ) -> Result<StatusCode, Problem> {
     let Which { node } = input::read_as(body)?;
     let node = node.map(|key| app.cluster.find(&key)).transpose()?;
+    orders::record(&app, &caller.access, node, "renew certificates").await?;
     tracing::info!(
         node = node.map(tracing::field::display),
-        actor = caller.actor.0,
+        actor = caller.access.actor.0,
         "renewing certificates"
     );
     let renewed = app.cluster.renew_certificates(node).await;
@@ -178,7 +182,8 @@ async fn drain(
         Some(key) => app.cluster.find(&key)?,
         None => app.cluster.node_id(),
     };
-    tracing::info!(%node, actor = caller.actor.0, "draining a node");
+    orders::record(&app, &caller.access, Some(node), "drain").await?;
+    tracing::info!(%node, actor = caller.access.actor.0, "draining a node");
     let drained = app.cluster.drain(node).await;
     drained.map_err(|error| app.refusal(error))?;
     Ok(DONE)
@@ -215,9 +220,21 @@ async fn finalize(
     Document(body): Document,
 ) -> Result<axum::Json<Value>, Problem> {
     let Nothing {} = input::read_as(body)?;
-    tracing::info!(actor = caller.actor.0, "switching to the newest schema");
-    let raised = app.cluster.finalize(caller.actor).await;
+    let author = orders::authorize(&app, &caller.access)?;
+    let begins_record = author.origin.is_none();
+    tracing::info!(
+        actor = caller.access.actor.0,
+        "switching to the newest schema"
+    );
+    let raised = app.cluster.finalize(author).await;
     let schema = raised.map_err(|error| app.refusal(error))?;
+    if begins_record {
+        // The older schema could not store where the order came from.
+        let act = caller.access.act("started", "audit", "");
+        if audit::record(&app, act.clone()).await.is_err() {
+            audit::gather(&app, act);
+        }
+    }
     Ok(axum::Json(json!({"schema": schema})))
 }
 

@@ -2,6 +2,7 @@
 
 use axum::body::Body;
 use axum::extract::State;
+use muster_storage::access::Target;
 use muster_storage::command::PutMode;
 use muster_storage::{Command, State as Remembered};
 use serde_json::{Value, json};
@@ -9,6 +10,7 @@ use serde_json::{Value, json};
 use super::body::without_wishes;
 use super::extract::On;
 use super::objects::{ATTEMPTS, busy};
+use super::orders;
 use super::write::{Caller, write};
 use crate::input;
 use crate::problem::Problem;
@@ -25,21 +27,27 @@ pub async fn rotate(
     body: Body,
 ) -> Result<axum::Json<Value>, Problem> {
     without_wishes(body).await?;
+    let author = orders::authorize(&app, &caller.access)?;
     let installed = app.cluster.read(|state| {
         let install = state.open_install()?;
         let machine = state.machine_with_uuid(install.machine)?;
-        Some(machine.name.clone())
+        Some(machine.clone())
     });
     if let Some(machine) = installed {
+        if !caller.access.rights.sees(&Target::machine(&machine)) {
+            let detail = "a new key would break an install that is running; wait until it is done";
+            return Err(Problem::new("conflict", detail));
+        }
+        let machine = machine.name;
         let detail = format!(
             "machine `{machine}` is being installed, and a new key would make its token invalid; wait until \
              the install is done, or cancel it with `muster machines cancel {machine}`"
         );
         return Err(Problem::new("conflict", detail));
     }
-    tracing::info!(actor = caller.actor.0, "rotating the keyring");
+    tracing::info!(actor = caller.access.actor.0, "rotating the keyring");
     let caller = caller.without_key();
-    let key = app.cluster.add_key(caller.actor.clone()).await?;
+    let key = app.cluster.add_key(author).await?;
     let mut sealed = 0usize;
     let mut failures = 0usize;
     loop {

@@ -8,8 +8,9 @@ use serde_json::Value;
 
 use super::conditions::Conditions;
 use super::extract::{Key, On};
-use super::{DONE, diagnosis, named, search};
+use super::{DONE, diagnosis, named, orders, search};
 use crate::Shared;
+use crate::access::Access;
 use crate::problem::Problem;
 use crate::query::{Item, Resource};
 
@@ -23,10 +24,14 @@ pub fn router() -> Router<Shared> {
         .route("/{key}/fail", post(diagnosis::fail))
 }
 
-async fn get_one(State(app): State<Shared>, Key(key): Key) -> Result<axum::Json<Value>, Problem> {
-    match named::find(&app, Resource::Nodes, &key) {
+async fn get_one(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<axum::Json<Value>, Problem> {
+    match named::find(&access.rights, &app, Resource::Nodes, &key) {
         Some(Item::Node(node)) => Ok(axum::Json(node.1.clone())),
-        _ => Err(named::missing(&app, Resource::Nodes, &key)),
+        _ => Err(named::missing(&access.rights, &app, Resource::Nodes, &key)),
     }
 }
 
@@ -36,9 +41,10 @@ async fn remove(
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
+    let author = orders::authorize(&app, &caller.access)?;
     conditions.check()?;
-    tracing::info!(node = key, actor = caller.actor.0, "removing a node");
-    let removed = app.cluster.remove(&key).await;
+    tracing::info!(node = key, actor = caller.access.actor.0, "removing a node");
+    let removed = app.cluster.remove(&key, author).await;
     removed.map_err(|error| app.refusal(error))?;
     Ok(DONE)
 }

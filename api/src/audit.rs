@@ -1,0 +1,193 @@
+//! Puts acts into the audit record that change no row: reads of secrets, orders to nodes, and refusals. Changes need
+//! nothing from here, because the state records them as it applies them.
+
+mod refused;
+mod tallies;
+
+pub(crate) use tallies::network;
+
+use std::time::Duration;
+
+use axum::http::Method;
+use muster_raft::Cluster;
+use muster_storage::journal::{Act, Ending, Proof};
+use muster_storage::{Actor, Command, Outcome, Proposal, Remember, RequestId, State};
+use parking_lot::Mutex;
+use tokio::time::{Instant, timeout};
+use uuid::Uuid;
+
+use crate::App;
+use crate::access::Sender;
+use crate::problem::Problem;
+use tallies::{Budget, Tallies};
+
+/// The actor of a request that names no user. No user can have this name.
+pub const ANONYMOUS: &str = "(unknown)";
+
+/// How often gathered acts are written, if any are due.
+const LOOK: Duration = Duration::from_secs(1);
+
+/// How long a write may take: a little longer than two elections.
+pub(crate) const WRITE_WAIT: Duration = Duration::from_secs(10);
+
+/// How long root waits for the record. It may have come to repair the cluster.
+const ROOT_WAIT: Duration = Duration::from_secs(3);
+
+/// Acts that this node has seen, and that are not in the record yet.
+#[derive(Default)]
+pub struct Gathered {
+    tallies: Mutex<Tallies>,
+    /// The write that is on its way. It is sent again with the same id, so nothing is lost or counted twice.
+    unconfirmed: tokio::sync::Mutex<Option<Proposal>>,
+}
+
+/// Commits an act before it is done. If that is not possible, only root on the socket may go on, and its act is
+/// written later.
+///
+/// # Errors
+/// Without a quorum, or when the credentials were revoked meanwhile.
+pub async fn record(app: &App, act: Act) -> Result<(), Problem> {
+    let cluster = &app.cluster;
+    if !cluster.read(State::has_roles) {
+        return Ok(());
+    }
+    let act = tallies::bounded(act);
+    let note = Proposal {
+        actor: act.actor.clone(),
+        origin: act.origin.clone().map(Box::new),
+        ..proposal(cluster, Command::Note(vec![act.clone()]))
+    };
+    if act
+        .origin
+        .as_ref()
+        .is_some_and(|it| it.proof == Proof::Socket)
+    {
+        if !cluster.has_quorum() || commit(cluster, note, ROOT_WAIT).await.is_err() {
+            gather(app, act);
+        }
+        return Ok(());
+    }
+    match commit(cluster, note, WRITE_WAIT).await {
+        Err(problem) if problem.status.is_server_error() => Err(Problem::new(
+            "unavailable",
+            "this must be in the audit record first, and this node cannot write to it now; try again, use \
+             another node, or run the command as root on a node",
+        )),
+        written => written.map(drop),
+    }
+}
+
+/// Writes an act soon, together with others like it. This is for failed sign-ons, and for what was done while there
+/// was no quorum.
+pub fn gather(app: &App, act: Act) {
+    let budget = match act.outcome {
+        Ending::Done => Budget::Done,
+        Ending::Refused | Ending::Failed => Budget::Strangers,
+    };
+    count(app, budget, act);
+}
+
+/// Gathers a request of a known user that was refused or has failed.
+pub fn refusal(app: &App, sender: &Sender, problem: &Problem, method: &Method, path: &str) {
+    let act = app
+        .cluster
+        .read(|state| refused::act(state, sender, problem, method, path));
+    count(app, Budget::Users, act);
+}
+
+fn count(app: &App, budget: Budget, act: Act) {
+    if app.cluster.read(State::has_roles) {
+        let now = app.cluster.now();
+        app.gathered.tallies.lock().add(budget, act, now);
+    }
+}
+
+/// Writes gathered acts as they become due. Never returns.
+pub async fn run(app: &App) {
+    loop {
+        tokio::time::sleep(LOOK).await;
+        write_due(app).await;
+    }
+}
+
+/// Writes all gathered acts now, if there is a quorum.
+pub async fn flush(app: &App) {
+    app.gathered.tallies.lock().make_all_due();
+    write_due(app).await;
+}
+
+async fn write_due(app: &App) {
+    let App {
+        cluster, gathered, ..
+    } = app;
+    let mut unconfirmed = gathered.unconfirmed.lock().await;
+    let next = || {
+        let now = cluster.now();
+        let acts = gathered
+            .tallies
+            .lock()
+            .take_due(Instant::now(), now, &actor(cluster));
+        (!acts.is_empty()).then(|| proposal(cluster, Command::Note(acts)))
+    };
+    while cluster.has_quorum() {
+        *unconfirmed = unconfirmed.take().or_else(next);
+        let Some(note) = unconfirmed.clone() else {
+            return;
+        };
+        match commit(cluster, note, WRITE_WAIT).await {
+            Ok(_) => *unconfirmed = None,
+            // The cluster no longer knows whether it has this write. Twice is better than never.
+            Err(problem) if problem.code == "forgotten" => {
+                *unconfirmed = unconfirmed.take().map(|it| proposal(cluster, it.command));
+                return;
+            }
+            Err(problem) => {
+                return tracing::debug!(%problem, "cannot write to the audit record yet");
+            }
+        }
+    }
+}
+
+/// Writes a command in the name of this node. Returns when this node has applied it.
+///
+/// # Errors
+/// When it is not committed in time, or the state rejects it.
+pub async fn propose(cluster: &Cluster, command: Command) -> Result<Outcome, Problem> {
+    commit(cluster, proposal(cluster, command), WRITE_WAIT).await
+}
+
+fn actor(cluster: &Cluster) -> Actor {
+    Actor(format!("node:{}", cluster.node_name()))
+}
+
+fn proposal(cluster: &Cluster, command: Command) -> Proposal {
+    let since = cluster.read(State::revision);
+    Proposal {
+        request: RequestId(Uuid::new_v4()),
+        actor: actor(cluster),
+        origin: None,
+        if_match: None,
+        remember: Some(Remember::Retry { since }),
+        command,
+    }
+}
+
+/// Proposes, and waits until this node has applied the proposal. A rejection is an error.
+pub(crate) async fn commit(
+    cluster: &Cluster,
+    proposal: Proposal,
+    wait: Duration,
+) -> Result<Outcome, Problem> {
+    let applied = async {
+        let outcome = cluster.propose(proposal).await?;
+        cluster.applied(outcome.revision).await;
+        Ok(outcome)
+    };
+    let outcome = timeout(wait, applied)
+        .await
+        .unwrap_or(Err(muster_raft::Error::Timeout))?;
+    match &outcome.result {
+        Ok(_) => Ok(outcome),
+        Err(rejection) => Err(rejection.clone().into()),
+    }
+}
