@@ -1,10 +1,13 @@
-//! `muster leases`, with `why`, which explains them.
+//! `muster leases`, with `why`, which explains them, and `at`, which looks back.
+
+use std::net::Ipv4Addr;
 
 use clap::Subcommand;
 use muster_api::client::{Call, Error as ClientError};
 use reqwest::Method;
 use serde_json::Value;
 
+use super::super::audit::moment;
 use super::super::output::{cell, plain, table};
 use super::super::{Context, Error};
 use super::Look;
@@ -24,12 +27,24 @@ pub enum LeaseVerb {
         #[arg(value_name = "ADDRESS|MAC|MACHINE")]
         key: String,
     },
+    /// Show who had an address at a time.
+    ///
+    /// The exit code is 3 if the record does not go back so far.
+    At {
+        /// When, in your time zone: `2026-12-22 03:14`, `last tuesday 03:14`, or `2h` for two
+        /// hours ago.
+        #[arg(required = true)]
+        time: Vec<String>,
+        /// IPv4 address.
+        address: String,
+    },
 }
 
 /// A verb on leases.
 pub async fn run(context: &Context, verb: LeaseVerb) -> Result<(), Error> {
     match verb {
         LeaseVerb::Look(verb) => super::look(context, "leases", verb).await,
+        LeaseVerb::At { time, address } => at(context, [time, vec![address]].concat()).await,
         LeaseVerb::Why { key } => {
             let ask = |key: &str| {
                 context
@@ -49,6 +64,37 @@ pub async fn run(context: &Context, verb: LeaseVerb) -> Result<(), Error> {
             }
         }
     }
+}
+
+/// The address may stand before or after the words of the time.
+async fn at(context: &Context, words: Vec<String>) -> Result<(), Error> {
+    let (addresses, time): (Vec<_>, Vec<_>) = words
+        .into_iter()
+        .partition(|it| it.parse::<Ipv4Addr>().is_ok());
+    let [address] = addresses.as_slice() else {
+        let usage = "give a time and one IPv4 address, as in `muster leases at 2h 10.77.0.50`";
+        return Err(Error::Usage(usage.to_owned()));
+    };
+    let time = moment::parse(&time.join(" ")).map_err(Error::Usage)?;
+    let call = Call::new(Method::GET, &["leases", address, "at"]).newer();
+    let answer = context.client.json(call.query("time", time)).await?;
+    if context.printer.for_programs() {
+        return context.printer.object(&answer);
+    }
+    let at = cell(&answer, "at");
+    context.printer.text(&match &answer["lease"] {
+        Value::Null if answer["partial"] == true => {
+            format!("No client that you may see had {address} at {at}.\n")
+        }
+        Value::Null => format!("Nobody had {address} at {at}.\n"),
+        lease => {
+            let columns = [
+                "mac", "hostname", "machine", "subnet", "since", "until", "state", "client",
+            ];
+            let lease = table(std::slice::from_ref(lease), &columns);
+            format!("This client had {address} at {at}:\n{lease}")
+        }
+    })
 }
 
 async fn first_card(context: &Context, key: &str) -> Result<String, Error> {

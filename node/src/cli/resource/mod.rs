@@ -39,7 +39,7 @@ use edit::EditOptions;
 pub use export::{document, export};
 pub use list::ListOptions;
 use requests::{columns, get, singular};
-pub use requests::{forced, matching, pages, pages_up_to, tell, tell_of_trial};
+pub use requests::{forced, items, matching, pages, pages_up_to, tell, tell_of_trial};
 use wait::WaitOptions;
 use watch::WatchOptions;
 pub use write::Mode;

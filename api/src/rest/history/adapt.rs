@@ -1,0 +1,146 @@
+//! Turns an earlier version of an object into what is written now. Secrets and installs do not go back in time.
+
+use muster_storage::State;
+use muster_storage::model::{HIDDEN, LOCAL, Listed as _, Machine, Object, Param};
+use serde_json::Value;
+
+use crate::input::PASSWORD_HASH;
+use crate::problem::Problem;
+
+/// An object as a user would send it.
+pub struct Adapted {
+    pub document: Value,
+    /// In what it differs from the earlier version.
+    pub warnings: Vec<String>,
+}
+
+/// `secret` is the one that the request gave for a webhook or a certificate.
+pub fn adapt(
+    state: &State,
+    earlier: &Object,
+    present: Option<&Object>,
+    secret: Option<&str>,
+) -> Result<Adapted, Problem> {
+    let mut object = state.without_secrets(earlier.clone());
+    let present = present.map(|it| state.without_secrets(it.clone()));
+    let present = present.as_ref();
+    settle_secret(&mut object, present, secret)?;
+    let mut warnings = keep_params(&mut object, present);
+    warnings.extend(match &mut object {
+        Object::Machine(machine) => keep_boot(state, machine, present.and_then(Machine::of)),
+        Object::Param(param) => keep_default(param, present.and_then(Param::of)),
+        Object::User(user) if present.is_none() && user.identity.is_some() => {
+            let why = format!(
+                "user `{}` belongs to a provider, and comes back by signing on",
+                user.name
+            );
+            return Err(Problem::new("conflict", why));
+        }
+        Object::User(user) if present.is_none() => Some(match user.has_password() {
+            true => format!(
+                "the password and the tokens are gone; run `muster users passwd {}`",
+                user.name
+            ),
+            false => "the tokens are gone; make a new one with `muster tokens create`".to_owned(),
+        }),
+        _ => None,
+    });
+    let mut fields = object.fields();
+    fields.remove(PASSWORD_HASH);
+    Ok(Adapted {
+        document: fields.into(),
+        warnings,
+    })
+}
+
+/// A webhook or a certificate cannot be without its secret, and a stored one never goes to another URL.
+fn settle_secret(
+    object: &mut Object,
+    present: Option<&Object>,
+    given: Option<&str>,
+) -> Result<(), Problem> {
+    let kind = object.kind();
+    let Some(secret) = object.secret() else {
+        let unwanted = |_| {
+            Err(Problem::invalid(
+                "secret",
+                "is only for webhooks and certificates; leave it out",
+            ))
+        };
+        return given.map_or(Ok(()), unwanted);
+    };
+    *secret.plain = Some(given.unwrap_or(HIDDEN).to_owned());
+    let (name, belongs_to) = (secret.name, secret.belongs_to);
+    let why = match (given, present, belongs_to) {
+        (None, None, _) => format!("the `{name}` of a deleted {kind} is not kept"),
+        (None, Some(present), Some(field))
+            if present.fields().get(field) != object.fields().get(field) =>
+        {
+            format!("the `{field}` would change, and the stored `{name}` is for the present one")
+        }
+        _ => return Ok(()),
+    };
+    Err(Problem::invalid(
+        "secret",
+        format!("{why}; give it again, for example with --secret-file"),
+    ))
+}
+
+/// Keeps the present secure params, also those that the earlier version lacked. Returns which are gone.
+fn keep_params(object: &mut Object, present: Option<&Object>) -> Vec<String> {
+    let Some(params) = object.params_mut() else {
+        return Vec::new();
+    };
+    let hidden = params.plain.iter().filter(|(_, value)| *value == HIDDEN);
+    let mut gone = Vec::from_iter(hidden.map(|(name, _)| name.clone()));
+    params.plain.retain(|_, value| *value != HIDDEN);
+    for (name, value) in present
+        .and_then(Object::params)
+        .into_iter()
+        .flat_map(|it| it.plain)
+    {
+        if value == HIDDEN || gone.binary_search(name).is_ok() {
+            params.plain.insert(name.clone(), value.clone());
+        }
+    }
+    gone.retain(|name| !params.plain.contains_key(name));
+    gone.iter()
+        .map(|name| is_gone(&format!("params.{name}")))
+        .collect()
+}
+
+fn keep_default(param: &mut Param, present: Option<&Param>) -> Option<String> {
+    let is_secret = |it: &Param| it.default.as_ref().is_some_and(|value| value == HIDDEN);
+    if !is_secret(param) && !present.is_some_and(is_secret) {
+        return None;
+    }
+    param.default = present.and_then(|it| it.default.clone());
+    param.default.is_none().then(|| is_gone("default"))
+}
+
+fn is_gone(field: &str) -> String {
+    format!("the secret `{field}` is gone, because the history has no secrets; set it again")
+}
+
+/// Another bootenv would cancel a running install, and that of an earlier install must not come back.
+fn keep_boot(state: &State, machine: &mut Machine, present: Option<&Machine>) -> Option<String> {
+    // The earlier version may be of a deleted machine with the same name.
+    machine.uuid = present.map_or(machine.uuid, |it| it.uuid);
+    let bootenv = present.map_or(LOCAL, |it| &it.bootenv);
+    let why = if machine.bootenv == bootenv {
+        return None;
+    } else if present.is_some() && state.active_install(machine.uuid).is_some() {
+        "the machine is being installed"
+    } else if state
+        .bootenv(&machine.bootenv)
+        .is_some_and(|it| it.installs)
+    {
+        "only `muster machines install` starts an install"
+    } else {
+        return None;
+    };
+    let earlier = std::mem::replace(&mut machine.bootenv, bootenv.to_owned());
+    Some(format!(
+        "the bootenv is `{bootenv}` and not `{earlier}`, because {why}"
+    ))
+}

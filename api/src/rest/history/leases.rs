@@ -1,0 +1,117 @@
+//! Who had an address at a time: the present lease, or a tenure in the journal.
+
+use std::net::Ipv4Addr;
+
+use axum::{Json, extract};
+use muster_raft::Cluster;
+use muster_storage::access::{ADMIN, Scope, Target};
+use muster_storage::journal::{Body, Stream, Tenure};
+use muster_storage::model::{LeaseState, ObjectKind};
+use muster_storage::{State, Timestamp};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::super::extract::{Key, Params};
+use super::versions::require_record;
+use crate::access::{Access, visible};
+use crate::journal::{self, Reader};
+use crate::problem::Problem;
+use crate::{Shared, view};
+
+/// How far the clock of a client may be ahead of the cluster's when it asks for the present.
+const AHEAD_SECS: u64 = 300;
+
+#[derive(Deserialize)]
+pub struct When {
+    time: Option<String>,
+}
+
+pub async fn at(
+    extract::State(app): extract::State<Shared>,
+    access: Access,
+    Key(key): Key,
+    Params(When { time }): Params<When>,
+) -> Result<Json<Value>, Problem> {
+    let (cluster, rights) = (&app.cluster, &access.rights);
+    cluster.read(require_record)?;
+    let address: Ipv4Addr = key
+        .parse()
+        .map_err(|_| Problem::new("malformed", format!("`{key}` is not an IPv4 address")))?;
+    let now = cluster.now().max(cluster.read(State::time));
+    let time = past(time.as_deref(), now).map_err(|why| Problem::of_parameter("time", &why))?;
+    let (tenure, lost) = tenure_at(cluster, address, time).await?;
+    let tenure = tenure.and_then(|it| cluster.read(|state| visible::tenure(rights, state, it)));
+    let since = cluster.read(recorded_since);
+    let too_early =
+        (time < since).then(|| format!("the record of leases goes back only to {since}"));
+    if let (None, Some(why)) = (&tenure, too_early.or(lost)) {
+        return Err(Problem::new(
+            "gone",
+            format!("it is not known who had {address} at {time}: {why}"),
+        ));
+    }
+    Ok(Json(json!({
+        "address": address,
+        "at": view::time(time),
+        "recorded_since": view::time(since),
+        "partial": !rights.sees(&Target::all(Scope::Leases)),
+        "lease": tenure.as_ref().map(journal::shown_tenure),
+    })))
+}
+
+fn past(text: Option<&str>, now: Timestamp) -> Result<Timestamp, String> {
+    let time = text.map_or(Ok(now), journal::parse_time)?;
+    match time > now.plus_secs(AHEAD_SECS) {
+        true => Err(format!(
+            "{time} is in the future; the time of the cluster is {now}"
+        )),
+        false => Ok(time.min(now)),
+    }
+}
+
+/// The tenure, and a sentence about a lost file that may have had it.
+async fn tenure_at(
+    cluster: &Cluster,
+    address: Ipv4Addr,
+    time: Timestamp,
+) -> Result<(Option<Tenure>, Option<String>), Problem> {
+    let present = cluster.read(|state| Some(state.tenure(&state.lease(address)?.object)));
+    if let Some(present) = present.filter(|it| it.ended == LeaseState::Bound && it.from <= time) {
+        return Ok((Some(present).filter(|it| time < it.to), None));
+    }
+    // A tenure is written when it has ended. So the first one that ended after the time decides.
+    let reader = Reader::forward(cluster, Stream::Leases, 0).between(time, Timestamp(u64::MAX));
+    let mut reader = reader.mentioning(&stored_form(address));
+    let next = loop {
+        match reader.next().await?.map(|it| it.entry.body) {
+            Some(Body::Tenure(it)) if it.address == address && time < it.to => break Some(it),
+            Some(_) => {}
+            None => break None,
+        }
+    };
+    Ok((
+        next.filter(|it| it.from <= time),
+        reader.lost().first().cloned(),
+    ))
+}
+
+/// The four numbers of an address in MessagePack, where those above 127 have a marker.
+fn stored_form(address: Ipv4Addr) -> Vec<u8> {
+    let number = |octet: u8| (octet > 0x7f).then_some(0xcc).into_iter().chain([octet]);
+    address.octets().into_iter().flat_map(number).collect()
+}
+
+/// The time from which no tenure is missing.
+fn recorded_since(state: &State) -> Timestamp {
+    let in_file = state
+        .journal_files(Stream::Leases)
+        .map(|it| (it.first, it.first_at));
+    let in_tail = state.tail(Stream::Leases, 0).map(|it| (it.number, it.at));
+    match in_file.chain(in_tail).next() {
+        Some((2.., at)) => at,
+        // The built-in roles are as old as the journal.
+        _ => state
+            .object(ObjectKind::Role, ADMIN)
+            .map_or(state.time(), |it| it.created_at),
+    }
+}

@@ -1,0 +1,232 @@
+//! Revert and undelete. Both end in an ordinary write, with its rights, checks and dry run.
+
+use axum::Extension;
+use axum::extract::State;
+use axum::response::Response;
+use muster_raft::Kept;
+use muster_storage::Revision;
+use muster_storage::access::{Target, Verb};
+use muster_storage::command::PutMode;
+use muster_storage::model::{Object, ObjectKind};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use super::super::body::Document;
+use super::super::conditions::Conditions;
+use super::super::extract::{Key, On, Params};
+use super::super::objects::{ATTEMPTS, busy, put_document};
+use super::super::trial::Force;
+use super::super::write::Caller;
+use super::adapt::{Adapted, adapt};
+use super::versions::{DELETED, Versions};
+use crate::problem::Problem;
+use crate::{App, Shared, input, view};
+
+/// Which version to write again.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Revert {
+    /// Its revision, as the history shows it.
+    to: u64,
+    /// The secret of a webhook or the private key of a certificate. Default: the present one.
+    #[serde(default)]
+    secret: Option<String>,
+}
+
+/// What a deleted object needs to exist again.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Undelete {
+    /// The secret of a webhook or the private key of a certificate.
+    #[serde(default)]
+    secret: Option<String>,
+}
+
+pub async fn revert(
+    State(app): State<Shared>,
+    On(caller): On,
+    Extension(kind): Extension<ObjectKind>,
+    Key(key): Key,
+    Params(force): Params<Force>,
+    conditions: Conditions,
+    Document(body): Document,
+) -> Result<Response, Problem> {
+    let Revert { to, secret } = input::read_as(body)?;
+    let (cluster, rights) = (&app.cluster, &caller.access.rights);
+    let (newest, mut versions) = Versions::of(cluster, rights, kind, &key).await?;
+    let key = newest.object.key();
+    let stored = || {
+        let why = format!("{kind} `{key}` is deleted; first run `muster undelete {kind} {key}`");
+        cluster
+            .read(|state| state.object(kind, &key).cloned())
+            .ok_or_else(|| Problem::new("conflict", why))
+    };
+    stored()?;
+    let earlier = loop {
+        match versions.next().await? {
+            Some(it) if it.revision > Revision(to) => {}
+            Some(it)
+                if it.revision == Revision(to)
+                    && it.action() != DELETED
+                    && it.is_visible(cluster, rights) =>
+            {
+                break it.object;
+            }
+            _ => {
+                let why = format!(
+                    "{kind} `{key}` has no version with revision {to}; see `muster history {kind} {key}`"
+                );
+                return Err(Problem::invalid("to", why));
+            }
+        }
+    };
+    let restore = Restore {
+        app: &app,
+        caller: &caller,
+        earlier,
+        secret,
+        force,
+    };
+    for _ in 0..ATTEMPTS {
+        let present = stored()?;
+        let revision = conditions.revision.unwrap_or(present.revision);
+        match restore.over(Some((&present.object, revision))).await {
+            Err(problem) if problem.code == "stale" && conditions.revision.is_none() => {}
+            answer => return answer,
+        }
+    }
+    Err(busy())
+}
+
+pub async fn undelete(
+    State(app): State<Shared>,
+    On(caller): On,
+    Extension(kind): Extension<ObjectKind>,
+    Key(key): Key,
+    Params(force): Params<Force>,
+    Document(body): Document,
+) -> Result<Response, Problem> {
+    let Undelete { secret } = input::read_as(body)?;
+    let (newest, versions) = Versions::of(&app.cluster, &caller.access.rights, kind, &key).await?;
+    let key = newest.object.key();
+    if let Some(lost) = versions.lost().first().filter(|_| !force.force) {
+        let why = format!(
+            "{lost}; a later version of {kind} `{key}` may have been there; to take the last known one, add --force"
+        );
+        return Err(Problem::new("conflict", why));
+    }
+    if app.cluster.read(|state| state.object(kind, &key).is_some()) && !caller.repeats(&app) {
+        let why = format!(
+            "{kind} `{key}` exists; for an earlier version, run `muster revert {kind} {key} --to REVISION`"
+        );
+        return Err(Problem::new("exists", why));
+    }
+    let restore = Restore {
+        app: &app,
+        caller: &caller,
+        earlier: newest.object,
+        secret,
+        force,
+    };
+    restore.over(None).await
+}
+
+/// The write of an earlier version.
+struct Restore<'a> {
+    app: &'a App,
+    caller: &'a Caller,
+    earlier: Object,
+    secret: Option<String>,
+    force: Force,
+}
+
+impl Restore<'_> {
+    /// Replaces the present object if it is still at this revision. Without one, creates the object.
+    async fn over(&self, present: Option<(&Object, Revision)>) -> Result<Response, Problem> {
+        let Self {
+            app,
+            caller,
+            earlier,
+            secret,
+            force,
+        } = self;
+        let (present, revision) = present.unzip();
+        let Adapted { document, warnings } = app.cluster.read(|state| {
+            for object in present.into_iter().chain([earlier]) {
+                let target = Target::object(state, object);
+                caller
+                    .access
+                    .rights
+                    .require(Verb::Write, &target.any_field())?;
+                // Otherwise the answer would tell whether hidden fields have changed.
+                caller.access.rights.require(Verb::Read, &target)?;
+            }
+            adapt(state, earlier, present, secret.as_deref())
+        })?;
+        let _kept = self.secure_bytes().await?;
+        let mode = present.map_or(PutMode::Create, |_| PutMode::Replace);
+        let (kind, key) = (earlier.kind(), earlier.key());
+        let answer = put_document(
+            app,
+            Caller::clone(caller),
+            kind,
+            &key,
+            document,
+            revision,
+            mode,
+            *force,
+        )
+        .await?;
+        match &caller.dry_run {
+            Some(dry_run) => {
+                dry_run.warn(warnings);
+                Ok(answer)
+            }
+            None => with_warnings(answer, warnings).await,
+        }
+    }
+
+    /// Makes sure that a quorum has the bytes of an artifact, as an upload does.
+    async fn secure_bytes(&self) -> Result<Option<Kept>, Problem> {
+        let Object::Artifact(artifact) = &self.earlier else {
+            return Ok(None);
+        };
+        let cluster = &self.app.cluster;
+        let kept = cluster.keep_blob(artifact.sha256);
+        if cluster.blobs().size(&artifact.sha256).is_none() {
+            let why = format!(
+                "this node does not have the bytes of that version; run `muster artifacts upload FILE --path {}`",
+                artifact.path
+            );
+            return Err(Problem::new("conflict", why));
+        }
+        if self.caller.dry_run.is_none() {
+            cluster.spread(artifact.sha256, artifact.size).await?;
+        }
+        Ok(Some(kept))
+    }
+}
+
+/// Adds warnings to the answer of a write.
+async fn with_warnings(answer: Response, warnings: Vec<String>) -> Result<Response, Problem> {
+    if warnings.is_empty() {
+        return Ok(answer);
+    }
+    let (parts, body) = answer.into_parts();
+    let bytes = axum::body::to_bytes(body, usize::MAX)
+        .await
+        .unwrap_or_default();
+    let mut object: Map<String, Value> = serde_json::from_slice(&bytes)
+        .map_err(|error| Problem::new("internal", error.to_string()))?;
+    if let Value::Array(known) = object
+        .entry(view::WARNINGS)
+        .or_insert(Value::Array(Vec::new()))
+    {
+        known.extend(warnings.into_iter().map(Value::from));
+    }
+    Ok(Response::from_parts(
+        parts,
+        Value::Object(object).to_string().into(),
+    ))
+}

@@ -1,0 +1,233 @@
+//! Finds the versions of one object in the audit record, newest first.
+
+use std::collections::VecDeque;
+
+use muster_raft::Cluster;
+use muster_storage::access::{Rights, Target};
+use muster_storage::event::Subject;
+use muster_storage::journal::{Act, Body, JournalEntry, Stream};
+use muster_storage::model::{Object, ObjectKind};
+use muster_storage::{Mac, Revision, State, Timestamp};
+use uuid::Uuid;
+
+use super::super::{named, objects};
+use crate::journal::Reader;
+use crate::problem::Problem;
+
+pub const DELETED: &str = "deleted";
+
+/// An object as one write left it, or as it was when that write deleted it.
+#[derive(Clone)]
+pub struct Version {
+    pub revision: Revision,
+    pub at: Option<Timestamp>,
+    pub object: Object,
+    /// The write. None if the record does not go back to it.
+    pub act: Option<Act>,
+    /// The number of the entry from which this version is known.
+    entry: u64,
+}
+
+impl Version {
+    fn of(entry: JournalEntry) -> Option<Self> {
+        let Body::Act(mut act) = entry.body else {
+            return None;
+        };
+        let Subject::Object(object) = *act.subject.take()? else {
+            return None;
+        };
+        Some(Self {
+            revision: entry.revision,
+            at: Some(entry.at),
+            object,
+            act: Some(*act),
+            entry: entry.number,
+        })
+    }
+
+    /// The version that this one replaced.
+    fn earlier(&self) -> Option<Self> {
+        let act = self.act.as_ref()?;
+        let revision = act.before_revision?;
+        let object = act.before.as_deref().unwrap_or(&self.object).clone();
+        Some(Self {
+            revision,
+            at: None,
+            object,
+            act: None,
+            entry: self.entry,
+        })
+    }
+
+    pub fn action(&self) -> &str {
+        self.act.as_ref().map_or("existed", |it| &it.action)
+    }
+
+    /// For [`Versions::continue_after`].
+    pub fn cursor(&self) -> String {
+        format!("{}-{}", self.revision, self.entry)
+    }
+
+    pub fn is_visible(&self, cluster: &Cluster, rights: &Rights) -> bool {
+        cluster.read(|state| rights.sees(&Target::object(state, &self.object)))
+    }
+}
+
+/// The versions that are left to read.
+pub struct Versions<'a> {
+    cluster: &'a Cluster,
+    kind: ObjectKind,
+    key: String,
+    reader: Reader,
+    /// The next version, as far as it is known without its own entry.
+    implied: Option<Version>,
+    ready: VecDeque<Version>,
+    below: Revision,
+}
+
+impl<'a> Versions<'a> {
+    /// The newest version of an object that exists or was deleted, and all of its versions. If the newest one may not
+    /// be read, the object never existed.
+    pub async fn of(
+        cluster: &'a Cluster,
+        rights: &Rights,
+        kind: ObjectKind,
+        asked: &str,
+    ) -> Result<(Version, Self), Problem> {
+        cluster.read(require_record)?;
+        let key = key_of(cluster, rights, kind, asked).await?;
+        let (stored, (entry, _)) = cluster.read(|state| {
+            (
+                state.object(kind, &key).cloned(),
+                state.journal_head(Stream::Audit),
+            )
+        });
+        let present = stored.map(|it| Version {
+            revision: it.revision,
+            at: Some(it.updated_at),
+            object: it.object.clone(),
+            act: None,
+            entry,
+        });
+        let mut versions = Self {
+            cluster,
+            kind,
+            reader: reader(cluster, entry, kind, &key),
+            key,
+            implied: present.clone(),
+            ready: VecDeque::new(),
+            below: Revision(u64::MAX),
+        };
+        let newest = match present {
+            Some(present) => Some(present),
+            None => versions.peek().await?.cloned(),
+        };
+        match newest.filter(|it| it.is_visible(cluster, rights)) {
+            Some(newest) => Ok((newest, versions)),
+            None => {
+                let missing = cluster.read(|state| named::not_found(rights, state, kind, asked));
+                Err(missing.inside("no history was found"))
+            }
+        }
+    }
+
+    /// Skips the version with this cursor, and all newer ones.
+    pub fn continue_after(&mut self, cursor: &str) -> Result<(), Problem> {
+        let parts = cursor.split_once('-');
+        let parts =
+            parts.and_then(|(revision, entry)| revision.parse().ok().zip(entry.parse().ok()));
+        let (revision, entry) = parts.ok_or_else(|| {
+            Problem::of_parameter("after", "must be the `next` of the page before")
+        })?;
+        self.reader = reader(self.cluster, entry, self.kind, &self.key);
+        self.below = Revision(revision);
+        self.implied = None;
+        self.ready.clear();
+        Ok(())
+    }
+
+    pub async fn next(&mut self) -> Result<Option<Version>, Problem> {
+        self.peek().await?;
+        Ok(self.ready.pop_front())
+    }
+
+    /// A sentence for each file of the record that had to be skipped so far.
+    pub fn lost(&self) -> &[String] {
+        self.reader.lost()
+    }
+
+    async fn peek(&mut self) -> Result<Option<&Version>, Problem> {
+        while self.ready.is_empty() {
+            let is_own =
+                |it: &Version| it.object.kind() == self.kind && it.object.key() == self.key;
+            let recorded = find(&mut self.reader, is_own).await?;
+            let revision = recorded.as_ref().map(|it| it.revision);
+            let unrecorded = self
+                .implied
+                .take()
+                .filter(|it| Some(it.revision) != revision);
+            self.implied = recorded.as_ref().and_then(Version::earlier);
+            let found = unrecorded.into_iter().chain(recorded);
+            self.ready
+                .extend(found.filter(|it| it.revision < self.below));
+            if revision.is_none() {
+                break;
+            }
+        }
+        Ok(self.ready.front())
+    }
+}
+
+/// Refuses while the cluster has no journal.
+pub fn require_record(state: &State) -> Result<(), Problem> {
+    let why =
+        "the cluster keeps no history yet; upgrade all nodes, then run `muster cluster finalize`";
+    state
+        .has_roles()
+        .then_some(())
+        .ok_or_else(|| Problem::new("conflict", why))
+}
+
+/// The key that a request means. A MAC or UUID that no machine has means the machine that was last deleted with it.
+async fn key_of(
+    cluster: &Cluster,
+    rights: &Rights,
+    kind: ObjectKind,
+    asked: &str,
+) -> Result<String, Problem> {
+    let present =
+        cluster.read(|state| Some(objects::find(rights, state, kind, asked)?.object.key()));
+    let (mac, uuid) = (asked.parse::<Mac>().ok(), asked.parse::<Uuid>().ok());
+    if present.is_some() || kind != ObjectKind::Machine || (mac, uuid) == (None, None) {
+        return Ok(present.unwrap_or_else(|| asked.to_owned()));
+    }
+    let is_meant = |version: &Version| match &version.object {
+        Object::Machine(it) if version.action() == DELETED && rights.sees(&Target::machine(it)) => {
+            it.name == asked
+                || uuid == Some(it.uuid)
+                || mac.is_some_and(|mac| it.macs.contains(&mac))
+        }
+        _ => false,
+    };
+    let deleted = find(&mut reader(cluster, u64::MAX, kind, DELETED), is_meant).await?;
+    Ok(deleted.map_or_else(|| asked.to_owned(), |it| it.object.key()))
+}
+
+fn reader(cluster: &Cluster, from: u64, kind: ObjectKind, text: &str) -> Reader {
+    let reader = Reader::backward(cluster, Stream::Audit, from);
+    reader
+        .mentioning(text.as_bytes())
+        .mentioning(kind.singular().as_bytes())
+}
+
+async fn find(
+    reader: &mut Reader,
+    is_meant: impl Fn(&Version) -> bool,
+) -> Result<Option<Version>, Problem> {
+    while let Some(found) = reader.next().await? {
+        if let Some(version) = Version::of(found.entry).filter(&is_meant) {
+            return Ok(Some(version));
+        }
+    }
+    Ok(None)
+}

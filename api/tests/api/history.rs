@@ -1,0 +1,610 @@
+//! Versions of objects, revert, undelete, and who had an address.
+
+use muster_raft::Cluster;
+use muster_storage::command::Bind;
+use muster_storage::journal::Stream;
+use muster_storage::model::{Member, ObjectKind};
+use muster_storage::{Command, State, Timestamp};
+use serde_json::{Value, json};
+
+use crate::common::{Answer, Api, client};
+use crate::nodes::until;
+
+const MAC: &str = "52:54:00:00:00:50";
+const M1: &str = "machines/m1";
+
+async fn site() -> Api {
+    let api = Api::new().await;
+    let machine = json!({"kind": "machine", "name": "m1", "macs": [MAC], "labels": {"rack": "r1"}});
+    api.apply(&json!([machine])).await.expect(200);
+    api
+}
+
+async fn read(api: &Api, path: &str) -> Value {
+    api.get(&format!("/api/v1/{path}")).await.expect(200).json()
+}
+
+/// Patches an object, and returns its new revision.
+async fn change(api: &Api, object: &str, patch: Value) -> Value {
+    let changed = api.patch(&format!("/api/v1/{object}"), &patch).await;
+    changed.expect(200).json()["revision"].take()
+}
+
+async fn revert(api: &Api, object: &str, to: &Value) -> Answer {
+    api.post(&format!("/api/v1/revert/{object}"), &json!({"to": to}))
+        .await
+}
+
+async fn delete_and_undelete(api: &Api, object: &str) -> Answer {
+    api.delete(&format!("/api/v1/{object}")).await.expect(204);
+    api.post(&format!("/api/v1/undelete/{object}"), &json!({}))
+        .await
+}
+
+fn column(page: &Value, pointer: &str) -> Value {
+    let items = page["items"].as_array().unwrap().iter();
+    items.map(|it| it.pointer(pointer).cloned()).collect()
+}
+
+/// The history, after checking that pages of one version give the same.
+async fn history(api: &Api, object: &str) -> Value {
+    let whole = read(api, &format!("history/{object}")).await;
+    let mut after = Some(String::new());
+    for version in whole["items"].as_array().unwrap() {
+        let page = read(api, &format!("history/{object}?limit=1{}", after.unwrap())).await;
+        assert_eq!(page["items"], json!([version]));
+        after = page["next"].as_str().map(|it| format!("&after={it}"));
+    }
+    assert_eq!(after, None);
+    whole
+}
+
+fn warns(answer: &Value, part: &str) {
+    assert!(
+        answer["warnings"].to_string().contains(part),
+        "no {part} in {answer}"
+    );
+}
+
+/// Lets days pass, so that the tail of a stream is sealed.
+async fn seal(api: &Api, stream: Stream) {
+    pass(api, 2 * 86_400).await;
+    let work = tokio::spawn(api.app.clone().work());
+    until("the tail is sealed", || {
+        api.cluster.read(|it| it.tail_octets(stream) == 0)
+    })
+    .await;
+    work.abort();
+}
+
+async fn pass(api: &Api, secs: u64) {
+    let to = api.cluster.now().plus_secs(secs);
+    api.propose(Command::CorrectTime { to }).await;
+}
+
+#[tokio::test]
+async fn a_deleted_machine_is_found_in_sealed_files_and_comes_back() {
+    let api = site().await;
+    let others = json!([{"kind": "profile", "name": "m1", "description": "machine"},
+        {"kind": "machine", "name": "m10", "macs": ["52:54:00:00:00:51"]}]);
+    api.apply(&others).await.expect(200);
+    change(&api, M1, json!({"labels": {"rack": "r2"}})).await;
+    let before = read(&api, M1).await;
+    seal(&api, Stream::Audit).await;
+    api.delete("/api/v1/machines/m1").await.expect(204);
+    for key in ["m1", MAC, before["uuid"].as_str().unwrap()] {
+        let page = history(&api, &format!("machines/{key}")).await;
+        assert_eq!(
+            column(&page, "/action"),
+            json!(["deleted", "updated", "created"])
+        );
+        assert_eq!(column(&page, "/fields"), json!([[], ["labels.rack"], []]));
+        assert_eq!(
+            column(&page, "/before/labels/rack"),
+            json!([null, "r1", null])
+        );
+    }
+    api.get("/api/v1/history/machines/m1?after=x")
+        .await
+        .problem(400);
+    let dry = api
+        .post("/api/v1/dry-run/undelete/machines/m1", &json!({}))
+        .await;
+    assert_eq!(
+        column(&dry.expect(200).json(), "/result"),
+        json!(["created"])
+    );
+    // A request that is sent again gets its first answer.
+    for (key, status) in [("a", 201), ("a", 201), ("b", 409)] {
+        let (header, request) = (
+            format!("idempotency-key: {key}"),
+            format!("POST /undelete/machines/{MAC}"),
+        );
+        api.by(&header, &request, json!({})).await.expect(status);
+    }
+    let after = read(&api, M1).await;
+    assert_eq!(
+        (&after["uuid"], &after["labels"]),
+        (&before["uuid"], &before["labels"])
+    );
+}
+
+#[tokio::test]
+async fn a_revert_is_an_ordinary_write() {
+    let api = site().await;
+    let good = change(&api, M1, json!({"description": "good"})).await;
+    let bad = change(
+        &api,
+        M1,
+        json!({"description": "bad", "params": {"extra": 1}}),
+    )
+    .await;
+    let dry = api
+        .post("/api/v1/dry-run/revert/machines/m1", &json!({"to": good}))
+        .await;
+    assert_eq!(
+        column(&dry.expect(200).json(), "/after/description"),
+        json!(["good"])
+    );
+    let outdated = format!("if-match: \"{good}\"");
+    api.by(&outdated, "POST /revert/machines/m1", json!({"to": good}))
+        .await
+        .problem(412);
+    revert(&api, M1, &json!(good.as_u64().unwrap() + 1))
+        .await
+        .problem(422);
+    assert_eq!(read(&api, M1).await["revision"], bad);
+
+    let reverted = revert(&api, M1, &good).await.expect(200).json();
+    assert_eq!(reverted["params"], json!({}));
+    revert(&api, M1, &good).await.expect(200);
+    let page = history(&api, M1).await;
+    assert_eq!(
+        column(&page, "/object/description"),
+        json!(["good", "bad", "good", null])
+    );
+    let (machine, reason) = (
+        reverted["uuid"].as_str().unwrap().parse().unwrap(),
+        "in use".into(),
+    );
+    api.propose(Command::LockMachine { machine, reason }).await;
+    revert(&api, M1, &bad).await.problem(423);
+}
+
+#[tokio::test]
+async fn objects_of_many_kinds_come_back_as_they_were() {
+    let api = site().await;
+    for object in [
+        json!({"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24", "pools": ["10.77.0.100-10.77.0.109"]}),
+        json!({"kind": "reservation", "address": "10.77.0.50", "machine": "m1"}),
+        json!({"kind": "template", "name": "os/seed", "contents": "{{ machine.name }}\n"}),
+        json!({"kind": "param", "name": "size", "schema": {"type": "integer"}, "default": 3}),
+        json!({"kind": "bootenv", "name": "live"}),
+        json!({"kind": "role", "name": "r", "rules": [{"verbs": ["read"], "kinds": ["leases"]}]}),
+        json!({"kind": "user", "name": "bot", "roles": ["r"]}),
+    ] {
+        api.apply(&json!([object])).await.expect(200);
+        let kind: ObjectKind = object["kind"].as_str().unwrap().parse().unwrap();
+        let key = object[kind.key_field()].as_str().unwrap();
+        let stored = || {
+            api.cluster
+                .read(|it| it.object(kind, key).cloned())
+                .unwrap()
+        };
+        let (first, path) = (stored(), format!("{}/{key}", kind.plural()));
+        delete_and_undelete(&api, &path).await.expect(201);
+        assert_eq!(stored().object, first.object);
+        change(&api, &path, json!({"description": "other"})).await;
+        revert(&api, &path, &json!(first.revision.0))
+            .await
+            .expect(200);
+        assert_eq!(stored().object, first.object);
+    }
+}
+
+#[tokio::test]
+async fn the_version_from_before_an_upgrade_is_kept() {
+    let api = Api::on(Cluster::solo_at(3).await);
+    let old = api
+        .put("/api/v1/profiles/web", &json!({"description": "old"}))
+        .await
+        .expect(201)
+        .json();
+    for path in ["history/profiles/web", "leases/10.77.0.50/at"] {
+        let (_, why) = api.get(&format!("/api/v1/{path}")).await.problem(409);
+        assert!(why.contains("muster cluster finalize"), "{why}");
+    }
+    let member = api.cluster.read(|it| it.members().next().cloned()).unwrap();
+    api.propose(Command::UpdateMember(Box::new(Member {
+        max_schema: 4,
+        ..member
+    })))
+    .await;
+    api.post("/api/v1/cluster/finalize", &json!({}))
+        .await
+        .expect(200);
+    let started = read(&api, "audit?action=started").await;
+    assert_eq!(column(&started, "/origin/proof"), json!(["socket"]));
+
+    assert_eq!(
+        column(&history(&api, "profiles/web").await, "/action"),
+        json!(["existed"])
+    );
+    let new = change(&api, "profiles/web", json!({"description": "new"})).await;
+    let page = history(&api, "profiles/web").await;
+    assert_eq!(column(&page, "/revision"), json!([new, old["revision"]]));
+    assert_eq!(column(&page, "/actor"), json!(["admin", null]));
+    let reverted = revert(&api, "profiles/web", &old["revision"]).await;
+    assert_eq!(reverted.expect(200).json()["description"], "old");
+}
+
+#[tokio::test]
+async fn secrets_are_not_in_the_history_and_do_not_go_back() {
+    let api = site().await;
+    // These become secrets only later.
+    let first = change(
+        &api,
+        M1,
+        json!({"params": {"kept": "hunter-1", "gone": "hunter-2"}}),
+    )
+    .await;
+    let params =
+        ["kept", "gone", "added"].map(|it| json!({"kind": "param", "name": it, "secure": true}));
+    api.apply(&json!(params)).await.expect(200);
+    change(&api, M1, json!({"description": "x", "params": {"kept": "hunter-3", "gone": null, "added": "hunter-4"}})).await;
+    let dry = api
+        .post("/api/v1/dry-run/revert/machines/m1", &json!({"to": first}))
+        .await
+        .expect(200)
+        .json();
+    let reverted = revert(&api, M1, &first).await.expect(200).json();
+    warns(&dry, "params.gone");
+    warns(&reverted, "params.gone");
+    assert_eq!(
+        column(&read(&api, "machines/m1/secrets").await, "/value"),
+        json!(["hunter-4", "hunter-3"])
+    );
+    for shown in [dry, reverted, history(&api, M1).await] {
+        assert!(!shown.to_string().contains("hunter"), "{shown}");
+    }
+    let back = delete_and_undelete(&api, M1).await.expect(201).json();
+    assert_eq!(back["params"], json!({}));
+    warns(&back, "params.kept");
+
+    let first = change(&api, "params/kept", json!({"default": "hunter-5"})).await;
+    change(
+        &api,
+        "params/kept",
+        json!({"default": "hunter-6", "description": "x"}),
+    )
+    .await;
+    revert(&api, "params/kept", &first).await.expect(200);
+    assert_eq!(
+        column(&read(&api, "machines/m1/secrets").await, "/value"),
+        json!(["hunter-6"])
+    );
+    warns(
+        &delete_and_undelete(&api, "params/kept")
+            .await
+            .expect(201)
+            .json(),
+        "`default`",
+    );
+}
+
+#[tokio::test]
+async fn old_passwords_and_tokens_stay_dead() {
+    use base64::prelude::{BASE64_STANDARD, Engine as _};
+    let api = Api::new().await;
+    let passwords = ["the first long password", "the second long password"];
+    let user = json!({"password": passwords[0], "roles": ["viewer"]});
+    let first = api.put("/api/v1/users/ann", &user).await.expect(201).json();
+    change(
+        &api,
+        "users/ann",
+        json!({"password": passwords[1], "roles": []}),
+    )
+    .await;
+    revert(&api, "users/ann", &first["revision"])
+        .await
+        .expect(200);
+    let [old, new] = passwords.map(|it| {
+        format!(
+            "authorization: Basic {}",
+            BASE64_STANDARD.encode(format!("ann:{it}"))
+        )
+    });
+    let token = api.token("ann").await;
+    for (header, status) in [(&new, 200), (&token, 200), (&old, 401)] {
+        api.by(header, "GET /machines", Value::Null)
+            .await
+            .expect(status);
+    }
+    warns(
+        &delete_and_undelete(&api, "users/ann")
+            .await
+            .expect(201)
+            .json(),
+        "muster users passwd ann",
+    );
+    for header in [&token, &new] {
+        api.by(header, "GET /machines", Value::Null)
+            .await
+            .expect(401);
+    }
+    assert!(
+        !history(&api, "users/ann")
+            .await
+            .to_string()
+            .contains("argon2")
+    );
+}
+
+#[tokio::test]
+async fn the_secret_of_a_webhook_never_goes_to_an_earlier_url() {
+    let (api, secret) = (Api::new().await, "a-long-secret-for-the-hook");
+    let hook = |path: &str| json!({"url": format!("http://localhost:9/{path}"), "secret": secret});
+    let first = api
+        .put("/api/v1/webhooks/w", &hook("old"))
+        .await
+        .expect(201)
+        .json()["revision"]
+        .take();
+    let moved = change(&api, "webhooks/w", hook("new")).await;
+    change(&api, "webhooks/w", json!({"description": "x"})).await;
+    revert(&api, "webhooks/w", &moved).await.expect(200);
+    revert(&api, "webhooks/w", &first).await.problem(422);
+    let again = api
+        .post(
+            "/api/v1/revert/webhooks/w",
+            &json!({"to": first, "secret": secret}),
+        )
+        .await;
+    assert_eq!(again.expect(200).json()["url"], "http://localhost:9/old");
+    assert!(
+        !history(&api, "webhooks/w")
+            .await
+            .to_string()
+            .contains(secret)
+    );
+}
+
+#[tokio::test]
+async fn going_back_neither_ends_nor_starts_an_install() {
+    let api = site().await;
+    api.call("PUT", "/api/v1/artifacts/kernel", &[], "bytes")
+        .await
+        .expect(201);
+    api.put(
+        "/api/v1/bootenvs/deb",
+        &json!({"kernel": "kernel", "installs": true}),
+    )
+    .await
+    .expect(201);
+    let (install, order) = ("/api/v1/machines/m1/install", json!({"bootenv": "deb"}));
+    let before = change(&api, M1, json!({"description": "before"})).await;
+    api.post(install, &order).await.expect(201);
+    let during = change(&api, M1, json!({"description": "during"})).await;
+    let boot = |answer: Answer| {
+        let it = answer.json();
+        warns(&it, "the bootenv is");
+        json!([it["description"], it["bootenv"], it["install"]["phase"]])
+    };
+    assert_eq!(
+        boot(revert(&api, M1, &before).await),
+        json!(["before", "deb", "armed"])
+    );
+    assert!(api.delete(install).await.status.is_success());
+    assert_eq!(
+        boot(revert(&api, M1, &during).await),
+        json!(["during", "local", "cancelled"])
+    );
+    api.post(install, &order).await.expect(201);
+    assert_eq!(
+        boot(delete_and_undelete(&api, M1).await),
+        json!(["during", "local", null])
+    );
+}
+
+#[tokio::test]
+async fn an_artifact_comes_back_only_with_its_bytes() {
+    let api = Api::new().await;
+    let upload = |bytes: &'static str| api.call("PUT", "/api/v1/artifacts/os/k", &[], bytes);
+    let (one, two) = (upload("one").await.json(), upload("two").await.json());
+    revert(&api, "artifacts/os/k", &one["revision"])
+        .await
+        .expect(200);
+    let back = delete_and_undelete(&api, "artifacts/os/k").await;
+    assert_eq!(back.expect(201).json()["sha256"], one["sha256"]);
+    api.cluster
+        .blobs()
+        .remove(&two["sha256"].as_str().unwrap().parse().unwrap())
+        .unwrap();
+    let (_, why) = revert(&api, "artifacts/os/k", &two["revision"])
+        .await
+        .problem(409);
+    assert!(why.contains("muster artifacts upload"), "{why}");
+}
+
+#[tokio::test]
+async fn the_past_needs_the_same_rights_as_the_present() {
+    let api = site().await;
+    let foreign = change(&api, M1, json!({"description": "private"})).await;
+    let own = change(
+        &api,
+        M1,
+        json!({"description": "a", "labels": {"rack": "r2"}}),
+    )
+    .await;
+    let last = change(&api, M1, json!({"description": "b"})).await;
+    let rack = |rack: &str| json!([{"verbs": ["write"], "kinds": ["machines"], "selector": {"rack": rack}}]);
+    let (former, owner) = (
+        api.robot("former", rack("r1")).await,
+        api.robot("owner", rack("r2")).await,
+    );
+    let labels = json!({"verbs": ["write"], "kinds": ["machines"], "fields": ["labels.*"]});
+    let narrow = api.robot("narrow", json!([labels])).await;
+    let reader = api
+        .robot(
+            "reader",
+            json!([labels, {"verbs": ["read"], "kinds": ["machines"]}]),
+        )
+        .await;
+
+    let seen = api
+        .by(&owner, "GET /history/machines/m1", Value::Null)
+        .await
+        .expect(200);
+    assert_eq!(column(&seen.json(), "/revision"), json!([last, own]));
+    assert!(
+        !seen.text.contains("private") && !seen.text.contains("origin"),
+        "{}",
+        seen.text
+    );
+    let seen = api
+        .by(&narrow, "GET /history/machines/m1", Value::Null)
+        .await
+        .expect(200);
+    assert!(
+        seen.text.contains("labels.rack") && !seen.text.contains("description"),
+        "{}",
+        seen.text
+    );
+    for (user, to, status) in [
+        (&former, &foreign, 404),
+        (&owner, &foreign, 422),
+        (&narrow, &last, 403),
+        (&reader, &own, 403),
+        (&owner, &own, 200),
+    ] {
+        for request in [
+            "POST /dry-run/revert/machines/m1",
+            "POST /revert/machines/m1",
+        ] {
+            api.by(user, request, json!({"to": to}))
+                .await
+                .expect(status);
+        }
+    }
+    let newest = history(&api, M1).await["items"][0].take();
+    assert_eq!(
+        json!([newest["actor"], newest["origin"]["proof"]]),
+        json!(["owner", "token"])
+    );
+
+    let is_hidden = async || {
+        for (request, body) in [("GET /history", Value::Null), ("POST /undelete", json!({}))] {
+            let ask = async |key: &str| {
+                let answer = api
+                    .by(&former, &format!("{request}/machines/{key}"), body.clone())
+                    .await;
+                answer.expect(404).text.replace(key, "KEY")
+            };
+            assert_eq!(ask("m1").await, ask("m2").await);
+            assert_eq!(ask(MAC).await, ask("52:54:00:00:00:99").await);
+        }
+    };
+    is_hidden().await;
+    api.delete("/api/v1/machines/m1").await.expect(204);
+    is_hidden().await;
+    for (user, status) in [(&reader, 403), (&owner, 201)] {
+        api.by(user, "POST /undelete/machines/m1", json!({}))
+            .await
+            .expect(status);
+    }
+}
+
+#[tokio::test]
+async fn the_record_tells_who_had_an_address_and_when_it_does_not_know() {
+    let api = site().await;
+    let subnet = json!({"cidr": "10.77.0.0/24", "pools": ["10.77.0.200-10.77.0.209"]});
+    api.put("/api/v1/subnets/lab", &subnet).await.expect(201);
+    let (address, node) = ([10, 77, 0, 200].into(), api.cluster.node_id());
+    let step = async |command| {
+        api.propose(command).await;
+        let time = api.cluster.read(State::time);
+        until("a later time", || api.cluster.now().0 > time.0 + 1).await;
+        time
+    };
+    let bind = |hostname: &str| {
+        let mut client = client(MAC);
+        client.hostname = Some(hostname.to_owned());
+        step(Command::Bind(Box::new(Bind {
+            client,
+            address,
+            node,
+        })))
+    };
+    let release = || {
+        step(Command::Release {
+            client: Box::new(client(MAC)),
+            address,
+            sent: None,
+        })
+    };
+    let times = [
+        (step(Command::Expire).await, None),
+        (bind("first").await, Some("first")),
+        (release().await, None),
+        (bind("second").await, Some("second")),
+        (bind("second").await, Some("second")),
+        (release().await, None),
+        (bind("third").await, Some("third")),
+    ];
+    let path = |time: Timestamp| format!("leases/{address}/at?time={time}");
+    let check = async || {
+        for (time, hostname) in times {
+            let answer = read(&api, &path(time)).await;
+            assert_eq!(answer["lease"]["hostname"].as_str(), hostname, "{answer}");
+            assert_eq!(answer["lease"]["machine"].as_str(), hostname.map(|_| "m1"));
+        }
+    };
+    check().await;
+    release().await;
+    seal(&api, Stream::Leases).await;
+    check().await;
+
+    let first = path(times[1].0);
+    for (rack, mac) in [("r1", Some(MAC)), ("r2", None)] {
+        let robot = api
+            .robot(
+                rack,
+                json!([{"verbs": ["read"], "kinds": ["leases"], "selector": {"rack": rack}}]),
+            )
+            .await;
+        let answer = api
+            .by(&robot, &format!("GET /{first}"), Value::Null)
+            .await
+            .expect(200)
+            .json();
+        assert_eq!(
+            json!([
+                answer["lease"]["mac"],
+                answer["lease"]["machine"],
+                answer["partial"]
+            ]),
+            json!([mac, null, true])
+        );
+    }
+    for (time, status) in [
+        (Timestamp(1000), 410),
+        (api.cluster.now().plus_secs(3600), 400),
+    ] {
+        api.get(&format!("/api/v1/{}", path(time)))
+            .await
+            .problem(status);
+    }
+
+    // Neither a lost file nor one that is no longer kept means that nobody had the address.
+    let file = api
+        .cluster
+        .read(|it| it.journal_files(Stream::Leases).next().cloned());
+    api.cluster.blobs().remove(&file.unwrap().sha256).unwrap();
+    api.get(&format!("/api/v1/{first}")).await.problem(410);
+    pass(&api, 400 * 86_400).await;
+    bind("fourth").await;
+    release().await;
+    api.propose(Command::TrimJournal).await;
+    let (_, why) = api.get(&format!("/api/v1/{first}")).await.problem(410);
+    assert!(why.contains("goes back only"), "{why}");
+}
