@@ -13,11 +13,13 @@ mod compile;
 mod context;
 mod engine;
 mod limits;
+mod reader;
 pub mod trial;
 mod worker;
 
 pub use compile::{Compiled, Problem, Sources, compile};
 pub use context::{NodeView, RenderContext, nodes_for};
+pub use reader::{may_open, readable_params};
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 
 use context::{PARAMS, Seen};

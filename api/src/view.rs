@@ -35,6 +35,9 @@ pub const ADDED: &[&str] = &[
     "missing",
     "total_bytes",
     "uploaded_at",
+    "robot",
+    "valid_for",
+    "valid_until",
     OWNED_BY,
     TRIAL,
     WARNINGS,
@@ -62,7 +65,7 @@ pub fn add_problems(object: &mut Value, problems: Vec<String>) {
 
 /// An object's fields without its secrets.
 pub fn public_fields(state: &State, object: &Object) -> Map<String, Value> {
-    let public = object.clone().without_secrets(|name| state.is_secure(name));
+    let public = state.without_secrets(object.clone());
     let mut map = public.fields();
     match object {
         Object::User(_) => {
@@ -135,7 +138,14 @@ pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value 
             .filter_map(|(name, value)| Some((name, value?)));
         map.extend(added.map(|(name, value)| (name.to_owned(), value)));
     }
-    Value::Object(map)
+    if let Object::User(user) = &record.object {
+        map.insert("robot".to_owned(), user.is_robot().into());
+    }
+    let mut shown = Value::Object(map);
+    if let Object::Certificate(certificate) = &record.object {
+        crate::certificates::describe(state, certificate, &mut shown);
+    }
+    shown
 }
 
 /// What is added to a machine that was ordered to be installed.
@@ -320,16 +330,16 @@ fn member_fields(member: &Member) -> Map<String, Value> {
     }
 }
 
-/// A change as an event.
-pub fn change(state: &State, change: &Change) -> Value {
-    let object = match &change.subject {
+/// What a write has changed, as it was after the write.
+pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timestamp) -> Value {
+    match subject {
         Subject::Object(object) => Value::Object(public_fields(state, object)),
         Subject::Lease(it) => lease(
             state,
             &Record {
-                revision: change.revision,
+                revision,
                 created_at: it.bound_at,
-                updated_at: change.at,
+                updated_at: at,
                 object: it.clone(),
             },
         ),
@@ -350,7 +360,11 @@ pub fn change(state: &State, change: &Change) -> Value {
                 .map(|m| m.name.clone());
             json!({"machine": machine, "uuid": report.machine, "at": time(report.at), "body": report.body})
         }
-    };
+    }
+}
+
+/// A change as an event.
+pub fn change(state: &State, change: &Change) -> Value {
     json!({
         "revision": change.revision.0,
         "at": time(change.at),
@@ -358,7 +372,7 @@ pub fn change(state: &State, change: &Change) -> Value {
         "action": change.action,
         "kind": change.subject.kind(),
         "key": change.subject.key(),
-        "object": object,
+        "object": subject(state, &change.subject, change.revision, change.at),
     })
 }
 

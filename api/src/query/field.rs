@@ -1,5 +1,6 @@
 //! What can be searched, and the names of its fields.
 
+use muster_storage::access::Scope;
 use muster_storage::model::ObjectKind;
 use serde_json::Value;
 
@@ -41,6 +42,15 @@ impl Resource {
     pub fn all() -> impl Iterator<Item = Self> {
         let objects = ObjectKind::ALL.into_iter().map(Self::Objects);
         objects.chain([Self::Leases, Self::Nodes])
+    }
+
+    /// What rules call it.
+    pub fn scope(self) -> Scope {
+        match self {
+            Self::Objects(kind) => kind.into(),
+            Self::Leases => Scope::Leases,
+            Self::Nodes => Scope::Cluster,
+        }
     }
 
     /// The word for one item.

@@ -1,12 +1,13 @@
 //! Selects and sorts objects, leases and nodes by their fields. Searches, bulk writes, watches and waits all use this.
 //!
-//! A query sees only what the API shows. So no condition or order can reveal a secret.
+//! A query sees only what the API shows to its user. So no condition or order can reveal a secret or a hidden field.
 
 mod condition;
 mod field;
 mod order;
 mod parse;
 pub(crate) mod records;
+mod rights;
 mod row;
 mod scan;
 pub(crate) mod types;
@@ -15,5 +16,6 @@ pub use condition::Condition;
 pub use field::{DERIVED, Field, Resource, lookup};
 pub use order::{Order, Rank};
 pub use parse::{label_condition, quoted};
+pub use rights::require;
 pub use row::{Item, Reader};
 pub use scan::Scan;

@@ -7,11 +7,13 @@ use std::sync::Arc;
 
 use muster_raft::{Cluster, Placement};
 use muster_storage::State;
+use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, Record};
 use serde_json::{Map, Value};
 
 use super::condition::Condition;
 use super::field::{Field, Resource, lookup, splits};
+use crate::access::visible;
 use crate::view::{self, Checks};
 
 /// One entry of a list.
@@ -26,6 +28,15 @@ pub enum Item {
 }
 
 impl Item {
+    /// What rights are asked about.
+    pub fn target<'a>(&'a self, state: &'a State) -> Target<'a> {
+        match self {
+            Self::Object(record) => Target::object(state, &record.object),
+            Self::Lease(record) => Target::lease(state, &record.object),
+            Self::Node(_) => Target::all(Scope::Cluster),
+        }
+    }
+
     /// Its key.
     pub fn key(&self) -> String {
         match self {
@@ -50,6 +61,9 @@ impl Field {
                     | "missing"
                     | "total_bytes"
                     | "uploaded_at"
+                    | "robot"
+                    | "valid_for"
+                    | "valid_until"
                     | "machine"
             ) | (
                 Resource::MACHINES,
@@ -63,10 +77,15 @@ impl Field {
 pub(super) struct Row {
     pub item: Item,
     joined: Map<String, Value>,
+    /// Whether only `joined` is read, because the record may have hidden fields.
+    is_partial: bool,
 }
 
-/// Reads items of one resource.
+/// Reads items of one resource, as far as a user may read them.
 pub struct Reader {
+    rights: Rights,
+    /// Whether all items and all their fields may be read.
+    reads_all: bool,
     checks: Checks,
     placement: Placement,
     /// The fields to take from the state.
@@ -76,6 +95,7 @@ pub struct Reader {
 impl Reader {
     /// A reader for these fields.
     pub fn new<'a>(
+        rights: &Rights,
         cluster: &Cluster,
         resource: Resource,
         fields: impl IntoIterator<Item = &'a Field>,
@@ -87,6 +107,8 @@ impl Reader {
             Resource::Leases | Resource::Nodes => ObjectKind::User,
         };
         Self {
+            rights: rights.clone(),
+            reads_all: visible::all(rights, resource.scope()),
             checks: Checks::of(cluster, kind),
             placement: view::placement(cluster, kind),
             joined: joined.map(|it| it.split().0.to_owned()).collect(),
@@ -94,22 +116,29 @@ impl Reader {
     }
 
     pub(super) fn needs_state(&self) -> bool {
-        !self.joined.is_empty()
+        !self.joined.is_empty() || !self.reads_all
     }
 
-    /// The whole item, as the API shows it.
+    /// The whole item, as the API shows it. Null if it is hidden.
     pub fn show(&self, state: &State, item: &Item) -> Value {
-        match item {
+        let shown = match item {
             Item::Object(record) => {
                 let shown = view::object(state, &self.checks, record);
-                view::placed(state, shown, &record.object, &self.placement)
+                let shown = view::placed(state, shown, &record.object, &self.placement);
+                visible::object(&self.rights, state, &record.object, shown)
             }
-            Item::Lease(record) => view::lease(state, record),
-            Item::Node(node) => node.1.clone(),
-        }
+            Item::Lease(record) => visible::lease(
+                &self.rights,
+                state,
+                &record.object,
+                view::lease(state, record),
+            ),
+            Item::Node(node) => self.reads_all.then(|| node.1.clone()),
+        };
+        shown.unwrap_or_default()
     }
 
-    /// Only some fields of an item, each under its whole name.
+    /// Only some fields of an item, each under its whole name. Hidden ones are null.
     pub fn pick<'a>(
         &self,
         state: &State,
@@ -124,30 +153,60 @@ impl Reader {
             .collect()
     }
 
-    /// Whether an item meets a condition.
+    /// Whether an item meets a condition. It does not if the item or a field of the condition is hidden.
     pub fn matches(&self, cluster: &Cluster, item: &Item, condition: &Condition) -> bool {
-        condition.holds(&cluster.read(|state| self.row(state, item.clone())).values())
+        let row = cluster.read(|state| self.comparable(state, item.clone(), &condition.fields()));
+        row.is_some_and(|row| condition.holds(&row.values()))
     }
 
-    pub(super) fn row(&self, state: &State, item: Item) -> Row {
+    /// The row to compare these fields of an item. None if the item or one of the fields is hidden.
+    pub(super) fn comparable(&self, state: &State, item: Item, fields: &[&Field]) -> Option<Row> {
+        let is_readable = self.reads_all || {
+            let target = item.target(state);
+            self.rights.sees(&target)
+                && fields
+                    .iter()
+                    .all(|it| it.is_readable(&self.rights, &target))
+        };
+        is_readable.then(|| match fields {
+            [] => Row {
+                item,
+                joined: Map::new(),
+                is_partial: true,
+            },
+            _ => self.row(state, item),
+        })
+    }
+
+    fn row(&self, state: &State, item: Item) -> Row {
+        let is_partial = !self.reads_all && !self.rights.may(Verb::Read, &item.target(state));
         let whole = OnceCell::new();
-        let joined = self.joined.iter().map(|name| {
+        let whole = || whole.get_or_init(|| self.show(state, &item));
+        let shown = is_partial.then(whole).and_then(Value::as_object);
+        let mut joined = shown.cloned().unwrap_or_default();
+        for name in &self.joined {
             let quick = match &item {
+                _ if is_partial && !visible::field(&self.rights, &item.target(state), name) => {
+                    continue;
+                }
                 Item::Object(record) => self.of_object(state, &record.object, name),
-                Item::Lease(record) => view::lease_owner(state, &record.object, name),
-                Item::Node(_) => None,
+                Item::Lease(record) if visible::all(&self.rights, Scope::MACHINES) => {
+                    view::lease_owner(state, &record.object, name)
+                }
+                Item::Lease(_) | Item::Node(_) => None,
             };
-            let shown = || lookup(whole.get_or_init(|| self.show(state, &item)), name);
-            (name.clone(), quick.unwrap_or_else(shown))
-        });
+            joined.insert(name.clone(), quick.unwrap_or_else(|| lookup(whole(), name)));
+        }
         Row {
-            joined: joined.collect(),
             item,
+            joined,
+            is_partial,
         }
     }
 
     fn of_object(&self, state: &State, object: &Object, name: &str) -> Option<Value> {
         match (object, name) {
+            (Object::Certificate(_), _) => None,
             (_, "available") => Some(
                 view::problems(state, &self.checks, object)
                     .is_empty()
@@ -201,6 +260,9 @@ impl Row {
             let (top, rest) = field.split();
             if let Some(joined) = self.joined.get(top) {
                 return lookup(joined, rest);
+            }
+            if self.is_partial {
+                return Value::Null;
             }
             let in_whole = |make: &dyn Fn() -> Value| lookup(whole.get_or_init(make), &field.path);
             match &self.item {

@@ -6,10 +6,11 @@ use std::sync::{Arc, LazyLock, mpsc};
 use std::time::{Duration, Instant};
 
 use muster_raft::Cluster;
+use muster_storage::access::Rights;
 use tokio::sync::{Mutex, oneshot};
 
 use super::row::Row;
-use super::{Condition, Item, Order, Rank, Reader, Resource};
+use super::{Condition, Item, Order, Rank, Reader, Resource, require};
 use crate::problem::Problem;
 use crate::view;
 
@@ -41,11 +42,14 @@ static THREAD: LazyLock<Mutex<mpsc::Sender<Job>>> = LazyLock::new(|| {
     Mutex::new(sender)
 });
 
-/// A search in progress. It sees each item that exists all the time exactly once.
+/// A search in progress. It sees each item that exists all the time exactly once. It skips the items that are
+/// hidden, or on which a field of the query is hidden.
 pub struct Scan<'a> {
     cluster: &'a Cluster,
     resource: Resource,
     reader: Reader,
+    /// Whether the user may ask this query.
+    allowed: Result<(), Problem>,
     query: Arc<(Condition, Order)>,
     after: Option<String>,
     /// Records that were taken, but not compared in the last turn.
@@ -55,17 +59,19 @@ pub struct Scan<'a> {
 impl<'a> Scan<'a> {
     /// Begins after a key, or at the start.
     pub fn new(
+        rights: &Rights,
         cluster: &'a Cluster,
         resource: Resource,
         condition: Condition,
         order: Order,
         after: Option<String>,
     ) -> Self {
-        let fields = condition.fields().into_iter().chain(order.fields());
+        let fields = || condition.fields().into_iter().chain(order.fields());
         Self {
             cluster,
             resource,
-            reader: Reader::new(cluster, resource, fields),
+            reader: Reader::new(rights, cluster, resource, fields()),
+            allowed: require(rights, resource, fields()),
             query: Arc::new((condition, order)),
             after,
             rest: Vec::new(),
@@ -75,8 +81,9 @@ impl<'a> Scan<'a> {
     /// The matches among the next few items, in the order of their keys. `None` at the end.
     ///
     /// # Errors
-    /// When the key to begin after is not valid.
+    /// When the key to begin after is not valid, or a field of the query may be read on no item.
     pub async fn next(&mut self) -> Result<Option<Vec<(Rank, Item)>>, Problem> {
+        self.allowed.clone()?;
         let query = Arc::clone(&self.query);
         if query.0.is_empty() && query.1.is_empty() {
             if self.after.is_some() {
@@ -116,10 +123,15 @@ impl<'a> Scan<'a> {
         } else {
             SLICE
         };
-        let take = |state: &_, items: &mut dyn Iterator<Item = Item>| -> Vec<Row> {
+        let (condition, order) = &*self.query;
+        let fields = Vec::from_iter(condition.fields().into_iter().chain(order.fields()));
+        let mut last = None;
+        let mut take = |state: &_, items: &mut dyn Iterator<Item = Item>| -> Vec<Row> {
+            let items = Vec::from_iter(items.take(size));
+            last = items.last().map(Item::key);
             items
-                .take(size)
-                .map(|item| self.reader.row(state, item))
+                .into_iter()
+                .filter_map(|item| self.reader.comparable(state, item, &fields))
                 .collect()
         };
         let rows = match self.resource {
@@ -146,10 +158,10 @@ impl<'a> Scan<'a> {
                 cluster.read(|state| take(state, &mut later.map(|node| Item::Node(Arc::new(node)))))
             }
         };
-        let Some(last) = rows.last() else {
+        let Some(last) = last else {
             return Ok(None);
         };
-        self.after = Some(last.item.key());
+        self.after = Some(last);
         Ok(Some(rows))
     }
 }

@@ -1,5 +1,7 @@
 //! What a machine would get: rendered templates, and what it boots by which rule.
 
+mod explain;
+
 use std::net::IpAddr;
 
 use axum::Router;
@@ -7,28 +9,27 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use muster_storage::model::{
-    Arch, ClientKey, HIDDEN, Mac, Machine, Medium, Object, ObjectKind, Platform, Sha256, Subnet,
-    Template,
-};
-use muster_storage::state::{BootClient, BootTarget, Kept, UsualLoader};
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{HIDDEN, Machine, Object, ObjectKind, Template};
+use muster_storage::state::Kept;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::body::Document;
 use super::extract::{Key, Params};
-use super::{named, trial};
+use super::named;
+use super::secrets::{self, NO_STORE};
+use crate::access::{Access, visible};
 use crate::input;
-use crate::kernel::{Line, loaded};
 use crate::param_schemas::Declared;
 use crate::problem::Problem;
 use crate::template::trial::Overlay;
 use crate::template::{self, Job, NodeView, RenderContext};
-use crate::{App, Shared, machine_token, view};
+use crate::{App, Shared, audit, auth, machine_token};
 
 pub fn router() -> Router<Shared> {
-    Router::new().route("/explain", get(explain))
+    Router::new().route("/explain", get(explain::get))
 }
 
 pub fn machine_router() -> Router<Shared> {
@@ -43,20 +44,27 @@ struct Which {
     bootenv: Option<String>,
 }
 
-/// A machine, as if it booted this bootenv.
+/// A machine for which the user may render, as if it booted this bootenv.
 fn booting(
+    rights: &Rights,
     state: &muster_storage::State,
     key: &str,
     bootenv: Option<String>,
 ) -> Result<Machine, Problem> {
-    let mut machine = named::machine(state, key)?.clone();
+    let mut machine = named::machine(rights, state, key)?.clone();
+    rights.require(Verb::Render, &Target::machine(&machine))?;
     if let Some(name) = bootenv {
         let bootenv = state
             .bootenv(&name)
-            .ok_or_else(|| named::not_found(state, ObjectKind::Bootenv, &name))?;
+            .filter(|_| rights.sees(&Target::named(ObjectKind::Bootenv, &name)))
+            .ok_or_else(|| named::not_found(rights, state, ObjectKind::Bootenv, &name))?;
         if let Some(system) = &bootenv.system {
             state
                 .medium_for(system, Some(&machine))
+                .map_err(|why| match visible::booted(rights) {
+                    true => why,
+                    false => format!("bootenv `{name}` has no medium for this machine"),
+                })
                 .map_err(|why| Problem::new("not_found", why))?;
         }
         machine.bootenv = name;
@@ -79,15 +87,28 @@ fn nodes_of(
 /// The text that a machine would get from this node.
 async fn render(
     State(app): State<Shared>,
+    access: Access,
     Key(key): Key,
     Params(Which { template, bootenv }): Params<Which>,
 ) -> Result<Response, Problem> {
-    let (node, nodes) = nodes_of(&app, |state| named::machine(state, &key).ok());
-    let job = app.cluster.read(|state| {
-        let machine = &booting(state, &key, bootenv)?;
-        if state.template(&template).is_none() {
-            return Err(named::not_found(state, ObjectKind::Template, &template));
+    auth::informed_for(&app, &access).await?;
+    let rights = &access.rights;
+    let machine = &app
+        .cluster
+        .read(|state| booting(rights, state, &key, bootenv))?;
+    let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
+    let job = |state: &muster_storage::State| {
+        let target = Target::named(ObjectKind::Template, &template);
+        rights.require(Verb::Read, &Target::any(ObjectKind::Template))?;
+        if state.template(&template).is_none() || !rights.sees(&target) {
+            return Err(named::not_found(
+                rights,
+                state,
+                ObjectKind::Template,
+                &template,
+            ));
         }
+        rights.require(Verb::Read, &target.field("contents"))?;
         let context = RenderContext {
             machine: Some(machine),
             node,
@@ -95,8 +116,8 @@ async fn render(
             token: Some(machine_token::HIDDEN.to_owned()),
         };
         Ok(Job::named(state, &context, &template))
-    })?;
-    rendered(&app, job).await
+    };
+    rendered(&app, &access, machine, job).await
 }
 
 /// A draft of a template.
@@ -110,57 +131,96 @@ pub struct Contents {
 /// The text that a machine would get if the template had other contents.
 async fn render_draft(
     State(app): State<Shared>,
+    access: Access,
     Key(key): Key,
     Params(Which { template, bootenv }): Params<Which>,
     Document(body): Document,
 ) -> Result<Response, Problem> {
     let Contents { contents } = input::read_as(body)?;
-    let (node, nodes) = nodes_of(&app, |state| named::machine(state, &key).ok());
+    auth::informed_for(&app, &access).await?;
+    let rights = &access.rights;
+    let machine = &app
+        .cluster
+        .read(|state| booting(rights, state, &key, bootenv))?;
+    // The draft is compiled with all templates, and its errors can quote them.
+    rights.require(Verb::Read, &Target::all(ObjectKind::Template))?;
+    let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
     let name = template.clone();
     let draft = [Object::Template(Template {
         name,
         contents,
         ..Template::default()
     })];
-    let check = app.cluster.read(|state| input::check(state, &draft));
-    check(&draft)?;
-    let job = app.cluster.read(|state| {
-        let machine = &booting(state, &key, bootenv)?;
-        let overlay = Overlay::new(state, &draft, &[]);
-        Ok::<_, Problem>(overlay.template(machine, node, nodes, &template))
-    })?;
-    rendered(&app, job).await
+    let check = app.cluster.read(|state| input::check_all(state, &draft));
+    if let Some((_, problem)) = check(&draft).into_iter().next() {
+        return Err(problem);
+    }
+    let job = |state: &muster_storage::State| {
+        Ok(Overlay::new(state, &draft, &[]).template(machine, node, nodes, &template))
+    };
+    rendered(&app, &access, machine, job).await
 }
 
-/// Renders the text as the machine gets it, with its secrets.
-async fn rendered(app: &App, job: Job) -> Result<Response, Problem> {
-    let job = match job.has_secrets() {
-        true => job.with_secrets(app.cluster.keyring()?),
-        false => job,
-    };
-    let text = run(job).await?;
-    Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text).into_response())
+/// Renders a text with what the user may read. If the template gets secrets, that is recorded first.
+async fn rendered(
+    app: &App,
+    access: &Access,
+    machine: &Machine,
+    job: impl FnOnce(&muster_storage::State) -> Result<Job, Problem>,
+) -> Result<Response, Problem> {
+    let rights = &access.rights;
+    let (names, mut job) = app.cluster.read(|state| {
+        let mut job = job(state)?.for_reader(rights, state, machine);
+        Ok::<_, Problem>((job.hide_secrets(rights, state, machine), job))
+    })?;
+    if let Some(act) = secrets::reading(access, machine, "rendered with params", &names) {
+        job = job.with_secrets(app.cluster.keyring()?);
+        audit::record(app, act).await?;
+    }
+    let text = template::on_pool(|| job.run())
+        .await?
+        .map_err(|mut problem| {
+            if !visible::booted(rights) {
+                problem.message +=
+                    "; params, templates and media that you may not read are left out";
+            }
+            problem
+        })?;
+    Ok((
+        NO_STORE,
+        [(header::CONTENT_TYPE, "text/plain; charset=utf-8")],
+        text,
+    )
+        .into_response())
 }
 
 /// The params of a machine, each with the place where its value is set.
-async fn params(State(app): State<Shared>, Key(key): Key) -> Result<axum::Json<Value>, Problem> {
+async fn params(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<axum::Json<Value>, Problem> {
     let schemas = app.cluster.read(Declared::of).schemas();
     app.cluster.read(|state| {
-        let machine = named::machine(state, &key)?;
-        let items: Vec<Value> = state
-            .params(Some(machine))
+        let machine = named::machine(&access.rights, state, &key)?;
+        let items: Vec<Value> = template::readable_params(&access.rights, state, machine)
             .into_iter()
             .map(|(name, found)| {
-                let from = match found.from.kind {
-                    ObjectKind::Param => "default".to_owned(),
-                    _ => found.from.to_string(),
-                };
+                let from = secrets::source(found.from);
                 let (value, problem) = match found.value {
                     Kept::Plain(_) if state.is_secure(name) => (HIDDEN.into(), None),
                     Kept::Plain(value) => (value.clone(), schemas.check("", name, value).err()),
                     Kept::Sealed(_) => (HIDDEN.into(), None),
                 };
-                let problem = problem.map(|(place, message)| format!("{place} {message}"));
+                let problem = problem.map(|(place, message)| {
+                    match access.rights.may(
+                        Verb::Read,
+                        &Target::named(ObjectKind::Param, name).field("schema"),
+                    ) {
+                        true => format!("{place} {message}"),
+                        false => "it does not fit the schema of the param".to_owned(),
+                    }
+                });
                 json!({"name": name, "value": value, "from": from, "problem": problem})
             })
             .collect();
@@ -169,214 +229,4 @@ async fn params(State(app): State<Shared>, Key(key): Key) -> Result<axum::Json<V
             json!({"items": items, "next": null, "revision": revision}),
         ))
     })
-}
-
-async fn run(job: Job) -> Result<String, Problem> {
-    let rendered = template::on_pool(|| job.run()).await;
-    rendered.and_then(|text| text).map_err(Problem::from)
-}
-
-#[derive(Deserialize)]
-struct Who {
-    mac: Option<Mac>,
-    /// Takes precedence over `mac`.
-    machine: Option<String>,
-}
-
-/// What a machine would boot now, by which rule, and why.
-async fn explain(
-    State(app): State<Shared>,
-    Params(who): Params<Who>,
-) -> Result<axum::Json<Value>, Problem> {
-    let mac = match (who.machine, who.mac) {
-        (Some(key), _) => app.cluster.read(|state| named::card(state, &key))?,
-        (None, Some(mac)) => mac,
-        (None, None) => {
-            let detail = "no machine is given; add ?machine= with its name, UUID, MAC or address";
-            return Err(Problem::new("malformed", detail));
-        }
-    };
-    let (node, nodes) = nodes_of(&app, |state| state.machine_with_mac(mac));
-    let (mut answer, arguments) = app
-        .cluster
-        .read(|state| explain_in(state, mac, &node, &nodes));
-    if let Some(arguments) = arguments {
-        match arguments.lines().await {
-            Ok((text, held)) => {
-                answer.insert("kernel_args".to_owned(), text.into());
-                if !held.is_empty() {
-                    answer.insert("kernel_args_held_by".to_owned(), held.into());
-                }
-            }
-            Err(problem) => {
-                answer.insert("kernel_args_problem".to_owned(), problem.into());
-            }
-        }
-        let machine = answer.get("machine").and_then(Value::as_str);
-        if let Some(machine) = machine.map(str::to_owned)
-            && let Some(problem) = trial::problem_of_files(&app, &machine).await
-        {
-            answer.insert("files_problem".to_owned(), problem.into());
-        }
-    }
-    Ok(axum::Json(Value::Object(answer)))
-}
-
-/// The arguments of a kernel.
-struct Arguments {
-    /// The nodes that may serve it, each with the arguments for it. The node that answers comes first.
-    nodes: Vec<(IpAddr, Job)>,
-    /// The kernel and its initrds, by path.
-    files: Vec<(String, Sha256)>,
-}
-
-impl Arguments {
-    /// The arguments for the first node, and the loaders that cannot pass on those of some node, each with the
-    /// reason.
-    async fn lines(self) -> Result<(String, Map<String, Value>), String> {
-        let (addresses, jobs): (Vec<_>, Vec<_>) = self.nodes.into_iter().unzip();
-        let texts = template::on_pool(|| template::run_all(jobs)).await;
-        let texts = texts.and_then(|texts| texts.into_iter().collect::<Result<Vec<_>, _>>());
-        let texts = texts.map_err(|problem| Problem::from(problem).detail)?;
-        let mut held = Map::new();
-        for (address, text) in addresses.into_iter().zip(&texts) {
-            let line = Line::read(&machine_token::as_long(text))?;
-            for (language, problem) in line.held_by(address, &self.files) {
-                let language = language.to_string().to_lowercase();
-                held.entry(language).or_insert(problem.into());
-            }
-        }
-        Ok((texts.into_iter().next().unwrap_or_default(), held))
-    }
-}
-
-fn explain_in(
-    state: &muster_storage::State,
-    mac: Mac,
-    node: &NodeView,
-    nodes: &[NodeView],
-) -> (Map<String, Value>, Option<Arguments>) {
-    let plan = state.boot_plan(&BootClient { mac });
-    let mut answer = Map::new();
-    let mut add = |name: &str, value: Value| answer.insert(name.to_owned(), value);
-    add("mac", mac.to_string().into());
-    add(
-        "machine",
-        plan.machine.map(|machine| machine.name.clone()).into(),
-    );
-    add("rule", plan.rule.into());
-    let uuid = plan.machine.map(|machine| machine.uuid);
-    if let Some(install) = uuid.and_then(|uuid| state.install(uuid)) {
-        add(view::INSTALL, view::install(state, install));
-    }
-    if let Some(lock) = uuid.and_then(|uuid| state.lock(uuid)) {
-        add(view::LOCKED, view::lock(state, lock));
-    }
-    let key = ClientKey::Mac(mac);
-    let lease = state.leases_of(&key).max_by_key(|it| it.object.bound_at);
-    let subnet = lease.and_then(|lease| state.subnet(&lease.object.subnet));
-    let loaders: Map<String, Value> = state
-        .chosen_loaders(mac, subnet)
-        .into_iter()
-        .map(|(platform, (by, loader))| {
-            let chosen = json!({"loader": loader, "by": by});
-            (platform.to_string(), chosen)
-        })
-        .collect();
-    add("loaders", loaders.into());
-    add("local_boot", json!(state.local_boot(plan.machine)));
-    let medium = match plan.target {
-        BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
-            state.medium_of(&bootenv.name, plan.machine)
-        }
-        BootTarget::Local | BootTarget::Hold { .. } => None,
-    };
-    let named = medium.map(|medium| ("medium", json!(medium.name)));
-    for (name, value) in firmware(state, mac, subnet, medium)
-        .into_iter()
-        .chain(named)
-    {
-        add(name, value);
-    }
-    let mut arguments = None;
-    let fenced = matches!(plan.target, BootTarget::Install { .. });
-    match plan.target {
-        BootTarget::Local => {
-            add("target", "local".into());
-        }
-        BootTarget::Hold { reason } => {
-            add("target", "hold".into());
-            add("reason", reason.into());
-        }
-        BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
-            let files = loaded(state, bootenv, medium, false);
-            let file = |(path, sha256): &(String, Sha256)| json!({"path": path, "sha256": sha256.to_string(), "size": state.artifact(path).map(|it| it.size)});
-            let text_of = |node: &NodeView| {
-                let context = RenderContext {
-                    machine: plan.machine,
-                    node: node.clone(),
-                    nodes: nodes.to_vec(),
-                    token: Some(machine_token::HIDDEN.to_owned()),
-                };
-                let job = Job::text(state, &context, &bootenv.kernel_args);
-                (node.address, job)
-            };
-            let others = nodes.iter().filter(|other| other.name != node.name);
-            let target = if fenced { "install" } else { "bootenv" };
-            add("target", target.into());
-            add("bootenv", bootenv.name.clone().into());
-            add("kernel", files.first().map(file).into());
-            add("initrds", files.iter().skip(1).map(file).collect());
-            add("files", json!(bootenv.files));
-            arguments = Some(Arguments {
-                nodes: std::iter::once(node).chain(others).map(text_of).collect(),
-                files,
-            });
-        }
-    }
-    (answer, arguments)
-}
-
-/// The architecture of a machine and its signed loader, each with the reason.
-fn firmware(
-    state: &muster_storage::State,
-    mac: Mac,
-    subnet: Option<&Subnet>,
-    medium: Option<&Medium>,
-) -> Vec<(&'static str, Value)> {
-    let machine = state.machine_with_mac(mac);
-    let (arch, by) = match (state.arch_by_param(machine), state.arch_of(machine)) {
-        (Some(arch), _) => (arch, "param `architecture`"),
-        (None, Some(arch)) => (arch, "its firmware said so"),
-        (None, None) => (
-            medium.map(|it| it.arch).unwrap_or_default(),
-            "assumed until its firmware asks",
-        ),
-    };
-    let platform = match arch {
-        Arch::X86_64 => Platform::UefiX64,
-        Arch::Arm64 => Platform::UefiArm64,
-    };
-    // Nodes differ in their loader directories, so the reason says when a missing iPXE matters.
-    let (usual, loader, why) = match state.chosen_loaders(mac, subnet).remove(&platform) {
-        Some((by, loader)) => (
-            UsualLoader::Chosen,
-            loader.into(),
-            format!("chosen by {by}"),
-        ),
-        None => (
-            UsualLoader::Missing,
-            "iPXE".to_owned(),
-            "the default".to_owned(),
-        ),
-    };
-    let signed = state.signed_loader(mac, arch, usual);
-    let (loader, why) = signed.map_or((loader, why), |it| (it.loader.into(), it.why));
-    vec![
-        ("architecture", json!(arch)),
-        ("architecture_reason", by.into()),
-        ("secure_boot", state.wants_secure_boot(machine).into()),
-        ("uefi_loader", loader.into()),
-        ("uefi_loader_reason", why.into()),
-    ]
 }

@@ -1,5 +1,9 @@
 //! Changes, as a stream that can be resumed on any node, or as pages of history.
 
+mod listener;
+
+pub use listener::Listener;
+
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -9,6 +13,9 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use futures::stream::{self, Stream, StreamExt as _};
 use muster_raft::Follow;
+use muster_storage::access::Rights;
+use muster_storage::event::Subject;
+use muster_storage::model::ObjectKind;
 use muster_storage::{Change, Revision};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -16,8 +23,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::extract::{Params, text};
 use super::search::{PAGE_DEFAULT, PAGE_MAX, PAGE_OCTETS};
+use crate::access::{Access, visible};
 use crate::problem::Problem;
-use crate::{App, Shared, input, view};
+use crate::{App, Shared, input};
 
 /// How many streams a node serves at the same time.
 const STREAMS_MAX: usize = 1000;
@@ -41,31 +49,45 @@ pub struct Filter {
 }
 
 impl Filter {
-    fn wants(&self, change: &Change) -> bool {
-        let known = change.subject.kind();
+    fn wants_kind(&self, known: &str) -> bool {
         // Lists have plural names.
         let is = |kind: &String| kind == known || kind.strip_suffix('s') == Some(known);
-        let kind = self.kind.as_ref().is_none_or(is);
-        kind && self
-            .key
-            .as_ref()
-            .is_none_or(|key| *key == change.subject.key())
+        self.kind.as_ref().is_none_or(is)
     }
+
+    fn wants(&self, change: &Change) -> bool {
+        self.wants_kind(change.subject.kind())
+            && self
+                .key
+                .as_ref()
+                .is_none_or(|key| *key == change.subject.key())
+    }
+}
+
+/// The kinds of events.
+pub fn all_kinds() -> impl Iterator<Item = &'static str> {
+    ObjectKind::ALL
+        .into_iter()
+        .map(ObjectKind::singular)
+        .chain(Subject::OTHER_KINDS)
 }
 
 /// A stream of server-sent events; pages of history when the client accepts only JSON.
 pub async fn get(
     State(app): State<Shared>,
+    access: Access,
     Params(filter): Params<Filter>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
+    let listener = Listener::new(access, all_kinds().filter(|kind| filter.wants_kind(kind)));
+    let rights = listener.rights(&app)?;
     let accepted = text(&headers, header::ACCEPT)?.unwrap_or_default();
     if accepted.contains("application/json") && !accepted.contains("text/event-stream") {
-        return history(&app, &filter).map(IntoResponse::into_response);
+        return history(&rights, &app, &filter).map(IntoResponse::into_response);
     }
     let (after, permit) = start(&app, resumed(&headers)?.or(filter.after))?;
     let follow = app.cluster.follow(after);
-    let stream = events(app, follow, filter, permit);
+    let stream = events(app, listener, follow, filter, permit);
     Ok(Sse::new(stream)
         .keep_alive(KeepAlive::new().interval(KEEP_ALIVE))
         .into_response())
@@ -129,7 +151,7 @@ fn whole_page(items: Vec<(String, Value)>, next: Option<String>, revision: Revis
     json!({"items": items, "next": next, "revision": revision.0})
 }
 
-fn history(app: &App, filter: &Filter) -> Result<axum::Json<Value>, Problem> {
+fn history(rights: &Rights, app: &App, filter: &Filter) -> Result<axum::Json<Value>, Problem> {
     let limit = filter.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let after = Revision(filter.after.unwrap_or_default());
     app.cluster.read(|state| {
@@ -144,13 +166,15 @@ fn history(app: &App, filter: &Filter) -> Result<axum::Json<Value>, Problem> {
         let mut octets = 0;
         for change in changes.filter(|change| filter.wants(change)) {
             let key = change.revision.to_string();
+            let Some(change) = visible::change(rights, state, change) else {
+                continue;
+            };
             // A page never ends in the middle of a revision, because the next one starts after it.
             let begins = items.last().is_none_or(|(last, _)| *last != key);
             if (items.len() >= limit || octets >= PAGE_OCTETS) && begins {
                 let next = items.last().map(|(last, _)| last.clone());
                 return Ok(axum::Json(whole_page(items, next, state.revision())));
             }
-            let change = view::change(state, change);
             octets += input::weight(&change);
             items.push((key, change));
         }
@@ -160,6 +184,7 @@ fn history(app: &App, filter: &Filter) -> Result<axum::Json<Value>, Problem> {
 
 struct Following {
     app: Shared,
+    listener: Listener,
     follow: Follow,
     filter: Filter,
     /// How many events to send before the stream ends.
@@ -170,13 +195,22 @@ struct Following {
 
 fn events(
     app: Shared,
+    listener: Listener,
     follow: Follow,
     filter: Filter,
     permit: OwnedSemaphorePermit,
 ) -> impl Stream<Item = Result<Event, Infallible>> {
-    let stopping = app.stopping.clone();
+    let end = {
+        let (app, listener) = (app.clone(), listener.clone());
+        async move {
+            app.stopping
+                .run_until_cancelled(listener.revoked(&app))
+                .await
+        }
+    };
     let following = Following {
         app,
+        listener,
         follow,
         left: filter.limit.unwrap_or(usize::MAX).max(1),
         filter,
@@ -191,7 +225,7 @@ fn events(
         Some((stream::iter(events.into_iter().map(Ok)), following))
     })
     .flatten()
-    .take_until(stopping.cancelled_owned())
+    .take_until(end)
 }
 
 impl Following {
@@ -204,28 +238,32 @@ impl Following {
                 return vec![Event::default().event("gone").data(gone.to_string())];
             }
         };
+        let Ok(rights) = self.listener.rights(&self.app) else {
+            self.ended = true;
+            return Vec::new();
+        };
+        let show = |change: &Change| {
+            self.app
+                .cluster
+                .read(|state| visible::change(&rights, state, change))
+        };
         let mut wanted: Vec<_> = changes
             .iter()
             .filter(|change| self.filter.wants(change))
+            .filter_map(|change| Some((change.revision, show(change)?)))
             .collect();
         // Never end in the middle of a revision, as on a page.
         let pairs = wanted.iter().zip(wanted.iter().skip(1));
         let mut ends = pairs
             .enumerate()
-            .filter(|(_, (one, next))| one.revision != next.revision);
+            .filter(|(_, ((one, _), (next, _)))| one != next);
         if let Some((last, _)) = ends.find(|(last, _)| *last + 1 >= self.left) {
             wanted.truncate(last + 1);
         }
         self.left = self.left.saturating_sub(wanted.len());
         self.ended = self.left == 0;
         let seen = changes.last().map(|change| change.revision);
-        let shown = wanted.iter().map(|change| {
-            (
-                change.revision,
-                self.app.cluster.read(|state| view::change(state, change)),
-            )
-        });
-        numbered(shown.collect(), seen.filter(|_| !self.ended))
+        numbered(wanted, seen.filter(|_| !self.ended))
     }
 }
 

@@ -3,9 +3,11 @@
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
+use muster_storage::access::{Scope, Target, Verb};
 use serde_json::json;
 
 use crate::Shared;
+use crate::access::Access;
 use crate::problem::Problem;
 
 /// The process is alive and answers.
@@ -41,8 +43,11 @@ pub async fn readyz(State(app): State<Shared>) -> Result<Response, Problem> {
 }
 
 /// Metrics of this node.
-pub async fn metrics(State(app): State<Shared>) -> Response {
-    exposition(app.node.metrics())
+pub async fn metrics(State(app): State<Shared>, access: Access) -> Result<Response, Problem> {
+    access
+        .rights
+        .require(Verb::Read, &Target::all(Scope::Metrics))?;
+    Ok(exposition(app.node.metrics()))
 }
 
 /// An answer in the Prometheus text format.

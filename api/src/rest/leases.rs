@@ -17,6 +17,7 @@ use super::conditions::{Conditions, etag};
 use super::extract::{Key, On};
 use super::search;
 use super::write::write;
+use crate::access::{Access, visible};
 use crate::problem::Problem;
 use crate::query::Resource;
 use crate::{Shared, view};
@@ -32,12 +33,21 @@ fn address(key: &str) -> Result<Ipv4Addr, Problem> {
     key.parse().map_err(|_| Problem::not_found("lease", key))
 }
 
-async fn get_one(State(app): State<Shared>, Key(key): Key) -> Result<Response, Problem> {
+async fn get_one(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<Response, Problem> {
     let address = address(&key)?;
     let vouched = app.cluster.vouched_by_all();
     let found = app.cluster.read(|state| {
         let record = state.lease(address)?;
-        let mut body = view::lease(state, record);
+        let mut body = visible::lease(
+            &access.rights,
+            state,
+            &record.object,
+            view::lease(state, record),
+        )?;
         kept::add(&mut body, state, record, &vouched);
         Some((body, record.revision))
     });

@@ -1,15 +1,17 @@
 //! Finds the machine that a request names, by its name, its UUID, a MAC, or the address that it has. A name takes
-//! precedence, even if it looks like something else.
+//! precedence, even if it looks like something else. What the user may not read is not found, and not suggested.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use muster_storage::State;
+use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
     ClientKey, Lease, LeaseState, Mac, Machine, Object, ObjectKind, Record,
 };
 
 use super::objects;
+use crate::access::visible;
 use crate::nearest::{advice, nearest, one_slip_from};
 use crate::problem::Problem;
 use crate::query::{Item, Resource};
@@ -20,18 +22,28 @@ use crate::{App, view};
 const COMPARED_MAX: usize = 1000;
 
 /// The record of a machine.
-pub fn record<'a>(state: &'a State, key: &str) -> Option<&'a Arc<Record<Object>>> {
-    state.machine_record(key).or_else(|| {
+pub fn record<'a>(rights: &Rights, state: &'a State, key: &str) -> Option<&'a Arc<Record<Object>>> {
+    // To find a machine by a field is to read that field.
+    let by = |field, record: &Record<Object>| {
+        visible::field(rights, &Target::object(state, &record.object), field)
+    };
+    let named = state.machine_record(key).filter(|it| {
+        by("macs", it) || by("name", it) && (it.object.key() == key || key.parse::<Mac>().is_err())
+    });
+    named.or_else(|| {
         let holder = holder(state, key.parse().ok()?)?;
-        state.object(ObjectKind::Machine, &holder.name)
+        state
+            .object(ObjectKind::Machine, &holder.name)
+            .filter(|it| by("address", it))
     })
 }
 
 /// The problem that there is no such object, with a similar one if there is any.
-pub fn not_found(state: &State, kind: ObjectKind, key: &str) -> Problem {
+pub fn not_found(rights: &Rights, state: &State, kind: ObjectKind, key: &str) -> Problem {
     let problem = Problem::not_found(kind.singular(), key);
     let known = state.objects_after(kind, None).take(COMPARED_MAX + 1);
-    let known: Vec<String> = known.map(|record| record.object.key()).collect();
+    let known: Vec<&Object> = known.map(|record| &record.object).collect();
+    let sees = |object: &Object| rights.sees(&Target::object(state, object));
     let advice = match (kind, key.parse::<Ipv4Addr>(), key.parse::<Mac>()) {
         (ObjectKind::Machine, Ok(_), _) => {
             Some("no machine has this address, and it is not reserved for one".to_owned())
@@ -40,10 +52,17 @@ pub fn not_found(state: &State, kind: ObjectKind, key: &str) -> Problem {
         _ if known.len() > COMPARED_MAX => {
             let mut slips = one_slip_from(key);
             slips
-                .find(|it| state.object(kind, it).is_some())
+                .find(|it| {
+                    state
+                        .object(kind, it)
+                        .is_some_and(|record| sees(&record.object))
+                })
                 .map(|near| format!("did you mean `{near}`?"))
         }
-        _ => nearest(key, known).map(|near| format!("did you mean `{near}`?")),
+        _ => {
+            let keys = known.into_iter().filter(|it| sees(it)).map(Object::key);
+            nearest(key, keys).map(|near| format!("did you mean `{near}`?"))
+        }
     };
     match advice {
         None => problem,
@@ -55,15 +74,19 @@ pub fn not_found(state: &State, kind: ObjectKind, key: &str) -> Problem {
 }
 
 /// An object, a lease or a node.
-pub fn find(app: &App, resource: Resource, key: &str) -> Option<Item> {
+pub fn find(rights: &Rights, app: &App, resource: Resource, key: &str) -> Option<Item> {
     let cluster = &app.cluster;
     match resource {
-        Resource::Objects(kind) => {
-            cluster.read(|state| objects::find(state, kind, key).cloned().map(Item::Object))
-        }
-        Resource::Leases => {
-            cluster.read(|state| state.lease(key.parse().ok()?).cloned().map(Item::Lease))
-        }
+        Resource::Objects(kind) => cluster.read(|state| {
+            objects::find(rights, state, kind, key)
+                .cloned()
+                .map(Item::Object)
+        }),
+        Resource::Leases => cluster.read(|state| {
+            let lease = Item::Lease(Arc::clone(state.lease(key.parse().ok()?)?));
+            rights.sees(&lease.target(state)).then_some(lease)
+        }),
+        Resource::Nodes if !visible::all(rights, Scope::Cluster) => None,
         Resource::Nodes => {
             let id = cluster.find(key).ok()?;
             let node = view::nodes(cluster)
@@ -75,10 +98,11 @@ pub fn find(app: &App, resource: Resource, key: &str) -> Option<Item> {
 }
 
 /// The problem that [`find`] finds nothing.
-pub fn missing(app: &App, resource: Resource, key: &str) -> Problem {
+pub fn missing(rights: &Rights, app: &App, resource: Resource, key: &str) -> Problem {
     app.cluster.read(|state| match resource {
-        Resource::Objects(kind) => not_found(state, kind, key),
+        Resource::Objects(kind) => not_found(rights, state, kind, key),
         Resource::Leases => Problem::not_found("lease", key),
+        Resource::Nodes if !visible::all(rights, Scope::Cluster) => Problem::not_found("node", key),
         Resource::Nodes => {
             let advice = advice(key, &Vec::from_iter(state.members().map(|it| &it.name)));
             Problem::new(
@@ -90,22 +114,24 @@ pub fn missing(app: &App, resource: Resource, key: &str) -> Problem {
 }
 
 /// A machine.
-pub fn machine<'a>(state: &'a State, key: &str) -> Result<&'a Machine, Problem> {
-    match record(state, key).map(|record| &record.object) {
+pub fn machine<'a>(rights: &Rights, state: &'a State, key: &str) -> Result<&'a Machine, Problem> {
+    match record(rights, state, key).map(|record| &record.object) {
         Some(Object::Machine(machine)) => Ok(machine),
-        _ => Err(not_found(state, ObjectKind::Machine, key)),
+        _ => Err(not_found(rights, state, ObjectKind::Machine, key)),
     }
 }
 
 /// The network card from which a machine boots. The machine need not be registered. This is the card that was
 /// named, else the one that last got an address.
-pub fn card(state: &State, key: &str) -> Result<Mac, Problem> {
+pub fn card(rights: &Rights, state: &State, key: &str) -> Result<Mac, Problem> {
     let lease = key.parse().ok().and_then(|address| bound(state, address));
+    let lease = lease.filter(|it| rights.sees(&Target::lease(state, it)));
     let named = key.parse().ok().or_else(|| card_of(lease?));
-    let machine = match machine(state, key) {
+    let machine = match machine(rights, state, key) {
         Ok(machine) => machine,
         Err(unknown) => return named.ok_or(unknown),
     };
+    rights.require(Verb::Read, &Target::machine(machine).field("macs"))?;
     let own = |mac: &Mac| machine.macs.contains(mac);
     let last = || {
         let leases = state.bound_leases(machine);

@@ -4,10 +4,12 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
+use muster_storage::access::Rights;
 use serde::Deserialize;
 use serde_json::json;
 
 use super::extract::Params;
+use crate::access::Access;
 use crate::problem::Problem;
 use crate::query::{Condition, Field, Item, Order, Rank, Reader, Resource, Scan};
 use crate::{App, Shared};
@@ -42,10 +44,15 @@ struct Asked {
 
 /// Answers GET with a page of this resource.
 pub fn route(resource: Resource) -> MethodRouter<Shared> {
-    get(move |State(app), Params(asked)| search(app, resource, asked))
+    get(move |State(app), access, Params(asked)| search(app, access, resource, asked))
 }
 
-async fn search(app: Shared, resource: Resource, asked: Asked) -> Result<Response, Problem> {
+async fn search(
+    app: Shared,
+    access: Access,
+    resource: Resource,
+    asked: Asked,
+) -> Result<Response, Problem> {
     let fields = asked.fields.as_deref().map(|names| fields(resource, names));
     let fields = fields
         .transpose()
@@ -53,25 +60,34 @@ async fn search(app: Shared, resource: Resource, asked: Asked) -> Result<Respons
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     // Read first, so that a watch from this revision misses nothing.
     let revision = app.cluster.read(muster_storage::State::revision);
-    let (found, count) = first(&app, resource, &asked, limit + 1).await?;
+    let (found, count) = first(&access.rights, &app, resource, &asked, limit + 1).await?;
 
-    let reader = Reader::new(&app.cluster, resource, fields.iter().flatten());
+    let reader = Reader::new(
+        &access.rights,
+        &app.cluster,
+        resource,
+        fields.iter().flatten(),
+    );
     let mut page = String::from(r#"{"items":["#);
     let (mut last, mut next) = (None::<Rank>, None);
+    let mut separator = "";
     for (index, (rank, item)) in found.into_iter().enumerate() {
         let shown = app.cluster.read(|state| match &fields {
             Some(fields) => reader.pick(state, &item, fields),
             None => reader.show(state, &item),
         });
-        let shown = shown.to_string();
-        if let Some(last) = last.replace(rank) {
-            if index == limit || page.len() + shown.len() > PAGE_OCTETS {
-                next = Some(last.cursor());
-                break;
-            }
-            page.push(',');
+        let text = shown.to_string();
+        if let Some(last) = last.replace(rank)
+            && (index == limit || page.len() + text.len() > PAGE_OCTETS)
+        {
+            next = Some(last.cursor());
+            break;
         }
-        page += &shown;
+        // A lease or a reservation can have become hidden since it was found.
+        if !shown.is_null() {
+            page += std::mem::replace(&mut separator, ",");
+            page += &text;
+        }
         if (index + 1) % ITEMS_PER_TURN == 0 {
             tokio::task::yield_now().await;
         }
@@ -95,6 +111,7 @@ fn fields(resource: Resource, names: &str) -> Result<Vec<Field>, String> {
 
 /// The first matches after the cursor. If a count was asked for, also how many there are after the cursor.
 async fn first(
+    rights: &Rights,
     app: &App,
     resource: Resource,
     asked: &Asked,
@@ -119,7 +136,7 @@ async fn first(
         }
         key => (key.clone(), None),
     };
-    let mut scan = Scan::new(&app.cluster, resource, condition, order, after);
+    let mut scan = Scan::new(rights, &app.cluster, resource, condition, order, after);
     let (mut found, mut count) = (Vec::new(), 0);
     // Nothing behind this rank can be on the page.
     let mut worst = None;

@@ -9,14 +9,16 @@ use axum::Json;
 use axum::extract::State;
 use axum::routing::{MethodRouter, get};
 use muster_storage::Revision;
+use muster_storage::access::Rights;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::events::cut_off;
+use super::events::{Listener, cut_off};
 use super::extract::{Key, Params};
 use super::named;
+use crate::access::Access;
 use crate::problem::Problem;
 use crate::query::{Condition, Reader, Resource};
 use crate::{App, Shared};
@@ -48,11 +50,12 @@ enum Goal {
 
 /// Answers GET when the condition holds.
 pub fn route(resource: Resource) -> MethodRouter<Shared> {
-    get(move |State(app), Key(key), Params(asked)| wait(app, resource, key, asked))
+    get(move |State(app), access, Key(key), Params(asked)| wait(app, access, resource, key, asked))
 }
 
 async fn wait(
     app: Shared,
+    access: Access,
     resource: Resource,
     key: String,
     asked: Asked,
@@ -77,10 +80,11 @@ async fn wait(
     };
     let _permit = WAITS.try_acquire().map_err(full)?;
     let deadline = Instant::now() + Duration::from_secs(secs);
+    let listener = Listener::new(access, [resource.singular()]);
     let checks = async {
         loop {
             let revision = app.cluster.read(muster_storage::State::revision);
-            match goal.check(&app, resource, &key)? {
+            match goal.check(&listener.rights(&app)?, &app, resource, &key)? {
                 Ok(object) => return Ok(Json(json!({"object": object, "revision": revision.0}))),
                 Err(values) if Instant::now() >= deadline => {
                     let (one, wanted) = (resource.singular(), &asked.r#for);
@@ -98,6 +102,7 @@ async fn wait(
         // Old data must not count as a condition that is met.
         biased;
         problem = cut_off(&app) => Err(problem),
+        problem = listener.revoked(&app) => Err(problem),
         answer = checks => answer,
     }
 }
@@ -106,20 +111,28 @@ impl Goal {
     /// The item if the goal is reached, else the present values of the fields in question.
     fn check(
         &self,
+        rights: &Rights,
         app: &App,
         resource: Resource,
         key: &str,
     ) -> Result<Result<Value, Value>, Problem> {
         let always = Condition::default();
-        let (item, condition) = match (self, named::find(app, resource, key)) {
+        let (item, condition) = match (self, named::find(rights, app, resource, key)) {
             (Self::Deleted, None) => return Ok(Ok(Value::Null)),
             (Self::Deleted, Some(_)) => return Ok(Err(json!({"exists": true}))),
             (Self::Exists, None) => return Ok(Err(json!({"exists": false}))),
             (Self::Exists, Some(item)) => (item, &always),
             (Self::Meets(condition), Some(item)) => (item, condition),
-            (Self::Meets(_), None) => return Err(named::missing(app, resource, key)),
+            (Self::Meets(_), None) => return Err(named::missing(rights, app, resource, key)),
         };
-        let reader = Reader::new(&app.cluster, resource, condition.fields());
+        app.cluster.read(|state| {
+            let target = item.target(state);
+            condition
+                .fields()
+                .iter()
+                .try_for_each(|field| field.require(rights, &target))
+        })?;
+        let reader = Reader::new(rights, &app.cluster, resource, condition.fields());
         let is_met = reader.matches(&app.cluster, &item, condition);
         Ok(app.cluster.read(|state| match is_met {
             true => Ok(reader.show(state, &item)),

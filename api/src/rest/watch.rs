@@ -9,8 +9,9 @@ use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
+use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::{Action, Subject};
-use muster_storage::model::{Machine, Object, ObjectKind, Record, Trouble};
+use muster_storage::model::{Machine, Object, Record, Trouble};
 use muster_storage::{Change, Revision};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -18,12 +19,13 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use uuid::Uuid;
 
-use super::events::{self, KEEP_ALIVE, cut_off, numbered};
+use super::events::{self, KEEP_ALIVE, Listener, all_kinds, cut_off, numbered};
 use super::extract::Params;
 use super::named;
+use crate::access::{Access, visible};
 use crate::nearest::advice;
 use crate::problem::Problem;
-use crate::query::{Condition, Item, Order, Reader, Resource, Scan, quoted};
+use crate::query::{self, Condition, Item, Order, Reader, Resource, Scan, quoted};
 use crate::{App, Shared, view};
 
 /// How many events wait for a slow client. The rest stays in the history.
@@ -58,10 +60,11 @@ pub struct Asked {
 /// Answers with a stream of server-sent events.
 pub async fn get(
     State(app): State<Shared>,
+    access: Access,
     Params(asked): Params<Asked>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let selector = selector(&app, &asked)?;
+    let selector = selector(&access.rights, &app, &asked)?;
     let kinds: BTreeSet<&str> = match &asked.kinds {
         Some(names) => names.split(',').map(event_kind).collect::<Result<_, _>>()?,
         None if selector.is_empty() => all_kinds().collect(),
@@ -75,12 +78,16 @@ pub async fn get(
                       `muster cluster finalize`";
         return Err(Problem::new("conflict", detail));
     }
+    let listener = Listener::new(access, kinds.iter().copied());
+    let rights = listener.rights(&app)?;
     events::check_quorum(&app).await?;
     let resumed = events::resumed(&headers)?.or(asked.after);
     let (after, permit) = events::start(&app, resumed)?;
     let (client, events) = mpsc::channel(QUEUE_MAX);
     let mut watch = Watch {
-        reader: Reader::new(&app.cluster, Resource::MACHINES, []),
+        reader: Reader::new(&rights, &app.cluster, Resource::MACHINES, []),
+        rights,
+        listener: listener.clone(),
         app: Arc::clone(&app),
         client: client.clone(),
         kinds,
@@ -94,6 +101,7 @@ pub async fn get(
         tokio::select! {
             _ = watch.run(after, asked.list && resumed.is_none()) => {}
             _ = cut_off(&app) => {}
+            _ = listener.revoked(&app) => {}
             () = client.closed() => {}
         }
     });
@@ -101,13 +109,6 @@ pub async fn get(
     Ok(stream
         .keep_alive(KeepAlive::new().interval(KEEP_ALIVE))
         .into_response())
-}
-
-fn all_kinds() -> impl Iterator<Item = &'static str> {
-    ObjectKind::ALL
-        .into_iter()
-        .map(ObjectKind::singular)
-        .chain(Subject::OTHER_KINDS)
 }
 
 /// Reads the name of a kind of event, in the singular or the plural.
@@ -126,12 +127,13 @@ pub fn event_kind(name: &str) -> Result<&'static str, Problem> {
     })
 }
 
-fn selector(app: &App, asked: &Asked) -> Result<Condition, Problem> {
+fn selector(rights: &Rights, app: &App, asked: &Asked) -> Result<Condition, Problem> {
     let selector = Condition::selector(
         Resource::MACHINES,
         asked.r#where.as_deref(),
         asked.label.as_deref(),
     )?;
+    query::require(rights, Resource::MACHINES, selector.fields())?;
     let mut fields = selector.fields().into_iter();
     if let Some(field) =
         fields.find(|it| it.needs_state(Resource::MACHINES) || it.path == "created_at")
@@ -147,25 +149,28 @@ fn selector(app: &App, asked: &Asked) -> Result<Condition, Problem> {
     };
     let name = app
         .cluster
-        .read(|state| named::machine(state, key).map(|it| quoted(&it.name)))?;
+        .read(|state| named::machine(rights, state, key).map(|it| quoted(&it.name)))?;
     let one = Condition::parse(Resource::MACHINES, "machine", &format!("name={name}"))?;
     Ok(Condition::All(vec![one, selector]))
 }
 
 struct Watch {
     app: Shared,
+    listener: Listener,
+    /// The rights by which `reader` reads.
+    rights: Rights,
     client: mpsc::Sender<Event>,
     kinds: BTreeSet<&'static str>,
     selector: Condition,
     reader: Reader,
-    /// The machines that match the selector, if there is one.
+    /// The machines that match the selector and may be read, if the watch is narrowed.
     selected: BTreeSet<Uuid>,
     /// For changes up to this revision it is not known whether their machine matched before.
     selected_at: Revision,
 }
 
 impl Watch {
-    /// Sends events until the client is gone, or has fallen too far behind.
+    /// Sends events until the client is gone, has lost its rights, or has fallen too far behind.
     async fn run(&mut self, after: Revision, list: bool) -> Option<()> {
         self.select(after).await?;
         let mut first = Event::default().id(after.to_string());
@@ -173,7 +178,7 @@ impl Watch {
             let whole = Resource::all().map(|resource| (resource, resource.singular()));
             let parts = ["install", "lock"].map(|kind| (Resource::MACHINES, kind));
             for (resource, kind) in whole.chain(parts) {
-                if self.kinds.contains(kind) {
+                if self.kinds.contains(kind) && self.rights.sees(&Target::any(resource.scope())) {
                     self.list(resource, kind).await?;
                 }
             }
@@ -182,6 +187,7 @@ impl Watch {
         self.client.send(first).await.ok()?;
         let mut follow = self.app.cluster.follow(after);
         loop {
+            let before = follow.position();
             let changes = match follow.next().await {
                 Ok(changes) => changes,
                 Err(gone) => {
@@ -192,6 +198,13 @@ impl Watch {
                         .ok();
                 }
             };
+            let rights = self.listener.rights(&self.app).ok()?;
+            if rights != self.rights {
+                self.reader = Reader::new(&rights, &self.app.cluster, Resource::MACHINES, []);
+                self.rights = rights;
+                self.selected.clear();
+                self.select(before).await?;
+            }
             let shown = changes
                 .iter()
                 .filter_map(|it| Some((it.revision, self.show(it)?)));
@@ -201,10 +214,17 @@ impl Watch {
         }
     }
 
+    /// Whether machines can leave the watch without being deleted.
+    fn is_narrowed(&self) -> bool {
+        !self.selector.is_empty()
+            || self.kinds.contains("machine") && !self.rights.sees(&Target::all(Scope::MACHINES))
+    }
+
     async fn select(&mut self, after: Revision) -> Option<()> {
-        if !self.selector.is_empty() {
+        if self.is_narrowed() {
             let cluster = &self.app.cluster;
             let mut scan = Scan::new(
+                &self.rights,
                 cluster,
                 Resource::MACHINES,
                 self.selector.clone(),
@@ -238,8 +258,9 @@ impl Watch {
     /// These events have no id. So a client that loses the stream here gets the whole list again.
     async fn list(&self, resource: Resource, kind: &str) -> Option<()> {
         let cluster = &self.app.cluster;
-        let reader = Reader::new(cluster, resource, []);
+        let reader = Reader::new(&self.rights, cluster, resource, []);
         let mut scan = Scan::new(
+            &self.rights,
             cluster,
             resource,
             Condition::default(),
@@ -249,6 +270,11 @@ impl Watch {
         while let Some(items) = scan.next().await.ok()? {
             for (_, item) in items {
                 if self.wants(kind, machine_of_item(&item)) {
+                    // With other rights, the client has to begin again.
+                    self.listener
+                        .rights(&self.app)
+                        .ok()
+                        .filter(|it| *it == self.rights)?;
                     let whole = cluster.read(|state| reader.show(state, &item));
                     let (key, object) = match kind {
                         "install" => (whole["uuid"].clone(), &whole[view::INSTALL]),
@@ -281,19 +307,33 @@ impl Watch {
     /// A change as the client gets it, if it wants it.
     fn show(&mut self, change: &Change) -> Option<Value> {
         let subject = &change.subject;
-        let (is_wanted, has_left) = match subject {
-            Subject::Object(Object::Machine(machine)) if !self.selector.is_empty() => {
-                let (matched, matches) = self.reselect(change, machine);
-                (
-                    (matched || matches) && self.kinds.contains("machine"),
-                    !matches,
-                )
-            }
-            _ => (self.wants(subject.kind(), machine_of(subject)), false),
+        match subject {
+            Subject::Object(Object::Machine(machine)) if self.is_narrowed() => self
+                .show_machine(change, machine)
+                .filter(|_| self.kinds.contains("machine")),
+            _ if self.wants(subject.kind(), machine_of(subject)) => self.visible(change),
+            _ => None,
+        }
+    }
+
+    fn visible(&self, change: &Change) -> Option<Value> {
+        self.app
+            .cluster
+            .read(|state| visible::change(&self.rights, state, change))
+    }
+
+    fn show_machine(&mut self, change: &Change, machine: &Machine) -> Option<Value> {
+        let was_selected = self.selected.contains(&machine.uuid);
+        let (matched, matches) = self.reselect(change, machine);
+        let Some(mut shown) = (matched || matches).then(|| self.visible(change))? else {
+            // The client learns that the machine is gone, but not where to.
+            self.selected.remove(&machine.uuid);
+            return was_selected.then(|| {
+                json!({"action": "left", "kind": "machine", "key": machine.name, "revision": change.revision.0,
+                    "at": view::time(change.at), "object": {"name": machine.name, "uuid": machine.uuid}})
+            });
         };
-        let mut shown =
-            is_wanted.then(|| self.app.cluster.read(|state| view::change(state, change)))?;
-        if has_left {
+        if !matches {
             shown["action"] = "left".into();
         }
         Some(shown)

@@ -201,6 +201,13 @@ impl Sources {
         Self(Arc::new(templates.cloned().collect()))
     }
 
+    /// Only some of these templates.
+    pub(super) fn only(self, keeps: impl Fn(&Object) -> bool) -> Self {
+        let mut records = Arc::unwrap_or_clone(self.0);
+        records.retain(|record| keeps(&record.object));
+        Self(Arc::new(records))
+    }
+
     /// The length of each template, in bytes.
     pub(crate) fn lengths(&self) -> BTreeMap<&str, usize> {
         let texts = self.texts();

@@ -78,14 +78,8 @@ impl Rendering {
         };
         if let Some(bootenv) = &self.bootenv {
             // A node of 0.2.0 would ignore the parameter, but it refuses this request.
-            context
-                .client
-                .json(
-                    Call::new(Method::GET, &["media"])
-                        .query("limit", "1")
-                        .newer(),
-                )
-                .await?;
+            let probe = Call::new(Method::GET, &["search", "machines"]).query("limit", "1");
+            context.client.json(probe.newer()).await?;
             call = call.query("bootenv", bootenv);
         }
         let response = context

@@ -2,7 +2,7 @@
 use std::fs;
 use std::process::Output;
 
-use crate::process::{Operator, serve, started};
+use crate::process::{Operator, muster, serve, started};
 
 const SITE: &str = "
 kind: template
@@ -122,4 +122,32 @@ fn a_rendering_process_begins_below_its_memory_limit() {
     let mut words = status.split_whitespace().skip_while(|it| *it != "VmData:");
     let kib: u64 = words.nth(1).unwrap().parse().unwrap();
     assert!(kib < 128 << 10, "{status}");
+}
+
+#[test]
+fn secrets_are_printed_as_a_list_or_as_one_value() {
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = scratch.path().join("n1");
+    let _node = started(serve(&dir).arg("--found"), &dir);
+    let operator = Operator::of(&dir);
+    operator.apply(&format!(
+        "{SITE}---\nkind: param\nname: color\nsecure: true\n"
+    ));
+    let secrets = |arguments: &[&str]| {
+        muster()
+            .arg("--data-dir")
+            .arg(&dir)
+            .args(["machines", "secrets"])
+            .args(arguments)
+            .output()
+            .unwrap()
+    };
+    let table = text(&secrets(&["m1"]));
+    assert!(
+        table.contains("red") && table.contains("machine m1"),
+        "{table}"
+    );
+    assert_eq!(text(&secrets(&["m2", "color"])), "blue\n");
+    assert_eq!(text(&secrets(&["m2", "color", "-o", "json"])), "\"blue\"\n");
+    assert!(!secrets(&["m2", "size"]).status.success());
 }

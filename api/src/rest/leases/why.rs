@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use muster_storage::Change;
+use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::{DhcpClient, Traits};
 use muster_storage::event::Subject;
 use muster_storage::model::{
@@ -12,6 +13,7 @@ use muster_storage::model::{
 };
 use serde_json::{Map, Value};
 
+use crate::access::{Access, visible};
 use crate::node::About;
 use crate::problem::Problem;
 use crate::rest::extract::Key;
@@ -29,14 +31,20 @@ const CLIENTS_MAX: usize = 32;
 
 pub(super) async fn get(
     State(app): State<Shared>,
+    access: Access,
     Key(key): Key,
 ) -> Result<axum::Json<Value>, Problem> {
+    let rights = &access.rights;
     let about = match (key.parse::<Ipv4Addr>(), key.parse::<Mac>()) {
         (Ok(address), _) => About::Address(address),
         (_, Ok(mac)) => About::Mac(mac),
         _ => {
-            let card = app.cluster.read(|state| named::card(state, &key));
+            let card = app.cluster.read(|state| named::card(rights, state, &key));
             About::Mac(card.map_err(|problem| {
+                if problem.code == "forbidden" {
+                    return problem;
+                }
+
                 let detail = format!(
                     "`{key}` is neither an IPv4 address nor a MAC, and {}",
                     problem.detail
@@ -45,7 +53,7 @@ pub(super) async fn get(
             })?)
         }
     };
-    let leases = match about {
+    let mut leases = match about {
         About::Address(address) => app
             .cluster
             .read(|state| state.lease(address).cloned())
@@ -53,10 +61,19 @@ pub(super) async fn get(
             .collect(),
         About::Mac(mac) => leases_of(&app, mac),
     };
-    let (mut answer, clients) = app
-        .cluster
-        .read(|state| (story(state, about, &leases), clients(state, about, &leases)));
-    if let Value::Object(now) = app.node.explain(about, clients).await {
+    let (mut answer, clients) = app.cluster.read(|state| {
+        leases.retain(|it| visible::leases_of(rights, state, it.object.mac));
+        (
+            story(rights, state, about, &leases),
+            clients(rights, state, about, &leases),
+        )
+    });
+    if let Value::Object(mut now) = app.node.explain(about, clients).await {
+        if let Some(Value::Array(refusals)) = now.get_mut("refusals") {
+            let mac = |refusal: &Value| refusal["mac"].as_str()?.parse().ok();
+            app.cluster
+                .read(|state| refusals.retain(|it| visible::leases_of(rights, state, mac(it))));
+        }
         answer.extend(now);
     }
     Ok(axum::Json(Value::Object(answer)))
@@ -90,6 +107,7 @@ fn is_of(lease: &Lease, mac: Mac) -> bool {
 
 /// What the state knows: leases, reservations, and the changes that are still kept.
 fn story(
+    rights: &Rights,
     state: &muster_storage::State,
     about: About,
     leases: &[Arc<Record<Lease>>],
@@ -106,7 +124,7 @@ fn story(
     };
     let mut history: Vec<Value> = kept()
         .filter_map(|change| match &change.subject {
-            Subject::Lease(lease) if concerns(lease) => Some(step(state, change, lease)),
+            Subject::Lease(lease) if concerns(lease) => step(rights, state, change, lease),
             _ => None,
         })
         .collect();
@@ -116,15 +134,23 @@ fn story(
         .filter(|record| match (&record.object, about) {
             (Object::Reservation(it), About::Address(address)) => it.address == address,
             (Object::Reservation(it), About::Mac(mac)) => {
-                let machine = state.machine_with_mac(mac).map(|machine| machine.uuid);
+                let machine = state
+                    .machine_with_mac(mac)
+                    .filter(|it| visible::field(rights, &Target::machine(it), "macs"))
+                    .map(|it| it.uuid);
                 it.mac == Some(mac) || (machine.is_some() && it.machine == machine)
             }
             _ => false,
         })
-        .map(|record| Value::Object(view::public_fields(state, &record.object)));
+        .map(|record| &record.object)
+        // That it is listed here says whose it is.
+        .filter(|it| rights.may(Verb::Read, &Target::object(state, it)))
+        .filter_map(|it| visible::object(rights, state, it, view::public_fields(state, it).into()));
     let mut answer = Map::new();
     let mut add = |name: &str, value: Value| answer.insert(name.to_owned(), value);
-    let leases = leases.iter().map(|record| view::lease(state, record));
+    let leases = leases
+        .iter()
+        .filter_map(|it| visible::lease(rights, state, &it.object, view::lease(state, it)));
     add("leases", leases.collect());
     add("reservations", reserved.collect());
     add("history", history.into());
@@ -136,8 +162,13 @@ fn story(
 }
 
 /// A change of a lease: its fields at that time, and what happened.
-fn step(state: &muster_storage::State, change: &Change, lease: &Lease) -> Value {
-    let mut step = view::change(state, change);
+fn step(
+    rights: &Rights,
+    state: &muster_storage::State,
+    change: &Change,
+    lease: &Lease,
+) -> Option<Value> {
+    let mut step = visible::change(rights, state, change)?;
     let mut fields = step.get_mut("object").map(Value::take).unwrap_or_default();
     if let Value::Object(fields) = &mut fields {
         fields.insert("at".to_owned(), view::time(change.at));
@@ -148,11 +179,12 @@ fn step(state: &muster_storage::State, change: &Change, lease: &Lease) -> Value 
             fields.remove(same);
         }
     }
-    fields
+    Some(fields)
 }
 
 /// The clients in question, as their leases describe them. Without leases, an unknown client on each subnet.
 fn clients(
+    rights: &Rights,
     state: &muster_storage::State,
     about: About,
     leases: &[Arc<Record<Lease>>],
@@ -177,8 +209,12 @@ fn clients(
     });
     let mut clients: Vec<DhcpClient> = known.collect();
     clients.dedup();
-    if let (About::Mac(mac), true) = (about, clients.is_empty()) {
-        let subnets = state.all::<Subnet>();
+    if let (About::Mac(mac), true) = (about, clients.is_empty())
+        && visible::leases_of(rights, state, Some(mac))
+    {
+        let subnets = state
+            .all::<Subnet>()
+            .filter(|it| rights.sees(&Target::named(ObjectKind::Subnet, &it.name)));
         let served = subnets.filter(|subnet| subnet.mode != SubnetMode::Off);
         clients.extend(served.take(CLIENTS_MAX).map(|subnet| DhcpClient {
             mac: Some(mac),

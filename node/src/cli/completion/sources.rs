@@ -60,9 +60,11 @@ impl Source {
             ("explain", "path") => Some(Self::ExplainPaths),
             (_, "key") | ("users" | "params", "name") => keys(group),
             (_, "sort" | "fields") => group.parse().ok().map(Self::Fields),
-            (_, "machine" | "bootenv" | "template" | "subnet" | "profile" | "node") => {
-                keys(&format!("{id}s"))
-            }
+            (
+                _,
+                "machine" | "bootenv" | "template" | "subnet" | "profile" | "node" | "param"
+                | "role" | "user",
+            ) => keys(&format!("{id}s")),
             ("media", "system") => Some(Self::Systems),
             ("content", "name" | "names") => Some(Self::Content),
             ("render", "from") => keys("machines"),

@@ -1,6 +1,7 @@
-//! `muster machines`: objects, installs, locks, labels, params and timelines.
+//! `muster machines`: objects, installs, locks, labels, params, secrets and timelines.
 
 use std::collections::BTreeMap;
+use std::io::{IsTerminal as _, stdout};
 
 use clap::Subcommand;
 use muster_api::client::{Call, Payload};
@@ -95,6 +96,13 @@ pub enum MachineVerb {
     Params {
         /// Name, UUID, MAC or IP address of the machine.
         machine: String,
+    },
+    /// Print the secure params of a machine with their values. The audit record notes who read them.
+    Secrets {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        /// Print only the value of this param.
+        param: Option<String>,
     },
     /// Print the last report of a machine, for example why its install failed.
     Report {
@@ -202,6 +210,14 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             let page = context.client.json(call(Method::GET, &machine, "params"));
             context.printer.list(requests::items(page.await?), PARAMS)
         }
+        MachineVerb::Secrets { machine, param } => {
+            secrets(
+                context,
+                call(Method::GET, &machine, "secrets").newer(),
+                param,
+            )
+            .await
+        }
         MachineVerb::Report { machine } => {
             let report = context
                 .client
@@ -212,6 +228,25 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             let page = context.client.json(call(Method::GET, &machine, "timeline"));
             context.printer.list(requests::items(page.await?), FACTS)
         }
+    }
+}
+
+/// Prints all secrets as a list, or the value of one. A text is quoted only if it could control the terminal.
+async fn secrets(context: &Context, call: Call, param: Option<String>) -> Result<(), Error> {
+    let printer = context.printer;
+    let Some(param) = param else {
+        let page = context.client.json(call).await?;
+        return printer.list(requests::items(page), &["name", "value", "from"]);
+    };
+    let page = context.client.json(call.query("param", param)).await?;
+    let is_unsafe =
+        |text: &str| stdout().is_terminal() && text.contains(|c: char| c.is_control() && c != '\n');
+    match &page["items"][0]["value"] {
+        value if printer.for_programs() => printer.object(value),
+        Value::String(text) if !is_unsafe(text) => {
+            printer.text(&format!("{}\n", text.strip_suffix('\n').unwrap_or(text)))
+        }
+        value => printer.text(&format!("{value}\n")),
     }
 }
 

@@ -77,7 +77,7 @@ pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
             let declaration = place.declaration(context).await?;
             if given.ask && declaration["secure"] != true {
                 return Err(Error::Usage(format!(
-                    "param `{}` is not declared as secure, so it cannot keep a secret",
+                    "param `{}` is not declared as secure, or you may not read it; so it may not keep a secret",
                     place.name
                 )));
             }
@@ -104,9 +104,13 @@ impl Place {
     /// The declaration of the param, or null. That of a secret in built-in content is installed first, so that the value
     /// is never stored unencrypted.
     async fn declaration(&self, context: &Context) -> Result<Value, Error> {
-        if let Some(known) = stored::find(context, &["params", &self.name]).await? {
-            return Ok(known);
-        }
+        let may_read = match stored::find(context, &["params", &self.name]).await {
+            Ok(Some(known)) => return Ok(known),
+            Ok(None) => true,
+            // To set a value, nobody needs a right on its declaration. The node checks the value.
+            Err(Error::Api(ClientError::Problem { status: 403, .. })) => false,
+            Err(error) => return Err(error),
+        };
         let catalog = Catalog::built_in()?;
         for content in catalog.iter() {
             if let Some(param) = content.declares.iter().find(|it| it.name == self.name) {
@@ -115,6 +119,9 @@ impl Place {
                 }
                 return Ok(json!(param));
             }
+        }
+        if !may_read {
+            return Ok(Value::Null);
         }
         let known = catalog
             .iter()

@@ -1,0 +1,150 @@
+//! Takes out of an answer what its reader may not read. A thing of which no field may be read is not there at all.
+//!
+//! A field that may be read is shown as it is, even if it names a hidden profile or bootenv. Names that the cluster
+//! adds, such as that of the machine of a lease, are taken out.
+
+mod events;
+
+pub use events::{act, change, scopes_of, subject};
+
+use muster_storage::State;
+use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::journal::Tenure;
+use muster_storage::model::{Lease, Mac, Object, ObjectKind};
+use serde_json::Value;
+use uuid::Uuid;
+
+use crate::view::{INSTALL, OWNED_BY};
+
+/// Stands for a reason that may name what the reader may not read.
+pub const HIDDEN_REASON: &str =
+    "the reason is in something that you may not read; ask an administrator";
+
+/// The kinds that decide what a machine boots.
+const BOOTED: &[ObjectKind] = {
+    use ObjectKind::{Artifact, Bootenv, Medium, Param, Profile, Subnet, Template};
+    &[Param, Profile, Template, Artifact, Medium, Bootenv, Subnet]
+};
+
+/// Whether everything of a kind may be read.
+pub fn all(rights: &Rights, scope: impl Into<Scope>) -> bool {
+    rights.may(Verb::Read, &Target::all(scope))
+}
+
+/// Whether everything may be read that decides what a machine boots.
+pub fn booted(rights: &Rights) -> bool {
+    BOOTED.iter().all(|kind| all(rights, *kind))
+}
+
+/// Whether everything about the site may be read, so that no message about it can name something hidden.
+pub fn site(rights: &Rights) -> bool {
+    use ObjectKind::{Content, Machine, Reservation, Settings};
+    booted(rights)
+        && all(rights, Scope::Leases)
+        && [Settings, Content, Machine, Reservation]
+            .iter()
+            .all(|kind| all(rights, *kind))
+}
+
+/// Whether a field may be read. Who sees a thing may read what identifies it and its version.
+pub fn field(rights: &Rights, target: &Target<'_>, name: &str) -> bool {
+    let may = |name| rights.may(Verb::Read, &target.field(name));
+    match (target.scope, name) {
+        (Scope::Objects(kind), _) if name == kind.key_field() => rights.sees(target),
+        (_, "kind" | "revision" | "created_at" | "updated_at" | OWNED_BY)
+        | (Scope::MACHINES, "uuid") => rights.sees(target),
+        (Scope::MACHINES, "phase") => may(name) || may(INSTALL),
+        _ => may(name),
+    }
+}
+
+/// The JSON form of an object, as far as it may be read. None if the object is hidden.
+pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> Option<Value> {
+    let target = Target::object(state, object);
+    let mut shown = readable_fields(rights, &target, shown)?;
+    if let Some(Value::Array(problems)) = shown.get_mut("problems")
+        && !problems.is_empty()
+        && !(rights.may(Verb::Read, &target) && reads_causes(rights, object.kind()))
+    {
+        *problems = vec![HIDDEN_REASON.into()];
+    }
+    if let Object::Reservation(reservation) = object
+        && let Some((uuid, name)) = reservation.machine.zip(shown.get_mut("machine"))
+        && !rights.sees(&machine(state, uuid))
+    {
+        // This is what is stored, so the reservation can be written back.
+        *name = uuid.to_string().into();
+    }
+    Some(shown)
+}
+
+fn readable_fields(rights: &Rights, target: &Target<'_>, mut shown: Value) -> Option<Value> {
+    if rights.may(Verb::Read, target) {
+        return Some(shown);
+    }
+    if !rights.sees(target) {
+        return None;
+    }
+    if let Value::Object(fields) = &mut shown {
+        fields.retain(|name, value| {
+            field(rights, target, name)
+                || value.as_object_mut().is_some_and(|map| {
+                    map.retain(|key, _| field(rights, target, &format!("{name}.{key}")));
+                    !map.is_empty()
+                })
+        });
+    }
+    Some(shown)
+}
+
+/// Whether everything may be read that the problems of such an object can name or quote.
+fn reads_causes(rights: &Rights, kind: ObjectKind) -> bool {
+    use ObjectKind::{
+        Artifact, Bootenv, Machine, Medium, Param, Profile, Reservation, Settings, Subnet, Template,
+    };
+    let causes = match kind {
+        Machine => BOOTED,
+        Bootenv | Settings => &[Bootenv, Template, Artifact, Medium],
+        Template => &[Template],
+        Profile => &[Param, Artifact],
+        Medium | Subnet => &[Artifact],
+        Reservation => &[Subnet, Machine],
+        _ => &[],
+    };
+    causes.iter().all(|kind| all(rights, *kind))
+}
+
+/// The JSON form of a lease, without its machine if that is hidden. None if the lease is hidden.
+pub fn lease(rights: &Rights, state: &State, lease: &Lease, mut shown: Value) -> Option<Value> {
+    if !leases_of(rights, state, lease.mac) {
+        return None;
+    }
+    if let Some((uuid, name)) = lease.machine.zip(shown.get_mut("machine"))
+        && !rights.sees(&machine(state, uuid))
+    {
+        *name = Value::Null;
+    }
+    Some(shown)
+}
+
+/// As [`lease`], for a lease that has ended.
+pub fn tenure(rights: &Rights, state: &State, mut tenure: Tenure) -> Option<Tenure> {
+    tenure.machine.take_if(|name| {
+        let labels = state.machine(name).map(|it| &it.labels);
+        !rights.sees(&Target::named(Scope::MACHINES, name.as_str()).labelled(labels))
+    });
+    leases_of(rights, state, tenure.mac).then_some(tenure)
+}
+
+/// Whether the leases of a client may be read.
+pub fn leases_of(rights: &Rights, state: &State, mac: Option<Mac>) -> bool {
+    let machine = mac.and_then(|mac| state.machine_with_mac(mac));
+    rights.sees(&Target::all(Scope::Leases).labelled(machine.map(|it| &it.labels)))
+}
+
+/// A machine as a target. One that was deleted could have been any.
+fn machine(state: &State, uuid: Uuid) -> Target<'_> {
+    state
+        .machine_with_uuid(uuid)
+        .map_or_else(|| Target::all(Scope::MACHINES), Target::machine)
+}

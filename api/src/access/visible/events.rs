@@ -1,0 +1,92 @@
+//! Who may read an event or an act: whoever may read the thing that it is about.
+
+use muster_storage::access::{Rights, Scope, Target};
+use muster_storage::event::Subject;
+use muster_storage::journal::Act;
+use muster_storage::model::{Object, ObjectKind, Trouble};
+use muster_storage::{Change, State};
+use serde_json::Value;
+
+use super::{all, field, lease, machine, object, readable_fields, site};
+use crate::view::{self, INSTALL, LOCKED};
+
+/// The field in rules that stands for the steps of a machine's boots.
+const TIMELINE: &str = "timeline";
+
+/// An event, as far as it may be read. None if it is hidden.
+pub fn change(rights: &Rights, state: &State, change: &Change) -> Option<Value> {
+    // Building the JSON form costs much more than this.
+    subject(rights, state, &change.subject, Value::Null)?;
+    let mut shown = view::change(state, change);
+    let object = shown.get_mut("object")?;
+    *object = subject(rights, state, &change.subject, object.take())?;
+    Some(shown)
+}
+
+/// The JSON form of what an event is about, as far as it may be read. None if it is hidden.
+pub fn subject(rights: &Rights, state: &State, subject: &Subject, shown: Value) -> Option<Value> {
+    let part = |uuid, name| field(rights, &machine(state, uuid), name);
+    let is_visible = match subject {
+        Subject::Object(it) => return version(rights, state, it, shown),
+        Subject::Lease(it) => return lease(rights, state, it, shown),
+        Subject::Member(_) | Subject::Schema(_) => all(rights, Scope::Cluster),
+        Subject::Install(it) => part(it.machine, INSTALL),
+        Subject::Lock(it) => part(it.machine, LOCKED),
+        Subject::Report(it) => part(it.machine, "report"),
+        Subject::Step(it) => part(it.machine, TIMELINE),
+        Subject::Alert(alert) => match &alert.trouble {
+            Trouble::InstallFailed { machine, .. } => part(*machine, INSTALL),
+            Trouble::BootStalled { machine, .. } => part(*machine, TIMELINE),
+            // They name clients.
+            Trouble::ForeignServer { .. } | Trouble::AddressInUse { .. } => {
+                all(rights, ObjectKind::Subnet) && all(rights, Scope::Leases)
+            }
+            Trouble::Minority { .. } => all(rights, Scope::Cluster),
+            Trouble::ArtifactDamaged { .. } => all(rights, ObjectKind::Artifact),
+        },
+    };
+    is_visible.then_some(shown)
+}
+
+/// An object as it once was. A machine that has left a selector takes its past with it.
+fn version(rights: &Rights, state: &State, then: &Object, shown: Value) -> Option<Value> {
+    let shown = object(rights, state, then, shown)?;
+    if let Object::Machine(then) = then
+        && let Some(now) = state.machine_with_uuid(then.uuid)
+    {
+        return readable_fields(rights, &Target::machine(now), shown);
+    }
+    Some(shown)
+}
+
+/// Whether the thing that an act is about may be seen.
+pub fn act(rights: &Rights, state: &State, act: &Act) -> bool {
+    let target = |scope| match act.key.as_str() {
+        "" => Target::all(scope),
+        key => Target::named(scope, key).labelled(Some(&act.labels)),
+    };
+    match (act.kind.as_str(), &act.subject) {
+        // The act has the name and the labels of the machine, even if that was deleted since.
+        ("install", _) => field(rights, &target(Scope::MACHINES), INSTALL),
+        ("lock", _) => field(rights, &target(Scope::MACHINES), LOCKED),
+        (_, Some(about)) => subject(rights, state, about, Value::Null).is_some(),
+        ("token", None) => field(rights, &target(Scope::USERS), "tokens"),
+        ("key" | "join_token", None) => all(rights, Scope::Cluster),
+        ("set", None) => site(rights),
+        (kind, None) => rights.sees(&target(Scope::named(kind).unwrap_or(Scope::Audit))),
+    }
+}
+
+/// What events of a kind can be about.
+pub fn scopes_of(kind: &str) -> Vec<Scope> {
+    match kind {
+        "install" | "lock" | "report" | "step" => vec![Scope::MACHINES],
+        "alert" => vec![
+            Scope::MACHINES,
+            Scope::Cluster,
+            ObjectKind::Subnet.into(),
+            ObjectKind::Artifact.into(),
+        ],
+        kind => vec![Scope::named(kind).unwrap_or(Scope::Cluster)],
+    }
+}

@@ -1,0 +1,107 @@
+//! Renders for a user instead of a machine. What the user may not read is taken out before the template runs, so no
+//! filter, condition or error can tell anything about it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use muster_storage::State;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{HIDDEN, Machine, ObjectKind};
+use muster_storage::state::{GLOBAL, Owner, ParamValue};
+use serde_json::{Value, json};
+
+use super::Job;
+use super::context::{MEDIUM, PARAMS};
+
+/// The params of a machine that may be read, both on the machine and on the object that sets them.
+pub fn readable_params<'a>(
+    rights: &Rights,
+    state: &'a State,
+    machine: &'a Machine,
+) -> BTreeMap<&'a str, ParamValue<'a>> {
+    let on_machine = |field: &str| rights.may(Verb::Read, &Target::machine(machine).field(field));
+    let mut params = state.params(Some(machine));
+    params.retain(|name, ParamValue { from, .. }| {
+        let on_owner =
+            |field: &str| rights.may(Verb::Read, &Target::named(from.kind, from.key).field(field));
+        let field = format!("params.{name}");
+        on_machine(&field)
+            && match from.kind {
+                ObjectKind::Machine => true,
+                ObjectKind::Param => on_owner("default"),
+                _ => on_owner(&field) && (from.key == GLOBAL || on_machine("profiles")),
+            }
+    });
+    params
+}
+
+/// Whether a secret of a machine may be read. The right on the machine is not enough: who may give it a profile would
+/// get the secrets of that profile.
+pub fn may_open(rights: &Rights, machine: &Machine, owner: Owner<'_>) -> bool {
+    rights.may(Verb::Secrets, &Target::machine(machine))
+        && (owner.kind == ObjectKind::Machine
+            || rights.may(Verb::Secrets, &Target::named(owner.kind, owner.key)))
+}
+
+impl Job {
+    /// Leaves out the templates, the params and the medium that may not be read.
+    #[must_use]
+    pub fn for_reader(mut self, rights: &Rights, state: &State, machine: &Machine) -> Self {
+        if !rights.may(Verb::Read, &Target::all(ObjectKind::Template)) {
+            self.sources = self
+                .sources
+                .only(|it| rights.may(Verb::Read, &Target::object(state, it).field("contents")));
+        }
+        let readable = readable_params(rights, state, machine);
+        self.seen
+            .secrets
+            .retain(|it| readable.contains_key(it.name.as_str()));
+        if let Value::Object(variables) = Arc::make_mut(&mut self.seen.variables) {
+            if let Some(Value::Object(params)) = variables.get_mut(PARAMS) {
+                params.retain(|name, _| readable.contains_key(name.as_str()));
+            }
+            let medium = variables.get(MEDIUM).and_then(|it| it["name"].as_str());
+            if medium.is_some_and(|name| {
+                !rights.may(Verb::Read, &Target::named(ObjectKind::Medium, name))
+            }) {
+                variables.remove(MEDIUM);
+            }
+        }
+        self
+    }
+
+    /// Puts placeholders where the secrets are that may not be read. Returns the names of the others.
+    pub fn hide_secrets(
+        &mut self,
+        rights: &Rights,
+        state: &State,
+        machine: &Machine,
+    ) -> Vec<String> {
+        let params = state.params(Some(machine));
+        let is_allowed = |name: &str| {
+            params
+                .get(name)
+                .is_some_and(|it| may_open(rights, machine, it.from))
+        };
+        for secret in self.seen.secrets.extract_if(.., |it| !is_allowed(&it.name)) {
+            let schema = state.param(&secret.name).and_then(|it| it.schema.as_ref());
+            Arc::make_mut(&mut self.seen.variables)[PARAMS][&secret.name] =
+                placeholder(schema.unwrap_or(&Value::Null));
+        }
+        self.seen.secrets.iter().map(|it| it.name.clone()).collect()
+    }
+}
+
+/// A value that templates can use like the secret. Its form comes from the schema, because even the keys of a map and the
+/// length of a list are secret.
+fn placeholder(schema: &Value) -> Value {
+    match (schema["properties"].as_object(), schema["type"].as_str()) {
+        (Some(fields), _) => fields
+            .iter()
+            .map(|(name, it)| (name.clone(), placeholder(it)))
+            .collect(),
+        (None, Some("object")) => json!({HIDDEN: HIDDEN}),
+        (None, Some("array")) => json!([placeholder(&schema["items"])]),
+        (None, _) => HIDDEN.into(),
+    }
+}
