@@ -11,16 +11,18 @@ mod dhcp;
 mod digests;
 mod findings;
 mod fit;
+mod kept;
 mod merge;
 mod odd;
+mod rules;
 mod seal;
 mod sets;
 mod shape;
 mod size;
 mod warnings;
 
-pub use applying::{Applying, Became, Step};
-pub use check::{check, check_all};
+pub use applying::{Applying, Became, Step, editable};
+pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
 use findings::LISTED_MAX;
@@ -29,15 +31,15 @@ use fit::fit_to;
 pub use fit::{Empty, fit_object};
 pub(crate) use fit::{required, shapes};
 pub use merge::changed_fields;
-pub use seal::{Sealing, reseal, sealing};
+pub use seal::{Sealing, open_secret, reseal, sealing};
 pub(crate) use shape::Form;
 pub use size::weight;
-pub use warnings::{Warning, outdated_advice, told, warnings};
+pub use warnings::{Warning, outdated_advice, told, warnings, warnings_for};
 
 use std::collections::BTreeMap;
 
-use muster_storage::model::{HIDDEN, Object, ObjectKind, Params, Sealed};
-use muster_storage::{Revision, State};
+use muster_storage::Revision;
+use muster_storage::model::{HIDDEN, Object, ObjectKind, Sealed};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -47,16 +49,15 @@ use uuid::Uuid;
 use crate::auth;
 use crate::nearest::{advice, nearest};
 use crate::problem::Problem;
-use crate::read::Node;
+use crate::read::{Content, Node};
 use crate::view::{ADDED, INSTALL, LOCKED};
 
 /// People send the password of a user, and the cluster stores its hash.
 pub(crate) const PASSWORD: &str = "password";
 pub(crate) const PASSWORD_HASH: &str = "password_hash";
 
-/// Encrypted values of params. Only the cluster writes them.
-const SEALED: &str = "sealed";
-const DEFAULT_SEALED: &str = "default_sealed";
+/// Answers say in this field whether a user has tokens only.
+const ROBOT: &str = "robot";
 
 /// A JSON object as it was sent. Its kind is known, and the fields that only the cluster adds are removed.
 #[derive(Clone, Debug)]
@@ -67,8 +68,10 @@ pub struct Draft {
     pub fields: Map<String, Value>,
     /// The revision that the client read, if it sent one.
     pub read_at: Option<Revision>,
-    /// Stored secrets that were put back, by param. For a param this is its default.
+    /// Stored secrets that were put back, by the name of their param or field.
     sealed: BTreeMap<String, Sealed>,
+    /// Whether a new user must have a password. So the copy of a person does not become a robot.
+    needs_password: bool,
 }
 
 impl Draft {
@@ -89,6 +92,7 @@ impl Draft {
     }
 
     fn fitted(kind: Option<ObjectKind>, mut node: Node, empty: Empty) -> Result<Self, Problem> {
+        let needs_password = is_person(&node);
         fit_object(kind, &mut node, empty);
         let Value::Object(mut fields) = node.into() else {
             return Err(Problem::new(
@@ -121,11 +125,11 @@ impl Draft {
         for name in ADDED {
             fields.remove(*name);
         }
-        for name in [SEALED, DEFAULT_SEALED, PASSWORD_HASH] {
-            // Nobody sends these, but programs may send null for fields that they do not know.
-            if fields.get(name).is_some_and(Value::is_null) {
-                fields.remove(name);
-            }
+        // Nobody sends these, but programs may send null for fields that they do not know.
+        fields
+            .retain(|name, value| !(value.is_null() && (is_sealed(name) || name == PASSWORD_HASH)));
+        if kind == ObjectKind::User {
+            fields.retain(|name, value| name != ROBOT && !(name == PASSWORD && *value == HIDDEN));
         }
         if kind == ObjectKind::Machine {
             // The cluster adds these as objects. Anything else was written by hand, and is refused as unknown.
@@ -137,6 +141,7 @@ impl Draft {
         }
         Ok(Self {
             read_at,
+            needs_password,
             ..Self::of_fields(kind, fields)?
         })
     }
@@ -146,8 +151,7 @@ impl Draft {
     /// # Errors
     /// When they include a field that only the cluster sets.
     pub fn of_fields(kind: ObjectKind, fields: Map<String, Value>) -> Result<Self, Problem> {
-        let own = [SEALED, DEFAULT_SEALED];
-        match own.into_iter().find(|name| fields.contains_key(*name)) {
+        match fields.keys().find(|name| is_sealed(name)) {
             Some(name) => Err(unknown_field(
                 name,
                 "send secrets in plain text, and the cluster encrypts them",
@@ -157,6 +161,7 @@ impl Draft {
                 fields,
                 read_at: None,
                 sealed: BTreeMap::new(),
+                needs_password: false,
             }),
         }
     }
@@ -200,42 +205,12 @@ impl Draft {
                 self.fields.insert(PASSWORD_HASH.to_owned(), hash.into());
             }
             Some(_) => return Err(Problem::invalid(PASSWORD, "must be a string")),
+            None if self.needs_password => {
+                self.fields.insert(PASSWORD_HASH.to_owned(), HIDDEN.into());
+            }
             None => {}
         }
         Ok(self)
-    }
-
-    /// Puts back the secrets that were hidden when the object was read: secure params, and the password of a
-    /// user. So people can read an object, edit it and write it. Returns the revision of the object that the
-    /// secrets came from, if there were any.
-    pub fn keep_secrets(&mut self, state: &State) -> Option<Revision> {
-        let record = state.object(self.kind, self.key()?)?;
-        let kept = match &record.object {
-            Object::User(user) => {
-                let sent = self.fields.contains_key(PASSWORD_HASH);
-                let hash = || user.password_hash.clone().into();
-                self.fields.entry(PASSWORD_HASH).or_insert_with(hash);
-                !sent
-            }
-            Object::Param(param) => {
-                let hidden = self
-                    .fields
-                    .get("default")
-                    .is_some_and(|sent| sent == HIDDEN);
-                let known = param.default_sealed.clone().filter(|_| hidden);
-                known.is_some_and(|known| {
-                    self.fields.remove("default");
-                    self.sealed.insert(param.name.clone(), known);
-                    true
-                })
-            }
-            object => {
-                let sent = self.fields.get_mut("params").and_then(Value::as_object_mut);
-                let known = object.params().zip(sent);
-                known.is_some_and(|(known, sent)| keep_params(known, sent, &mut self.sealed))
-            }
-        };
-        kept.then_some(record.revision)
     }
 
     /// A reservation may give its machine by name or MAC. This replaces it with the UUID, which `find` returns.
@@ -285,8 +260,15 @@ impl Draft {
         for class in classes.into_iter().flatten() {
             options_to_text(class.get_mut("options"));
         }
+        if self.kind == ObjectKind::Role {
+            rules::read_limits(self.fields.get_mut("rules"))?;
+        }
         let mut object = read_fields(self.kind, self.fields)?;
-        if let Object::Param(param) = &mut object {
+        if let Object::Role(role) = &object {
+            rules::check_words(role)?;
+        } else if let Some(secret) = object.secret() {
+            *secret.sealed = self.sealed.into_values().next();
+        } else if let Object::Param(param) = &mut object {
             param.default_sealed = self.sealed.into_values().next();
         } else if let Some(params) = object.params_mut() {
             *params.sealed = self.sealed;
@@ -299,13 +281,7 @@ fn read_object(kind: ObjectKind, fields: Map<String, Value>) -> Result<Object, P
     let mut track = Track::new();
     let from = serde_path_to_error::Deserializer::new(Value::Object(fields), &mut track);
     let read = kind.read(from);
-    read.map_err(|error| {
-        let problem = explain(&track.path(), &error);
-        match problem.field() {
-            Some(PASSWORD_HASH) if kind == ObjectKind::User => Problem::invalid(PASSWORD, MISSING),
-            _ => problem,
-        }
-    })
+    read.map_err(|error| explain(&track.path(), &error))
 }
 
 /// Reads the fields of an object. Returns a problem for each field that is wrong.
@@ -314,11 +290,9 @@ fn read_fields(kind: ObjectKind, fields: Map<String, Value>) -> Result<Object, V
         Ok(read) => return Ok(read),
         Err(problem) => problem,
     };
-    // The password was sent, and is hashed now.
-    let is_sent = |name: &str| {
-        fields.contains_key(name) || name == PASSWORD && fields.contains_key(PASSWORD_HASH)
-    };
-    let lacking = required(kind).iter().filter(|name| !is_sent(name));
+    let lacking = required(kind)
+        .iter()
+        .filter(|name| !fields.contains_key(*name));
     let lacking: Vec<Problem> = lacking
         .map(|name| Problem::invalid(name, MISSING))
         .collect();
@@ -362,21 +336,26 @@ fn read_at(said: Option<&Value>) -> Result<Option<Revision>, Problem> {
     Ok(Some(Revision(number)).filter(|revision| revision.0 > 0))
 }
 
-/// Moves params out of what was sent if they are hidden there and stored encrypted in the object. Returns
-/// whether there are any.
-fn keep_params(
-    known: Params<'_>,
-    sent: &mut Map<String, Value>,
-    kept: &mut BTreeMap<String, Sealed>,
-) -> bool {
-    sent.retain(|name, value| match known.sealed.get(name) {
-        Some(sealed) if *value == HIDDEN => {
-            kept.insert(name.clone(), sealed.clone());
-            false
-        }
-        _ => true,
-    });
-    !kept.is_empty()
+/// The field in which objects of a kind have a secret, other than params and passwords.
+pub fn secret_field(kind: ObjectKind) -> Option<&'static str> {
+    kind.blank().secret().map(|it| it.name)
+}
+
+/// Whether a field has encrypted values. Only the cluster writes those.
+fn is_sealed(field: &str) -> bool {
+    field == "sealed" || field.ends_with("_sealed")
+}
+
+/// Whether what was sent as a user is not meant to be a robot. An empty or hidden password says so too.
+fn is_person(user: &Node) -> bool {
+    let Content::Map(fields) = &user.content else {
+        return false;
+    };
+    fields.iter().any(|field| match &field.value.content {
+        Content::Text(_) => field.name == PASSWORD,
+        Content::Plain { value, .. } => field.name == ROBOT && value.as_bool() == Some(false),
+        Content::List(_) | Content::Map(_) => false,
+    })
 }
 
 /// Values of DHCP options are strings, but people may also write numbers and booleans.

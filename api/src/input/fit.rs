@@ -8,34 +8,44 @@ use muster_storage::model::{ObjectKind, Settings, schema_of};
 use schemars::JsonSchema;
 use serde_json::Value;
 
-use super::PASSWORD;
 use super::shape::{Form, Shape, words};
 use crate::read::{Content, Field, Node};
 
 /// Fields of names and addresses. None has a space at its ends or a comma in it, and people and
 /// spreadsheets write some: `macs: A, B`.
-const OF_NAMES: [&str; 21] = [
+const OF_NAMES: &[&str] = &[
+    "balancers",
     "bootenv",
     "bootenvs",
     "client_id",
+    "default_roles",
     "dns_servers",
     "domain_name",
+    "events",
+    "fields",
     "foreign_servers",
     "initrds",
     "kernel",
+    "kinds",
     "loaders",
     "machine",
     "macs",
     "name",
+    "names",
+    "owner",
     "path",
     "pools",
     "profiles",
     "relays",
+    "roles",
     "routers",
     "shared_network",
+    "site_names",
     "template",
     "unknown_bootenv",
+    "url",
     "uuid",
+    "verbs",
 ];
 
 /// What stands where there is no value.
@@ -120,8 +130,7 @@ pub fn fit_object(kind: Option<ObjectKind>, node: &mut Node, empty: Empty) -> Op
     }) = KINDS.get(&kind)
     {
         fit_fields(fields, known, empty, |name| {
-            // An empty password is none.
-            name != PASSWORD && required.iter().any(|own| own == name)
+            required.iter().any(|own| own == name)
         });
     }
     Some(kind)
@@ -234,6 +243,12 @@ fn fit_fields(
         if OF_NAMES.contains(&name.as_str()) {
             tidy(&mut field.value, matches!(shape.form, Form::List(_)));
         }
+        // A selector that lost an empty label would select more.
+        let empty = if name == "selector" {
+            Empty::Kept
+        } else {
+            empty
+        };
         fit(&mut field.value, shape, empty);
         if empty == Empty::Kept || !is_empty(&field.value) {
             return true;

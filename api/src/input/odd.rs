@@ -8,6 +8,7 @@ use muster_storage::model::{HIDDEN, Mac, Object};
 use serde_json::Value;
 
 use super::check::Found;
+use super::kept::lacking;
 use super::seal::no_value;
 use crate::options::{self, code_of};
 use crate::problem::Problem;
@@ -27,7 +28,9 @@ pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
         let known = known.unwrap_or_default();
         let is_new = move |(_, what): &Odd| known.iter().all(|(_, known)| known != what);
         let new = odd.into_iter().filter(is_new);
-        new.map(move |(field, what)| (index, Problem::invalid(&field, what)))
+        let new = new.map(|(field, what)| Problem::invalid(&field, what));
+        new.chain(lacking(state, object))
+            .map(move |problem| (index, problem))
     });
     found.collect()
 }

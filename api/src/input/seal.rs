@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use muster_raft::{Keyring, Purpose};
+use muster_raft::{Cluster, Keyring, Purpose};
+use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed};
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
@@ -19,7 +20,10 @@ const HOLDERS_MAX: usize = 2000;
 pub struct Sealing {
     /// Params that are secrets.
     secure: BTreeSet<String>,
-    /// The stored objects.
+    /// Whether an object has a secret outside of params.
+    has_secret_field: bool,
+    /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
+    /// change, or the answer would tell whether a guess is right.
     known: BTreeMap<(ObjectKind, String), Arc<Record<Object>>>,
     /// Objects that have values of params that become secure.
     holders: Vec<Arc<Record<Object>>>,
@@ -29,7 +33,7 @@ pub struct Sealing {
 ///
 /// # Errors
 /// When a param that becomes secure has too many values.
-pub fn sealing(state: &State, objects: &[Object]) -> Result<Sealing, Problem> {
+pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sealing, Problem> {
     let mut secure = BTreeSet::new();
     let mut holders: BTreeMap<(ObjectKind, String), Arc<Record<Object>>> = BTreeMap::new();
     for object in objects {
@@ -72,10 +76,14 @@ pub fn sealing(state: &State, objects: &[Object]) -> Result<Sealing, Problem> {
     let known = objects.iter().filter_map(|object| {
         let (kind, key) = (object.kind(), object.key());
         let record = state.object(kind, &key)?;
-        Some(((kind, key), Arc::clone(record)))
+        let may_compare = rights.may(Verb::Secrets, &Target::object(state, &record.object));
+        may_compare.then(|| ((kind, key), Arc::clone(record)))
     });
     Ok(Sealing {
         known: known.collect(),
+        has_secret_field: objects
+            .iter()
+            .any(|it| super::secret_field(it.kind()).is_some()),
         secure,
         holders: holders.into_values().collect(),
     })
@@ -84,7 +92,7 @@ pub fn sealing(state: &State, objects: &[Object]) -> Result<Sealing, Problem> {
 impl Sealing {
     /// Whether the keyring is needed.
     pub fn is_needed(&self) -> bool {
-        !self.secure.is_empty()
+        self.has_secret_field || !self.secure.is_empty()
     }
 
     /// Encrypts the secrets of `objects`, and returns what must be written before them.
@@ -127,6 +135,11 @@ fn seal_object(
         let known = known.and_then(|known| sealed_in(known, name));
         seal_value(keyring, &owner.place(name), field, value, known)
     };
+    if let Some(secret) = object.secret()
+        && let Some(value) = secret.plain.take()
+    {
+        *secret.sealed = Some(seal(secret.name, secret.name, &value.into())?);
+    }
     if let Object::Param(param) = object {
         if param.secure
             && let Some(value) = param.default.take()
@@ -162,12 +175,25 @@ pub fn reseal(keyring: &Keyring, object: &mut Object) -> Result<(), Problem> {
     Ok(())
 }
 
-/// The params of an object whose values were not encrypted before, and are now.
-pub fn newly_sealed<'a>(before: &'a Object, now: &'a Object) -> impl Iterator<Item = &'a str> {
-    let params = now.params().into_iter();
-    let names = params.flat_map(|params| params.sealed.keys());
-    let names = names.filter(|name| matches!(value_in(before, name), Some(Kept::Plain(_))));
-    names.map(String::as_str)
+/// Decrypts the secret of a webhook, or the private key of a certificate.
+///
+/// # Errors
+/// When the object has none, or this node cannot decrypt it.
+pub fn open_secret(cluster: &Cluster, object: &Object) -> Result<String, Problem> {
+    let (kind, key) = (object.kind(), object.key());
+    let unreadable = || {
+        Problem::new(
+            "conflict",
+            format!("{kind} `{key}` has no secret that can be read; write it again"),
+        )
+    };
+    let name = super::secret_field(kind).ok_or_else(unreadable)?;
+    let sealed = sealed_in(object, name).ok_or_else(unreadable)?;
+    let place = Owner { kind, key: &key }.place(name);
+    let text = cluster
+        .keyring()?
+        .open_sealed(Purpose::Params, sealed, &place)?;
+    serde_json::from_slice(&text).map_err(|_| unreadable())
 }
 
 fn sealed_in<'a>(object: &'a Object, param: &str) -> Option<&'a Sealed> {

@@ -1,6 +1,8 @@
 //! Secure params: sealed wherever they are kept, hidden wherever they are read, there when they are
 //! rendered.
 
+mod accounts;
+
 use crate::common::Api;
 use serde_json::{Value, json};
 
@@ -14,7 +16,7 @@ fn kept(api: &Api) -> Vec<u8> {
         .collect()
 }
 
-fn holds(api: &Api, text: &str) -> bool {
+pub fn holds(api: &Api, text: &str) -> bool {
     let kept = kept(api);
     let mut windows = kept.windows(text.len());
     windows.any(|window| window == text.as_bytes())
@@ -214,7 +216,7 @@ async fn an_apply_tells_which_values_became_secrets_and_blames_nobody() {
             machine["fields"].clone()
         };
         if by_file {
-            assert_eq!(changed("a").await, json!(["params.tokens", "params.pw"]));
+            assert_eq!(changed("a").await, json!(["params.pw", "params.tokens"]));
         } else {
             for name in ["pw", "tokens"] {
                 let path = format!("/api/v1/params/{name}");
@@ -339,4 +341,23 @@ async fn a_schema_that_values_do_not_fit_is_refused_by_name() {
         api.get("/api/v1/machines/m2").await.json()["available"],
         true
     );
+}
+
+#[tokio::test]
+async fn a_right_guess_is_a_change_for_who_may_not_read_the_secret() {
+    let api = Api::new().await;
+    api.put("/api/v1/params/pw", &json!({"secure": true}))
+        .await
+        .expect(201);
+    let guess = machine(json!({"pw": "s3cret"}));
+    api.put(M1, &guess).await.expect(201);
+    for (verb, changes) in [("read", true), ("secrets", false)] {
+        let rules = json!([{"verbs": ["write", verb], "kinds": "machines"}]);
+        let token = api.robot(verb, rules).await;
+        let before = revision(&api).await;
+        api.by(&token, "PUT /machines/m1", guess.clone())
+            .await
+            .expect(200);
+        assert_eq!(revision(&api).await != before, changes, "{verb}");
+    }
 }

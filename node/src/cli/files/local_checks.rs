@@ -22,10 +22,11 @@ pub fn problems(kind: ObjectKind, object: Value) -> Vec<Problem> {
             refusals.map(Problem::from).collect()
         }
     };
-    // The cluster may have the missing fields of the object, and the machine that it names.
+    // The cluster may have the missing fields of the object, and what it names.
     let certain = |problem: &Problem| {
         !matches!(problem.field(), Some("machine" | "if"))
             && !problem.detail.ends_with("is missing")
+            && !problem.detail.contains("does not exist")
     };
     problems.into_iter().filter(certain).collect()
 }

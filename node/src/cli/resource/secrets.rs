@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use muster_api::client::Error as ClientError;
+use muster_api::input::secret_field;
 use muster_storage::model::{HIDDEN, ObjectKind, Sha256};
 use serde_json::{Value, json};
 
@@ -74,7 +75,7 @@ pub fn fill_in(written: &mut Written, path: &Path) -> Result<Sources, Error> {
             let is_absent = matches!(
                 (kind, &*field),
                 (ObjectKind::Artifact, "/file") | (ObjectKind::User, "/password")
-            );
+            ) || parent.is_empty() && secret_field(kind) == Some(name.as_str());
             match (
                 object
                     .pointer_mut(parent)
@@ -176,7 +177,9 @@ pub fn with_advice(mut error: Error, missing: &[String]) -> Error {
     for problem in body["problems"].as_array().into_iter().flatten() {
         let [kind, key, field, text] = ["kind", "key", "field", "detail"]
             .map(|name| problem[name].as_str().unwrap_or_default());
-        if text.contains(HIDDEN) || field == "password" && text.ends_with("is missing") {
+        let is_secret =
+            field == "password" || kind.parse().ok().and_then(secret_field) == Some(field);
+        if text.contains(HIDDEN) || is_secret && text.contains("is missing") {
             let entry = form
                 .entry((kind, key))
                 .or_insert_with(|| json!({"kind": kind, "name": key}));

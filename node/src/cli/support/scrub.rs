@@ -26,10 +26,10 @@ const WORDS: [&str; 13] = [
     "-key",
 ];
 
-/// How secrets begin: tokens of users, installs, boots and joining nodes, and hashes of passwords.
-const PREFIXES: [&str; 13] = [
-    "mst_", "mmt_", "mbt_", "muster1-", "$1$", "$2a$", "$2b$", "$2y$", "$5$", "$6$", "$7$", "$y$",
-    "$argon2",
+/// How secrets begin: tokens of users, installs, boots and joining nodes, keys of webhooks, and hashes of passwords.
+const PREFIXES: [&str; 14] = [
+    "mst_", "mmt_", "mbt_", "muster1-", "whsec_", "$1$", "$2a$", "$2b$", "$2y$", "$5$", "$6$",
+    "$7$", "$y$", "$argon2",
 ];
 
 /// How lines in answer files begin that set a password without a `=` or `:` before it.
@@ -41,8 +41,8 @@ const KEY_ENDS: &str = "-----END";
 
 fn names_secret(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    let file = name.ends_with("_file");
-    !file && WORDS.iter().any(|word| name.contains(word))
+    let is_about_one = name.ends_with("_file") || name.ends_with("_min_length");
+    !is_about_one && WORDS.iter().any(|word| name.contains(word))
 }
 
 /// A value without secrets.
@@ -57,6 +57,10 @@ pub fn value(value: &Value) -> Value {
                     Value::Null | Value::Bool(_) => it.clone(),
                     Value::String(it) if HIDDEN.contains(&it.as_str()) => it.as_str().into(),
                     _ if names_secret(name) => SCRUBBED.into(),
+                    // Many receivers of webhooks have their key in the path.
+                    Value::String(url) if name == "url" && fields.contains_key("events") => {
+                        without_path(url).into()
+                    }
                     it => self::value(it),
                 };
                 (name.clone(), kept)
@@ -64,6 +68,11 @@ pub fn value(value: &Value) -> Value {
             .collect(),
         Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
     }
+}
+
+fn without_path(url: &str) -> String {
+    let server: Vec<&str> = url.split(['/', '?', '#']).take(3).collect();
+    format!("{}/{SCRUBBED}", text(&server.join("/")))
 }
 
 /// A text without secrets.
@@ -269,6 +278,7 @@ mod tests {
             "join_token_file": "/etc/token",
             "params": {"root_password": 1234, "color": "blue", "pw": "<secure>", "my-key": "k"},
             "list": ["lab.secret=x"],
+            "webhook": {"url": "https://chat.example.org/T1/B2?k=3", "events": []},
         });
         let expected = json!({
             "name": "admin",
@@ -278,6 +288,7 @@ mod tests {
             "join_token_file": "/etc/token",
             "params": {"root_password": "<scrubbed>", "color": "blue", "pw": "<secure>", "my-key": "<scrubbed>"},
             "list": ["lab.secret=<scrubbed>"],
+            "webhook": {"url": "https://chat.example.org/<scrubbed>", "events": []},
         });
         assert_eq!(value(&given), expected);
     }

@@ -1,0 +1,120 @@
+//! The types of events, and which of them a webhook wants.
+
+use muster_storage::journal::{Body, Ending, Stream};
+use muster_storage::model::ObjectKind;
+
+use crate::nearest::advice;
+
+/// The most items in `events`. Each entry of the journal is compared with them.
+const PATTERNS_MAX: usize = 100;
+
+const ALERT: &str = "alert";
+const LEASE: &str = "lease";
+/// The kind of what was not done. A refused deletion must not look like `machine.deleted`.
+const REQUEST: &str = "request";
+
+const OF_OBJECTS: &[&str] = &["created", "updated", "deleted"];
+
+/// Kinds with other actions than those of objects. An empty list stands for any action.
+const OTHERS: &[(&str, &[&str])] = &[
+    (
+        "install",
+        &["ordered", "started", "installed", "failed", "cancelled"],
+    ),
+    ("lock", &["created", "deleted"]),
+    (LEASE, &["released", "declined", "expired", "deleted"]),
+    (REQUEST, &["refused", "failed"]),
+    (ALERT, &[]),
+    ("audit", &[]),
+    ("backup", &[]),
+    ("cluster", &[]),
+    ("join_token", &[]),
+    ("key", &[]),
+    ("node", &[]),
+    ("secret", &[]),
+    ("set", &[]),
+    ("token", &[]),
+    ("user", &[]),
+];
+
+fn kinds() -> impl Iterator<Item = (&'static str, &'static [&'static str])> {
+    let objects = ObjectKind::ALL
+        .into_iter()
+        .filter(|kind| *kind != ObjectKind::User);
+    objects
+        .map(|kind| (kind.singular(), OF_OBJECTS))
+        .chain(OTHERS.iter().copied())
+}
+
+/// The type of an entry: `KIND.ACTION`.
+pub fn type_of(body: &Body) -> String {
+    match body {
+        Body::Tenure(tenure) => format!("{LEASE}.{}", tenure.ended),
+        Body::Act(act) => match act.outcome {
+            Ending::Done => format!("{}.{}", act.kind, act.action),
+            Ending::Refused => format!("{REQUEST}.refused"),
+            Ending::Failed => format!("{REQUEST}.failed"),
+        },
+    }
+}
+
+fn split(pattern: &str) -> (&str, &str) {
+    pattern.split_once('.').unwrap_or((pattern, "*"))
+}
+
+/// Whether a word is this kind, in the singular or the plural.
+fn names(word: &str, kind: &str) -> bool {
+    word == kind
+        || word.strip_suffix('s') == Some(kind)
+        || word
+            .parse::<ObjectKind>()
+            .is_ok_and(|it| it.singular() == kind)
+}
+
+fn wants_all(patterns: &[String]) -> bool {
+    patterns.is_empty() || patterns.iter().any(|it| it == "*")
+}
+
+/// Whether a webhook with these `events` wants this type.
+pub fn wants(patterns: &[String], event: &str) -> bool {
+    let (kind, action) = split(event);
+    wants_all(patterns)
+        || patterns
+            .iter()
+            .map(|it| split(it))
+            .any(|it| names(it.0, kind) && (it.1 == "*" || it.1 == action))
+}
+
+/// Whether it can want anything of a stream. Leases are so many that it must name them.
+pub fn wants_stream(patterns: &[String], stream: Stream) -> bool {
+    let is_named = |kind| patterns.iter().any(|it| names(split(it).0, kind));
+    match stream {
+        Stream::Audit => true,
+        Stream::Refusals => wants_all(patterns) || is_named(REQUEST),
+        Stream::Alerts => wants_all(patterns) || is_named(ALERT),
+        Stream::Leases => is_named(LEASE),
+    }
+}
+
+/// Refuses events that never happen. Otherwise a typing error would make a webhook silent.
+pub fn check(patterns: &[String]) -> Result<(), String> {
+    if patterns.len() > PATTERNS_MAX {
+        return Err(format!("can have at most {PATTERNS_MAX} items"));
+    }
+    for (word, action) in patterns.iter().filter(|it| *it != "*").map(|it| split(it)) {
+        let Some((kind, actions)) = kinds().find(|(kind, _)| names(word, kind)) else {
+            let known: Vec<_> = kinds().map(|(kind, _)| kind).collect();
+            return Err(format!(
+                "`{word}` is not a kind of event; {}",
+                advice(word, &known)
+            ));
+        };
+        if action != "*" && !actions.is_empty() && !actions.contains(&action) {
+            return Err(format!(
+                "`{action}` is not an action of `{kind}`; {}",
+                advice(action, actions)
+            ));
+        }
+    }
+    Ok(())
+}

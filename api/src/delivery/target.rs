@@ -1,0 +1,97 @@
+//! A receiver as the state describes it, and what it gets to see.
+
+use muster_storage::access::{self, Rights, Scope, Verb};
+use muster_storage::journal::{Receiver, Stream};
+use muster_storage::model::{ObjectKind, Syslog, Webhook};
+use muster_storage::{State, Timestamp};
+use serde_json::Value;
+
+use super::backlog::Item;
+use super::events;
+use crate::journal;
+
+/// One message to a receiver.
+pub struct Event {
+    /// The same in every copy of the message.
+    pub id: String,
+    /// `KIND.ACTION`, or `gap`.
+    pub name: String,
+    pub at: Timestamp,
+    pub data: Value,
+}
+
+#[derive(PartialEq)]
+pub enum Target {
+    /// With the time of its creation: one that is deleted and created again is another receiver.
+    Webhook(Box<Webhook>, Timestamp),
+    Syslog(Syslog),
+}
+
+impl Target {
+    /// None if the receiver no longer exists.
+    pub fn of(state: &State, receiver: &Receiver) -> Option<Self> {
+        match receiver {
+            Receiver::Syslog => state.settings().syslog.map(Self::Syslog),
+            Receiver::Webhook(name) => {
+                let created_at = state.object(ObjectKind::Webhook, name)?.created_at;
+                Some(Self::Webhook(
+                    Box::new(state.get::<Webhook>(name)?.clone()),
+                    created_at,
+                ))
+            }
+        }
+    }
+
+    /// What it may read now.
+    pub fn rights(&self, state: &State) -> Result<Rights, String> {
+        match self {
+            Self::Syslog(_) => Ok(Rights::of_root()),
+            Self::Webhook(webhook, _) => Rights::of_user(state, &webhook.owner).ok_or_else(|| {
+                "its owner is disabled; enable the user, or set another `owner`".to_owned()
+            }),
+        }
+    }
+
+    /// Whether it can get anything of a stream.
+    pub fn follows(&self, rights: &Rights, stream: Stream) -> bool {
+        let Self::Webhook(webhook, _) = self else {
+            return matches!(stream, Stream::Audit | Stream::Refusals);
+        };
+        let may_read = |scope| rights.may(Verb::Read, &access::Target::any(scope));
+        events::wants_stream(&webhook.events, stream)
+            && match stream {
+                Stream::Audit | Stream::Alerts => true,
+                Stream::Refusals => may_read(Scope::Audit),
+                Stream::Leases => may_read(Scope::Leases),
+            }
+    }
+
+    /// The message for an item. None if the receiver does not want it, or may not see it.
+    pub fn event(&self, rights: &Rights, state: &State, item: &Item) -> Option<Event> {
+        match item {
+            Item::Gap(gap) => {
+                let data = gap.shown();
+                Some(Event {
+                    id: data["id"].as_str()?.to_owned(),
+                    name: "gap".to_owned(),
+                    at: state.time(),
+                    data,
+                })
+            }
+            Item::Entry(found) => {
+                let (name, at) = (events::type_of(&found.entry.body), found.entry.at);
+                if matches!(self, Self::Webhook(webhook, _) if !events::wants(&webhook.events, &name))
+                {
+                    return None;
+                }
+                // Numbers come again after a restore and in other clusters, but not with the same time.
+                Some(Event {
+                    id: format!("{}-{}", found.id(), at.0),
+                    name,
+                    at,
+                    data: journal::shown(rights, state, found)?,
+                })
+            }
+        }
+    }
+}

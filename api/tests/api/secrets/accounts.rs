@@ -1,0 +1,122 @@
+//! What is left out of a user or a role never gives more than was meant.
+
+use muster_raft::Cluster;
+use serde_json::{Value, json};
+
+use crate::common::Api;
+
+const JOE: &str = "/api/v1/users/joe";
+
+#[tokio::test]
+async fn only_a_new_user_that_names_no_password_is_a_robot() {
+    let api = Api::new().await;
+    let people = [
+        json!({"password": ""}),
+        json!({"password": "<secure>"}),
+        json!({"robot": false}),
+    ];
+    for person in &people {
+        let (_, detail) = api.put(JOE, person).await.problem(422);
+        assert!(
+            detail.contains("password: is missing"),
+            "{person}: {detail}"
+        );
+    }
+    assert_eq!(
+        api.put(JOE, &json!({})).await.expect(201).json()["robot"],
+        true
+    );
+    let stored = api
+        .put(JOE, &json!({"password": "long enough"}))
+        .await
+        .expect(200)
+        .json();
+    assert_eq!(stored["robot"], false);
+    for same in people.iter().chain([&json!({}), &stored]) {
+        assert_eq!(
+            api.put(JOE, same).await.expect(200).json(),
+            stored,
+            "{same}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn before_finalizing_only_administrators_with_a_password_are_taken() {
+    let api = Api::on(Cluster::solo_at(3).await);
+    let user = |roles: Value| json!({"kind": "user", "name": "joe", "password": "long enough", "roles": roles});
+    for limited in [
+        user(json!(["viewer"])),
+        user(json!([])),
+        json!({"kind": "user", "name": "joe"}),
+    ] {
+        for answer in [
+            api.put(JOE, &limited).await,
+            api.apply(&json!([limited])).await,
+        ] {
+            let (_, detail) = answer.problem(422);
+            assert!(
+                detail.contains("muster cluster finalize"),
+                "{limited}: {detail}"
+            );
+        }
+    }
+    api.apply(&json!([user(json!(["admin"]))]))
+        .await
+        .expect(200);
+    api.put(JOE, &user(json!("admin"))).await.expect(200);
+}
+
+#[tokio::test]
+async fn an_empty_or_misspelled_limit_of_a_rule_is_refused() {
+    const ROLE: &str = "/api/v1/roles/r";
+    let api = Api::new().await;
+    let role = |field: &str, value: &Value| {
+        let mut rule = json!({"verbs": "read, write", "kinds": "machines"});
+        rule[field] = value.clone();
+        json!({"kind": "role", "name": "r", "rules": [rule]})
+    };
+    let stored = api
+        .put(ROLE, &role("selector", &json!("rack=r1, row = a")))
+        .await
+        .expect(201)
+        .json();
+    assert_eq!(
+        stored["rules"],
+        json!([{"verbs": ["read", "write"], "kinds": ["machines"], "selector": {"rack": "r1", "row": "a"}}])
+    );
+    let mut cases = vec![
+        (
+            "selector",
+            json!({"rack": null, "row": "a"}),
+            "selector.rack",
+        ),
+        ("selector", json!("rack=,row=a"), "exact values"),
+        ("selector", json!("rack!=r1"), "exact values"),
+        ("selector", json!("rack=r1,rack=r2"), "twice"),
+        ("Selector", json!(null), "is empty"),
+        ("kinds", json!("machnes"), "did you mean `machines`?"),
+        ("kinds", json!("tokens"), "belong to `users`"),
+        ("fields", json!("lables.*"), "did you mean `labels`?"),
+    ];
+    for field in ["selector", "names", "fields"] {
+        cases.extend(
+            [json!(null), json!(" "), json!([]), json!([null]), json!({})]
+                .map(|empty| (field, empty, field)),
+        );
+    }
+    for (field, value, said) in cases {
+        let wrong = role(field, &value);
+        for answer in [
+            api.put(ROLE, &wrong).await,
+            api.patch(ROLE, &wrong).await,
+            api.apply(&json!([wrong])).await,
+        ] {
+            assert!(
+                answer.status == 422 && answer.text.contains(said),
+                "{wrong}: {}",
+                answer.text
+            );
+        }
+    }
+}
