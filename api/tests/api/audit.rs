@@ -117,15 +117,15 @@ async fn orders_and_backups_are_recorded_first_and_failures_after() {
     api.call("GET", BACKUP, &[&ann, PASSPHRASE], "")
         .await
         .expect(200);
-    api.by(&ann, "POST /cluster/renew-certificates", json!({}))
+    api.by(&ann, "POST /cluster/transfer", json!({}))
         .await
-        .expect(204);
+        .expect(409);
     api.by(&ann, "POST /nodes/1/fail", json!({"failure": "kill"}))
         .await
         .expect(409);
     let expected = json!([
         ["backup", "", null],
-        ["cluster", "", "renew certificates"],
+        ["cluster", "", "transfer leadership"],
         ["node", "solo", "kill for a drill"]
     ]);
     assert_eq!(
@@ -149,9 +149,14 @@ async fn without_a_quorum_only_root_goes_on_and_nothing_is_lost() {
     let api = Api::on(three.nodes[0].clone());
     let ann = api.robot("ann", rule("secrets", "backups")).await;
     api.by(&ann, "GET /machines", Value::Null).await.expect(403);
+    let auditor = api.robot("auditor", rule("read", "*")).await;
     three.nodes[1].stop().await;
     three.nodes[2].stop().await;
     until("the quorum is lost", || !api.cluster.has_quorum()).await;
+    let log = api
+        .by(&auditor, "GET /nodes/n0/log?consistency=local", Value::Null)
+        .await;
+    assert!(log.problem(503).1.contains("audit record"));
     let backup = format!("{BACKUP}?consistency=local");
     api.call("GET", &backup, &[&ann, PASSPHRASE], "")
         .await
