@@ -1,19 +1,20 @@
 //! `muster login`. It sends no credentials before the authority is trusted, and never stores a password.
 
 pub mod authority;
+mod endpoints;
 mod probe;
+mod sso;
 pub mod trust;
 
-use std::net::{Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use clap::parser::ValueSource;
-use muster_api::client::{Call, Credentials, Payload};
+use muster_api::client::{Call, Client, Credentials, Payload};
 use reqwest::{Method, Url};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::contexts::choice::warn_if_overridden;
 use super::contexts::store::{Contexts, Site, Store, check_name};
@@ -21,13 +22,11 @@ use super::duration::duration;
 use super::output::Printer;
 use super::{Connection, Error, confirm, files};
 use authority::{Authority, Fingerprint};
+use endpoints::endpoint;
 use trust::Contact;
 
-/// The port of the API if only a host is given.
-const API_PORT: u16 = 8092;
-
 /// `muster login`.
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub struct LoginOptions {
     /// Any node of the cluster: `https://HOST:8092`, or only HOST [default: log in to the current
     /// context again].
@@ -42,6 +41,26 @@ pub struct LoginOptions {
     /// Stay logged in for this long after a login with a password.
     #[arg(long, value_name = "TIME", default_value = "30d", value_parser = duration)]
     ttl: Duration,
+    /// Sign on in a browser, with an OpenID Connect provider of the site. Name it if there are several.
+    #[arg(long, value_name = "PROVIDER", conflicts_with_all = ["password_file", "ttl"])]
+    sso: Option<Option<String>>,
+    /// Sign on with a provider in a browser on another device, for example from an SSH session.
+    #[arg(long, conflicts_with_all = ["password_file", "ttl"])]
+    device: bool,
+}
+
+impl LoginOptions {
+    /// In `login --sso https://HOST`, the word after the flag is the URL. No name has `//`.
+    fn as_meant(&self) -> Result<Self, Error> {
+        let mut options = self.clone();
+        if let (None, Some(Some(word))) = (&self.url, &self.sso)
+            && word.contains("//")
+        {
+            options.url = Some(endpoint(word).map_err(Error::Usage)?);
+            options.sso = Some(None);
+        }
+        Ok(options)
+    }
 }
 
 /// A token, and what is known about it.
@@ -59,6 +78,7 @@ pub async fn run(
     connection: &mut Connection,
     options: &LoginOptions,
 ) -> Result<(), Error> {
+    let options = &options.as_meant()?;
     let store = Store::of_user()?;
     let contexts = store.read()?;
     let (name, endpoints) = destination(connection, options, &contexts)?;
@@ -79,22 +99,35 @@ pub async fn run(
         .map(Authority::read)
         .transpose()?;
     let authority = match (known, given) {
-        (Some(name), given) => contact.again(&store, name, given).await?,
-        (None, Some(given)) => contact.verified(given).await?,
-        (None, None) => contact.first(options.fingerprint.is_none()).await?,
+        (Some(name), given) => {
+            contact
+                .again(
+                    name,
+                    trust::stored(&store, name, contexts.get(name)?)?,
+                    given,
+                )
+                .await?
+        }
+        (None, Some(given)) => Some(contact.verified(given).await?),
+        (None, None) if options.fingerprint.is_none() && contact.is_trusted_by_host().await => None,
+        (None, None) => Some(contact.first(options.fingerprint.is_none()).await?),
     };
-    trust::check_fingerprint(&authority, options.fingerprint)?;
+    let authority = authority.as_ref();
+    trust::check_fingerprint(authority, options.fingerprint)?;
 
-    connection.username = connection.user_at(site).to_owned();
-    complete_credentials(connection, options)?;
-    let site = log_in(&contact, &authority, connection, options.ttl).await?;
+    let site = log_in(&contact, authority, connection, options, site).await?;
     let name = store.change(|contexts| {
         let name = name.unwrap_or_else(|| name_for(contexts, &site));
         // Another login may have taken the name in the meantime.
-        if contexts.sites.contains_key(&name) {
-            trust::check_same(&name, &trust::stored(&store, &name)?, &authority)?;
+        if let Some(other) = contexts.sites.get(&name)
+            && let Some(known) = trust::stored(&store, &name, other)?
+        {
+            let found = authority.ok_or_else(|| Error::Failed(trust::changed(&name, "")))?;
+            trust::check_same(&name, &known, found)?;
         }
-        store.write(&store.ca_file(&name), &authority.pem)?;
+        if let Some(authority) = authority {
+            store.write(&store.ca_file(&name), &authority.pem)?;
+        }
         contexts.sites.insert(name.clone(), site.clone());
         contexts.current = Some(name.clone());
         Ok(name)
@@ -154,46 +187,79 @@ fn complete_credentials(connection: &mut Connection, options: &LoginOptions) -> 
     Ok(())
 }
 
-/// Learns the endpoints of all nodes, and exchanges a password for a token.
+/// Whether to sign on with a provider: the flags say so, or the last login did and no other user is named.
+fn wants_provider(connection: &Connection, options: &LoginOptions, last: Option<&Site>) -> bool {
+    let names_user = connection.credentials().is_some()
+        || connection.source("username").is_some()
+        || options.password_file.is_some();
+    options.sso.is_some()
+        || options.device
+        || !names_user && last.is_some_and(|it| it.provider.is_some())
+}
+
+/// Gets a token, and learns the endpoints of all nodes.
 async fn log_in(
     contact: &Contact,
-    authority: &Authority,
-    connection: &Connection,
-    ttl: Duration,
+    authority: Option<&Authority>,
+    connection: &mut Connection,
+    options: &LoginOptions,
+    last: Option<&Site>,
 ) -> Result<Site, Error> {
-    let client = contact.client(authority, connection.credentials())?;
-    let nodes = client.json(Call::new(Method::GET, &["nodes"])).await?;
-    let nodes = nodes.get("items").and_then(Value::as_array);
-    // The URL of the login stays: it can be the only way in, through a tunnel or NAT.
-    let first = contact.endpoints.first();
-    let others = nodes.into_iter().flatten().filter_map(endpoint_of);
-    let others = others.filter(|endpoint| Some(endpoint) != first);
-    let grant = if let Some(Credentials::Token(token)) = connection.credentials() {
-        Grant {
-            token: token.trim().to_owned(),
-            ..Grant::default()
-        }
+    let (client, grant, provider) = if wants_provider(connection, options, last) {
+        let anonymous = contact.client(authority, None)?;
+        let named = options.sso.as_ref().and_then(Option::as_deref);
+        let offer = sso::choose(
+            &anonymous,
+            named,
+            last.and_then(|it| it.provider.as_deref()),
+        )
+        .await?;
+        let session = sso::sign_on(&anonymous, &offer, options.device).await?;
+        let client = contact.client(authority, Some(Credentials::Token(session.token.clone())))?;
+        let grant = Grant {
+            token: session.token,
+            user: Some(session.user),
+            expires_at: Some(session.expires_at),
+        };
+        (client, grant, Some(offer.name))
     } else {
-        let call = Call::new(Method::POST, &["users", &connection.username, "tokens"]);
-        let body = Payload::Json(json!({"ttl_secs": ttl.as_secs()}));
-        serde_json::from_value(client.json(call.payload(body)).await?).map_err(|_| {
-            Error::Failed(
-                "the answer has no token; check that the URL is that of a Muster node".to_owned(),
-            )
-        })?
+        connection.username = connection.user_at(last).to_owned();
+        complete_credentials(connection, options)?;
+        let client = contact.client(authority, connection.credentials())?;
+        let grant = exchange(&client, connection, options.ttl).await?;
+        (client, grant, None)
     };
     Ok(Site {
-        endpoints: first.cloned().into_iter().chain(others).collect(),
+        endpoints: endpoints::learn(
+            &client,
+            &contact.endpoints,
+            authority,
+            grant.user.as_deref(),
+        )
+        .await?,
         token: grant.token,
         user: grant.user,
         expires_at: grant.expires_at,
+        provider,
+        trusts_host: authority.is_none(),
     })
 }
 
-fn endpoint_of(node: &Value) -> Option<String> {
-    let address = node.get("address")?.as_str()?.parse().ok()?;
-    let port = u16::try_from(node.get("api_port")?.as_u64()?).ok()?;
-    endpoint(&SocketAddr::new(address, port).to_string()).ok()
+/// The token that was given, or a new one for the password.
+async fn exchange(client: &Client, connection: &Connection, ttl: Duration) -> Result<Grant, Error> {
+    if let Some(Credentials::Token(token)) = connection.credentials() {
+        return Ok(Grant {
+            token: token.trim().to_owned(),
+            ..Grant::default()
+        });
+    }
+    let call = Call::new(Method::POST, &["users", &connection.username, "tokens"]);
+    let body = Payload::Json(json!({"ttl_secs": ttl.as_secs()}));
+    serde_json::from_value(client.json(call.payload(body)).await?).map_err(|_| {
+        Error::Failed(
+            "the answer has no token; check that the URL is that of a Muster node".to_owned(),
+        )
+    })
 }
 
 /// Names a context after its host, with a number if another site has that name.
@@ -212,27 +278,4 @@ fn name_for(contexts: &Contexts, site: &Site) -> String {
         name = format!("{host}-{number}");
     }
     name
-}
-
-/// Brings a URL or a host into one form, so that endpoints can be compared.
-fn endpoint(text: &str) -> Result<String, String> {
-    let has_port = text
-        .rsplit_once(':')
-        .is_some_and(|(_, port)| !port.contains(']'));
-    let full = match text.parse::<Ipv6Addr>() {
-        Ok(address) => format!("https://[{address}]:{API_PORT}"),
-        Err(_) if text.contains("://") => text.to_owned(),
-        Err(_) if has_port => format!("https://{text}"),
-        Err(_) => {
-            let (host, path) = text.split_once('/').unwrap_or((text, ""));
-            format!("https://{host}:{API_PORT}/{path}")
-        }
-    };
-    let url = Url::parse(&full).ok().filter(|url| url.scheme() == "https");
-    let url = url.ok_or("write https://HOST:8092")?;
-    if !url.username().is_empty() || url.password().is_some() {
-        return Err("leave user and password out of the URL, and give --username".to_owned());
-    }
-    let path = url.path().trim_end_matches('/').trim_end_matches("/api/v1");
-    Ok(url.origin().ascii_serialization() + path)
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::Output;
 
+use crate::process::workstation::{PASSWORD, Workstation};
 use crate::process::{Operator, free_port, muster, said, serve, started};
 
 /// Of a command line.
@@ -25,7 +26,7 @@ fn each_cause_has_its_own_hint() {
     let closed = format!("https://127.0.0.1:{}", free_port());
     let ca = dir.join("ca.pem");
     let ca = ca.to_str().unwrap();
-    operator.apply("{kind: user, name: eve, password: secret}");
+    operator.apply("{kind: user, name: eve, password: correct-horse-battery, roles: [viewer]}");
     let token = operator.done(&["users", "token", "eve"]);
     let own = ["--ca-file", ca, "--token", token.trim()];
     let ask = |endpoint: &str, flags: &[&str], command: &[&str]| -> Output {
@@ -66,7 +67,7 @@ fn each_cause_has_its_own_hint() {
             &own,
             &["users", "token", "admin"],
             1,
-            "as user `admin`",
+            "lacks the right `admin`",
         ),
         (&boot, &own, list, 5, "does not use TLS"),
         (&peer, &own, list, 5, "the port of the API"),
@@ -133,5 +134,24 @@ fn commands_find_a_machine_by_what_is_known_of_it() {
             let listed = matches!(command[1], "params" | "timeline" | "unlock" | "label");
             assert!(listed || told.contains("m1"), "{command:?}: {told}");
         }
+    }
+}
+
+#[test]
+fn a_user_who_may_not_read_nodes_logs_in() {
+    let desk = Workstation::new();
+    let site = desk.site("lab");
+    Operator::of(&site.dir).apply(&format!(
+        "[{{kind: role, name: leases, rules: [{{verbs: [read], kinds: [leases]}}]}},\
+          {{kind: user, name: eve, password: {PASSWORD}, roles: [leases]}}]"
+    ));
+    let token = desk.done("--data-dir lab users token eve");
+    for login in [
+        format!("{} --username eve", site.login),
+        format!("login --token {token}"),
+    ] {
+        desk.done(&login);
+        desk.done("leases list");
+        desk.check("nodes list", 1, "eve");
     }
 }

@@ -36,17 +36,26 @@ impl Authority {
 
     /// Reads a PEM file.
     pub fn read(path: &Path) -> Result<Self, Error> {
-        let text = files::text(path)?;
-        let certificates = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
-        let mut all = certificates.map(|certificate| Self::of(&certificate));
-        let mut first = all.next().ok_or_else(|| {
+        Self::parse(&files::text(path)?).ok_or_else(|| {
             Error::Usage(format!(
                 "{} contains no certificate; copy ca.pem from the data directory of a node",
                 path.display()
             ))
-        })?;
+        })
+    }
+
+    /// Reads PEM. None if it has no certificate.
+    pub fn parse(text: &str) -> Option<Self> {
+        let certificates = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
+        let mut all = certificates.map(|certificate| Self::of(&certificate));
+        let mut first = all.next()?;
         first.pem.extend(all.map(|other| other.pem));
-        Ok(first)
+        Some(first)
+    }
+
+    /// Whether it has the certificates of another one.
+    pub fn includes(&self, other: &Self) -> bool {
+        self.pem.contains(&other.pem)
     }
 }
 

@@ -1,4 +1,6 @@
 //! Decides which authority a login trusts. A person confirms a new one, and a changed one is refused.
+//!
+//! Where an authority is optional, none means those that the host trusts.
 
 use std::time::Duration;
 
@@ -7,11 +9,12 @@ use reqwest::Method;
 
 use super::authority::{Authority, Fingerprint};
 use super::probe;
-use crate::cli::contexts::store::Store;
+use crate::cli::contexts::store::{Site, Store};
 use crate::cli::{Error, confirm};
 
 const HOW_TO_CHECK: &str = "To see the true fingerprint, run this on a node:\n  \
-    sudo openssl x509 -noout -fingerprint -sha256 -in /var/lib/muster/ca.pem";
+    sudo openssl x509 -noout -fingerprint -sha256 -in /var/lib/muster/ca.pem\n\
+    If the site has a certificate of your company, give that authority with --ca-file.";
 
 /// The nodes that a login talks to.
 pub struct Contact {
@@ -25,14 +28,25 @@ impl Contact {
     /// A client that trusts only this authority.
     pub fn client(
         &self,
-        authority: &Authority,
+        authority: Option<&Authority>,
         credentials: Option<Credentials>,
     ) -> Result<Client, ClientError> {
         let target = Target::Https {
             endpoints: self.endpoints.clone(),
-            ca_pem: Some(authority.pem.clone().into_bytes()),
+            ca_pem: authority.map(|it| it.pem.clone().into_bytes()),
         };
         Client::new(target, credentials, self.timeout)
+    }
+
+    /// Whether the site shows a certificate from an authority that the host trusts.
+    pub async fn is_trusted_by_host(&self) -> bool {
+        let Ok(client) = self.client(None, None) else {
+            return false;
+        };
+        matches!(
+            client.send(ask_for_authority().once()).await,
+            Ok(_) | Err(ClientError::Problem { .. })
+        )
     }
 
     /// The authority of a cluster that no context knows. Without `ask`, the caller has to check it.
@@ -63,18 +77,23 @@ impl Contact {
     /// The authority of a context, if the nodes still have it and `--ca-file` names no other.
     pub async fn again(
         &self,
-        store: &Store,
         name: &str,
+        known: Option<Authority>,
         given: Option<Authority>,
-    ) -> Result<Authority, Error> {
-        let known = stored(store, name)?;
+    ) -> Result<Option<Authority>, Error> {
+        let Some(known) = known else {
+            self.verify(given.as_ref()).await?;
+            return Ok(given);
+        };
         if let Some(given) = given {
             check_same(name, &known, &given)?;
         }
-        match self.verify(&known).await {
-            Ok(()) => Ok(known),
+        match self.verify(Some(&known)).await {
+            Ok(()) => Ok(Some(known)),
             Err(error) if is_foreign(&error) => {
-                check_same(name, &known, &self.presented().await?)?;
+                if let Ok(presented) = self.presented().await {
+                    check_same(name, &known, &presented)?;
+                }
                 Err(Error::Failed(changed(name, "")))
             }
             Err(error) => Err(error.into()),
@@ -83,14 +102,17 @@ impl Contact {
 
     /// The same authority, once a node has proved that it has a certificate from it.
     pub async fn verified(&self, authority: Authority) -> Result<Authority, Error> {
-        self.verify(&authority).await?;
+        self.verify(Some(&authority)).await?;
         Ok(authority)
     }
 
     /// Calls without credentials, so that nobody types a password for a connection that cannot work.
-    async fn verify(&self, authority: &Authority) -> Result<(), ClientError> {
-        let call = Call::new(Method::GET, &["nodes"]);
-        match self.client(authority, None)?.send(call).await {
+    async fn verify(&self, authority: Option<&Authority>) -> Result<(), ClientError> {
+        match self
+            .client(authority, None)?
+            .send(ask_for_authority())
+            .await
+        {
             Ok(_) | Err(ClientError::Problem { status: 401, .. }) => Ok(()),
             Err(mut error) => {
                 if let ClientError::Unreachable { advice, .. } = &mut error {
@@ -113,9 +135,15 @@ impl Contact {
     }
 }
 
+/// The request for the authority of the cluster. It needs no credentials.
+pub fn ask_for_authority() -> Call {
+    Call::new(Method::GET, &["ca.pem"]).at_root()
+}
+
 /// The authority that a context trusts.
-pub fn stored(store: &Store, name: &str) -> Result<Authority, Error> {
-    Authority::read(&store.ca_file(name)).map_err(|error| {
+pub fn stored(store: &Store, name: &str, site: &Site) -> Result<Option<Authority>, Error> {
+    let read = (!site.trusts_host).then(|| Authority::read(&store.ca_file(name)));
+    read.transpose().map_err(|error| {
         Error::Usage(format!(
             "{error}; to start over, run `muster context remove {name}` and log in again"
         ))
@@ -124,12 +152,14 @@ pub fn stored(store: &Store, name: &str) -> Result<Authority, Error> {
 
 /// Refuses an authority that does not have the fingerprint that the user expects.
 pub fn check_fingerprint(
-    authority: &Authority,
+    authority: Option<&Authority>,
     expected: Option<Fingerprint>,
 ) -> Result<(), Error> {
-    let found = authority.fingerprint;
-    match expected {
-        Some(expected) if expected != found => Err(Error::Failed(format!(
+    match (expected, authority.map(|it| it.fingerprint)) {
+        (Some(_), None) => Err(Error::Usage(
+            "the context trusts the authorities of this host; leave out --fingerprint, or give --ca-file too".to_owned(),
+        )),
+        (Some(expected), Some(found)) if expected != found => Err(Error::Failed(format!(
             "the authority does not match --fingerprint; no credentials were sent\n{}{HOW_TO_CHECK}",
             compared(expected, found)
         ))),
@@ -139,7 +169,7 @@ pub fn check_fingerprint(
 
 /// Refuses another authority than the one that a context trusts.
 pub fn check_same(name: &str, known: &Authority, found: &Authority) -> Result<(), Error> {
-    match known.pem.contains(&found.pem) {
+    match known.includes(found) {
         true => Ok(()),
         false => Err(Error::Failed(changed(
             name,
@@ -164,6 +194,6 @@ pub fn changed(name: &str, details: &str) -> String {
         "THE AUTHORITY HAS CHANGED: it is not the one that context `{name}` trusts\n{details}\
          Somebody may be intercepting the connection. {HOW_TO_CHECK}\n\
          If the node is still starting, try again. If this is another site, log in with another --context.\n\
-         If the cluster was created anew, run `muster context remove {name}` and log in again."
+         If the cluster was created anew or got a certificate of your company, run `muster context remove {name}` and log in again."
     )
 }

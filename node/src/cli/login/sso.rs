@@ -1,0 +1,92 @@
+//! `muster login --sso`: gets an ID token from a provider, and exchanges it for a session. Nothing of the provider is stored.
+
+mod browser;
+mod device;
+mod flow;
+
+use muster_api::client::{Call, Client, Error as ClientError, Payload};
+use muster_api::nearest::advice;
+use muster_api::oidc::{Granted, Offer};
+use reqwest::Method;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::cli::Error;
+use flow::Flow;
+
+/// The provider that is `named`, or else that of the `last` sign-on, or else the only one.
+pub async fn choose(
+    client: &Client,
+    named: Option<&str>,
+    last: Option<&str>,
+) -> Result<Offer, Error> {
+    let listed = client
+        .json(call(Method::GET))
+        .await
+        .map_err(|error| match error {
+            // A node of 0.2.0 asks for credentials on every path that it does not know.
+            ClientError::Problem { status: 401, .. } => {
+                ClientError::OlderNode("the node".to_owned())
+            }
+            error => error,
+        })?;
+    let offers: Vec<Offer> = read(listed["items"].clone())?;
+    let names: Vec<&str> = offers.iter().map(|it| it.name.as_str()).collect();
+    let found = offers
+        .iter()
+        .find(|it| Some(it.name.as_str()) == named.or(last));
+    match (found, named, offers.as_slice()) {
+        (Some(offer), _, _) | (None, None, [offer]) => Ok(offer.clone()),
+        (None, _, []) => Err(Error::Failed(
+            "this site has no provider; log in with --username, or ask an administrator to add one (`muster explain provider`)".to_owned(),
+        )),
+        (None, Some(name), _) => Err(Error::Usage(format!("there is no provider `{name}`; {}", advice(name, &names)))),
+        (None, None, _) => Err(Error::Usage(format!("this site has several providers; give --sso with one of: {}", names.join(", ")))),
+    }
+}
+
+/// Lets the person sign on, in a browser on this host or on another device.
+pub async fn sign_on(client: &Client, offer: &Offer, on_device: bool) -> Result<Granted, Error> {
+    let failed = |why: String| {
+        Error::Failed(format!(
+            "cannot sign on with provider `{}`: {why}",
+            offer.name
+        ))
+    };
+    let flow = Flow::begin(offer).await;
+    let flow = flow.map_err(|why| {
+        failed(format!(
+            "{why}\nLocal users can still log in, with --username."
+        ))
+    })?;
+    let id_token = match on_device {
+        true => device::id_token(&flow).await,
+        false => browser::id_token(&flow).await,
+    };
+    let body = Payload::Json(json!({"id_token": id_token.map_err(failed)?}));
+    let granted: Granted = match client.json(call(Method::POST).payload(body)).await {
+        // The usual advice is about passwords and tokens.
+        Err(ClientError::Problem {
+            status: 401,
+            detail,
+            ..
+        }) => return Err(failed(detail)),
+        answer => read(answer?)?,
+    };
+    for warning in &granted.warnings {
+        eprintln!("muster: your groups give you no role: {warning}");
+    }
+    Ok(granted)
+}
+
+fn call(method: Method) -> Call {
+    Call::new(method, &["sign-on"]).at_root()
+}
+
+fn read<T: DeserializeOwned>(answer: Value) -> Result<T, Error> {
+    serde_json::from_value(answer).map_err(|_| {
+        Error::Failed(
+            "the answer cannot be read; check that the URL is that of a Muster node".to_owned(),
+        )
+    })
+}
