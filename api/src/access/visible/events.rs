@@ -70,6 +70,7 @@ pub fn act(rights: &Rights, state: &State, act: &Act) -> bool {
         ("install", _) => field(rights, &target(Scope::MACHINES), INSTALL),
         ("lock", _) => field(rights, &target(Scope::MACHINES), LOCKED),
         (_, Some(about)) => subject(rights, state, about, Value::Null).is_some(),
+        ("secret", None) => all(rights, Scope::Audit) && rights.sees(&target(Scope::MACHINES)),
         ("token", None) => field(rights, &target(Scope::USERS), "tokens"),
         ("key" | "join_token", None) => all(rights, Scope::Cluster),
         ("set", None) => site(rights),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{User, rule};
+use super::{User, rack, rule};
 use crate::common::rack::column;
 use crate::common::{Answer, Api};
 
@@ -170,4 +170,13 @@ async fn a_secret_needs_the_right_on_its_owner_too_and_each_read_is_recorded() {
         "params secret rendered with params secret params shared"
     );
     assert!(!record.to_string().contains("s3cret"));
+    for (name, keys) in [("r0", ""), ("r1", "m1 m1 m1")] {
+        let auditor = User::new(&api, name, json!([rule("read", &["audit"]), rack(name)[0]])).await;
+        assert_eq!(
+            auditor
+                .column("/audit?kind=secret&outcome=done", "key")
+                .await,
+            keys
+        );
+    }
 }
