@@ -2,8 +2,6 @@
 
 use std::fs;
 
-use serde_json::Value;
-
 use crate::process::workstation::{Site, Workstation};
 use crate::site_files::{logged_in, machines};
 
@@ -28,14 +26,14 @@ fn site() -> (Workstation, Site) {
 /// The start of a command line of this robot.
 fn by(user: &Workstation, site: &Site, name: &str) -> String {
     let made = user
-        .command(&format!("users token {name} -o json"))
+        .command(&format!("users token {name}"))
         .output()
         .unwrap();
-    let made: Value = serde_json::from_slice(&made.stdout).unwrap();
+    let token = String::from_utf8(made.stdout).unwrap();
     format!(
         "--endpoint {} --ca-file a/ca.pem --token {}",
         site.url,
-        made["token"].as_str().unwrap()
+        token.trim()
     )
 }
 

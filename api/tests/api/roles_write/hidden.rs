@@ -116,7 +116,7 @@ async fn conflicts_and_warnings_name_nothing_hidden() {
     for request in [
         "POST /apply",
         "POST /apply/preview",
-        "POST /apply?prune=true",
+        "POST /sets/default/apply?prune=true",
     ] {
         let told = silent(api.by(&user, request, json!([new])).await, 409, &["m2"]);
         assert!(
@@ -209,11 +209,19 @@ async fn sets_and_pruning_leave_hidden_objects_out() {
         .expect(403);
 
     let writer = api.robot("writer", json!([in_rack(&["write"])])).await;
-    api.by(&writer, "POST /apply?prune=true", json!([machine(1)]))
-        .await
-        .expect(403);
+    api.by(
+        &writer,
+        "POST /sets/default/apply?prune=true",
+        json!([machine(1)]),
+    )
+    .await
+    .expect(403);
     let pruned = api
-        .by(&user, "POST /apply?prune=true", json!([machine(1)]))
+        .by(
+            &user,
+            "POST /sets/default/apply?prune=true",
+            json!([machine(1)]),
+        )
         .await
         .expect(200)
         .json();

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{NONE, rule, ways};
 use crate::common::Api;
-use crate::common::rack::machine;
+use crate::common::rack::{mac, machine};
 
 /// Requests that compare the secret of `m1` with a guess.
 fn guesses(guess: &str) -> Vec<(String, Value)> {
@@ -27,10 +27,14 @@ fn guesses(guess: &str) -> Vec<(String, Value)> {
         ("PATCH /dry-run/templates/file", json!({"contents": probe})),
     ];
     let others = others.map(|(request, body)| (request.to_owned(), body));
-    ways("m1", &json!({"params": params}), "/dry-run")
-        .into_iter()
-        .chain(others)
-        .collect()
+    ways(
+        "m1",
+        &json!({"macs": [mac(1)], "params": params}),
+        "/dry-run",
+    )
+    .into_iter()
+    .chain(others)
+    .collect()
 }
 
 #[tokio::test]
