@@ -100,15 +100,6 @@ async fn the_cluster_vouches_for_names_as_long_as_the_site_has_them() {
 }
 
 #[tokio::test]
-async fn the_certificate_of_the_site_is_renewed_with_that_of_the_node() {
-    let site = Site::new(json!({"site_names": [NAME]})).await;
-    let first = site.shown(NAME, &site.ca).await.unwrap();
-    assert_eq!(site.shown(NAME, &site.ca).await.unwrap(), first);
-    site.api.cluster.renew_certificates(None).await.unwrap();
-    assert_ne!(site.shown(NAME, &site.ca).await.unwrap(), first);
-}
-
-#[tokio::test]
 async fn no_name_of_the_site_passes_as_a_peer() {
     let site = Site::new(json!({"site_names": [NAME]})).await;
     let peer = format!("n7.{}.MUSTER.internal", site.api.cluster.cluster_id());

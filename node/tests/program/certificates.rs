@@ -8,13 +8,14 @@ use crate::process::{Operator, free_port, said, started};
 
 const NAME: &str = "muster.site.test";
 
-fn openssl(desk: &Workstation, line: &str) {
+fn openssl(desk: &Workstation, line: &str) -> String {
     let output = desk
         .program("openssl")
         .args(line.split_whitespace())
         .output()
         .unwrap();
     assert!(output.status.success(), "{line}: {}", said(&output));
+    said(&output)
 }
 
 /// Makes `FILE.pem` and `FILE.key`, and the authority `FILE.ca` that has signed them.
@@ -97,6 +98,28 @@ fn every_node_shows_the_certificate_without_a_restart_and_after_one() {
 }
 
 #[test]
+fn the_cluster_renews_the_certificate_of_the_site_with_that_of_the_node() {
+    let desk = Workstation::new();
+    let site = desk.site("lab");
+    Operator::of(&site.dir).apply(&format!(
+        "{{kind: settings, name: cluster, site_names: [{NAME}]}}"
+    ));
+    let port = site.record["api_port"].to_string();
+    let shown = || {
+        assert!(verifies(&desk, NAME, &port, "lab/ca.pem"));
+        let text = openssl(
+            &desk,
+            &format!("s_client -connect 127.0.0.1:{port} -servername {NAME}"),
+        );
+        text.split("CERTIFICATE-----").nth(1).unwrap().to_owned()
+    };
+    let first = shown();
+    assert_eq!(shown(), first);
+    desk.done("--data-dir lab cluster renew-certificates");
+    assert_ne!(shown(), first);
+}
+
+#[test]
 fn files_work_as_people_have_them_or_the_cause_is_named() {
     let desk = Workstation::new();
     let site = desk.site("lab");
@@ -117,7 +140,7 @@ fn files_work_as_people_have_them_or_the_cause_is_named() {
     set("--chain a.pem --key locked.key", 1, "passphrase");
     set("--chain a.pem --key ca.key", 1, "does not belong");
     set("--chain a.key --key a.pem", 1, "no certificate");
-    set("--chain a.pem", 1, "needs its private key");
+    set("--chain a.pem", 1, "private_key");
     set("--chain a.cer --key a.key", 2, "convert DER");
     assert!(!set("--chain a.pem --key a.key --dry-run", 0, "dry run").contains("PRIVATE KEY"));
     assert!(!desk.done("--data-dir lab certificates list").contains(NAME));

@@ -207,7 +207,12 @@ async fn the_key_is_never_shown_and_stays_for_a_renewed_certificate() {
         "audit",
         "history/certificates/site",
     ] {
-        let text = api.get(&format!("/api/v1/{path}")).await.expect(200).text;
+        let path = format!("/api/v1/{path}");
+        let text = api
+            .call("GET", &path, &["accept: application/json"], "")
+            .await
+            .expect(200)
+            .text;
         assert!(
             text.contains("site") && !text.contains(secret),
             "{path}: {text}"

@@ -8,7 +8,9 @@ use muster_node::doctor::{Finding, Severity, Site, judge};
 use muster_raft::Cluster;
 use muster_storage::command::{Command, PutMode};
 use muster_storage::journal::{Act, JournalFile, Stream};
-use muster_storage::model::{Actor, Certificate, Object, Settings, Sha256, Token, User};
+use muster_storage::model::{
+    Actor, Certificate, Object, Octets, Sealed, Settings, Sha256, Token, User,
+};
 
 use super::{diagnosed, of};
 use crate::process::workstation::{Workstation, until};
@@ -95,6 +97,13 @@ async fn put(cluster: &Cluster, object: Object) {
 async fn an_upgraded_cluster_is_told_what_is_left_to_do() {
     let cluster = Cluster::solo_at(3).await;
     finds(&cluster, 0, &[(Severity::Warning, "are off")]);
+    let mut member = cluster
+        .read(|state| state.members().next().cloned())
+        .unwrap();
+    member.max_schema = 4;
+    propose(&cluster, Command::UpdateMember(Box::new(member)))
+        .await
+        .unwrap();
     cluster.finalize(Actor("admin".into())).await.unwrap();
     cluster.read_linear(|_| ()).await.unwrap();
     finds(
@@ -123,6 +132,10 @@ async fn a_certificate_is_reported_before_it_ends_unless_another_follows() {
         Object::Certificate(Certificate {
             name: name.into(),
             chain,
+            private_key_sealed: Some(Sealed {
+                key: 1,
+                octets: Octets(vec![0; 64]),
+            }),
             ..Certificate::default()
         })
     };
