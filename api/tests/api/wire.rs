@@ -48,7 +48,7 @@ async fn root_uses_the_socket_and_others_use_https() {
     );
 
     let root = socket_client(dir.path(), TIMEOUT);
-    let body = json!({"name": "eve", "password": "secret"});
+    let body = json!({"name": "eve", "password": "long-secret"});
     let create = Call::new(Method::POST, &["users"]).payload(Payload::Json(body));
     root.json(create.clone()).await.unwrap();
     match root.json(create).await {
@@ -75,7 +75,7 @@ async fn root_uses_the_socket_and_others_use_https() {
     let dead = "https://127.0.0.1:1".to_owned();
     let password = Credentials::Password {
         username: "eve".into(),
-        password: "secret".into(),
+        password: "long-secret".into(),
     };
     for credentials in [Credentials::Token(token), password.clone()] {
         let client = remote(&[dead.clone(), here.clone()], Some(credentials));
