@@ -48,7 +48,7 @@ async fn root_uses_the_socket_and_others_use_https() {
     );
 
     let root = socket_client(dir.path(), TIMEOUT);
-    let body = json!({"name": "eve", "password": "long-secret"});
+    let body = json!({"name": "eve", "password": "long-secret", "roles": ["admin"]});
     let create = Call::new(Method::POST, &["users"]).payload(Payload::Json(body));
     root.json(create.clone()).await.unwrap();
     match root.json(create).await {
