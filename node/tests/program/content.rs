@@ -425,13 +425,26 @@ fn a_site_with_undeclared_params_of_the_common_names_keeps_working() {
     );
     user.done(set);
     user.check("machines params a-1", 0, "muster-mirror");
+    user.check("params set root-password-hash $6$a$b", 2, "`muster-root-password-hash`");
     user.check("render a-1 pre", 0, "x deb");
     user.check("profiles get global", 0, "root-password-hash: x");
 }
 
 #[test]
 fn secrets_of_content_are_not_in_the_params_that_go_by_http() {
-    let (user, site) = ready();
+    check_pin_is_withheld(ready());
+}
+
+#[test]
+fn secrets_that_the_site_declares_for_content_are_not_there_either() {
+    let (user, site) = with_folder();
+    apply(&user, "{kind: param, name: pin, secure: true}", 0, "");
+    user.done("content install -f ours --keep-param pin");
+    user.done("params set color red");
+    check_pin_is_withheld((user, site));
+}
+
+fn check_pin_is_withheld((user, site): (Workstation, Site)) {
     user.done("params set pin sesame");
     apply(
         &user,

@@ -5,7 +5,7 @@ use muster_api::machine_token;
 use muster_api::template::{self, Job, NodeView, RenderContext};
 use muster_raft::Keyring;
 use muster_storage::State;
-use muster_storage::model::{Machine, ObjectKind, RenderedFile};
+use muster_storage::model::{self, Machine, ObjectKind, RenderedFile};
 use muster_storage::state::Kept;
 use serde_json::{Map, Value};
 use uuid::Uuid;
@@ -126,14 +126,15 @@ impl Tree {
     }
 }
 
-/// Removes the secrets that content declares, and all others too if the machine's bootenv sends some only by HTTPS. Otherwise
+/// Removes the secrets that content uses, and all others too if the machine's bootenv sends some only by HTTPS. Otherwise
 /// its token, which travels in clear text, would be enough to read them.
 fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
     let bootenv = state.bootenv(&machine.bootenv);
     let all = bootenv.is_some_and(|it| it.files.iter().any(|file| file.https_only));
     for (name, found) in state.params(Some(machine)) {
         let is_secret = matches!(found.value, Kept::Sealed(_)) || state.is_secure(name);
-        if is_secret && (all || state.content_with(ObjectKind::Param, name).is_some()) {
+        let uses = |it: &model::Content| it.has(ObjectKind::Param, name) || it.site_params.iter().any(|kept| kept == name);
+        if is_secret && (all || state.all().any(uses)) {
             params.remove(name);
         }
     }

@@ -116,6 +116,7 @@ impl Place {
             if let Some(param) = content.declares.iter().find(|it| it.name == self.name) {
                 if param.secure && !self.mode.dry_run {
                     content::ensure(context, &content.name).await?;
+                    self.check_not_renamed(context, &content.name).await?;
                 }
                 return Ok(json!(param));
             }
@@ -138,6 +139,21 @@ impl Place {
             self.name
         );
         Ok(Value::Null)
+    }
+
+    /// Under its old name, the value of a renamed secret would be stored in plain text, and no installer would get it.
+    async fn check_not_renamed(&self, context: &Context, content: &str) -> Result<(), Error> {
+        let installed = match stored::find(context, &["content", content]).await {
+            Err(Error::Api(ClientError::Problem { status: 403, .. })) => None,
+            found => found?,
+        };
+        match installed.unwrap_or_default()["renamed"][format!("param/{}", self.name)].as_str() {
+            Some(new) if !self.force => Err(Error::Usage(format!(
+                "on this site the secure param is called `{new}`; to store `{}` in plain text, add --force",
+                self.name
+            ))),
+            _ => Ok(()),
+        }
     }
 
     /// Says if the machine still has a value, from one of its profiles.
