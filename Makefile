@@ -190,3 +190,4 @@ payload: setup
 	@deploy/disk.sh
 	@deploy/readers.sh
 	@deploy/validators.sh
+	@deploy/provider.sh

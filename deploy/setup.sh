@@ -55,16 +55,20 @@ tests=(
     openssl         # prints the fingerprint that a login must show
     zsh             # shells whose completion is tested
     fish
+    rsyslog-gnutls  # receives the audit record
     ansible-core    # upgrades them
 )
 lint=(
     node-typescript # checks the types in the scripts of the page at /docs
 )
 api=(
+    iproute2        # gives the node a network of its own
+    openssl         # makes its example certificate
     python3-venv    # holds the tools that check the OpenAPI document
 )
 bench=(
     etcd-server     # three of them, on ports of their own
+    wrk             # loads the API
     kea-dhcp4-server # alone and as a pair, in namespaces
     nginx-light     # of the files that machines fetch, by HTTP
     tftpd-hpa       # the same by TFTP
@@ -72,6 +76,9 @@ bench=(
     xorriso         # makes the ISO that Muster serves
     iproute2        # the namespaces
 )
+
+# It installs the OpenID Connect provider of the tests. Debian's package conflicts with other builds of Node.js.
+command -v npm >/dev/null || tests+=(npm)
 
 case "${1:-all}" in
     build) wanted=("${build[@]}") ;;

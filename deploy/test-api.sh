@@ -24,4 +24,6 @@ mkdir -p "$tools"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-PATH=$tools/bin:$PATH PYTHONHASHSEED=0 python -B "$tests/main.py" "$binary"
+# The node gets generated URLs for webhooks and providers. In a network of its own it can call none of them.
+PATH=$tools/bin:$PATH PYTHONHASHSEED=0 unshare --map-root-user --net \
+    sh -c 'ip link set lo up && exec "$@"' - python -B "$tests/main.py" "$binary"

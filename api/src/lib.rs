@@ -4,7 +4,14 @@
 //! Any node takes any request: what is written is proposed to the cluster and answered when this
 //! node has applied it. Start reading at [`rest::router`]; [`server`] puts it on the wire.
 
+pub mod access;
+pub mod audit;
 pub mod auth;
+pub mod certificates;
+pub mod delivery;
+pub mod journal;
+pub mod oidc;
+pub mod outbound;
 pub mod client;
 pub mod input;
 pub mod kernel;
@@ -17,7 +24,6 @@ pub mod problem;
 pub mod query;
 pub mod read;
 pub mod rest;
-pub mod rights;
 pub mod server;
 pub mod template;
 pub mod view;
@@ -35,8 +41,12 @@ use tokio_util::sync::CancellationToken;
 pub struct App {
     /// The cluster, through the node that serves this API.
     pub cluster: Cluster,
-    /// Passwords that were verified lately.
-    pub(crate) verified: auth::Verified,
+    /// What this node remembers of recent sign-ons and tokens.
+    pub(crate) auth: auth::Memory,
+    /// Refusals that are not in the audit record yet.
+    pub(crate) gathered: audit::Gathered,
+    /// What this node remembers of providers.
+    pub(crate) oidc: oidc::Memory,
     /// The services beside the API.
     pub(crate) node: Box<dyn node::Node>,
     /// Cancelled when the server stops: ends streams that would never end by themselves.
@@ -54,11 +64,27 @@ impl App {
     pub fn new(cluster: Cluster, node: impl node::Node, stopping: CancellationToken) -> Shared {
         Arc::new(Self {
             cluster,
-            verified: auth::Verified::default(),
+            auth: auth::Memory::default(),
+gathered: audit::Gathered::default(),
+oidc: oidc::Memory::default(),
             node: Box::new(node),
             stopping,
             backups: Arc::new(Semaphore::new(rest::BACKUPS_MAX)),
         })
+    }
+
+    /// Does what no request waits for, until the node stops: keeps the journal, sends it, and fetches providers' keys.
+    pub async fn work(self: Shared) {
+        let endless = async {
+            tokio::join!(
+                journal::keep(&self.cluster),
+                delivery::run(&self.cluster),
+                audit::run(&self),
+                auth::run(&self),
+                oidc::run(&self),
+            )
+        };
+        self.stopping.run_until_cancelled(endless).await;
     }
 
     /// Why an order was not carried out. Without a quorum that is for want of one, whatever the

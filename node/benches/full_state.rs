@@ -231,6 +231,7 @@ async fn write(cluster: &Cluster, command: Command) {
     let proposal = Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor("bench".into()),
+        origin: None,
         if_match: None,
         remember: None,
         command,

@@ -24,6 +24,7 @@ pub async fn raise(cluster: Cluster, trouble: Trouble) {
         let proposal = Proposal {
             request: RequestId(uuid::Uuid::new_v4()),
             actor: Actor(format!("node:{}", cluster.node_name())),
+            origin: None,
             if_match: None,
             remember: None,
             command: command.clone(),

@@ -27,6 +27,8 @@ pub fn shown(resource: Resource) -> impl Iterator<Item = &'static Member> {
             &[OF_OBJECTS, IN_CONTENT]
         }
         Resource::Objects(ObjectKind::Medium) => &[OF_OBJECTS, OF_MEDIA],
+        Resource::Objects(ObjectKind::User) => &[OF_OBJECTS, OF_USERS],
+        Resource::Objects(ObjectKind::Certificate) => &[OF_OBJECTS, OF_CERTIFICATES],
         Resource::Objects(_) => &[OF_OBJECTS],
         Resource::Leases => &[OF_LEASES],
         Resource::Nodes => &[NODE_IDENTITY, OF_NODES, NODE_STATUS],
@@ -77,6 +79,17 @@ const IN_CONTENT: &[Member] = &[
 const OF_MACHINES: &[Member] = &[
     ("install", Optional(&Of(&INSTALL)), "Its latest install, if one was ordered"),
     ("locked", Optional(&Of(&LOCK)), "Its lock, if it is locked"),
+];
+
+#[rustfmt::skip]
+const OF_USERS: &[Member] = &[
+    ("robot", Optional(&Flag), "Whether it has no password, and gets in by tokens only"),
+];
+
+#[rustfmt::skip]
+const OF_CERTIFICATES: &[Member] = &[
+    ("valid_for", Optional(&List(&Text("muster.example.org"))), "The names in the certificate"),
+    ("valid_until", Optional(&Time), "When it expires"),
 ];
 
 #[rustfmt::skip]

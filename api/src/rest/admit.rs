@@ -9,14 +9,13 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, Uri, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use muster_storage::Actor;
 
 use super::body::without_wishes;
 use super::routes::{Form, Parameter, ROOT, Route, TABLE};
 use super::{no_such_method, no_such_path};
 use crate::nearest::nearest;
 use crate::problem::Problem;
-use crate::rights;
+use crate::access::Access;
 
 /// Paths outside the API. Monitoring may add any parameters to them.
 const PROBES: &[&str] = &["/metrics"];
@@ -41,9 +40,8 @@ pub async fn admit(request: Request, next: Next) -> Result<Response, Problem> {
     };
     let (mut parts, body) = request.into_parts();
     let owner = owner(&mut parts).await?;
-    let actor = parts.extensions.get::<Actor>();
-    let actor = actor.ok_or_else(|| Problem::new("unauthorized", "the request has no user"))?;
-    rights::check(actor, route.who, owner.as_deref())?;
+    let access = Access::from_request_parts(&mut parts, &()).await?;
+    route.needs.check(&access.rights, owner.as_deref())?;
     let parameters: Vec<&Parameter> = route.parameters().collect();
     check_query(&parts.uri, &parameters)?;
     check_conditions(route, &parts.method, &parts.headers)?;

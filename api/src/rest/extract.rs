@@ -3,12 +3,12 @@
 use axum::extract::{FromRequestParts, Path, Query};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
-use muster_storage::Actor;
 use serde::de::DeserializeOwned;
 
 use super::dry_run::DryRun;
 use super::routes::ROOT;
 use super::write::{Caller, IdempotencyKey};
+use crate::access::Access;
 use crate::problem::Problem;
 
 /// The query.
@@ -44,15 +44,14 @@ pub struct On(pub Caller);
 impl<S: Send + Sync> FromRequestParts<S> for On {
     type Rejection = Problem;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        let actor = parts.extensions.get::<Actor>().cloned();
-        let actor = actor.ok_or_else(|| Problem::new("unauthorized", "the request has no user"))?;
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+ let access = Access::from_request_parts(parts, state).await?;
         let key = parts.extensions.get::<IdempotencyKey>().cloned();
         let dry_run = parts.extensions.get::<DryRun>().cloned();
         // A dry run neither uses up a key nor gets the answer of an earlier write.
         let key = key.filter(|_| dry_run.is_none());
         Ok(Self(Caller {
-            actor,
+            access,
             key,
             dry_run,
         }))

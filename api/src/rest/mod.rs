@@ -3,7 +3,13 @@
 mod admit;
 mod announced;
 mod artifacts;
+mod audit;
 mod authenticate;
+mod history;
+mod sign_on;
+mod tokens;
+mod whoami;
+mod secrets;
 mod backup;
 mod body;
 mod boot;
@@ -29,6 +35,7 @@ mod negotiate;
 mod nodes;
 mod objects;
 pub(crate) mod openapi;
+mod orders;
 mod pace;
 mod page;
 mod patch;
@@ -80,6 +87,8 @@ fn single_writes() -> Router<Shared> {
         );
     }
     router
+        .merge(history::router())
+        .merge(tokens::router())
         .nest("/leases", leases::router())
         .route("/sets/{name}", get(sets::get).delete(sets::forget))
 }
@@ -112,6 +121,9 @@ pub fn router(app: Shared) -> Router {
         .nest("/cluster", cluster::router())
         .nest("/boot", boot::router())
         .nest("/uploads", uploads::router())
+        .merge(audit::router())
+        .merge(secrets::router())
+        .merge(whoami::router())
         .route("/diagnosis", get(diagnosis::diagnose))
         .route("/events", get(events::get))
         .route("/watch", get(watch::get))
@@ -138,6 +150,7 @@ pub fn router(app: Shared) -> Router {
         .route("/readyz", get(health::readyz))
         .route("/ca.pem", get(cluster::authority))
         .route("/openapi.json", get(openapi::get))
+        .merge(sign_on::router())
         .merge(page::router())
         .merge(guarded)
         .layer(middleware::from_fn(pace::keep))
@@ -192,4 +205,6 @@ const DONE: StatusCode = StatusCode::NO_CONTENT;
 /// Describes the metrics of the API.
 pub fn describe_metrics() {
     layers::describe_metrics();
+    crate::delivery::describe_metrics();
+    crate::journal::describe_metrics();
 }

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 
 use super::routes::{ROOT, Route, TABLE};
 use crate::query::types;
-use crate::rights::Who;
+use crate::access::Needs;
 use components::Components;
 use operations::Operation;
 
@@ -29,11 +29,13 @@ pub use kinds::schema as resource_schema;
 const INTRODUCTION: &str = "Muster provisions bare-metal servers. Any node of the cluster takes any request.\n\n\
     Sign in with a user and a password, or with a token. Bodies are JSON or YAML, as `Content-Type` and `Accept` \
     say, and may be packed with gzip. Each refusal is a `Problem` with a stable `code`. Later versions may add \
-    fields to answers.\n\n\
+    fields to answers. Answers lack the fields that your roles do not let you read.\n\n\
     To see what a write would change without making it, put `/dry-run` after `/api/v1` in its path.";
 
 /// The tags besides those of the kinds.
 const TAGS: &[(&str, &str)] = &[
+    ("audit", "who did what"),
+    ("tokens", "how people and programs show who they are"),
     ("cluster", "status, membership, upgrades and backups"),
     ("events", "changes, as streams or as history"),
     ("leases", "addresses that DHCP has given to clients"),
@@ -77,7 +79,10 @@ pub fn document() -> Value {
             "tags": ["service"],
             "responses": responses::all(&mut components, &operation, BTreeSet::new()),
         });
-        if !operation.refusals.contains(&401) {
+        if let Some(body) = &operation.body {
+            rendered["requestBody"] = body.render(&mut components);
+        }
+        if operation.path != "/metrics" {
             rendered["security"] = json!([]);
         }
         paths[operation.path][operation.method] = rendered;
@@ -98,14 +103,16 @@ pub fn document() -> Value {
 }
 
 fn render(components: &mut Components, route: &Route, operation: &Operation) -> Value {
-    let who = match route.who {
-        Who::Everyone => "",
-        Who::Owner => ". Only for the user itself and `admin`",
-        Who::Admin => ". Only for `admin`",
+    let needs = match route.needs {
+        Needs::Account => "For your own account this needs no right.".to_owned(),
+        Needs::Owner(verb) => format!("For another user this needs the right `{verb}` on that user."),
+        Needs::Anywhere(verb) => format!("Needs the right `{verb}` on each object."),
+        Needs::Right(verb, scope) => format!("Needs the right `{verb}` on `{scope}`."),
     };
     let mut rendered = json!({
         "operationId": operation.id,
-        "summary": format!("{}{who}", route.summary),
+        "summary": route.summary,
+        "description": needs,
         "tags": [operation.tag()],
         "parameters": parameters::all(components, route, operation),
         "responses": responses::all(components, operation, responses::usual_refusals(route, operation)),

@@ -164,7 +164,8 @@ async fn list(
     })?;
     let next = found.get(limit).and(found.get(limit - 1)).map(Token::id);
     let items: Vec<Value> = found.iter().take(limit).map(|it| shown(&app, it)).collect();
-    Ok(Json(json!({"items": items, "next": next})))
+    let revision = app.cluster.read(muster_storage::State::revision);
+    Ok(Json(json!({"items": items, "next": next, "revision": revision})))
 }
 
 async fn revoke(

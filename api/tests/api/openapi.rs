@@ -99,6 +99,9 @@ async fn answers_have_the_fields_of_their_schemas_and_searches_know_them() {
         .expect(201);
     for kind in ObjectKind::ALL {
         let mut example = resource_schema(Resource::Objects(kind))["examples"][0].take();
+        if kind == ObjectKind::Certificate {
+            json_patch::merge(&mut example, &crate::common::certificate());
+        }
         example["kind"] = json!(kind);
         api.apply(&json!([example])).await.expect(200);
     }

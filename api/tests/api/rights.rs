@@ -1,182 +1,199 @@
-//! What users may do who are not the administrator.
+//! Every route asks for rights, and the built-in roles may what the manual says.
 
-use std::collections::BTreeSet;
+use std::fmt::Write as _;
 
-use crate::common::{Answer, Api};
+use muster_api::rest::routes;
+use muster_raft::Cluster;
 use serde_json::{Value, json};
 
-/// What is for the administrator alone, of all that the API's description names.
-const REFUSED: &[&str] = &[
-    "delete /api/v1/cluster/join-tokens",
-    "delete /api/v1/nodes/{key}",
-    "delete /api/v1/users/{key}",
-    "delete /api/v1/users/{name}/tokens",
-    "get /api/v1/cluster/backup",
-    "patch /api/v1/users/{key}",
-    "post /api/v1/bulk/users/delete",
-    "post /api/v1/bulk/users/patch",
-    "post /api/v1/cluster/drain",
-    "post /api/v1/cluster/finalize",
-    "post /api/v1/cluster/join-tokens",
-    "post /api/v1/cluster/renew-certificates",
-    "post /api/v1/cluster/replace",
-    "post /api/v1/cluster/rotate-keys",
-    "post /api/v1/cluster/transfer",
-    "post /api/v1/nodes/{key}/fail",
-    "post /api/v1/users",
-    "post /api/v1/users/{name}/tokens",
-    "put /api/v1/users/{key}",
-    "put /api/v1/users/{name}/password",
-];
+use crate::common::Api;
 
-/// A user and its token.
-struct User<'a> {
-    api: &'a Api,
-    bearer: String,
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operate/access.md");
+const ROLES: [&str; 4] = ["monitoring", "viewer", "operator", "admin"];
+
+/// A site whose objects are all called `it`. Whatever somebody reads of them has the word `classified`.
+async fn site() -> Api {
+    let api = Api::new().await;
+    api.call("PUT", "/api/v1/artifacts/it", &[], "x").await.expect(201);
+    let objects = [
+        json!({"kind": "template", "contents": "classified"}),
+        json!({"kind": "bootenv", "kernel": "it", "installs": true}),
+        json!({"kind": "param", "secure": true}),
+        json!({"kind": "profile"}),
+        json!({"kind": "content", "version": "1.0.0"}),
+        json!({"kind": "medium"}),
+        json!({"kind": "subnet", "cidr": "10.77.0.0/24"}),
+        json!({"kind": "machine", "macs": ["52:54:00:00:00:50"], "params": {"it": "classified"}}),
+        json!({"kind": "role"}),
+        json!({"kind": "user"}),
+        json!({"kind": "webhook", "url": "http://localhost:9/", "secret": "classified and long enough"}),
+    ];
+    let named = objects.map(|mut object| {
+        object["name"] = "it".into();
+        object["description"] = "classified".into();
+        object
+    });
+    api.apply(&json!(named)).await.expect(200);
+    api
 }
 
-impl<'a> User<'a> {
-    async fn new(api: &'a Api, name: &str) -> Self {
-        let user = json!({"name": name, "password": "one"});
-        api.post("/api/v1/users", &user).await.expect(201);
-        let path = format!("/api/v1/users/{name}/tokens");
-        let made = api.post(&path, &json!({"ttl_secs": 600})).await;
-        let made = made.expect(201).json();
-        let bearer = format!("authorization: Bearer {}", made["token"].as_str().unwrap());
-        Self { api, bearer }
-    }
-
-    async fn call(&self, method: &str, path: &str, body: &Value) -> Answer {
-        let headers = [self.bearer.as_str(), "accept: application/json"];
-        let body = body.to_string();
-        self.api.call(method, path, &headers, body).await
-    }
+/// Every route, as a request about `it`.
+fn requests() -> impl Iterator<Item = String> {
+    routes().map(|(method, path)| {
+        let path = ["{key}", "{name}", "{id}"].iter().fold(path, |path, key| path.replace(key, "it"));
+        format!("{} {}", method.to_uppercase(), path.trim_start_matches("/api/v1"))
+    })
 }
 
 #[tokio::test]
-async fn a_user_is_refused_what_gives_rights_and_nothing_else() {
-    let api = Api::new().await;
-    let eve = User::new(&api, "eve").await;
-    let document = api.get("/openapi.json").await.expect(200).json();
-    let mut refused = BTreeSet::new();
-    for (path, methods) in document["paths"].as_object().unwrap() {
-        for method in methods.as_object().unwrap().keys() {
-            let asked = path
-                .replace("{key}", "admin")
-                .replace("{name}", "admin")
-                .replace("{id}", "none")
-                // A stream would never end.
-                .replace("/watch", "/watch?kinds=none");
-            let answer = eve.call(&method.to_uppercase(), &asked, &json!({})).await;
-            let status = answer.status.as_u16();
-            // What is described is served.
-            assert!(
-                !matches!(status, 405 | 500..=502),
-                "{method} {path}: {}",
-                answer.text
-            );
-            if status == 403 {
-                refused.insert(format!("{method} {path}"));
-                let (code, detail) = answer.problem(403);
-                assert_eq!(code, "forbidden");
-                assert!(detail.contains("`admin`"), "{detail}");
+async fn every_route_refuses_a_user_without_rights() {
+    let api = site().await;
+    let nobody = api.robot("nobody", json!([])).await;
+    let mut own = Vec::new();
+    for request in requests() {
+        api.by("authorization: Bearer mst_unknown", &request, json!({})).await.expect(401);
+        let status = api.by(&nobody, &request, json!({})).await.status.as_u16();
+        own.extend((status != 403).then(|| format!("{request} {status}")));
+    }
+    assert_eq!(own, ["DELETE /dry-run/tokens/it 404", "GET /tokens 200", "DELETE /tokens/it 404", "GET /whoami 200"]);
+    for (method, path) in [("GET", "/metrics"), ("HEAD", "/api/v1/cluster/backup"), ("HEAD", "/api/v1/machines/it")] {
+        api.call(method, path, &[&nobody], "").await.expect(403);
+    }
+}
+
+/// This user passes the table of routes. So a handler that does not ask for itself shows or changes something.
+#[tokio::test]
+async fn every_route_asks_about_the_object_itself() {
+    let api = site().await;
+    let kinds = muster_storage::model::ObjectKind::ALL.map(|it| it.plural());
+    let rules = json!([{"verbs": ["admin"], "kinds": kinds, "names": ["other"]}, {"verbs": ["read"], "kinds": ["audit"]}]);
+    let other = api.robot("other", rules).await;
+    let document = muster_api::rest::openapi_document();
+    let before = api.cluster.read(muster_storage::State::revision);
+    for ((method, path), request) in routes().zip(requests()) {
+        let named = document["paths"][&path][method]["requestBody"]["$ref"].as_str();
+        let example = named.and_then(|it| document.pointer(&format!("{}/content/application~1yaml/example", &it[1..])));
+        let mut body = example.cloned().unwrap_or_default();
+        for (field, value) in [("name", json!("it")), ("bootenv", json!("it")), ("select", json!({"keys": ["it"]}))] {
+            if let Some(place) = body.get_mut(field) {
+                *place = value;
             }
         }
+        let query = match path.rsplit('/').next().unwrap() {
+            _ if path.contains("/wait/") => "?for=exists&timeout_secs=0",
+            "render" => "?template=it",
+            "explain" => "?machine=it",
+            "can" => "?verb=read&kind=machines",
+            // A stream would never end. `roles_read` has its tests.
+            "watch" => "?kinds=none",
+            _ => "",
+        };
+        let answer = api.by(&other, &format!("{request}{query}"), body).await;
+        let said = format!("{request}: {} {}", answer.status, answer.text);
+        assert!(!matches!(answer.status.as_u16(), 405 | 500..), "{said}");
+        assert!(!answer.text.contains("classified"), "{said}");
+        assert!(!(path.contains('{') && answer.status.is_success()), "{said}");
     }
-    let of_users = REFUSED.iter().filter(|route| route.contains("/users"));
-    let dry_runs = of_users.map(|route| route.replace("/v1", "/v1/dry-run"));
-    let expected: BTreeSet<String> = REFUSED
-        .iter()
-        .map(ToString::to_string)
-        .chain(dry_runs)
-        .collect();
-    assert_eq!(refused, expected);
-    eve.call("HEAD", "/api/v1/cluster/backup", &json!({}))
-        .await
-        .expect(403);
+    assert_eq!(api.cluster.read(|state| state.events_after(before).unwrap().next().cloned()), None);
+}
+
+/// `MUSTER_REWRITE=1` writes the table into the page.
+#[tokio::test]
+async fn the_built_in_roles_may_what_the_manual_says() {
+    let none = Value::Null;
+    #[rustfmt::skip]
+    let actions = [
+        ("read metrics", "GET /metrics", &none),
+        ("see the status of the cluster", "GET /cluster", &none),
+        ("list machines", "GET /machines", &none),
+        ("list leases", "GET /leases", &none),
+        ("read a template", "GET /templates/it", &none),
+        ("see the history of a machine", "GET /history/machines/it", &none),
+        ("render a template", "GET /machines/it/render?template=it", &none),
+        ("add a machine", "PUT /machines/new", &json!({"macs": ["52:54:00:00:00:51"]})),
+        ("change a machine", "PATCH /machines/it", &json!({"profiles": ["it"]})),
+        ("install a machine", "POST /machines/it/install", &json!({"bootenv": "it"})),
+        ("cancel an install", "DELETE /machines/it/install", &none),
+        ("lock a machine", "PUT /machines/it/lock", &json!({})),
+        ("delete a machine", "DELETE /machines/new", &none),
+        ("reserve an address", "PUT /reservations/10.77.0.9", &json!({"machine": "it"})),
+        ("change a profile", "PATCH /profiles/it", &json!({"description": "new"})),
+        ("change a template", "PATCH /templates/it", &json!({"contents": "new"})),
+        ("change a subnet", "PATCH /subnets/it", &json!({"description": "new"})),
+        ("upload a file", "PUT /artifacts/new", &json!("bytes")),
+        ("change settings", "PATCH /settings/cluster", &json!({"lease_secs": 60})),
+        ("read secrets", "GET /machines/it/secrets", &none),
+        ("read the audit record", "GET /audit", &none),
+        ("list users", "GET /users", &none),
+        ("give a user a role", "PATCH /users/it", &json!({"roles": ["viewer"]})),
+        ("create a token for another user", "POST /users/it/tokens", &json!({"ttl_secs": 60})),
+        ("change a webhook", "PATCH /webhooks/it", &json!({"description": "new"})),
+        ("let a node join", "POST /cluster/join-tokens", &json!({"ttl_secs": 60})),
+        ("make a backup", "GET /cluster/backup", &none),
+    ];
+    let mut rows = actions.map(|(action, ..)| format!("| {action} |"));
+    for role in ROLES {
+        let api = site().await;
+        api.put("/api/v1/users/eve", &json!({"roles": [role]})).await.expect(201);
+        let headers = [&api.token("eve").await, "muster-passphrase: Y29ycmVjdCBob3JzZSBiYXR0ZXJ5"];
+        for (row, (_, request, body)) in rows.iter_mut().zip(actions) {
+            let (method, path) = request.split_once(' ').unwrap();
+            let root = if path == "/metrics" { "" } else { "/api/v1" };
+            let body = if body.is_null() { String::new() } else { body.to_string() };
+            let answer = api.call(method, &format!("{root}{path}"), &headers, body).await;
+            assert!(answer.status.is_success() || answer.status == 403, "{role} {request}: {}", answer.text);
+            write!(row, " {} |", if answer.status == 403 { "no" } else { "**yes**" }).unwrap();
+        }
+    }
+    let head = format!("| action | `{}` |\n|---|---|---|---|---|\n", ROLES.join("` | `"));
+    let page = std::fs::read_to_string(PAGE).unwrap();
+    let (above, rest) = page.split_once(&head).unwrap();
+    let (written, below) = rest.split_once("\n\n").unwrap();
+    match std::env::var_os("MUSTER_REWRITE") {
+        Some(_) => std::fs::write(PAGE, format!("{above}{head}{}\n\n{below}", rows.join("\n"))).unwrap(),
+        None => assert_eq!(written, rows.join("\n"), "run this test with MUSTER_REWRITE=1"),
+    }
 }
 
 #[tokio::test]
 async fn a_user_looks_after_itself() {
     let api = Api::new().await;
-    let eve = User::new(&api, "eve").await;
-    let own = "/api/v1/users/eve";
-    let password = json!({"password": "two"});
-    eve.call("PUT", &format!("{own}/password"), &password)
-        .await
-        .expect(204);
-    eve.call("PATCH", own, &password).await.expect(200);
-    let tokens = format!("{own}/tokens");
-    eve.call("POST", &tokens, &json!({"ttl_secs": 60}))
-        .await
-        .expect(201);
-    eve.call("GET", "/api/v1/users/admin", &json!({}))
-        .await
-        .expect(200);
-    // The name is what the path says once it is decoded.
-    let other = "/api/v1/users/%61dmin/password";
-    eve.call("PUT", other, &password).await.problem(403);
-    eve.call("DELETE", &tokens, &json!({})).await.expect(204);
-    eve.call("GET", own, &json!({})).await.problem(401);
-}
-
-#[tokio::test]
-async fn no_other_way_leads_to_more_rights() {
-    let api = Api::new().await;
-    let eve = User::new(&api, "eve").await;
-    let template = json!({"kind": "template", "name": "t", "contents": "x"});
-    for user in ["eve", "admin", "bob"] {
-        let user = json!({"kind": "user", "name": user, "password": "mine"});
-        let bundle = json!([template, user]);
-        let answer = eve.call("POST", "/api/v1/apply", &bundle).await;
-        assert_eq!(answer.problem(403).0, "forbidden");
+    let eve = api.robot("eve", json!([{"verbs": ["read"], "kinds": ["users"]}])).await;
+    api.patch("/api/v1/users/eve", &json!({"password": "the first one"})).await.expect(200);
+    let password = json!({"password": "the second one"});
+    for (request, body, status) in [
+        ("PUT /users/eve/password", &password, 204),
+        ("PATCH /users/eve", &password, 200),
+        ("PATCH /users/eve", &json!({"roles": ["admin"]}), 403),
+        ("POST /users/eve/tokens", &json!({"ttl_secs": 60}), 201),
+        // The name is what the path says once it is decoded.
+        ("PUT /users/%61dmin/password", &password, 403),
+        ("DELETE /users/eve/tokens", &Value::Null, 204),
+        ("GET /whoami", &Value::Null, 401),
+    ] {
+        assert_eq!(api.by(&eve, request, body.clone()).await.status, status, "{request}");
     }
-    api.get("/api/v1/templates/t").await.problem(404);
-    eve.call("POST", "/api/v1/apply", &json!([template]))
-        .await
-        .expect(200);
-    // By which the cluster would go on to a schema that has no way back.
-    let settings = "/api/v1/settings/cluster";
-    let changed = json!({"finalize_after_secs": 1});
-    eve.call("PUT", settings, &changed).await.problem(403);
-    eve.call("PATCH", settings, &changed).await.problem(403);
-    eve.call("PATCH", settings, &json!({"lease_secs": 600}))
-        .await
-        .expect(200);
-    // What the administrator did is not told to others who send it again.
-    let made = api
-        .call(
-            "DELETE",
-            "/api/v1/users/bob/tokens",
-            &["idempotency-key: k"],
-            "",
-        )
-        .await;
-    made.expect(204);
-    let again = ["idempotency-key: k", eve.bearer.as_str()];
-    api.call("DELETE", "/api/v1/users/bob/tokens", &again, "")
-        .await
-        .problem(403);
 }
 
 #[tokio::test]
-async fn a_file_with_users_is_applied_as_long_as_they_stay() {
-    let api = Api::new().await;
-    let eve = User::new(&api, "eve").await;
-    let apply = async |password: &str, contents: &str| {
-        let user = json!({"kind": "user", "name": "admin", "password": password});
-        let template = json!({"kind": "template", "name": "t", "contents": contents});
-        let bundle = json!([template, user]);
-        eve.call("POST", "/api/v1/apply", &bundle).await
+async fn until_an_upgrade_is_finalized_only_admin_manages_users_and_nodes() {
+    let api = Api::on(Cluster::solo_at(3).await);
+    api.put("/api/v1/users/eve", &json!({"password": "one"})).await.expect(201);
+    let eve = api.token("eve").await;
+    let file = |user: &str, password: &str| {
+        json!([{"kind": "template", "name": "t", "contents": "x"}, {"kind": "user", "name": user, "password": password}])
     };
-    let password = json!({"password": "theirs"});
-    api.put("/api/v1/users/admin/password", &password)
-        .await
-        .expect(204);
-    for contents in ["a", "b"] {
-        apply("theirs", contents).await.expect(200);
+    for (request, body, status) in [
+        ("POST /apply", file("admin", "mine"), 403),
+        ("POST /apply", file("bob", "mine"), 403),
+        ("GET /templates/t", Value::Null, 404),
+        ("POST /apply", file("eve", "one"), 200),
+        ("GET /users/admin", Value::Null, 200),
+        ("PATCH /settings/cluster", json!({"lease_secs": 600}), 200),
+        ("PATCH /settings/cluster", json!({"finalize_after_secs": 1}), 403),
+        ("POST /cluster/finalize", json!({}), 403),
+        ("GET /cluster/backup", Value::Null, 403),
+    ] {
+        assert_eq!(api.by(&eve, request, body.clone()).await.status, status, "{request} {body}");
     }
-    apply("mine", "c").await.problem(403);
-    let template = api.get("/api/v1/templates/t").await.json();
-    assert_eq!(template["contents"], "b");
 }

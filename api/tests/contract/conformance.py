@@ -2,6 +2,7 @@
 
 import collections
 import json
+import re
 
 import hypothesis
 import jsonschema_rs
@@ -24,8 +25,9 @@ CHECKS = [
 ]
 # These would end the node or keep it busy, so they get only their examples.
 NOT_GENERATED = {"drain_node", "fail_node", "delete_node", "renew_certificates", "get_backup"}
-# These examples need a lease or a second node. All others must succeed.
+# These examples need a lease, a second node or a provider. All others must succeed.
 REFUSED = {"get_lease", "delete_lease", "wait_for_lease", "delete_node", "fail_node", "replace_node"}
+REFUSED |= {"sign_on", "sign_off"}
 # Other values make the node wait, or probe the network.
 BOUNDED = {"min_revision": 1, "timeout_secs": 0, "probe": "false"}
 STREAMS = {"watch": "list=true", "get_events": "after=0&limit=20"}
@@ -95,6 +97,8 @@ class Tester:
         bodies = [{"media_type": it, "body": media.get("example", FILE)} for it, media in content.items()]
         for body in bodies or [{}]:
             parameters = self.prepare(operation)
+            if name.startswith(("revert_", "undelete_")):
+                body["body"] = self.way_back(operation)
             answer = self.send(operation.Case(**parameters, **body))
             assert (answer.status_code >= 400) == (name in REFUSED), f"example: {answer.status_code} {answer.text}"
         if name not in NOT_GENERATED:
@@ -104,19 +108,31 @@ class Tester:
         """Gets the node ready for the example of an operation, and returns its parameters."""
         name, node = name_of(operation), self.node
         node.restore()
-        for method, path, body in BEFORE.get(name.replace("create_", "delete_"), []):
+        for method, path, body in BEFORE.get(re.sub("^(create|undelete)_", "delete_", name), []):
             node.call(method, f"{API}/{path}", json=body)
         if name == "get_report":
             node.send_report()
         kinds = operation.definition.raw["tags"][0]
-        if name.startswith("create_") and operation.path.endswith(kinds):
+        if name.startswith("undelete_") or name.startswith("create_") and operation.path.endswith(kinds):
             node.call("DELETE", node.example_path(kinds))
         parameters = self.example_parameters(operation)
-        if "id" in parameters["path_parameters"]:
+        if name == "revoke_token":
+            token = node.call("POST", f"{API}/users/deploy/tokens", json={"ttl_secs": 60})
+            parameters["path_parameters"]["id"] = token.json()["id"]
+        elif "id" in parameters["path_parameters"]:
             headers = self.example_parameters(self.schema[f"{API}/uploads"]["POST"])["headers"]
             location = node.call("POST", f"{API}/uploads", headers=headers).headers["Location"]
             parameters["path_parameters"]["id"] = location.split("/")[-1]
         return parameters
+
+    def way_back(self, operation):
+        """The body of a revert has a real revision, and that of an undelete the secret that is gone."""
+        verb, kind = name_of(operation).split("_")
+        if verb == "revert":
+            path = self.node.example_path(operation.definition.raw["tags"][0])
+            return {"to": self.node.call("GET", path).json()["revision"]}
+        example = self.document["components"]["schemas"][f"{kind.title()}Write"]["examples"][0]
+        return {"secret": example[it] for it in ["secret", "private_key"] if it in example}
 
     def example_parameters(self, operation):
         found = {"path": {}, "query": {}, "header": {}}

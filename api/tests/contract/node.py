@@ -13,6 +13,8 @@ START_SECS = 60
 API = "/api/v1"
 # The bytes of the example artifact.
 FILE = b"kernel"
+# A larger upload is refused for its size, whatever room the disk has.
+SETTINGS = {"artifacts": {"max_bytes": 1 << 20}, "password_min_length": 8}
 
 
 @contextlib.contextmanager
@@ -52,6 +54,15 @@ class Node:
         self.token = created.json()["token"]
         self.session.headers["Authorization"] = f"Bearer {self.token}"
         self.restored_at = None
+        # The document has no real key.
+        make = "openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=site -addext subjectAltName=DNS:muster.example.org"
+        make += " -addext basicConstraints=CA:false -keyout site.key -out site.pem"
+        subprocess.run(make.split(), cwd=data.parent, check=True, capture_output=True)
+        chain, key = ((data.parent / name).read_text() for name in ["site.pem", "site.key"])
+        components = self.document["components"]
+        bodies = components["requestBodies"]["CertificateWrite"]["content"].values()
+        for example in [it["example"] for it in bodies] + components["schemas"]["CertificateWrite"]["examples"]:
+            example.update(chain=chain, private_key=key)
 
     def call(self, method, path, check=True, **more):
         answer = self.session.request(method, self.url + path, timeout=60, **more)
@@ -82,8 +93,7 @@ class Node:
             return
         for path in ["machines/m1/lock", "machines/m1/install"]:
             self.call("DELETE", f"{API}/{path}", check=False)
-        # A larger upload is refused for its size, whatever room the disk has.
-        self.call("PUT", f"{API}/settings/cluster", json={"artifacts": {"max_bytes": 1 << 20}})
+        self.call("PUT", f"{API}/settings/cluster", json=SETTINGS)
         self.call("PUT", self.example_path("artifacts"), data=FILE)
         schemas = self.document["components"]["schemas"]
         written = (schema for name, schema in schemas.items() if name.endswith("Write"))
@@ -96,6 +106,6 @@ class Node:
         site["subnet"].update(pools=["10.77.0.100-10.77.0.199"], classes=[{"name": "all"}])
         if self.call("GET", self.example_path("users"), check=False).ok:
             # Checking a password takes long.
-            del site["user"]
+            site["user"] = {"name": site["user"]["name"], "disabled": False}
         applied = self.call("POST", f"{API}/apply?force=true", json=[{"kind": kind, **it} for kind, it in site.items()])
         self.restored_at = applied.headers["Muster-Revision"]

@@ -19,6 +19,7 @@ pub async fn store(cluster: &Cluster, command: Command) {
     let proposal = Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor(format!("node:{}", cluster.node_name())),
+        origin: None,
         if_match: None,
         remember: None,
         command,

@@ -23,6 +23,7 @@ pub async fn open(cluster: &Cluster, install: &Install) -> Result<Option<Attempt
     let proposal = Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor(format!("machine:{machine}")),
+        origin: None,
         if_match: None,
         remember: None,
         command: Command::OpenAttempt {

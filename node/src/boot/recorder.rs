@@ -303,6 +303,7 @@ impl Waiting {
             let proposal = Proposal {
                 request: RequestId(Uuid::new_v4()),
                 actor: Actor(format!("node:{}", cluster.node_name())),
+                origin: None,
                 if_match: None,
                 remember: None,
                 command: Command::Saw {

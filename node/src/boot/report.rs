@@ -66,6 +66,7 @@ async fn take(
     let proposal = Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor(format!("machine:{machine}")),
+        origin: None,
         if_match: None,
         remember: None,
         command: Command::Report {

@@ -4,6 +4,10 @@ use std::path::PathBuf;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use super::audit::AuditVerb;
+use super::certificates::CertificateVerb;
+use super::history::{HistoryOptions, RevertOptions, UndeleteOptions};
+use super::tokens::TokenVerb;
 use super::backup::{BackupOptions, RestoreOptions};
 use super::cluster::ClusterCommand;
 use super::completion::CompletionOptions;
@@ -169,6 +173,23 @@ pub enum Command {
     /// Manage users: who may use the API.
     #[command(subcommand)]
     Users(UserVerb),
+    /// List, create and revoke tokens.
+    #[command(subcommand)]
+    Tokens(TokenVerb),
+    /// Show who you are logged in as, and what you may do.
+    Whoami,
+    /// Manage certificates of the company's own authority for the names of the site.
+    #[command(subcommand)]
+    Certificates(CertificateVerb),
+    /// Show who did what, and check that the record is whole.
+    #[command(subcommand)]
+    Audit(AuditVerb),
+    /// Show the versions of an object, and who wrote them.
+    History(HistoryOptions),
+    /// Write an earlier version of an object again. It keeps its present secrets.
+    Revert(RevertOptions),
+    /// Create a deleted object again, without its secrets and tokens.
+    Undelete(UndeleteOptions),
     /// List and remove the nodes of the cluster.
     #[command(subcommand)]
     Nodes(Look),

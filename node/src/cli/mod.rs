@@ -1,6 +1,11 @@
 //! The command line. Most commands make one call to the API, and print the answer.
 
+mod audit;
 mod backup;
+mod certificates;
+mod history;
+mod tokens;
+mod whoami;
 mod cluster;
 mod command;
 mod completion;
@@ -56,7 +61,7 @@ pub enum Error {
     /// The cluster answers, but has no quorum.
     #[error("the cluster has no quorum and accepts no writes; start the nodes that are not live")]
     NoQuorum,
-    /// The result of `diff`: something differs.
+    /// The result of `diff` if something differs, and of `users can` for no. It prints nothing.
     #[error("the cluster differs from the file")]
     Differs,
     /// What the command names does not exist.
@@ -198,7 +203,11 @@ fn execute(connection: &mut Connection, command: Command) -> Result<(), Error> {
         Command::Support(SupportCommand::Bundle(options)) => {
             runtime.block_on(support::bundle(&context, connection, &options))
         }
-        command => runtime.block_on(online(&context, command)),
+        command => runtime.block_on(online(&context, command)).inspect(|()| {
+            if context.client.was_stale() && !printer.for_programs() {
+                eprintln!("muster: this answer may be out of date, because the node cannot reach a quorum");
+            }
+        }),
     }
 }
 
@@ -258,6 +267,13 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Params(verb) => resource::params::run(context, verb).await,
         Command::Leases(verb) => resource::leases::run(context, verb).await,
         Command::Artifacts(verb) => resource::run_artifacts(context, verb).await,
+        Command::Whoami => whoami::run(context).await,
+        Command::Tokens(verb) => tokens::run(context, verb).await,
+        Command::Certificates(verb) => certificates::run(context, verb).await,
+        Command::Audit(verb) => audit::run(context, verb).await,
+        Command::History(options) => history::list(context, options).await,
+        Command::Revert(options) => history::revert(context, options).await,
+        Command::Undelete(options) => history::undelete(context, options).await,
         Command::Users(verb) => resource::users::run(context, verb).await,
         Command::Nodes(verb) => resource::look_at_nodes(context, verb).await,
         Command::Events(verb) => resource::run_events(context, verb).await,

@@ -365,6 +365,7 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
     let proposal = Proposal {
         request: RequestId(uuid::Uuid::new_v4()),
         actor: Actor(format!("node:{}", cluster.node_name())),
+        origin: None,
         if_match: None,
         remember: None,
         command: Command::UpdateMember(Box::new(member)),

@@ -405,6 +405,7 @@ impl Service {
         let proposal = Proposal {
             request: RequestId(uuid::Uuid::new_v4()),
             actor: self.actor.clone(),
+            origin: None,
             if_match: None,
             remember: None,
             command: self.dated(command, exchange.received),

@@ -82,6 +82,7 @@ pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
             let proposal = Proposal {
                 request: RequestId(uuid::Uuid::new_v4()),
                 actor: Actor(format!("node:{}", cluster.node_name())),
+                origin: None,
                 if_match: None,
                 remember: None,
                 command,

@@ -219,6 +219,7 @@ fn swallow(world: &World, bytes: &[u8], boot_server: bool) {
                 let proposal = muster_storage::Proposal {
                     request: muster_storage::RequestId(uuid::Uuid::nil()),
                     actor: muster_storage::Actor("test".to_owned()),
+                    origin: None,
                     if_match: None,
                     remember: None,
                     command,

@@ -48,6 +48,7 @@ async fn propose(cluster: &Cluster, command: Command) {
         .propose(Proposal {
             request: RequestId(uuid::Uuid::new_v4()),
             actor: Actor("test".to_owned()),
+            origin: None,
             if_match: None,
             remember: None,
             command,

@@ -64,6 +64,7 @@ fn proposal(client: usize, if_match: Option<Revision>, command: Command) -> Prop
     Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor(format!("client-{client}")),
+        origin: None,
         if_match,
         remember: None,
         command,
@@ -489,6 +490,7 @@ pub fn keep_house(world: &Arc<World>, node: u64, cluster: &Cluster, dead: &Cance
                 let proposal = Proposal {
                     request: RequestId(Uuid::new_v4()),
                     actor: Actor(format!("node:{node}")),
+                    origin: None,
                     if_match: None,
                     remember: None,
                     command,

@@ -65,6 +65,7 @@ async fn fill(cluster: &Cluster) {
             hash,
             user,
             expires_at,
+            ..Token::default()
         }),
     )
     .await;

@@ -41,6 +41,7 @@ pub fn proposal(command: Command) -> Proposal {
     Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor("test".into()),
+        origin: None,
         if_match: None,
         remember: None,
         command,

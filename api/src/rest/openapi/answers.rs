@@ -1,11 +1,13 @@
 //! The schemas of answers that are not objects: problems, results of writes, events and pages.
 
+mod access;
 mod site;
 
 use muster_storage::model::schema_of;
 use serde_json::{Value, json};
 
 use super::components::{Components, named};
+use crate::oidc;
 use crate::problem::CODES;
 use crate::query::records::{CHECK_WARNINGS, MACHINE, REVISION};
 use crate::query::types::Type::{
@@ -44,10 +46,10 @@ const FIELDS: Type = List(&Text("labels.rack"));
 const DETAIL: Type = Text("macs: a machine needs at least one MAC");
 
 pub fn define(components: &mut Components) {
-    for record in RECORDS.iter().chain(site::RECORDS) {
+    for record in RECORDS.iter().chain(site::RECORDS).chain(access::RECORDS) {
         components.schema(record.name, record.schema(Nesting::ByReference));
     }
-    for item in ["Event", "SetSummary", "BootStep", "EffectiveParam"] {
+    for item in ["Event", "SetSummary", "BootStep", "EffectiveParam", "TokenInfo", "Secret"] {
         components.schema(&format!("{item}Page"), page(named(item)));
     }
     let codes = CODES.iter().map(|(code, status, title)| {
@@ -56,6 +58,8 @@ pub fn define(components: &mut Components) {
     });
     components.schema("ProblemCode", json!({"oneOf": Value::from_iter(codes)}));
     components.schema("Outcome", schema_of::<Outcome>().to_value());
+    components.schema("SignOnOffer", schema_of::<oidc::Offer>().to_value());
+    components.schema("Session", schema_of::<oidc::Granted>().to_value());
     components.schema("CurrentLock", or_null(named("Lock")));
     components.schema("Document", object("An OpenAPI document."));
 }
@@ -133,6 +137,9 @@ const PROBLEM: Record = Record {
         ("deletions", Optional(&List(&Of(&OBJECT_KEY))), "What an apply would have deleted"),
         ("values", Optional(&Map(&Any)), "After a wait: the values that the fields of the condition have"),
         ("accepted", Optional(&List(&Text("application/json"))), "The media types or encodings that the API reads"),
+        ("verb", Optional(&Text("install")), "The right that is missing"),
+        ("kind", Optional(&Text("machines")), "The kind on which it is missing"),
+        ("key", Optional(&MACHINE), "The thing on which it is missing. Empty if it is no single one"),
         ("offset", Optional(&Number(4096)), "Where the upload continues"),
     ]],
 };
@@ -326,6 +333,7 @@ const TOKEN: Record = Record {
     about: "A new token of a user. It is shown only once.",
     groups: &[&[
         ("token", Text("mst_example"), "Send it as `Authorization: Bearer TOKEN`"),
+        ("id", access::TOKEN_ID, "Its id, by which it is revoked"),
         ("user", Text("deploy"), "Its user"),
         ("expires_at", Time, "When it expires"),
     ]],

@@ -6,7 +6,6 @@ use uuid::Uuid;
 
 use super::answers::{OF_ONE_LEASE, OF_SEARCHES, OF_WRITES, page};
 use super::components::{Components, named, plain};
-use crate::input::PASSWORD;
 use crate::query::Resource;
 use crate::query::records::{self, REVISION};
 use crate::query::types::Nesting::{ByReference, Inline};
@@ -133,10 +132,6 @@ fn common(resource: Resource) -> Value {
     let mut schema = plain(own(resource));
     schema["properties"]["kind"] =
         json!({"type": "string", "const": resource.singular(), "description": "What it is."});
-    if let Some(Value::Array(required)) = schema.get_mut("required") {
-        // No answer has it, and a user who is written without one keeps the stored one.
-        required.retain(|name| name != PASSWORD);
-    }
     schema
 }
 

@@ -9,7 +9,7 @@ use crate::node::Failure;
 use crate::query::Resource;
 use crate::rest::bulk::Verb;
 use crate::rest::routes::DRY_RUN;
-use crate::rest::{announced, boot, cluster, content, installs, uploads, users};
+use crate::rest::{announced, boot, cluster, content, history, installs, sign_on, tokens, uploads, users};
 
 const PLAIN: Content = Content::Text("text/plain");
 const UPLOAD_PROGRESS: &[&str] = &["Tus-Resumable", "Upload-Offset", "Upload-Expires"];
@@ -85,6 +85,7 @@ impl Operation {
             "boot" => "machines",
             "diagnosis" => "cluster",
             "watch" => "events",
+            "whoami" => "tokens",
             other => other,
         }
     }
@@ -102,7 +103,7 @@ impl Operation {
 /// The word of a path that says what it is about.
 fn subject(path: &str) -> &str {
     path.split('/')
-        .find(|it| !matches!(*it, "" | "search" | "wait" | "bulk"))
+        .find(|it| !matches!(*it, "" | "search" | "wait" | "bulk" | "history" | "revert" | "undelete"))
         .unwrap_or_default()
 }
 
@@ -126,14 +127,22 @@ pub fn describe(method: &'static str, path: &'static str) -> Option<Operation> {
 
 /// The routes outside the table, with their summaries.
 #[rustfmt::skip]
-pub fn outside() -> [(&'static str, Operation); 6] {
+pub fn outside() -> [(&'static str, Operation); 9] {
     let get = |path, id| Operation::new("get", path, id).refuses(&[503]);
+    let post = |path, id| Operation::new("post", path, id).refuses(&[400, 401, 403, 409, 413, 422, 503, 504]);
     [
         ("Whether the process is alive", get("/healthz", "get_health").gives("Health").refuses(&[])),
         ("Whether this node serves and reaches a quorum", get("/readyz", "get_readiness").gives("Health")),
-        ("Metrics of this node, for Prometheus", get("/metrics", "get_metrics").sends(PLAIN).refuses(&[401, 503])),
+        ("Metrics of this node, for Prometheus", get("/metrics", "get_metrics").sends(PLAIN).refuses(&[401, 403, 429, 503])),
         ("The certificate of the cluster's authority",
             get("/ca.pem", "get_authority").sends(Content::Text("application/x-pem-file"))),
+        ("The providers with which people can sign on",
+            get("/sign-on", "list_sign_on_offers").gives("SignOnOffers").refuses(&[409, 503])),
+        ("Exchange the ID token of a provider for a session",
+            post("/sign-on", "sign_on").gives("Session").statuses(&[201])
+                .takes(Body::of::<sign_on::SignOn>("SignOn", json!({"id_token": "HEADER.CLAIMS.SIGNATURE"})))),
+        ("For providers: end the sessions that a logout token names",
+            post("/sign-on/logout", "sign_off").takes(Body::Logout).statuses(&[200])),
         ("This document", get("/openapi.json", "get_openapi").gives("Document")),
         ("A page to browse and try the API", get("/docs", "get_docs").sends(Content::Text("text/html"))),
     ]
@@ -168,6 +177,9 @@ fn of_resource(method: &'static str, path: &'static str) -> Option<Operation> {
             item("put").takes(Body::Object(kind)).statuses(&[200, 201])
         }
         ("patch", [_, "{key}"], Resource::Objects(kind)) => item("patch").takes(Body::Patch(kind)),
+        ("get", ["history", ..], _) => of_one("get_history_of").gives("History").refuses(&[409]),
+        ("post", ["revert", ..], _) => item("revert").takes(Body::of::<history::Revert>("Revert", json!({"to": 4352}))).refuses(&[410]),
+        ("post", ["undelete", ..], _) => item("undelete").takes(Body::of::<history::Undelete>("Undelete", json!({}))).statuses(&[201]).refuses(&[410]),
         ("post", ["bulk", _, word], _) => {
             let (_, verb) = Verb::all().find(|(_, verb)| verb.name() == *word)?;
             of_all(&format!("bulk_{word}"))
@@ -208,6 +220,7 @@ fn special(method: &'static str, path: &'static str) -> Option<Operation> {
         ("post", "/nodes/{key}/fail") => call("fail_node")
             .takes(Body::of::<Failure>("Failure", json!({"failure": "pause", "millis": 500}))),
         ("get", "/leases/{key}/why") => call("explain_lease").gives("LeaseStory"),
+        ("get", "/leases/{key}/at") => call("get_past_lease").gives("PastAddress").refuses(&[409, 410]),
 
         ("get", "/events") => stream("get_events", Content::StreamOrHistory).refuses(&[410]),
         ("get", "/watch") => stream("watch", Content::Stream).refuses(&[404, 409, 410]),
@@ -237,10 +250,17 @@ fn special(method: &'static str, path: &'static str) -> Option<Operation> {
         ("get", "/machines/{key}/report") => call("get_report").gives("LastReport"),
         ("get", "/machines/{key}/timeline") => call("get_timeline").gives("BootStepPage"),
         ("get", "/machines/{key}/params") => call("get_machine_params").gives("EffectiveParamPage"),
+        ("get", "/machines/{key}/secrets") => call("get_machine_secrets").gives("SecretPage"),
 
         ("post", "/users/{name}/tokens") => call("create_token").gives("Token").statuses(&[201])
-            .takes(Body::of::<users::NewToken>("NewToken", json!({"ttl_secs": 3600}))),
+            .takes(Body::of::<tokens::NewToken>("NewToken", json!({"ttl_secs": 3600}))),
         ("delete", "/users/{name}/tokens") => call("revoke_tokens"),
+        ("get", "/tokens") => call("list_tokens").gives("TokenInfoPage").refuses(&[404]),
+        ("delete", "/tokens/{id}") => call("revoke_token"),
+        ("get", "/whoami") => call("whoami").gives("Account"),
+        ("get", "/users/{name}/can") => call("check_right").gives("Decision"),
+        ("get", "/audit") => call("list_audit").gives("AuditPage").refuses(&[409]),
+        ("get", "/audit/verify") => call("verify_audit").gives("Verification").refuses(&[409]),
         ("put", "/users/{name}/password") => call("set_password")
             .takes(Body::of::<users::NewPassword>("NewPassword", json!({"password": "correct horse battery"}))),
 

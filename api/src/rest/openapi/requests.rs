@@ -9,6 +9,7 @@ use super::kinds::{self, name};
 use crate::query::Resource;
 use crate::query::types::{add_required, capitalized, list};
 use crate::rest::JSON_PATCH;
+use crate::rest::sign_on::Logout;
 use crate::rest::bulk::{InstallAll, LabelAll, Selector, Verb};
 
 const JSON: &str = "application/json";
@@ -23,6 +24,8 @@ pub enum Body {
     Object(ObjectKind),
     Patch(ObjectKind),
     Bundle,
+    /// The form that a provider sends.
+    Logout,
     Bulk(Resource, Verb),
     /// A file, with this media type.
     Bytes(&'static str),
@@ -68,6 +71,11 @@ impl Body {
                     "Bundle".to_owned(),
                     with_yaml(JSON, &list(named("BundleItem")), &example),
                 )
+            }
+            Self::Logout => {
+                let schema = components.schema("Logout", schema_of::<Logout>().to_value());
+                let form = json!({"schema": schema, "example": {"logout_token": "HEADER.CLAIMS.SIGNATURE"}});
+                ("Logout".to_owned(), json!({"application/x-www-form-urlencoded": form}))
             }
             Self::Bulk(resource, verb) => {
                 return bulk(components, *resource, *verb).render(components);

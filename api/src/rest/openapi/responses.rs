@@ -10,7 +10,6 @@ use super::parameters::header;
 use super::requests::{Body, file};
 use crate::problem::CODES;
 use crate::rest::routes::Route;
-use crate::rights::Who;
 
 /// The headers of all answers.
 const COMMON: &[&str] = &[
@@ -37,9 +36,8 @@ pub enum Content {
 /// The statuses of the problems that follow from a route.
 pub fn usual_refusals(route: &Route, operation: &Operation) -> BTreeSet<u16> {
     let (path, writes) = (operation.path, operation.writes());
-    let rules: [(bool, &[u16]); 8] = [
-        (true, &[400, 401, 503]),
-        (!matches!(route.who, Who::Everyone), &[403]),
+    let rules: [(bool, &[u16]); 7] = [
+        (true, &[400, 401, 403, 429, 503]),
         (path.contains('{'), &[404]),
         (writes, &[409, 422, 504]),
         (route.conditional && operation.has_conditions(), &[412]),
@@ -50,7 +48,7 @@ pub fn usual_refusals(route: &Route, operation: &Operation) -> BTreeSet<u16> {
         ),
         // A param that becomes secure changes the machines that set it.
         (
-            writes && (path.starts_with("/machines/") || path.starts_with("/params")),
+            writes && (path.contains("/machines/") || path.starts_with("/params")),
             &[423],
         ),
     ];
@@ -139,7 +137,7 @@ fn refusal(components: &mut Components, status: u16) -> Value {
     let headers: &[&str] = match status {
         401 => &["WWW-Authenticate"],
         415 => &["Accept", "Accept-Patch", "Accept-Encoding"],
-        503 => &["Retry-After"],
+        429 | 503 => &["Retry-After"],
         _ => &[],
     };
     let response = problem(components, &codes.join(" "), headers);

@@ -13,12 +13,13 @@ use muster_api::auth::Peer;
 use muster_raft::Cluster;
 use muster_storage::command::DhcpClient;
 use muster_storage::{Actor, Command, Proposal, RequestId};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 use uuid::Uuid;
 
 pub struct Api {
+    pub app: muster_api::Shared,
     pub router: Router,
     pub cluster: Cluster,
     pub stop: CancellationToken,
@@ -44,6 +45,12 @@ pub fn client(mac: &str) -> DhcpClient {
         relay: None,
         traits: Default::default(),
     }
+}
+
+/// The fields of a certificate for `muster.example.org`.
+pub fn certificate() -> Value {
+    let made = rcgen::generate_simple_self_signed(["muster.example.org".to_owned()]).unwrap();
+    json!({"chain": made.cert.pem(), "private_key": made.signing_key.serialize_pem()})
 }
 
 impl Answer {
@@ -84,12 +91,39 @@ impl Api {
     pub fn on(cluster: Cluster) -> Self {
         let stop = CancellationToken::new();
         let app = App::new(cluster.clone(), || "# metrics\n".to_owned(), stop.clone());
-        let router = muster_api::rest::router(app);
+        let router = muster_api::rest::router(app.clone());
         Self {
+app,
             router,
             cluster,
             stop,
         }
+    }
+
+    /// Also does what a node does in the background.
+    pub fn working(self) -> Self {
+        tokio::spawn(self.app.clone().work());
+        self
+    }
+
+    /// Creates a robot with a role of the same name, and returns the header with its token.
+    pub async fn robot(&self, name: &str, rules: Value) -> String {
+        let role = json!({"kind": "role", "name": name, "rules": rules});
+        self.apply(&json!([role, {"kind": "user", "name": name, "roles": [name]}])).await.expect(200);
+        self.token(name).await
+    }
+
+    /// The header with a new token of a user.
+    pub async fn token(&self, user: &str) -> String {
+        let made = self.post(&format!("/api/v1/users/{user}/tokens"), &json!({"ttl_secs": 3600})).await;
+        format!("authorization: Bearer {}", made.expect(201).json()["token"].as_str().unwrap())
+    }
+
+    /// Sends `METHOD /path`, below the root of the API, with the header of a user. Null is no body.
+    pub async fn by(&self, header: &str, request: &str, body: Value) -> Answer {
+        let (method, path) = request.split_once(' ').unwrap();
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        self.call(method, &format!("/api/v1{path}"), &[header, "accept: application/json"], body).await
     }
 
     /// Writes what a node writes.
@@ -97,6 +131,7 @@ impl Api {
         let proposal = Proposal {
             request: RequestId(Uuid::new_v4()),
             actor: Actor("node:n1".to_owned()),
+            origin: None,
             if_match: None,
             remember: None,
             command,

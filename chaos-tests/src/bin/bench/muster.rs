@@ -338,6 +338,7 @@ impl Caller for Proposer {
         let proposal = Proposal {
             request: RequestId(Uuid::new_v4()),
             actor: Actor("bench".into()),
+            origin: None,
             if_match: None,
             remember: None,
             command: Write::Put {

@@ -23,6 +23,7 @@ fn kinds() -> impl Iterator<Item = ObjectKind> {
         ObjectKind::Medium,
         ObjectKind::Content,
         ObjectKind::Param,
+        ObjectKind::Certificate,
     ];
     let all = ObjectKind::ALL.into_iter().rev();
     all.filter(move |kind| !own.contains(kind))

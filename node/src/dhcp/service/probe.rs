@@ -203,6 +203,7 @@ impl Service {
         let proposal = Proposal {
             request: RequestId(uuid::Uuid::new_v4()),
             actor: self.actor.clone(),
+            origin: None,
             if_match: None,
             remember: None,
             command: Command::Quarantine {

@@ -192,6 +192,7 @@ async fn propose(cluster: &Cluster, command: Command) -> Outcome {
     let proposal = Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor("test".to_owned()),
+        origin: None,
         if_match: None,
         remember: None,
         command,

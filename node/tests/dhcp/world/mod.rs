@@ -129,6 +129,7 @@ impl World {
             proposals: vec![Proposal {
                 request: RequestId(uuid::Uuid::nil()),
                 actor: Actor("test".to_owned()),
+                origin: None,
                 if_match: None,
                 remember: None,
                 command,

@@ -178,6 +178,8 @@ fn conversation() -> Vec<(&'static str, Value)> {
             let value = value.unwrap_or_else(|| panic!("{call}: {last}"));
             let value = value.split([' ', '"', '\\']).next().unwrap();
             site.names.insert(name, value.to_owned());
+        } else if let Some(call) = call.strip_prefix("unchecked ") {
+            site.ask(call);
         } else {
             let mut answer = site.ask(call);
             last = answer.to_string();

@@ -59,6 +59,7 @@ impl Node {
             proposals: vec![Proposal {
                 request: RequestId(Uuid::from_u128(self.index.into())),
                 actor: Actor("test".into()),
+                origin: None,
                 if_match: None,
                 remember: None,
                 command,

@@ -61,6 +61,7 @@ fn join_token() -> Proposal {
     Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor("test".into()),
+        origin: None,
         if_match: None,
         remember: None,
         command: Command::RevokeJoinTokens,

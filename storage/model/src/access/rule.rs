@@ -26,7 +26,7 @@ pub enum Verb {
     Delete,
     /// Order or cancel its install. Includes `use`.
     Install,
-    /// Render templates for it, with secrets hidden.
+    /// Render templates for it. Secrets in them need `secrets` too.
     Render,
     /// Read its secrets.
     Secrets,

@@ -71,15 +71,7 @@ impl Rights {
     /// # Errors
     /// When some part of it is not allowed.
     pub fn check(&self, state: &State, command: &Command) -> Result<(), Denied> {
-        if self.is_administrator() {
-            return Ok(());
-        }
-        Check {
-            rights: self,
-            state,
-            dependents: OnceCell::new(),
-        }
-        .command(command)
+        Check::unless_administrator(self, state, |check| check.command(command))
     }
 
     fn lacks(&self, verb: Verb, target: &Target<'_>) -> Denied {
@@ -104,6 +96,21 @@ struct Check<'a> {
 }
 
 impl<'a> Check<'a> {
+    fn unless_administrator(
+        rights: &'a Rights,
+        state: &'a State,
+        check: impl FnOnce(Self) -> Result<(), Denied>,
+    ) -> Result<(), Denied> {
+        match rights.is_administrator() {
+            true => Ok(()),
+            false => check(Self {
+                rights,
+                state,
+                dependents: OnceCell::new(),
+            }),
+        }
+    }
+
     fn command(&self, command: &Command) -> Result<(), Denied> {
         let (rights, state) = (self.rights, self.state);
         match command {

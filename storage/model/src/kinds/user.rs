@@ -9,6 +9,7 @@ use crate::state::State;
 /// A person or program that may use the API.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("examples" = [{"name": "deploy", "password": "correct horse battery staple"}]))]
 pub struct User {
     /// Unique name.
     #[schemars(extend("examples" = ["deploy"]))]
@@ -20,6 +21,8 @@ pub struct User {
     /// The password. The cluster stores only an Argon2id hash of it (PHC string format), and no answer shows it. A user
     /// without a password is a robot, which uses tokens only.
     #[serde(default)]
+    // An empty text is how a robot is stored, and no default that clients should send.
+    #[schemars(skip_serializing_if = "String::is_empty")]
     #[schemars(rename = "password", extend("writeOnly" = true))]
     #[schemars(extend("examples" = ["correct horse battery staple"]))]
     pub password_hash: String,

@@ -13,6 +13,7 @@ const WEBHOOKS_MAX: usize = 256;
 /// A URL to which Muster sends what happens.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("examples" = [{"name": "cmdb", "url": "https://cmdb.example.org/muster", "secret": "a long random text"}]))]
 pub struct Webhook {
     /// Unique name.
     #[schemars(extend("examples" = ["cmdb"]))]

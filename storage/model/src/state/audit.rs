@@ -150,7 +150,8 @@ impl State {
             (RowKey::Install(machine), before) => {
                 let new: &Install = self.installs.get(machine)?;
                 let action = match new.phase {
-                    _ if matches!(before, Some(Row::Install(old)) if (old.order, old.phase) == (new.order, new.phase)) => {
+                    _ if matches!(before, Some(Row::Install(old)) if (old.order, old.phase) == (new.order, new.phase)) =>
+                    {
                         return None;
                     }
                     InstallPhase::Armed => "ordered",

@@ -123,6 +123,8 @@ const FINDING: Record = Record {
         ("finding", Text("the disk is almost full"), "What is wrong"),
         ("meaning", Text("uploads will fail"), "What that means"),
         ("next", Text("delete unused artifacts"), "What to do"),
+        ("kind", Optional(&Text("webhook")), "The kind of the object that it is about"),
+        ("key", Optional(&Text("cmdb")), "The key of that object"),
     ]],
 };
 
@@ -245,6 +247,7 @@ const BOOT_PLAN: Record = Record {
         ("uefi_loader", Text("signed/debian-12/shimx64.efi"), "What it loads first if it boots by UEFI and PXE"),
         ("uefi_loader_reason", Text("the default"), "Why it loads this"),
         ("medium", Optional(&Text("debian-12")), "The medium that it boots"),
+        ("kernel_args_withheld", Optional(&Text("this needs the right `render`")), "Why the arguments are not shown"),
         ("bootenv", Optional(&Text("debian")), "The bootenv"),
         ("kernel", Optional(&OrNull(&Of(&BOOT_FILE))), "The kernel"),
         ("initrds", Optional(&List(&Of(&BOOT_FILE))), "The initrds"),

@@ -2,9 +2,29 @@
 
 use super::{Check, Denied, hidden};
 use crate::access::dependents::{Dependents, template_names};
-use crate::access::{Scope, Target, Verb};
+use crate::access::{Rights, Scope, Target, Verb};
 use crate::command::PutMode;
-use crate::{Machine, Object, ObjectKind, Reference, Settings};
+use crate::{Machine, Object, ObjectKind, Reference, Settings, State};
+
+impl Rights {
+    /// Checks what a change of these fields of a stored object needs, besides the verb on the object itself.
+    ///
+    /// # Errors
+    /// When it would reach other machines or more rights.
+    pub fn check_reach(
+        &self,
+        state: &State,
+        verb: Verb,
+        object: &Object,
+        fields: &[String],
+    ) -> Result<(), Denied> {
+        Check::unless_administrator(self, state, |check| {
+            check.labels(&Target::object(state, object), fields)?;
+            check.account(verb, object)?;
+            check.machines_of(object, fields)
+        })
+    }
+}
 
 impl Check<'_> {
     pub(super) fn put(&self, object: &Object, mode: PutMode) -> Result<(), Denied> {
@@ -36,13 +56,8 @@ impl Check<'_> {
                 }
                 for field in &fields {
                     rights.require(Verb::Write, &before.field(field))?;
-                    if let Some(label) = field
-                        .strip_prefix("labels.")
-                        .filter(|it| rights.depends_on(it))
-                    {
-                        return Err(decides_rights(&before, label));
-                    }
                 }
+                self.labels(&before, &fields)?;
                 fields
                     .iter()
                     .try_for_each(|field| rights.require(Verb::Write, &after.field(field)))?;
@@ -70,6 +85,13 @@ impl Check<'_> {
                 .account(Verb::Delete, object)
                 .and_then(|()| self.machines_of(object, &[])),
         }
+    }
+
+    fn labels(&self, machine: &Target<'_>, fields: &[String]) -> Result<(), Denied> {
+        let mut labels = fields.iter().filter_map(|it| it.strip_prefix("labels."));
+        labels
+            .find(|it| self.rights.depends_on(it))
+            .map_or(Ok(()), |label| Err(decides_rights(machine, label)))
     }
 
     /// A new machine may have a label that decides about rights only if the user could not create it otherwise.

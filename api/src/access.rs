@@ -1,0 +1,124 @@
+//! Who sends a request, and what it may do. This is the shell around [`Rights::may`], which decides.
+//!
+//! Rights are asked for three times. The line of a route in the table says what somebody needs to send it at all. Every
+//! write is checked as a command, before it is proposed. And whatever an answer shows goes through [`visible`].
+
+pub mod visible;
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use muster_storage::access::{Denied, Rights, Scope, Target, Verb};
+use muster_storage::journal::{Act, Origin};
+use muster_storage::model::Sha256;
+use muster_storage::{Actor, State, Timestamp};
+
+use crate::problem::Problem;
+
+/// What somebody needs to send a request at all. Its handler asks for more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Needs {
+    /// Nothing: the request is about the user's own account. For other accounts the handler asks.
+    Account,
+    /// To be the user that the path names, or this right on some user.
+    Owner(Verb),
+    /// This right on something of any kind.
+    Anywhere(Verb),
+    /// This right on something of this kind.
+    Right(Verb, Scope),
+}
+
+impl Needs {
+    /// Decides about a request. `owner` is the first key in its path.
+    ///
+    /// # Errors
+    /// When no request on this route can be allowed.
+    pub fn check(self, rights: &Rights, owner: Option<&str>) -> Result<(), Denied> {
+        match self {
+            Self::Account => Ok(()),
+            Self::Owner(_) if owner == Some(rights.user()) => Ok(()),
+            Self::Owner(verb) => rights.require(verb, &Target::any(Scope::USERS)),
+            Self::Anywhere(verb) => {
+                let mut stored = Scope::all().filter(|it| matches!(it, Scope::Objects(_) | Scope::Leases | Scope::Cluster));
+                let scope = stored.find(|it| rights.may(verb, &Target::any(*it)));
+                rights.require(verb, &Target::any(scope.unwrap_or(Scope::MACHINES)))
+            }
+            Self::Right(verb, scope) => rights.require(verb, &Target::any(scope)),
+        }
+    }
+}
+
+/// What a request was let in by.
+#[derive(Clone, Debug)]
+pub enum Credential {
+    /// It came from root, on the socket.
+    Socket,
+    /// The password with this hash.
+    Password(String),
+    /// The token with this hash.
+    Token(Sha256),
+}
+
+/// The sender of a request.
+#[derive(Clone, Debug)]
+pub struct Sender {
+    /// The user.
+    pub actor: Actor,
+    /// Where the request came from.
+    pub origin: Origin,
+    /// What it was let in by.
+    pub credential: Credential,
+    /// What it could do when it was let in.
+    pub rights: Rights,
+}
+
+/// The [`Sender`], shared by all that works on the request. Handlers take it as an argument.
+#[derive(Clone, Debug)]
+pub struct Access(pub Arc<Sender>);
+
+impl Deref for Access {
+    type Target = Sender;
+
+    fn deref(&self) -> &Sender {
+        &self.0
+    }
+}
+
+impl Sender {
+    /// What the sender may do now. Writes and long requests ask this again.
+    ///
+    /// # Errors
+    /// When the credentials are no longer valid.
+    pub fn rights_now(&self, state: &State, now: Timestamp) -> Result<Rights, Problem> {
+        let rights = match &self.credential {
+            Credential::Socket => Some(Rights::of_root()),
+            Credential::Token(hash) => state.token(hash, now).and_then(|it| Rights::of_token(state, it)),
+            Credential::Password(hash) => {
+                let user = state.user(&self.actor.0).filter(|it| it.password_hash == *hash);
+                user.and_then(|it| Rights::of_user(state, &it.name))
+            }
+        };
+        rights.ok_or_else(|| Problem::new("unauthorized", "the credentials have expired or were revoked"))
+    }
+
+    /// The origin for a proposal. None until the cluster can store it.
+    pub fn stored_origin(&self, state: &State) -> Option<Box<Origin>> {
+        state.has_roles().then(|| Box::new(self.origin.clone()))
+    }
+
+    /// Something that the sender does, for the audit record.
+    pub fn act(&self, action: &str, kind: &str, key: &str) -> Act {
+        Act::new(self.actor.clone(), Some(self.origin.clone()), action, kind, key)
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Access {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let access = parts.extensions.get::<Self>().cloned();
+        access.ok_or_else(|| Problem::new("unauthorized", "the request has no user"))
+    }
+}
