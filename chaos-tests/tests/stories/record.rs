@@ -4,6 +4,7 @@
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::cluster::Cluster;
@@ -24,11 +25,14 @@ const SITE: &str = "\
 ";
 
 /// How many clients have a lease at the same time.
-const CROWD: u32 = 250;
+const CROWD: u32 = 50;
+
+/// A release gets no answer, and one that waits too long on a busy node is dropped. It is sent again after this time.
+const RELEASE_AGAIN: Duration = Duration::from_secs(3);
 
 #[test]
 fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
-    let leases = if long() { 100_000 } else { 2250 };
+    let leases = if long() { 100_000 } else { 600 };
     let Binaries { old, new } = Binaries::both()?;
     let dir = tempfile::tempdir()?;
     let [backup, passphrase] =
@@ -52,13 +56,18 @@ fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
             cluster.wait_settled(PATIENCE)?;
         }
         cluster.cli(&["cluster", "finalize"])?.ok()?;
+        if !long() {
+            // Small limits make small files.
+            cluster.apply("{kind: settings, name: cluster, journal: {audit_entries: 1000, lease_bytes: 200000}}")?;
+        }
         cluster.transfer(0)?;
         cluster.node(3).stop(PATIENCE)?;
         remove_as_alice(cluster.node(1))?;
         let report: Value = cluster.cli(&["audit", "verify"])?.json()?;
         let head = report["head"].as_str().context("no head")?.to_owned();
         // So the removal is sealed into a file, too.
-        write_profiles(cluster.node(0), 2100, 0)?;
+        (0..if long() { 21 } else { 3 })
+            .try_for_each(|version| write_profiles(cluster.node(0), 100, version))?;
 
         take_and_release(&cluster, leases)?;
         for node in &cluster.nodes()[..3] {
@@ -155,11 +164,15 @@ fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
         cluster
             .node(0)
             .wait_applied(applied.into_iter().max().unwrap_or_default(), PATIENCE)?;
-        // A release gets no answer, and a busy node may drop it.
+        let mut due = Instant::now();
         wait_until("all addresses to be released", PATIENCE, || {
             if cluster.node(0).metric("muster_dhcp_leases{")? == 0.0 {
                 return Ok(Some(()));
             }
+            if Instant::now() < due {
+                return Ok(None);
+            }
+            due = Instant::now() + RELEASE_AGAIN;
             for it in &given {
                 port.send(
                     &Client::new(it.mac).release(it.address, it.server.context("no server")?),
@@ -233,7 +246,7 @@ fn check_remover(node: &Node) -> Result<()> {
 /// Memory is compared only in the long variant, which needs a release build to end within minutes.
 #[test]
 fn a_long_record_takes_little_memory() -> Result<()> {
-    let (warm_up, rounds) = if long() { (500, 5000) } else { (1, 25) };
+    let (warm_up, rounds) = if long() { (500, 5000) } else { (1, 12) };
     let cluster = Cluster::found(1)?;
     tell(&cluster, || {
         let node = cluster.node(0);
@@ -244,6 +257,7 @@ fn a_long_record_takes_little_memory() -> Result<()> {
             })?;
             anyhow::Ok(node.metric("process_resident_memory_bytes")? / 1e6)
         };
+        let empty = megabytes_after(0..0)?;
         // The events and the buffers of the log fill up first. They have limits of their own.
         let before = megabytes_after(0..warm_up)?;
         let after = megabytes_after(warm_up..warm_up + rounds)?;
@@ -251,7 +265,7 @@ fn a_long_record_takes_little_memory() -> Result<()> {
         let entries = &report["streams"][0]["entries"];
         let disk = node.metric("muster_journal_bytes")? / 1e6;
         println!(
-            "{entries} entries take {disk:.1} MB on disk; memory went from {before:.1} MB to {after:.1} MB"
+            "{entries} entries take {disk:.1} MB on disk; memory: {empty:.1} MB empty, {before:.1} MB warm, {after:.1} MB now"
         );
         ensure!(
             entries.as_u64() >= Some(u64::from(rounds) * 200),

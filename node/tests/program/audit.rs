@@ -139,7 +139,9 @@ fn sealed_entries_outlast_the_removal_of_garbage_and_a_restore() {
     let profiles: Vec<String> = (0..1100)
         .map(|n| format!("kind: profile\nname: p{n}\n"))
         .collect();
-    operator.apply(&profiles.join("---\n"));
+    for some in profiles.chunks(220) {
+        operator.apply(&some.join("---\n"));
+    }
     until("a sealed file", || {
         json(&operator, &["audit", "verify"])["streams"][0]["files"] == 1
     });
