@@ -151,6 +151,9 @@ fn sealed_entries_outlast_the_removal_of_garbage_and_a_restore() {
         files.map(|file| file.unwrap().path()).collect::<Vec<_>>()
     };
     let sealed = blobs("a");
+    // A running node would take a minute to notice the short grace.
+    assert_eq!(site.node.take().unwrap().stop(), 0);
+    site.node = Some(started(&mut serve(&site.dir), &site.dir));
     desk.done("--data-dir a artifacts upload password --path garbage");
     desk.done("--data-dir a artifacts delete garbage");
     until("the garbage to be removed", || blobs("a") == sealed);
