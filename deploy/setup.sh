@@ -55,7 +55,8 @@ tests=(
     openssl         # prints the fingerprint that a login must show
     zsh             # shells whose completion is tested
     fish
-    rsyslog-gnutls  # receives the audit record
+    rsyslog         # receives the audit record
+    rsyslog-gnutls
     ansible-core    # upgrades them
 )
 lint=(
@@ -127,7 +128,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in prometheus:prometheus etcd-server:etcd kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in rsyslog:rsyslog prometheus:prometheus etcd-server:etcd kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi

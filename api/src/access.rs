@@ -41,7 +41,8 @@ impl Needs {
             Self::Owner(_) if owner == Some(rights.user()) => Ok(()),
             Self::Owner(verb) => rights.require(verb, &Target::any(Scope::USERS)),
             Self::Anywhere(verb) => {
-                let mut stored = Scope::all().filter(|it| matches!(it, Scope::Objects(_) | Scope::Leases | Scope::Cluster));
+                let mut stored = Scope::all()
+                    .filter(|it| matches!(it, Scope::Objects(_) | Scope::Leases | Scope::Cluster));
                 let scope = stored.find(|it| rights.may(verb, &Target::any(*it)));
                 rights.require(verb, &Target::any(scope.unwrap_or(Scope::MACHINES)))
             }
@@ -94,13 +95,22 @@ impl Sender {
     pub fn rights_now(&self, state: &State, now: Timestamp) -> Result<Rights, Problem> {
         let rights = match &self.credential {
             Credential::Socket => Some(Rights::of_root()),
-            Credential::Token(hash) => state.token(hash, now).and_then(|it| Rights::of_token(state, it)),
+            Credential::Token(hash) => state
+                .token(hash, now)
+                .and_then(|it| Rights::of_token(state, it)),
             Credential::Password(hash) => {
-                let user = state.user(&self.actor.0).filter(|it| it.password_hash == *hash);
+                let user = state
+                    .user(&self.actor.0)
+                    .filter(|it| it.password_hash == *hash);
                 user.and_then(|it| Rights::of_user(state, &it.name))
             }
         };
-        rights.ok_or_else(|| Problem::new("unauthorized", "the credentials have expired or were revoked"))
+        rights.ok_or_else(|| {
+            Problem::new(
+                "unauthorized",
+                "the credentials have expired or were revoked",
+            )
+        })
     }
 
     /// The origin for a proposal. None until the cluster can store it.
@@ -110,7 +120,13 @@ impl Sender {
 
     /// Something that the sender does, for the audit record.
     pub fn act(&self, action: &str, kind: &str, key: &str) -> Act {
-        Act::new(self.actor.clone(), Some(self.origin.clone()), action, kind, key)
+        Act::new(
+            self.actor.clone(),
+            Some(self.origin.clone()),
+            action,
+            kind,
+            key,
+        )
     }
 }
 

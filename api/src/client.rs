@@ -206,6 +206,11 @@ impl Client {
         })
     }
 
+    /// Whether it signs on with a password.
+    pub fn has_password(&self) -> bool {
+        matches!(self.credentials, Some(Credentials::Password { .. }))
+    }
+
     /// Whether the last answer came from a node without a quorum, and so may be out of date.
     pub fn was_stale(&self) -> bool {
         self.stale.load(Ordering::Relaxed)

@@ -12,6 +12,8 @@ mod syslog;
 mod target;
 mod webhook;
 
+pub(crate) use events::kinds as event_kinds;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 

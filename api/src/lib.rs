@@ -8,17 +8,17 @@ pub mod access;
 pub mod audit;
 pub mod auth;
 pub mod certificates;
-pub mod delivery;
-pub mod journal;
-pub mod oidc;
-pub mod outbound;
 pub mod client;
+pub mod delivery;
 pub mod input;
+pub mod journal;
 pub mod kernel;
 pub mod machine_token;
 pub mod nearest;
 pub mod node;
+pub mod oidc;
 pub mod options;
+pub mod outbound;
 pub mod param_schemas;
 pub mod problem;
 pub mod query;
@@ -65,8 +65,8 @@ impl App {
         Arc::new(Self {
             cluster,
             auth: auth::Memory::default(),
-gathered: audit::Gathered::default(),
-oidc: oidc::Memory::default(),
+            gathered: audit::Gathered::default(),
+            oidc: oidc::Memory::default(),
             node: Box::new(node),
             stopping,
             backups: Arc::new(Semaphore::new(rest::BACKUPS_MAX)),

@@ -1,7 +1,7 @@
 //! Slows down whoever guesses passwords, and nobody else.
 //!
-//! Each address has a lane, and a user has one of its own where it has signed on before. After some wrong passwords,
-//! the attempts in a lane take turns, with a pause after each wrong one. Nobody waits for the mistakes of another lane.
+//! Each address has a lane, and a user has one of its own where it has signed on before. The attempts in a lane take
+//! turns. After some wrong passwords, each further one is followed by a pause. Nobody waits for another lane.
 //! Wrong passwords for a name only make the pauses of strangers longer, so many addresses help little.
 
 use std::collections::HashMap;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{Mutex as Gate, OwnedMutexGuard};
+use tokio::sync::{Mutex as Queue, OwnedMutexGuard};
 use tokio::time::Instant;
 
 use crate::audit::network;
@@ -35,6 +35,9 @@ const FORGOTTEN_AFTER: Duration = Duration::from_secs(15 * 60);
 /// Names share this many counts, because a client can make up any number of them.
 const NAMES: u64 = 4096;
 
+/// In a lane, names share this many queues.
+const QUEUES: u64 = 64;
+
 /// How many counts are kept. The oldest one makes room.
 const COUNTS_MAX: usize = 16_384;
 
@@ -50,7 +53,14 @@ enum Key {
 struct Count {
     wrong: u32,
     last: Instant,
-    gate: Arc<Gate<()>>,
+    gate: Arc<Gate>,
+}
+
+/// Where the attempts of a lane wait.
+#[derive(Default)]
+struct Gate {
+    turn: Arc<Queue<()>>,
+    queues: Mutex<HashMap<u64, Arc<Queue<()>>>>,
 }
 
 impl Count {
@@ -74,7 +84,7 @@ pub struct Guesses {
 pub struct Turn<'a> {
     guesses: &'a Guesses,
     keys: Vec<Key>,
-    _gate: Option<OwnedMutexGuard<()>>,
+    _gate: OwnedMutexGuard<()>,
 }
 
 impl Guesses {
@@ -86,18 +96,24 @@ impl Guesses {
         is_known: bool,
     ) -> Result<Turn<'_>, Problem> {
         let name = self.names.hash_one(name);
-        let mut keys = vec![Key::Lane {
+        let lane = Key::Lane {
             network: from.map(network),
             user: is_known.then_some(name),
-        }];
+        };
+        let mut keys = vec![lane];
         keys.extend((!is_known).then_some(Key::Name(name % NAMES)));
-        let mut held = None;
-        if let Some((gate, _)) = self.pause(&keys) {
-            let entered = tokio::time::timeout(WAIT_MAX, gate.lock_owned()).await;
-            held = Some(entered.map_err(|_| slowed())?);
-            if let Some((_, end)) = self.pause(&keys) {
-                tokio::time::sleep_until(end).await;
-            }
+        let gate = self.with(lane, |count| Arc::clone(&count.gate));
+        let entering = async {
+            // One attempt for each name stands at the gate, so a flood for one name keeps no other name out.
+            let queue = Arc::clone(gate.queues.lock().entry(name % QUEUES).or_default());
+            let _first = queue.lock().await;
+            Arc::clone(&gate.turn).lock_owned().await
+        };
+        let held = tokio::time::timeout(WAIT_MAX, entering)
+            .await
+            .map_err(|_| slowed())?;
+        if let Some(end) = self.pause(&keys).filter(|end| *end > Instant::now()) {
+            tokio::time::sleep_until(end).await;
         }
         Ok(Turn {
             guesses: self,
@@ -106,32 +122,32 @@ impl Guesses {
         })
     }
 
-    /// The gate of a lane that is slowed, and when its pause ends. The lane is the first key.
-    fn pause(&self, keys: &[Key]) -> Option<(Arc<Gate<()>>, Instant)> {
+    /// When the pause of a lane ends, if it is slowed. The lane is the first key.
+    fn pause(&self, keys: &[Key]) -> Option<Instant> {
         let counts = self.counts.lock();
-        let lane = counts.get(keys.first()?)?;
+        let lane = counts.get(keys.first()?).filter(|it| it.recent() > 0)?;
         let wrong = keys
             .iter()
             .filter_map(|key| counts.get(key))
             .map(Count::recent)
             .max()?;
         let pause = PAUSE_MIN.saturating_mul(2_u32.saturating_pow(wrong.checked_sub(FREE)?));
-        Some((Arc::clone(&lane.gate), lane.last + pause.min(PAUSE_MAX)))
+        Some(lane.last + pause.min(PAUSE_MAX))
     }
 
-    fn count(&self, key: Key) {
-        let (mut counts, now) = (self.counts.lock(), Instant::now());
-        let count = counts.entry(key).or_insert_with(|| Count {
-            wrong: 0,
-            last: now,
-            gate: Arc::default(),
-        });
-        (count.wrong, count.last) = (count.recent().saturating_add(1), now);
+    /// Works on a count, which may be new.
+    fn with<T>(&self, key: Key, work: impl FnOnce(&mut Count) -> T) -> T {
+        let mut counts = self.counts.lock();
         if counts.len() > COUNTS_MAX
             && let Some((&oldest, _)) = counts.iter().min_by_key(|(_, count)| count.last)
         {
             counts.remove(&oldest);
         }
+        work(counts.entry(key).or_insert_with(|| Count {
+            wrong: 0,
+            last: Instant::now(),
+            gate: Arc::default(),
+        }))
     }
 }
 
@@ -144,7 +160,9 @@ impl Turn<'_> {
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
         for key in &self.keys {
-            self.guesses.count(*key);
+            self.guesses.with(*key, |count| {
+                (count.wrong, count.last) = (count.recent().saturating_add(1), Instant::now())
+            });
         }
     }
 }
@@ -154,4 +172,30 @@ fn slowed() -> Problem {
         "slowed",
         "too many wrong passwords come from your address; try again in a few seconds, or use a token",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::join_all;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_flood_for_one_name_lets_another_one_in_at_the_same_address() {
+        let guesses = Guesses::default();
+        let queue = |name: &str| guesses.names.hash_one(name) % QUEUES;
+        let other = (0..100)
+            .map(|it| it.to_string())
+            .find(|it| queue(it) != queue("admin"))
+            .unwrap_or_default();
+        let gets_a_turn = async |name| guesses.turn(name, None, false).await.is_ok();
+        let turns = join_all(
+            ["admin"; 28]
+                .into_iter()
+                .chain([other.as_str()])
+                .map(gets_a_turn),
+        )
+        .await;
+        assert_eq!(turns[27..], [false, true]);
+    }
 }

@@ -146,10 +146,10 @@ fn server_names(certificate: &X509Certificate<'_>) -> Result<Vec<String>, &'stat
             _ => None,
         });
     match names.collect::<Vec<_>>() {
+        _ if certificate.is_ca() => Err(
+            "the first certificate is that of an authority; put the server's first, or make one with `basicConstraints=CA:false`",
+        ),
         names if !names.is_empty() => Ok(names),
-        _ if certificate.is_ca() => {
-            Err("the first certificate is that of an authority; put the server's first")
-        }
         _ => Err(
             "the certificate has no DNS name; get one with a subjectAltName, because clients ignore the common name",
         ),

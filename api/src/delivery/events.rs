@@ -1,7 +1,7 @@
 //! The types of events, and which of them a webhook wants.
 
 use muster_storage::journal::{Body, Ending, Stream};
-use muster_storage::model::ObjectKind;
+use muster_storage::model::{ObjectKind, Trouble};
 
 use crate::nearest::advice;
 
@@ -15,7 +15,7 @@ const REQUEST: &str = "request";
 
 const OF_OBJECTS: &[&str] = &["created", "updated", "deleted"];
 
-/// Kinds with other actions than those of objects. An empty list stands for any action.
+/// Kinds with other actions than those of objects.
 const OTHERS: &[(&str, &[&str])] = &[
     (
         "install",
@@ -24,20 +24,27 @@ const OTHERS: &[(&str, &[&str])] = &[
     ("lock", &["created", "deleted"]),
     (LEASE, &["released", "declined", "expired", "deleted"]),
     (REQUEST, &["refused", "failed"]),
-    (ALERT, &[]),
-    ("audit", &[]),
-    ("backup", &[]),
-    ("cluster", &[]),
-    ("join_token", &[]),
-    ("key", &[]),
-    ("node", &[]),
-    ("secret", &[]),
-    ("set", &[]),
-    ("token", &[]),
-    ("user", &[]),
+    (ALERT, &Trouble::LABELS),
+    (
+        "audit",
+        &["read", "verified", "started", "trimmed", "dropped"],
+    ),
+    ("backup", &["created"]),
+    ("cluster", &["founded", "restored", "finalized", "ordered"]),
+    ("join_token", &["created", "revoked"]),
+    ("key", &["created", "deleted"]),
+    (
+        "node",
+        &["created", "updated", "deleted", "ordered", "read"],
+    ),
+    ("secret", &["read"]),
+    ("set", &["deleted"]),
+    ("token", &["created", "signed_on", "revoked"]),
+    ("user", &["created", "updated", "deleted", "signed_on"]),
 ];
 
-fn kinds() -> impl Iterator<Item = (&'static str, &'static [&'static str])> {
+/// Each kind of event, with its actions.
+pub fn kinds() -> impl Iterator<Item = (&'static str, &'static [&'static str])> {
     let objects = ObjectKind::ALL
         .into_iter()
         .filter(|kind| *kind != ObjectKind::User);
@@ -109,7 +116,7 @@ pub fn check(patterns: &[String]) -> Result<(), String> {
                 advice(word, &known)
             ));
         };
-        if action != "*" && !actions.is_empty() && !actions.contains(&action) {
+        if action != "*" && !actions.contains(&action) {
             return Err(format!(
                 "`{action}` is not an action of `{kind}`; {}",
                 advice(action, actions)

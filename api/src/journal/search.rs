@@ -29,7 +29,7 @@ pub struct Filter {
     pub kind: Option<String>,
     /// The key.
     pub key: Option<String>,
-    /// The action.
+    /// The action, or its beginning: `delete` also finds `deleted`.
     pub action: Option<String>,
     /// The outcome.
     pub outcome: Option<Ending>,
@@ -49,7 +49,10 @@ impl Filter {
         (is(&self.actor, &act.actor.0) || self.actor.as_ref() == login)
             && is(&self.kind, &act.kind)
             && is(&self.key, &act.key)
-            && is(&self.action, &act.action)
+            && self
+                .action
+                .as_ref()
+                .is_none_or(|it| act.action.starts_with(it))
             && self.outcome.is_none_or(|it| it == act.outcome)
     }
 }

@@ -56,6 +56,11 @@ impl Claims {
         self.all[name].as_str().filter(|it| !it.is_empty())
     }
 
+    /// When the token was issued, in whole seconds since 1970.
+    pub(super) fn issued_secs(&self) -> u64 {
+        self.all["iat"].as_f64().unwrap_or_default() as u64
+    }
+
     /// OpenID Connect Core §3.1.3.7. `now` is in seconds since 1970.
     pub(super) fn check(
         &self,

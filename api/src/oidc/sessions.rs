@@ -81,7 +81,7 @@ impl Verified {
 /// When the token does not count, the person has no role, or there is no quorum.
 pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<Granted, Problem> {
     let failed = |actor: &str, origin: &Origin, problem: &Problem| {
-        gather(app, actor, origin, "signed_on", problem)
+        gather(app, actor, origin, "sign_on", problem)
     };
     app.cluster.read_linear(|_| ()).await?;
     let verified = verify(app, &origin, id_token, Purpose::SignOn).await;
@@ -91,6 +91,7 @@ pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<Grante
         issuer: verified.provider.issuer.clone(),
         subject: verified.claim("sub").unwrap_or_default(),
         groups: groups.clone().unwrap_or_default(),
+        changed_secs: Some(verified.claims.issued_secs()),
     };
     let person = app
         .cluster
@@ -104,7 +105,7 @@ pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<Grante
 /// # Errors
 /// When the token does not count, or there is no quorum.
 pub async fn sign_off(app: &App, origin: Origin, logout_token: &str) -> Result<(), Problem> {
-    let failed = |problem: &Problem| gather(app, audit::ANONYMOUS, &origin, "revoked", problem);
+    let failed = |problem: &Problem| gather(app, audit::ANONYMOUS, &origin, "sign_off", problem);
     let verified = verify(app, &origin, logout_token, Purpose::Logout)
         .await
         .inspect_err(failed)?;
@@ -112,12 +113,13 @@ pub async fn sign_off(app: &App, origin: Origin, logout_token: &str) -> Result<(
         issuer: verified.provider.issuer.clone(),
         subject: verified.claim("sub"),
         session: verified.claim("sid"),
+        issued_secs: verified.claims.issued_secs(),
     };
     let actor = format!("provider:{}", verified.provider.name);
     let spent = verified.spend(app, &actor, verified.digest, command).await;
     spent
         .map(drop)
-        .inspect_err(|problem| gather(app, &actor, &verified.origin, "revoked", problem))
+        .inspect_err(|problem| gather(app, &actor, &verified.origin, "sign_off", problem))
 }
 
 /// Messages repeat nothing of a token before its signature is checked, because they go into the audit record.
@@ -245,7 +247,8 @@ async fn begin(
         if person
             .known
             .as_ref()
-            .is_some_and(|it| it.identity.as_ref() != Some(&person.identity))
+            .and_then(|it| it.identity.as_ref())
+            .is_some_and(|it| it.groups != person.identity.groups)
         {
             // This stores the new groups, and leaves no session.
             let commands = vec![command, Command::RevokeTokens { user: user.clone() }];
@@ -302,7 +305,7 @@ fn gather(app: &App, actor: &str, origin: &Origin, action: &str, problem: &Probl
         Actor(actor.to_owned()),
         Some(origin.clone()),
         action,
-        "token",
+        "user",
         key,
     );
     audit::gather(

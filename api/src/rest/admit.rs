@@ -13,9 +13,9 @@ use axum::response::{IntoResponse as _, Response};
 use super::body::without_wishes;
 use super::routes::{Form, Parameter, ROOT, Route, TABLE};
 use super::{no_such_method, no_such_path};
+use crate::access::Access;
 use crate::nearest::nearest;
 use crate::problem::Problem;
-use crate::access::Access;
 
 /// Paths outside the API. Monitoring may add any parameters to them.
 const PROBES: &[&str] = &["/metrics"];

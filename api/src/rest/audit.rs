@@ -1,5 +1,8 @@
 //! Reads and verifies the audit record. Both are recorded before they are answered.
 
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+
 use axum::extract::State;
 use axum::routing::get;
 use axum::{Json, Router};
@@ -14,13 +17,10 @@ use serde_json::{Value, json};
 use super::extract::Params;
 use super::search::{PAGE_DEFAULT, PAGE_MAX, PAGE_OCTETS};
 use crate::access::Access;
+use crate::delivery::event_kinds;
 use crate::journal::{self, Filter, Head, Order, RECORD, Search};
 use crate::problem::Problem;
 use crate::{App, Shared, audit, auth, input, nearest};
-
-/// The kinds of acts that are not about objects.
-const OTHER_KINDS: &str =
-    "audit backup cluster install join_token key lease lock metrics node request secret set token";
 
 /// The longest text in a filter. Filters go into the record.
 const TEXT_MAX: usize = 512;
@@ -71,7 +71,7 @@ impl Asked {
             actor: self.actor.clone(),
             kind: self.kind.as_deref().map(singular).transpose()?,
             key: self.key.clone(),
-            action: self.action.clone(),
+            action: self.action.as_deref().map(action).transpose()?,
             outcome: self.outcome,
             since,
             until,
@@ -108,14 +108,36 @@ impl Asked {
     }
 }
 
+/// What was done has an action such as `deleted`. What was refused has its verb, such as `delete`.
+fn action(word: &str) -> Result<String, Problem> {
+    let done = event_kinds().flat_map(|(_, actions)| actions).copied();
+    let known: Vec<&str> = done
+        .chain(Verb::ALL.map(Verb::word))
+        .chain(["sign_on", "sign_off"])
+        .collect();
+    match known.iter().find(|it| it.eq_ignore_ascii_case(word)) {
+        Some(action) => Ok((*action).to_owned()),
+        None => Err(Problem::of_parameter(
+            "action",
+            &format!(
+                "`{word}` is not an action; {}",
+                nearest::advice(word, &Vec::from_iter(BTreeSet::from_iter(known)))
+            ),
+        )),
+    }
+}
+
 /// The word that acts have for a kind. A typing error is refused, or it would look as if nothing had happened.
 fn singular(word: &str) -> Result<String, Problem> {
     let word = word.to_lowercase().replace('-', "_");
     if let Some(Scope::Objects(kind)) = Scope::named(&word) {
         return Ok(kind.singular().to_owned());
     }
-    let objects = ObjectKind::ALL.into_iter().map(ObjectKind::singular);
-    let known: Vec<&str> = objects.chain(OTHER_KINDS.split(' ')).collect();
+    let known: Vec<&str> = event_kinds()
+        .map(|(kind, _)| kind)
+        .filter(|it| *it != "alert")
+        .chain(["metrics"])
+        .collect();
     match known
         .iter()
         .find(|it| matches!(word.strip_prefix(**it), Some("" | "s")))
@@ -215,7 +237,15 @@ async fn list(
     let through = cursor
         .as_ref()
         .map_or(present, |it| it.through.min(present));
-    let filter = asked.filter(through)?;
+    let mut filter = asked.filter(through)?;
+    // Not by its address, which is the key of a lease.
+    if let Some(key) = filter
+        .key
+        .as_mut()
+        .filter(|it| it.parse::<Ipv4Addr>().is_err())
+    {
+        *key = super::objects::name(&access.rights, &app, ObjectKind::Machine, key);
+    }
     let proof = record_once(&app, act, through, cursor.as_ref()).await?;
 
     let mut search = Search::new(&app.cluster, filter, asked.order, cursor.map(|it| it.place));

@@ -45,7 +45,7 @@ impl<S: Send + Sync> FromRequestParts<S> for On {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
- let access = Access::from_request_parts(parts, state).await?;
+        let access = Access::from_request_parts(parts, state).await?;
         let key = parts.extensions.get::<IdempotencyKey>().cloned();
         let dry_run = parts.extensions.get::<DryRun>().cloned();
         // A dry run neither uses up a key nor gets the answer of an earlier write.

@@ -5,11 +5,6 @@ mod announced;
 mod artifacts;
 mod audit;
 mod authenticate;
-mod history;
-mod sign_on;
-mod tokens;
-mod whoami;
-mod secrets;
 mod backup;
 mod body;
 mod boot;
@@ -24,6 +19,7 @@ mod dry_run;
 mod events;
 mod extract;
 mod health;
+mod history;
 mod incoming;
 mod installs;
 mod keyring;
@@ -42,12 +38,16 @@ mod patch;
 mod problems;
 mod routes;
 mod search;
+mod secrets;
 mod sets;
+mod sign_on;
+mod tokens;
 mod trial;
 mod uploads;
 mod users;
 mod wait;
 mod watch;
+mod whoami;
 mod write;
 
 use axum::Router;
@@ -150,7 +150,7 @@ pub fn router(app: Shared) -> Router {
         .route("/readyz", get(health::readyz))
         .route("/ca.pem", get(cluster::authority))
         .route("/openapi.json", get(openapi::get))
-        .merge(sign_on::router())
+        .merge(sign_on::router(app.clone()))
         .merge(page::router())
         .merge(guarded)
         .layer(middleware::from_fn(pace::keep))

@@ -19,8 +19,8 @@ use muster_storage::model::ObjectKind;
 use serde_json::{Value, json};
 
 use super::routes::{ROOT, Route, TABLE};
-use crate::query::types;
 use crate::access::Needs;
+use crate::query::types;
 use components::Components;
 use operations::Operation;
 
@@ -105,7 +105,9 @@ pub fn document() -> Value {
 fn render(components: &mut Components, route: &Route, operation: &Operation) -> Value {
     let needs = match route.needs {
         Needs::Account => "For your own account this needs no right.".to_owned(),
-        Needs::Owner(verb) => format!("For another user this needs the right `{verb}` on that user."),
+        Needs::Owner(verb) => {
+            format!("For another user this needs the right `{verb}` on that user.")
+        }
         Needs::Anywhere(verb) => format!("Needs the right `{verb}` on each object."),
         Needs::Right(verb, scope) => format!("Needs the right `{verb}` on `{scope}`."),
     };

@@ -14,8 +14,8 @@ use muster_storage::access::Verb::{Admin, Delete, Install, Read, Render, Secrets
 use muster_storage::model::ObjectKind;
 
 use super::bulk::Verb;
-use crate::query::Resource;
 use crate::access::Needs::{self, Account, Anywhere, Owner, Right};
+use crate::query::Resource;
 use parameters::*;
 
 /// The path prefix of the API.
@@ -172,9 +172,21 @@ const OBJECT_ROUTES: &[(&str, bool, &str)] = &[
 
 /// The routes to the past of every object: method, first word of the path, summary.
 const HISTORY_ROUTES: &[(&str, &str, &str)] = &[
-    ("get", "history", "List the versions of the {one} with this key"),
-    ("post", "revert", "Write an earlier version of the {one} with this key"),
-    ("post", "undelete", "Create the deleted {one} with this key again"),
+    (
+        "get",
+        "history",
+        "List the versions of the {one} with this key",
+    ),
+    (
+        "post",
+        "revert",
+        "Write an earlier version of the {one} with this key",
+    ),
+    (
+        "post",
+        "undelete",
+        "Create the deleted {one} with this key again",
+    ),
 ];
 
 /// Routes by path and method, spelled as in OpenAPI.
@@ -194,7 +206,9 @@ pub static TABLE: LazyLock<Table> = LazyLock::new(|| {
             summary,
             needs,
             conditional: method == "get"
-                || !path.starts_with("/undelete") && path.contains('{') && of_one.iter().any(|end| path.ends_with(end)),
+                || !path.starts_with("/undelete")
+                    && path.contains('{')
+                    && of_one.iter().any(|end| path.ends_with(end)),
             creates: method == "post" && object.is_some(),
             own,
             common,
@@ -216,9 +230,9 @@ pub static TABLE: LazyLock<Table> = LazyLock::new(|| {
             };
             let needs = match (kind, *method) {
                 (ObjectKind::User, "patch") => Owner(Write),
-(_, "get") => Right(Read, kind.into()),
-(_, "delete") => Right(Delete, kind.into()),
-_ => Right(Write, kind.into()),
+                (_, "get") => Right(Read, kind.into()),
+                (_, "delete") => Right(Delete, kind.into()),
+                _ => Right(Write, kind.into()),
             };
             let path = format!("/{plural}{}", if *keyed { "/{key}" } else { "" });
             let summary = summary
@@ -227,8 +241,15 @@ _ => Right(Write, kind.into()),
             add(method, path, Some(kind), needs, own, summary);
         }
         for (method, word, summary) in HISTORY_ROUTES {
-            let (verb, own): (_, &'static [_]) = if *method == "get" { (Read, &[LIMIT, AFTER]) } else { (Write, &[]) };
-            let (path, summary) = (format!("/{word}/{}/{{key}}", kind.plural()), summary.replace("{one}", kind.singular()));
+            let (verb, own): (_, &'static [_]) = if *method == "get" {
+                (Read, &[LIMIT, AFTER])
+            } else {
+                (Write, &[])
+            };
+            let (path, summary) = (
+                format!("/{word}/{}/{{key}}", kind.plural()),
+                summary.replace("{one}", kind.singular()),
+            );
             add(method, path, None, Right(verb, kind.into()), own, summary);
         }
     }
@@ -246,7 +267,7 @@ _ => Right(Write, kind.into()),
             "get",
             format!("/search/{all}"),
             None,
-Right(Read, resource.scope()),
+            Right(Read, resource.scope()),
             own,
             format!("Search, sort and count {all}"),
         );
@@ -255,7 +276,7 @@ Right(Read, resource.scope()),
             "get",
             format!("/wait/{all}/{{key}}"),
             None,
-Right(Read, resource.scope()),
+            Right(Read, resource.scope()),
             &[FOR, TIMEOUT_SECS],
             summary,
         );
@@ -263,10 +284,10 @@ Right(Read, resource.scope()),
     for (resource, verb) in Verb::all() {
         let all = resource.plural();
         let needs = match verb {
- Verb::Patch | Verb::Label => Right(Write, resource.scope()),
- Verb::Delete => Right(Delete, resource.scope()),
- Verb::Install => Right(Install, resource.scope()),
-};
+            Verb::Patch | Verb::Label => Right(Write, resource.scope()),
+            Verb::Delete => Right(Delete, resource.scope()),
+            Verb::Install => Right(Install, resource.scope()),
+        };
         let summary =
             format!("{verb:?} the {all} that a selector chooses, at most 256 in one call");
         add(

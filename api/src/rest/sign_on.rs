@@ -1,11 +1,16 @@
 //! Sign-on with a provider. These routes take no credentials: the provider's token is the proof.
 
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+
 use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, FormRejection};
-use axum::extract::{DefaultBodyLimit, State};
+use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use axum::response::IntoResponse;
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
 use muster_storage::journal::Origin;
@@ -13,21 +18,52 @@ use muster_storage::model::Provider;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use crate::oidc::{self, Offer};
 use crate::problem::Problem;
-use crate::{App, Shared, input, read, server};
+use crate::{App, Shared, audit, input, read, server};
 
 /// The longest body, in bytes. Anybody can send one. A token with a thousand groups fits.
 const BODY_MAX: usize = 128 << 10;
 
 const NO_STORE: [(&str, &str); 1] = [("cache-control", "no-store")];
 
-pub fn router() -> Router<Shared> {
+/// Addresses share this many queues, and each works on this many requests at a time. So strangers take little memory.
+const QUEUES: usize = 32;
+const AT_ONCE: usize = 8;
+
+/// How long a request may take, with its wait and its body.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+type Queues = (Shared, Arc<[Semaphore; QUEUES]>, RandomState);
+
+pub fn router(app: Shared) -> Router<Shared> {
+    let queues: Queues = (
+        app,
+        Arc::new([const { Semaphore::const_new(AT_ONCE) }; QUEUES]),
+        RandomState::new(),
+    );
     Router::new()
         .route("/sign-on", get(providers).post(sign_on))
         .route("/sign-on/logout", post(logout))
         .route_layer(DefaultBodyLimit::max(BODY_MAX))
+        .route_layer(middleware::from_fn_with_state(queues, take_turns))
+}
+
+async fn take_turns(
+    State((app, queues, hasher)): State<Queues>,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    let (parts, body) = request.into_parts();
+    let queue = hasher.hash_one(origin(&app, &parts).address.map(audit::network)) as usize % QUEUES;
+    let answer = async {
+        let _turn = queues[queue].acquire().await;
+        next.run(Request::from_parts(parts, body)).await
+    };
+    let answer = tokio::time::timeout(PATIENCE, answer).await;
+    answer.map_err(|_| Problem::new("unavailable", "the sign-on took too long; try again"))
 }
 
 /// A request for a session.

@@ -165,7 +165,9 @@ async fn list(
     let next = found.get(limit).and(found.get(limit - 1)).map(Token::id);
     let items: Vec<Value> = found.iter().take(limit).map(|it| shown(&app, it)).collect();
     let revision = app.cluster.read(muster_storage::State::revision);
-    Ok(Json(json!({"items": items, "next": next, "revision": revision})))
+    Ok(Json(
+        json!({"items": items, "next": next, "revision": revision}),
+    ))
 }
 
 async fn revoke(

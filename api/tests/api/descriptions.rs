@@ -13,10 +13,12 @@ fn small(kind: ObjectKind) -> Value {
         ObjectKind::Machine => json!({"macs": ["52:54:00:00:00:09"]}),
         ObjectKind::Reservation => json!({"mac": "52:54:00:00:00:09"}),
         ObjectKind::User => json!({"password": "the first one"}),
-ObjectKind::Settings => json!({"site_names": ["muster.example.org"]}),
-ObjectKind::Provider => json!({"issuer": "https://id.example.org", "client_id": "muster"}),
-ObjectKind::Webhook => json!({"url": "http://localhost:9/", "secret": "a long random text"}),
-ObjectKind::Certificate => crate::common::certificate(),
+        ObjectKind::Settings => json!({"site_names": ["muster.example.org"]}),
+        ObjectKind::Provider => json!({"issuer": "https://id.example.org", "client_id": "muster"}),
+        ObjectKind::Webhook => {
+            json!({"url": "http://localhost:9/", "secret": "a long random text"})
+        }
+        ObjectKind::Certificate => crate::common::certificate(),
         _ => json!({}),
     }
 }
@@ -80,7 +82,12 @@ async fn a_user_keeps_its_description_and_cannot_change_it() {
     let api = Api::new().await;
     let path = "/api/v1/users/eve";
     let user = json!({"name": "eve", "password": "the first one", "description": "night shift", "roles": ["reader"]});
- api.put("/api/v1/roles/reader", &json!({"rules": [{"verbs": ["read"], "kinds": ["users"]}]})).await.expect(201);
+    api.put(
+        "/api/v1/roles/reader",
+        &json!({"rules": [{"verbs": ["read"], "kinds": ["users"]}]}),
+    )
+    .await
+    .expect(201);
     api.post("/api/v1/users", &user).await.expect(201);
     let new = json!({"password": "the second one"});
     api.put(&format!("{path}/password"), &new).await.expect(204);
@@ -100,6 +107,8 @@ async fn a_user_keeps_its_description_and_cannot_change_it() {
         }
     };
     patch(json!({"description": "boss"})).await.problem(403);
-    patch(json!({"password": "the third one"})).await.expect(200);
+    patch(json!({"password": "the third one"}))
+        .await
+        .expect(200);
     assert_eq!(api.get(path).await.json()["description"], "night shift");
 }

@@ -14,7 +14,9 @@ const ROLES: [&str; 4] = ["monitoring", "viewer", "operator", "admin"];
 /// A site whose objects are all called `it`. Whatever somebody reads of them has the word `classified`.
 async fn site() -> Api {
     let api = Api::new().await;
-    api.call("PUT", "/api/v1/artifacts/it", &[], "x").await.expect(201);
+    api.call("PUT", "/api/v1/artifacts/it", &[], "x")
+        .await
+        .expect(201);
     let objects = [
         json!({"kind": "template", "contents": "classified"}),
         json!({"kind": "bootenv", "kernel": "it", "installs": true}),
@@ -40,8 +42,14 @@ async fn site() -> Api {
 /// Every route, as a request about `it`.
 fn requests() -> impl Iterator<Item = String> {
     routes().map(|(method, path)| {
-        let path = ["{key}", "{name}", "{id}"].iter().fold(path, |path, key| path.replace(key, "it"));
-        format!("{} {}", method.to_uppercase(), path.trim_start_matches("/api/v1"))
+        let path = ["{key}", "{name}", "{id}"]
+            .iter()
+            .fold(path, |path, key| path.replace(key, "it"));
+        format!(
+            "{} {}",
+            method.to_uppercase(),
+            path.trim_start_matches("/api/v1")
+        )
     })
 }
 
@@ -51,12 +59,26 @@ async fn every_route_refuses_a_user_without_rights() {
     let nobody = api.robot("nobody", json!([])).await;
     let mut own = Vec::new();
     for request in requests() {
-        api.by("authorization: Bearer mst_unknown", &request, json!({})).await.expect(401);
+        api.by("authorization: Bearer mst_unknown", &request, json!({}))
+            .await
+            .expect(401);
         let status = api.by(&nobody, &request, json!({})).await.status.as_u16();
         own.extend((status != 403).then(|| format!("{request} {status}")));
     }
-    assert_eq!(own, ["DELETE /dry-run/tokens/it 404", "GET /tokens 200", "DELETE /tokens/it 404", "GET /whoami 200"]);
-    for (method, path) in [("GET", "/metrics"), ("HEAD", "/api/v1/cluster/backup"), ("HEAD", "/api/v1/machines/it")] {
+    assert_eq!(
+        own,
+        [
+            "DELETE /dry-run/tokens/it 404",
+            "GET /tokens 200",
+            "DELETE /tokens/it 404",
+            "GET /whoami 200"
+        ]
+    );
+    for (method, path) in [
+        ("GET", "/metrics"),
+        ("HEAD", "/api/v1/cluster/backup"),
+        ("HEAD", "/api/v1/machines/it"),
+    ] {
         api.call(method, path, &[&nobody], "").await.expect(403);
     }
 }
@@ -72,9 +94,15 @@ async fn every_route_asks_about_the_object_itself() {
     let before = api.cluster.read(muster_storage::State::revision);
     for ((method, path), request) in routes().zip(requests()) {
         let named = document["paths"][&path][method]["requestBody"]["$ref"].as_str();
-        let example = named.and_then(|it| document.pointer(&format!("{}/content/application~1yaml/example", &it[1..])));
+        let example = named.and_then(|it| {
+            document.pointer(&format!("{}/content/application~1yaml/example", &it[1..]))
+        });
         let mut body = example.cloned().unwrap_or_default();
-        for (field, value) in [("name", json!("it")), ("bootenv", json!("it")), ("select", json!({"keys": ["it"]}))] {
+        for (field, value) in [
+            ("name", json!("it")),
+            ("bootenv", json!("it")),
+            ("select", json!({"keys": ["it"]})),
+        ] {
             if let Some(place) = body.get_mut(field) {
                 *place = value;
             }
@@ -92,9 +120,16 @@ async fn every_route_asks_about_the_object_itself() {
         let said = format!("{request}: {} {}", answer.status, answer.text);
         assert!(!matches!(answer.status.as_u16(), 405 | 500..), "{said}");
         assert!(!answer.text.contains("classified"), "{said}");
-        assert!(!(path.contains('{') && answer.status.is_success()), "{said}");
+        assert!(
+            !(path.contains('{') && answer.status.is_success()),
+            "{said}"
+        );
     }
-    assert_eq!(api.cluster.read(|state| state.events_after(before).unwrap().next().cloned()), None);
+    assert_eq!(
+        api.cluster
+            .read(|state| state.events_after(before).unwrap().next().cloned()),
+        None
+    );
 }
 
 /// `MUSTER_REWRITE=1` writes the table into the page.
@@ -134,32 +169,69 @@ async fn the_built_in_roles_may_what_the_manual_says() {
     let mut rows = actions.map(|(action, ..)| format!("| {action} |"));
     for role in ROLES {
         let api = site().await;
-        api.put("/api/v1/users/eve", &json!({"roles": [role]})).await.expect(201);
-        let headers = [&api.token("eve").await, "muster-passphrase: Y29ycmVjdCBob3JzZSBiYXR0ZXJ5"];
+        api.put("/api/v1/users/eve", &json!({"roles": [role]}))
+            .await
+            .expect(201);
+        let headers = [
+            &api.token("eve").await,
+            "muster-passphrase: Y29ycmVjdCBob3JzZSBiYXR0ZXJ5",
+        ];
         for (row, (_, request, body)) in rows.iter_mut().zip(actions) {
             let (method, path) = request.split_once(' ').unwrap();
             let root = if path == "/metrics" { "" } else { "/api/v1" };
-            let body = if body.is_null() { String::new() } else { body.to_string() };
-            let answer = api.call(method, &format!("{root}{path}"), &headers, body).await;
-            assert!(answer.status.is_success() || answer.status == 403, "{role} {request}: {}", answer.text);
-            write!(row, " {} |", if answer.status == 403 { "no" } else { "**yes**" }).unwrap();
+            let body = if body.is_null() {
+                String::new()
+            } else {
+                body.to_string()
+            };
+            let answer = api
+                .call(method, &format!("{root}{path}"), &headers, body)
+                .await;
+            assert!(
+                answer.status.is_success() || answer.status == 403,
+                "{role} {request}: {}",
+                answer.text
+            );
+            write!(
+                row,
+                " {} |",
+                if answer.status == 403 {
+                    "no"
+                } else {
+                    "**yes**"
+                }
+            )
+            .unwrap();
         }
     }
-    let head = format!("| action | `{}` |\n|---|---|---|---|---|\n", ROLES.join("` | `"));
+    let head = format!(
+        "| action | `{}` |\n|---|---|---|---|---|\n",
+        ROLES.join("` | `")
+    );
     let page = std::fs::read_to_string(PAGE).unwrap();
     let (above, rest) = page.split_once(&head).unwrap();
     let (written, below) = rest.split_once("\n\n").unwrap();
     match std::env::var_os("MUSTER_REWRITE") {
-        Some(_) => std::fs::write(PAGE, format!("{above}{head}{}\n\n{below}", rows.join("\n"))).unwrap(),
-        None => assert_eq!(written, rows.join("\n"), "run this test with MUSTER_REWRITE=1"),
+        Some(_) => {
+            std::fs::write(PAGE, format!("{above}{head}{}\n\n{below}", rows.join("\n"))).unwrap()
+        }
+        None => assert_eq!(
+            written,
+            rows.join("\n"),
+            "run this test with MUSTER_REWRITE=1"
+        ),
     }
 }
 
 #[tokio::test]
 async fn a_user_looks_after_itself() {
     let api = Api::new().await;
-    let eve = api.robot("eve", json!([{"verbs": ["read"], "kinds": ["users"]}])).await;
-    api.patch("/api/v1/users/eve", &json!({"password": "the first one"})).await.expect(200);
+    let eve = api
+        .robot("eve", json!([{"verbs": ["read"], "kinds": ["users"]}]))
+        .await;
+    api.patch("/api/v1/users/eve", &json!({"password": "the first one"}))
+        .await
+        .expect(200);
     let password = json!({"password": "the second one"});
     for (request, body, status) in [
         ("PUT /users/eve/password", &password, 204),
@@ -171,18 +243,22 @@ async fn a_user_looks_after_itself() {
         ("DELETE /users/eve/tokens", &Value::Null, 204),
         ("GET /whoami", &Value::Null, 401),
     ] {
-        assert_eq!(api.by(&eve, request, body.clone()).await.status, status, "{request}");
+        assert_eq!(
+            api.by(&eve, request, body.clone()).await.status,
+            status,
+            "{request}"
+        );
     }
 }
 
 #[tokio::test]
 async fn until_an_upgrade_is_finalized_only_admin_manages_users_and_nodes() {
     let api = Api::on(Cluster::solo_at(3).await);
-    api.put("/api/v1/users/eve", &json!({"password": "one"})).await.expect(201);
+    api.put("/api/v1/users/eve", &json!({"password": "one"}))
+        .await
+        .expect(201);
     let eve = api.token("eve").await;
-    let file = |user: &str, password: &str| {
-        json!([{"kind": "template", "name": "t", "contents": "x"}, {"kind": "user", "name": user, "password": password}])
-    };
+    let file = |user: &str, password: &str| json!([{"kind": "template", "name": "t", "contents": "x"}, {"kind": "user", "name": user, "password": password}]);
     for (request, body, status) in [
         ("POST /apply", file("admin", "mine"), 403),
         ("POST /apply", file("bob", "mine"), 403),
@@ -190,10 +266,18 @@ async fn until_an_upgrade_is_finalized_only_admin_manages_users_and_nodes() {
         ("POST /apply", file("eve", "one"), 200),
         ("GET /users/admin", Value::Null, 200),
         ("PATCH /settings/cluster", json!({"lease_secs": 600}), 200),
-        ("PATCH /settings/cluster", json!({"finalize_after_secs": 1}), 403),
+        (
+            "PATCH /settings/cluster",
+            json!({"finalize_after_secs": 1}),
+            403,
+        ),
         ("POST /cluster/finalize", json!({}), 403),
         ("GET /cluster/backup", Value::Null, 403),
     ] {
-        assert_eq!(api.by(&eve, request, body.clone()).await.status, status, "{request} {body}");
+        assert_eq!(
+            api.by(&eve, request, body.clone()).await.status,
+            status,
+            "{request} {body}"
+        );
     }
 }

@@ -90,10 +90,10 @@ async fn groups_give_roles_for_twelve_hours_and_the_record_says_so() {
     assert_eq!(reads(&api, &alice).await, 403);
     refuses(&api, &issuer.token(json!({})), 403, "no role").await;
     muster_api::audit::flush(&api.app).await;
-    for outcome in ["done", "refused"] {
+    for (action, outcome) in [("signed_on", "done"), ("sign_on", "refused")] {
         let record = api
             .get(&format!(
-                "/api/v1/audit?actor=sso:alice&action=signed_on&outcome={outcome}"
+                "/api/v1/audit?actor=sso:alice&action={action}&outcome={outcome}"
             ))
             .await
             .expect(200);
@@ -465,4 +465,47 @@ async fn every_way_to_write_a_provider_checks_it() {
     ] {
         assert!(answer.expect(422).text.contains("HS256"));
     }
+}
+
+#[tokio::test]
+async fn a_kept_id_token_brings_back_neither_a_session_nor_groups() {
+    let (api, issuer) = site().await;
+    let at = |ago: u64| issuer.token(json!({"iat": now() - ago}));
+    let alice = sign_on(&api, &at(300)).await.expect(201).json();
+    let events = json!({"http://schemas.openid.net/event/backchannel-logout": {}});
+    logout(
+        &api,
+        &issuer.token(json!({"events": events, "nonce": null, "iat": now() - 200})),
+    )
+    .await
+    .expect(200);
+    assert_eq!(reads(&api, &alice).await, 401);
+    refuses(&api, &at(250), 401, "no longer valid").await;
+    refuses(
+        &api,
+        &issuer.token(json!({"groups": [], "iat": now() - 100})),
+        403,
+        "no role",
+    )
+    .await;
+    refuses(&api, &at(150), 401, "no longer valid").await;
+    sign_on(&api, &at(0)).await.expect(201);
+}
+
+#[tokio::test]
+async fn nothing_of_a_person_outlasts_what_the_provider_said() {
+    let (api, issuer) = site().await;
+    let alice = session(&api, &issuer, json!({})).await;
+    let webhook = json!({"url": "http://localhost:9/", "secret": "a long random text", "owner": alice["user"]});
+    assert!(
+        api.put("/api/v1/webhooks/w", &webhook)
+            .await
+            .problem(422)
+            .1
+            .contains("robot")
+    );
+    api.patch(PROVIDER, &json!({"groups_claim": "roles"}))
+        .await
+        .expect(200);
+    assert_eq!(reads(&api, &alice).await, 401);
 }

@@ -227,6 +227,7 @@ async fn the_tokens_of_a_person_end_with_the_session_at_the_provider() {
         ..Token::default()
     };
     let identity = Identity {
+        changed_secs: None,
         issuer: issuer.clone(),
         subject: "1".to_owned(),
         groups: Vec::new(),
@@ -242,6 +243,7 @@ async fn the_tokens_of_a_person_end_with_the_session_at_the_provider() {
     };
     assert_eq!(end(&named).await, end(&session).await);
     api.propose(Command::EndSessions {
+        issued_secs: 0,
         issuer,
         subject: None,
         session: Some("s1".to_owned()),

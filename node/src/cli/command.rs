@@ -5,16 +5,15 @@ use std::path::PathBuf;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use super::audit::AuditVerb;
-use super::certificates::CertificateVerb;
-use super::history::{HistoryOptions, RevertOptions, UndeleteOptions};
-use super::tokens::TokenVerb;
 use super::backup::{BackupOptions, RestoreOptions};
+use super::certificates::CertificateVerb;
 use super::cluster::ClusterCommand;
 use super::completion::CompletionOptions;
 use super::connection::Connection;
 use super::content::ContentVerb;
 use super::contexts::ContextCommand;
 use super::doctor::DoctorOptions;
+use super::history::{HistoryOptions, RevertOptions, UndeleteOptions};
 use super::login::LoginOptions;
 use super::media::MediaVerb;
 use super::offline::NodeCommand;
@@ -26,6 +25,7 @@ use super::resource::sets::SetVerb;
 use super::resource::users::UserVerb;
 use super::resource::{ApplyOptions, ArtifactVerb, EventVerb, Look, SiteOptions};
 use super::support::SupportCommand;
+use super::tokens::TokenVerb;
 use crate::config::ServeOptions;
 
 /// Provision bare-metal machines with a highly available cluster.

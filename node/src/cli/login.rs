@@ -115,7 +115,8 @@ pub async fn run(
     let authority = authority.as_ref();
     trust::check_fingerprint(authority, options.fingerprint)?;
 
-    let site = log_in(&contact, authority, connection, options, site).await?;
+    let last = site;
+    let site = log_in(&contact, authority, connection, options, last).await?;
     let name = store.change(|contexts| {
         let name = name.unwrap_or_else(|| name_for(contexts, &site));
         // Another login may have taken the name in the meantime.
@@ -132,6 +133,9 @@ pub async fn run(
         contexts.current = Some(name.clone());
         Ok(name)
     })?;
+    if let Some(last) = last {
+        end_session(&contact, authority, last, &site).await;
+    }
     warn_if_overridden(connection, &name);
     if printer.for_programs() {
         return printer.object(&json!({
@@ -142,6 +146,19 @@ pub async fn run(
         .user
         .map_or("with a token".to_owned(), |user| format!("as {user}"));
     printer.done(&format!("logged in {who}; the current context is `{name}`"))
+}
+
+/// Revokes the token that the login before has made. It may have ended already, so a failure is no error.
+async fn end_session(contact: &Contact, authority: Option<&Authority>, last: &Site, new: &Site) {
+    if last.expires_at.is_some()
+        && last.token != new.token
+        && last.user == new.user
+        && let Ok(client) = contact.client(authority, Some(Credentials::Token(new.token.clone())))
+    {
+        let _ = client
+            .send(super::tokens::revocation(&muster_api::auth::token_id(&last.token)).once())
+            .await;
+    }
 }
 
 /// The name of the context, unless one has to be made up, and the endpoints to log in at.
@@ -205,6 +222,7 @@ async fn log_in(
     options: &LoginOptions,
     last: Option<&Site>,
 ) -> Result<Site, Error> {
+    let device = options.device || options.sso.is_none() && last.is_some_and(|it| it.device);
     let (client, grant, provider) = if wants_provider(connection, options, last) {
         let anonymous = contact.client(authority, None)?;
         let named = options.sso.as_ref().and_then(Option::as_deref);
@@ -214,7 +232,7 @@ async fn log_in(
             last.and_then(|it| it.provider.as_deref()),
         )
         .await?;
-        let session = sso::sign_on(&anonymous, &offer, options.device).await?;
+        let session = sso::sign_on(&anonymous, &offer, device).await?;
         let client = contact.client(authority, Some(Credentials::Token(session.token.clone())))?;
         let grant = Grant {
             token: session.token,
@@ -240,6 +258,7 @@ async fn log_in(
         token: grant.token,
         user: grant.user,
         expires_at: grant.expires_at,
+        device: device && provider.is_some(),
         provider,
         trusts_host: authority.is_none(),
     })

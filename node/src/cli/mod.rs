@@ -3,9 +3,6 @@
 mod audit;
 mod backup;
 mod certificates;
-mod history;
-mod tokens;
-mod whoami;
 mod cluster;
 mod command;
 mod completion;
@@ -19,6 +16,7 @@ mod duration;
 mod explain;
 mod fields;
 mod files;
+mod history;
 mod login;
 mod manual;
 mod media;
@@ -29,7 +27,9 @@ pub mod reference;
 mod render;
 mod resource;
 mod support;
+mod tokens;
 mod upgrade;
+mod whoami;
 
 use std::io;
 
@@ -205,7 +205,9 @@ fn execute(connection: &mut Connection, command: Command) -> Result<(), Error> {
         }
         command => runtime.block_on(online(&context, command)).inspect(|()| {
             if context.client.was_stale() && !printer.for_programs() {
-                eprintln!("muster: this answer may be out of date, because the node cannot reach a quorum");
+                eprintln!(
+                    "muster: this answer may be out of date, because the node cannot reach a quorum"
+                );
             }
         }),
     }

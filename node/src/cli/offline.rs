@@ -224,6 +224,7 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
         Row::JournalFile(file) => (whole, "journal_file".into(), json!(file)),
         Row::Delivery(delivery) => (whole, "delivery".into(), json!(delivery)),
         Row::ProviderKeys(keys) => (whole, "provider_keys".into(), json!(keys)),
+        Row::FormerSecret(name) => (whole, "former_secret".into(), json!({"name": name})),
         Row::Meta(meta) => {
             let object = json!({"schema": meta.schema, "time": view::time(meta.time)});
             (meta.revision, "meta".into(), object)

@@ -425,7 +425,11 @@ fn a_site_with_undeclared_params_of_the_common_names_keeps_working() {
     );
     user.done(set);
     user.check("machines params a-1", 0, "muster-mirror");
-    user.check("params set root-password-hash $6$a$b", 2, "`muster-root-password-hash`");
+    user.check(
+        "params set root-password-hash $6$a$b",
+        2,
+        "`muster-root-password-hash`",
+    );
     user.check("render a-1 pre", 0, "x deb");
     user.check("profiles get global", 0, "root-password-hash: x");
 }

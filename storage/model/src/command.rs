@@ -367,7 +367,7 @@ pub enum Command {
     TokensUsed(Vec<(Sha256, Timestamp)>),
     /// Begins the session of a person whom a provider vouches for. Creates the user at the first time.
     SignOn {
-        /// Who it is.
+        /// Who it is. `changed_secs` is when the provider said so.
         identity: Identity,
         /// The token of the session. Refused if its user is somebody else.
         token: Token,
@@ -380,6 +380,8 @@ pub enum Command {
         subject: Option<String>,
         /// Only the one with this id.
         session: Option<String>,
+        /// When the provider said it, in seconds since 1970.
+        issued_secs: u64,
     },
     /// Stores the keys of a provider.
     SetProviderKeys(ProviderKeys),

@@ -22,7 +22,7 @@ pub fn adapt(
     secret: Option<&str>,
 ) -> Result<Adapted, Problem> {
     let mut object = state.without_secrets(earlier.clone());
-    let present = present.map(|it| state.without_secrets(it.clone()));
+    let present = present.map(|it| it.clone().without_secrets(|name| state.is_secure(name)));
     let present = present.as_ref();
     settle_secret(&mut object, present, secret)?;
     let mut warnings = keep_params(&mut object, present);
@@ -38,10 +38,10 @@ pub fn adapt(
         }
         Object::User(user) if present.is_none() => Some(match user.has_password() {
             true => format!(
-                "the password and the tokens are gone; run `muster users passwd {}`",
+                "the password and the tokens are gone, and so are any webhooks of the user; run `muster users passwd {}`",
                 user.name
             ),
-            false => "the tokens are gone; make a new one with `muster tokens create`".to_owned(),
+            false => "the tokens are gone, and so are any webhooks of the user; run `muster tokens create`".to_owned(),
         }),
         _ => None,
     });

@@ -49,7 +49,14 @@ pub fn define(components: &mut Components) {
     for record in RECORDS.iter().chain(site::RECORDS).chain(access::RECORDS) {
         components.schema(record.name, record.schema(Nesting::ByReference));
     }
-    for item in ["Event", "SetSummary", "BootStep", "EffectiveParam", "TokenInfo", "Secret"] {
+    for item in [
+        "Event",
+        "SetSummary",
+        "BootStep",
+        "EffectiveParam",
+        "TokenInfo",
+        "Secret",
+    ] {
         components.schema(&format!("{item}Page"), page(named(item)));
     }
     let codes = CODES.iter().map(|(code, status, title)| {

@@ -9,7 +9,9 @@ use crate::node::Failure;
 use crate::query::Resource;
 use crate::rest::bulk::Verb;
 use crate::rest::routes::DRY_RUN;
-use crate::rest::{announced, boot, cluster, content, history, installs, sign_on, tokens, uploads, users};
+use crate::rest::{
+    announced, boot, cluster, content, history, installs, sign_on, tokens, uploads, users,
+};
 
 const PLAIN: Content = Content::Text("text/plain");
 const UPLOAD_PROGRESS: &[&str] = &["Tus-Resumable", "Upload-Offset", "Upload-Expires"];
@@ -103,7 +105,12 @@ impl Operation {
 /// The word of a path that says what it is about.
 fn subject(path: &str) -> &str {
     path.split('/')
-        .find(|it| !matches!(*it, "" | "search" | "wait" | "bulk" | "history" | "revert" | "undelete"))
+        .find(|it| {
+            !matches!(
+                *it,
+                "" | "search" | "wait" | "bulk" | "history" | "revert" | "undelete"
+            )
+        })
         .unwrap_or_default()
 }
 
@@ -178,8 +185,13 @@ fn of_resource(method: &'static str, path: &'static str) -> Option<Operation> {
         }
         ("patch", [_, "{key}"], Resource::Objects(kind)) => item("patch").takes(Body::Patch(kind)),
         ("get", ["history", ..], _) => of_one("get_history_of").gives("History").refuses(&[409]),
-        ("post", ["revert", ..], _) => item("revert").takes(Body::of::<history::Revert>("Revert", json!({"to": 4352}))).refuses(&[410]),
-        ("post", ["undelete", ..], _) => item("undelete").takes(Body::of::<history::Undelete>("Undelete", json!({}))).statuses(&[201]).refuses(&[410]),
+        ("post", ["revert", ..], _) => item("revert")
+            .takes(Body::of::<history::Revert>("Revert", json!({"to": 4352})))
+            .refuses(&[410]),
+        ("post", ["undelete", ..], _) => item("undelete")
+            .takes(Body::of::<history::Undelete>("Undelete", json!({})))
+            .statuses(&[201])
+            .refuses(&[410]),
         ("post", ["bulk", _, word], _) => {
             let (_, verb) = Verb::all().find(|(_, verb)| verb.name() == *word)?;
             of_all(&format!("bulk_{word}"))

@@ -9,8 +9,8 @@ use super::kinds::{self, name};
 use crate::query::Resource;
 use crate::query::types::{add_required, capitalized, list};
 use crate::rest::JSON_PATCH;
-use crate::rest::sign_on::Logout;
 use crate::rest::bulk::{InstallAll, LabelAll, Selector, Verb};
+use crate::rest::sign_on::Logout;
 
 const JSON: &str = "application/json";
 
@@ -75,7 +75,10 @@ impl Body {
             Self::Logout => {
                 let schema = components.schema("Logout", schema_of::<Logout>().to_value());
                 let form = json!({"schema": schema, "example": {"logout_token": "HEADER.CLAIMS.SIGNATURE"}});
-                ("Logout".to_owned(), json!({"application/x-www-form-urlencoded": form}))
+                (
+                    "Logout".to_owned(),
+                    json!({"application/x-www-form-urlencoded": form}),
+                )
             }
             Self::Bulk(resource, verb) => {
                 return bulk(components, *resource, *verb).render(components);

@@ -98,4 +98,3 @@ parameters! {
     ORDER = "order", Form::Word(&["newest", "oldest"]), "Which entries come first";
     HEAD = "head", Form::Text, "`ID:DIGEST` of an entry that you noted earlier. The record must still have it";
 }
-

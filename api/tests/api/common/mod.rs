@@ -93,7 +93,7 @@ impl Api {
         let app = App::new(cluster.clone(), || "# metrics\n".to_owned(), stop.clone());
         let router = muster_api::rest::router(app.clone());
         Self {
-app,
+            app,
             router,
             cluster,
             stop,
@@ -109,21 +109,41 @@ app,
     /// Creates a robot with a role of the same name, and returns the header with its token.
     pub async fn robot(&self, name: &str, rules: Value) -> String {
         let role = json!({"kind": "role", "name": name, "rules": rules});
-        self.apply(&json!([role, {"kind": "user", "name": name, "roles": [name]}])).await.expect(200);
+        self.apply(&json!([role, {"kind": "user", "name": name, "roles": [name]}]))
+            .await
+            .expect(200);
         self.token(name).await
     }
 
     /// The header with a new token of a user.
     pub async fn token(&self, user: &str) -> String {
-        let made = self.post(&format!("/api/v1/users/{user}/tokens"), &json!({"ttl_secs": 3600})).await;
-        format!("authorization: Bearer {}", made.expect(201).json()["token"].as_str().unwrap())
+        let made = self
+            .post(
+                &format!("/api/v1/users/{user}/tokens"),
+                &json!({"ttl_secs": 3600}),
+            )
+            .await;
+        format!(
+            "authorization: Bearer {}",
+            made.expect(201).json()["token"].as_str().unwrap()
+        )
     }
 
     /// Sends `METHOD /path`, below the root of the API, with the header of a user. Null is no body.
     pub async fn by(&self, header: &str, request: &str, body: Value) -> Answer {
         let (method, path) = request.split_once(' ').unwrap();
-        let body = if body.is_null() { String::new() } else { body.to_string() };
-        self.call(method, &format!("/api/v1{path}"), &[header, "accept: application/json"], body).await
+        let body = if body.is_null() {
+            String::new()
+        } else {
+            body.to_string()
+        };
+        self.call(
+            method,
+            &format!("/api/v1{path}"),
+            &[header, "accept: application/json"],
+            body,
+        )
+        .await
     }
 
     /// Writes what a node writes.

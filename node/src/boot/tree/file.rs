@@ -133,7 +133,9 @@ fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, V
     let all = bootenv.is_some_and(|it| it.files.iter().any(|file| file.https_only));
     for (name, found) in state.params(Some(machine)) {
         let is_secret = matches!(found.value, Kept::Sealed(_)) || state.is_secure(name);
-        let uses = |it: &model::Content| it.has(ObjectKind::Param, name) || it.site_params.iter().any(|kept| kept == name);
+        let uses = |it: &model::Content| {
+            it.has(ObjectKind::Param, name) || it.site_params.iter().any(|kept| kept == name)
+        };
         if is_secret && (all || state.all().any(uses)) {
             params.remove(name);
         }

@@ -43,6 +43,9 @@ pub struct Site {
     /// The provider of the last sign-on, if it had one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<String>,
+    /// Whether that sign-on was on another device.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub device: bool,
     /// Whether the authorities of this host verify the site. Then it has no file with an authority.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub trusts_host: bool,

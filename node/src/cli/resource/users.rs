@@ -133,6 +133,7 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
                 .client
                 .send(call.payload(Payload::Json(body)))
                 .await?;
+            tell_of_tokens(context, &name).await;
             match password_file {
                 None => context.printer.text(&format!("{password}\n")),
                 Some(_) => context
@@ -140,6 +141,28 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
                     .done(&format!("the password of {name} is set")),
             }
         }
+    }
+}
+
+/// A new password ends only sessions. Older nodes cannot list tokens, and then this says nothing.
+async fn tell_of_tokens(context: &Context, user: &str) {
+    // The password of this very command may be the old one, and must not be recorded as a wrong guess.
+    if context.client.has_password() {
+        return;
+    }
+    let call = Call::new(Method::GET, &["tokens"])
+        .query("user", user)
+        .once();
+    let listed = context.client.json(call).await.unwrap_or_default();
+    if listed["items"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .any(|it| it["session"].is_null())
+    {
+        eprintln!(
+            "muster: {user} has tokens that stay valid; to end them, run `muster users token {user} --revoke`"
+        );
     }
 }
 

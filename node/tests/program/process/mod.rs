@@ -8,6 +8,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
@@ -32,8 +33,16 @@ impl Node {
 }
 
 pub fn free_port() -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    listener.local_addr().unwrap().port().to_string()
+    // Each is given out once, and is below those that the kernel gives to connections. So nobody takes it meanwhile.
+    static GIVEN: AtomicU32 = AtomicU32::new(0);
+    let next = || {
+        20_000 + (std::process::id() % 12 * 1000 + GIVEN.fetch_add(1, Ordering::Relaxed)) % 12_000
+    };
+    let mut ports = std::iter::repeat_with(next).take(12_000);
+    ports
+        .find(|port| TcpListener::bind(format!("0.0.0.0:{port}")).is_ok())
+        .unwrap()
+        .to_string()
 }
 
 /// The program, or another version of it that `PROGRAM` names, whatever else is set where the test runs.

@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 use super::rule::{Rule, Verb};
 use super::target::{Scope, Target};
 use super::{ADMIN, SCHEMA};
-use crate::{Listed as _, Object, ObjectKind, Provider, Record, Role, State, Token, User};
+use crate::{Listed as _, Object, ObjectKind, Provider, Record, Role, Sha256, State, Token, User};
 
 /// What users other than `admin` may do until an upgrade is finalized.
 static BEFORE_ROLES: LazyLock<[Rule; 2]> = LazyLock::new(|| {
@@ -76,6 +76,8 @@ pub struct Rights {
     of_user: Rules,
     /// Set if the request has a token with roles of its own.
     of_token: Option<Rules>,
+    /// The hash of the token of the request.
+    pub(super) token: Option<Sha256>,
 }
 
 impl Rights {
@@ -91,6 +93,7 @@ impl Rights {
             user: ADMIN.to_owned(),
             of_user: Rules::fixed(&*EVERYTHING),
             of_token: None,
+            token: None,
         }
     }
 
@@ -106,6 +109,7 @@ impl Rights {
             user: name.to_owned(),
             of_user,
             of_token: None,
+            token: None,
         })
     }
 
@@ -117,6 +121,7 @@ impl Rights {
             .map(|roles| Rules::of_roles(state, roles));
         Some(Self {
             of_token,
+            token: Some(token.hash),
             ..Self::of_user(state, &token.user)?
         })
     }

@@ -154,10 +154,8 @@ impl<'a> Target<'a> {
     pub fn object(state: &'a State, object: &'a Object) -> Self {
         let machine = match object {
             Object::Machine(machine) => return Self::machine(machine),
-            Object::Reservation(it) => it
-                .machine
-                .and_then(|uuid| state.machine_with_uuid(uuid))
-                .or_else(|| state.machine_with_mac(it.mac?)),
+            // Not by its MAC, which whoever writes a machine can give to that machine.
+            Object::Reservation(it) => it.machine.and_then(|uuid| state.machine_with_uuid(uuid)),
             _ => None,
         };
         Self::named(object.kind(), object.key()).labelled(machine.map(|it| &it.labels))

@@ -202,6 +202,7 @@ impl<'a> Check<'a> {
             }
             Command::AddToken(token) => self.add_token(token),
             Command::RevokeTokens { user } => self.manage_tokens(user),
+            Command::RevokeToken { hash } if rights.token == Some(*hash) => Ok(()),
             Command::RevokeToken { hash } => {
                 let token = state.tokens().find(|it| it.hash == *hash);
                 self.manage_tokens(token.map_or("", |it| &it.user))

@@ -56,6 +56,10 @@ pub struct Identity {
     #[serde(default)]
     #[schemars(extend("examples" = [["ops"]]))]
     pub groups: Vec<String>,
+    /// When the provider last changed the groups or logged the person out, in seconds since 1970. Older ID tokens are refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [1797909240]))]
+    pub changed_secs: Option<u64>,
 }
 
 impl User {
@@ -77,7 +81,14 @@ impl Kind for User {
     const ONE: &'static str = "user";
     const MANY: &'static str = "users";
     const SUMMARY: &'static str = "who may use the API";
-    const COLUMNS: &'static [&'static str] = &["name", "roles", "created_at", "updated_at"];
+    const COLUMNS: &'static [&'static str] = &[
+        "name",
+        "roles",
+        "robot",
+        "disabled",
+        "created_at",
+        "updated_at",
+    ];
 
     fn key(&self) -> String {
         self.name.clone()

@@ -1,7 +1,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Kind, SecretField};
+use super::{Kind, SecretField, User};
 use crate::command::Rejection;
 use crate::records::Sealed;
 use crate::rules::{check_name, invalid};
@@ -79,6 +79,9 @@ impl Kind for Webhook {
         let is_unknown = !self.owner.is_empty() && state.user(&self.owner).is_none();
         let found = [
             check_name("name", &self.name).err(),
+            self.owner.starts_with(User::PERSON).then(|| {
+                invalid("owner", "must be a robot or a local user, because Muster does not learn when a person leaves the provider")
+            }),
             is_unknown.then(|| invalid("owner", &format!("user `{}` does not exist", self.owner))),
             (others >= WEBHOOKS_MAX).then(|| {
                 Rejection::Conflict(format!(

@@ -3,8 +3,9 @@
 use super::journal::TAIL_OCTETS_MAX;
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
-use crate::access::ADMIN;
+use crate::access::{ADMIN, SCHEMA};
 use crate::journal::{Proof, Receiver, Stream};
+use crate::schema;
 use crate::{
     Command, Machine, Object, ObjectKind, Record, Rejection, Role, Session, Settings, Token, User,
     Webhook,
@@ -28,11 +29,17 @@ impl State {
                     known.map_or_else(|| self.settings().default_roles, |it| it.roles.clone());
                 // Programs that know no roles create no robots.
                 let roles = roles.filter(|_| known.is_some() || user.has_password());
+                user.disabled |= user.roles.is_none() && known.is_some_and(|it| it.disabled);
                 user.roles.get_or_insert(roles.unwrap_or_default());
                 user.identity = known.and_then(|it| it.identity.clone());
             }
             Object::Settings(settings) => {
                 let known = self.settings();
+                // Whoever has read these settings and knows schema 4 sends `default_roles` back.
+                if known.default_roles.is_some() && schema::needs(settings) < SCHEMA {
+                    (settings.site_names, settings.balancers) = (known.site_names, known.balancers);
+                    (settings.journal, settings.syslog) = (known.journal, known.syslog);
+                }
                 settings.default_roles = settings.default_roles.take().or(known.default_roles);
                 settings.password_min_length =
                     settings.password_min_length.or(known.password_min_length);
@@ -176,6 +183,22 @@ impl State {
             (_, Some(Object::Provider(old))) if self.provider_of(&old.issuer).is_none() => {
                 self.end_sessions(&old.issuer, None, None);
                 self.put(RowKey::ProviderKeys(old.issuer.clone()), None);
+            }
+            // Its sessions rest on tokens and groups that no longer count.
+            (_, Some(Object::Provider(old)))
+                if self.provider_of(&old.issuer).is_some_and(|new| {
+                    (&new.client_id, &new.groups_claim) != (&old.client_id, &old.groups_claim)
+                }) =>
+            {
+                self.end_sessions(&old.issuer, None, None);
+            }
+            (_, Some(Object::Param(old)))
+                if self.has_roles() && old.secure && !self.is_secure(key) =>
+            {
+                self.put(
+                    RowKey::FormerSecret(key.to_owned()),
+                    Some(Row::FormerSecret(key.to_owned())),
+                );
             }
             // A later role with this name must not widen them.
             (ObjectKind::Role, _) if self.object(kind, key).is_none() => {

@@ -155,7 +155,11 @@ impl State {
                 issuer,
                 subject,
                 session,
-            } => Ok(self.end_sessions(issuer, subject.as_deref(), session.as_deref())),
+                issued_secs,
+            } => {
+                self.outdate_id_tokens(context, issuer, subject.as_deref(), *issued_secs);
+                Ok(self.end_sessions(issuer, subject.as_deref(), session.as_deref()))
+            }
             Command::SetProviderKeys(keys) => self.set_provider_keys(keys),
             Command::Note(acts) => Ok(self.note_acts(context, acts)),
             Command::SealJournal(file) => self.seal_journal(file),

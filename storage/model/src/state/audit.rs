@@ -8,6 +8,7 @@ use uuid::Uuid;
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::access::Target;
+use crate::command::PutMode;
 use crate::event::Subject;
 use crate::journal::{Act, Body, Ending, Stream, Tenure};
 use crate::{
@@ -63,7 +64,11 @@ impl State {
                 .iter()
                 .filter_map(|it| self.act_of_event(context, &it.subject)),
         );
-        for act in acts {
+        for mut act in acts {
+            if reseals(command) {
+                act.fields.clear();
+                "its secrets are the same, and have a new key".clone_into(&mut act.detail);
+            }
             self.append_act(context, act);
         }
         for tenure in tenures {
@@ -217,15 +222,17 @@ impl State {
         })
     }
 
-    /// An object of any age without its secrets, and without values that have become secrets since.
+    /// An object of any age without its secrets, and without the values of params that were ever secure.
     pub fn without_secrets(&self, mut object: Object) -> Object {
+        let is_secret =
+            |name: &str| self.is_secure(name) || self.journal.former_secrets.contains(name);
         if let Object::Param(param) = &mut object
             && let Some(default) = &mut param.default
-            && self.is_secure(&param.name)
+            && is_secret(&param.name)
         {
             *default = crate::HIDDEN.into();
         }
-        object.without_secrets(|name| self.is_secure(name))
+        object.without_secrets(is_secret)
     }
 
     fn act_on_machine(
@@ -275,6 +282,21 @@ impl State {
             to: lease.expires_at,
             ended: lease.state,
         }
+    }
+}
+
+fn reseals(command: &Command) -> bool {
+    match command {
+        Command::Many(all) => all
+            .iter()
+            .all(|it| matches!(it, Command::Expect { .. }) || reseals(it)),
+        one => matches!(
+            one,
+            Command::Put {
+                mode: PutMode::Reseal,
+                ..
+            }
+        ),
     }
 }
 

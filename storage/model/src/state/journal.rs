@@ -1,6 +1,6 @@
 //! The rows of the journal: how entries are added to its tail, sealed into files, and deleted with them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::row::{Row, RowKey};
@@ -24,6 +24,7 @@ pub(super) struct Journal {
     tail_octets: BTreeMap<Stream, usize>,
     files: BTreeMap<(Stream, u64), JournalFile>,
     deliveries: BTreeMap<Receiver, Delivery>,
+    pub former_secrets: BTreeSet<String>,
 }
 
 impl Journal {
@@ -31,6 +32,7 @@ impl Journal {
         let tail = self.tail.values().cloned().map(Row::Tail);
         tail.chain(self.files.values().cloned().map(Row::JournalFile))
             .chain(self.deliveries.values().cloned().map(Row::Delivery))
+            .chain(self.former_secrets.iter().cloned().map(Row::FormerSecret))
     }
 
     /// Writes or deletes one of its rows. Returns the old row.
@@ -60,6 +62,13 @@ impl Journal {
                 .insert(receiver.clone(), it)
                 .map(Row::Delivery),
             (RowKey::Delivery(receiver), _) => self.deliveries.remove(receiver).map(Row::Delivery),
+            (RowKey::FormerSecret(name), Some(_)) => self
+                .former_secrets
+                .replace(name.clone())
+                .map(Row::FormerSecret),
+            (RowKey::FormerSecret(name), None) => {
+                self.former_secrets.take(name).map(Row::FormerSecret)
+            }
             _ => None,
         }
     }

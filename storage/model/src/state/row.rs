@@ -60,6 +60,8 @@ pub enum RowKey {
     Delivery(Receiver),
     /// The keys of a provider, by its issuer.
     ProviderKeys(String),
+    /// A param that was secure and is no longer, by its name. The journal may have values of it from before that.
+    FormerSecret(String),
 }
 
 /// The value of a row.
@@ -104,6 +106,8 @@ pub enum Row {
     Delivery(Delivery),
     /// See [`RowKey::ProviderKeys`].
     ProviderKeys(ProviderKeys),
+    /// See [`RowKey::FormerSecret`].
+    FormerSecret(String),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -146,6 +150,7 @@ impl RowKey {
             Self::Delivery(Receiver::Syslog) => table(17, &[]),
             Self::Delivery(Receiver::Webhook(name)) => table(17, name.as_bytes()),
             Self::ProviderKeys(issuer) => table(18, issuer.as_bytes()),
+            Self::FormerSecret(name) => table(19, name.as_bytes()),
         }
     }
 }
@@ -172,6 +177,7 @@ impl Row {
             Self::JournalFile(file) => RowKey::JournalFile(file.stream, file.first),
             Self::Delivery(delivery) => RowKey::Delivery(delivery.receiver.clone()),
             Self::ProviderKeys(keys) => RowKey::ProviderKeys(keys.issuer.clone()),
+            Self::FormerSecret(name) => RowKey::FormerSecret(name.clone()),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

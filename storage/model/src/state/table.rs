@@ -462,9 +462,13 @@ impl State {
                 };
                 self.index_timeline(*machine, new).map(Row::Timeline)
             }
-            (RowKey::Tail(..) | RowKey::JournalFile(..) | RowKey::Delivery(_), row) => {
-                self.journal.index(key, row)
-            }
+            (
+                RowKey::Tail(..)
+                | RowKey::JournalFile(..)
+                | RowKey::Delivery(_)
+                | RowKey::FormerSecret(_),
+                row,
+            ) => self.journal.index(key, row),
             (RowKey::ProviderKeys(issuer), Some(Row::ProviderKeys(keys))) => self
                 .provider_keys
                 .insert(issuer.clone(), keys)

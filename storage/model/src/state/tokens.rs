@@ -136,13 +136,24 @@ impl State {
                 token.user
             )));
         }
+        let identity = match known.and_then(|it| it.identity.as_ref()) {
+            Some(stored) if stored.changed_secs > identity.changed_secs => {
+                return Err(Rejection::Revoked);
+            }
+            Some(stored) if stored.groups == identity.groups => stored.clone(),
+            Some(_) => identity.clone(),
+            None => Identity {
+                changed_secs: None,
+                ..identity.clone()
+            },
+        };
         let new = || User {
             name: token.user.clone(),
             roles: Some(Vec::new()),
             ..User::default()
         };
         let user = User {
-            identity: Some(identity.clone()),
+            identity: Some(identity),
             ..known.cloned().unwrap_or_else(new)
         };
         if known != Some(&user) {
@@ -150,6 +161,25 @@ impl State {
             self.write_object(context, Object::User(user));
         }
         self.add_token(context, token)
+    }
+
+    /// After a logout, an ID token that somebody has kept must not begin a new session.
+    pub(super) fn outdate_id_tokens(
+        &mut self,
+        context: Context<'_>,
+        issuer: &str,
+        subject: Option<&str>,
+        secs: u64,
+    ) {
+        if let Some(mut user) = subject.and_then(|it| self.person(issuer, it)).cloned()
+            && let Some(identity) = user
+                .identity
+                .as_mut()
+                .filter(|it| it.changed_secs < Some(secs))
+        {
+            identity.changed_secs = Some(secs);
+            self.write_object(context, Object::User(user));
+        }
     }
 
     /// Ends the sessions with a provider: all, those of one person, or one.

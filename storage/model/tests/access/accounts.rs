@@ -115,6 +115,7 @@ fn nobody_signs_on_under_the_name_of_another() {
             issuer: "i".to_owned(),
             subject: subject.to_owned(),
             groups: vec!["admin".to_owned()],
+            changed_secs: None,
         },
         token: Token {
             session: Some(Session::Provider { id: None }),
@@ -138,4 +139,30 @@ fn nobody_signs_on_under_the_name_of_another() {
     }
     site.run(delete("provider", "p"));
     assert_eq!(site.state.tokens().count(), 0);
+}
+
+#[test]
+fn an_older_program_removes_nothing_that_it_does_not_know() {
+    let mut site = racks();
+    site.run(put(
+        "settings",
+        json!({"default_roles": [], "site_names": ["a"], "journal": {"audit_days": 2000}}),
+    ));
+    site.run(put("user", json!({"name": "eve", "disabled": true})));
+    let kept = |site: &Site| {
+        (
+            site.state.settings().journal.audit_days,
+            site.state.user("eve").unwrap().disabled,
+        )
+    };
+    site.run(Command::Many(vec![
+        put("settings", json!({"lease_secs": 60})),
+        put("user", json!({"name": "eve"})),
+    ]));
+    assert_eq!(kept(&site), (2000, true));
+    site.run(Command::Many(vec![
+        put("settings", json!({"default_roles": []})),
+        put("user", json!({"name": "eve", "roles": []})),
+    ]));
+    assert_eq!(kept(&site), (366, false));
 }

@@ -94,3 +94,27 @@ fn the_chain_outlasts_sealing_a_restart_and_trimming() {
     assert_eq!(site.state.journal_files(Audit).count(), 0);
     assert!(matches!(newest(&site).body, Body::Act(act) if act.action == "trimmed"));
 }
+
+#[test]
+fn a_value_stays_hidden_after_its_secure_param_is_deleted() {
+    let mut site = racks();
+    site.run(put(
+        "profile",
+        json!({"name": "old", "params": {"pin": "sesame"}}),
+    ));
+    let old = site
+        .state
+        .object("profile".parse().unwrap(), "old")
+        .unwrap()
+        .object
+        .clone();
+    site.run(Command::Many(vec![
+        delete("profile", "old"),
+        put("param", json!({"name": "pin", "secure": true})),
+    ]));
+    site.run(delete("param", "pin"));
+    assert_eq!(
+        site.state.without_secrets(old).fields()["params"]["pin"],
+        "<secure>"
+    );
+}

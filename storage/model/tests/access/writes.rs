@@ -1,6 +1,7 @@
 //! The rights that writes need, as a table.
 
 use muster_model::access::{Denied, Rights};
+use muster_model::command::PutMode;
 use muster_model::{Command, Token};
 use serde_json::json;
 
@@ -101,5 +102,71 @@ fn a_narrow_token_does_not_reach_the_rights_of_its_user() {
             ),
             "{command:?}"
         );
+    }
+}
+
+#[test]
+fn a_named_token_makes_nothing_that_outlasts_it() {
+    let mut site = racks();
+    eve(&mut site, "read *");
+    let Command::Put { object, .. } = change(&site, "user", "eve", json!({"password_hash": "y"}))
+    else {
+        unreachable!()
+    };
+    let password = Command::Put {
+        object,
+        mode: PutMode::Replace,
+    };
+    for (name, roles, may) in [
+        (None, None, true),
+        (Some("ci".to_owned()), None, false),
+        (None, Some(Vec::new()), false),
+    ] {
+        let own = Token {
+            name,
+            roles,
+            ..token(1, "eve")
+        };
+        site.run(Command::AddToken(own.clone()));
+        let rights = Rights::of_token(&site.state, &own).unwrap();
+        let commands = [
+            Command::AddToken(token(2, "eve")),
+            password.clone(),
+            Command::RevokeToken { hash: own.hash },
+        ];
+        assert_eq!(
+            commands.map(|it| rights.check(&site.state, &it).is_ok()),
+            [may, may, true],
+            "{own:?}"
+        );
+    }
+}
+
+#[test]
+fn writing_a_machine_reaches_neither_its_install_nor_the_reservation_of_a_mac() {
+    let mut site = racks();
+    site.run(put(
+        "artifact",
+        json!({"path": "k", "sha256": "07".repeat(32), "size": 1}),
+    ));
+    site.run(put(
+        "bootenv",
+        json!({"name": "os", "kernel": "k", "installs": true}),
+    ));
+    site.run(Command::OrderInstall {
+        machine: site.state.machine("m1").unwrap().uuid,
+        bootenv: "os".into(),
+        attempts: None,
+    });
+    site.run(put(
+        "reservation",
+        json!({"address": "10.1.0.9", "mac": "52:54:00:00:00:01"}),
+    ));
+    let rights = eve(&mut site, "write,delete machines,reservations rack=r1");
+    for command in [
+        change(&site, "machine", "m1", json!({"bootenv": "local"})),
+        delete("reservation", "10.1.0.9"),
+    ] {
+        assert!(rights.check(&site.state, &command).is_err(), "{command:?}");
     }
 }

@@ -2,19 +2,36 @@
 
 use super::{FIELDS, IDENTITY};
 use crate::query::records::{ADDRESS, MAC, MACHINE, NODE, REVISION};
-use crate::query::types::Type::{self, Any, Flag, List, Map, Named, Number, Of, Optional, OrNull, Text, Time, Word};
+use crate::query::types::Type::{
+    self, Any, Flag, List, Map, Named, Number, Of, Optional, OrNull, Text, Time, Word,
+};
 use crate::query::types::{Member, Record};
 
 pub const RECORDS: &[&Record] = &[
-    &TOKEN_INFO, &ACCOUNT, &DECISION, &SECRET, &OFFERS, &ORIGIN, &AUDIT_ENTRY, &FIELD_CHANGE, &AUDIT_PAGE, &VERIFICATION,
-    &STREAM, &VERSION, &HISTORY, &PAST_ADDRESS, &PAST_LEASE,
+    &TOKEN_INFO,
+    &ACCOUNT,
+    &DECISION,
+    &SECRET,
+    &OFFERS,
+    &ORIGIN,
+    &AUDIT_ENTRY,
+    &FIELD_CHANGE,
+    &AUDIT_PAGE,
+    &VERIFICATION,
+    &STREAM,
+    &VERSION,
+    &HISTORY,
+    &PAST_ADDRESS,
+    &PAST_LEASE,
 ];
 
 pub const TOKEN_ID: Type = Text("3fa85f6457174562");
 const USER: Type = Text("deploy");
 const ROLES: Type = List(&Text("operator"));
 const DIGEST: Type = Text("6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c");
-const HEAD: Type = OrNull(&Text("audit-17:6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c"));
+const HEAD: Type = OrNull(&Text(
+    "audit-17:6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c",
+));
 
 #[rustfmt::skip]
 const SENDER: &[Member] = &[

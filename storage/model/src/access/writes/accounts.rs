@@ -51,7 +51,7 @@ impl Check<'_> {
 
     /// Whether a user changes its own password, and nothing else.
     pub(super) fn is_own_password(&self, new: &Object, fields: &[String]) -> bool {
-        matches!(new, Object::User(user) if self.is_self(&user.name)
+        matches!(new, Object::User(user) if self.is_signed_on(&user.name)
             && user.has_password()
             && self.state.user(&user.name).is_some_and(User::has_password)
             && fields.iter().all(|it| it == "password"))
@@ -64,11 +64,16 @@ impl Check<'_> {
         if token.user == self.rights.user() && parent.is_some_and(|it| it.roles == token.roles) {
             return Ok(());
         }
-        // Otherwise a stolen token of a robot could outlast its revocation.
-        match self.state.user(&token.user).is_some_and(User::is_robot) {
-            true => self.administer(&token.user),
-            false => self.manage_tokens(&token.user),
+        if self.is_signed_on(&token.user) {
+            return Ok(());
         }
+        self.administer(&token.user).map_err(|denied| match token.user == self.rights.user() {
+            true => {
+                let why = "a robot, or a token with a name or roles, cannot create tokens; log in, or ask an administrator";
+                Denied::because(Verb::Admin, &Target::named(Scope::USERS, &token.user), why)
+            }
+            false => denied,
+        })
     }
 
     pub(super) fn manage_tokens(&self, user: &str) -> Result<(), Denied> {
@@ -86,6 +91,17 @@ impl Check<'_> {
         user.map_or(Ok(()), |user| {
             self.account(Verb::Admin, &Object::User(user))
         })
+    }
+
+    /// Whether the user itself acts. With the token of a program, a thief could make credentials that outlast it.
+    fn is_signed_on(&self, user: &str) -> bool {
+        let token = self
+            .rights
+            .token
+            .and_then(|hash| self.state.token(&hash, self.state.time()));
+        self.is_self(user)
+            && token.is_none_or(|it| it.name.is_none())
+            && !self.state.user(user).is_some_and(User::is_robot)
     }
 
     /// A token with roles of its own does not count as its user: it could get the user's other rights.

@@ -63,8 +63,16 @@ impl Check<'_> {
                     .try_for_each(|field| rights.require(Verb::Write, &after.field(field)))?;
             }
         }
-        if let (None, Object::Machine(machine)) = (old, new) {
-            self.first_labels(machine)?;
+        if let Object::Machine(machine) = new {
+            if old.is_none() {
+                self.first_labels(machine)?;
+            } else if state
+                .check_install_goes_on(machine, &machine.bootenv)
+                .is_err()
+            {
+                // Another bootenv cancels the install.
+                rights.require(Verb::Install, &after)?;
+            }
         }
         self.new_names(old, new)?;
         for version in old.into_iter().chain([new]) {
