@@ -21,6 +21,9 @@ use super::{disk, metrics};
 /// Octets read from the disk at a time for TFTP, which has many slow transfers at a time.
 const SMALL_CHUNK: usize = 32 * 1024;
 
+/// A client waits for this many bytes of an artifact that this node is still pulling.
+const ARRIVING_CHUNK: usize = 1 << 20;
+
 /// If a client asks for a part of an artifact that this node is pulling, and at most this many
 /// bytes are missing before that part, the client waits for them. Otherwise the part is streamed
 /// from a peer.
@@ -128,6 +131,7 @@ fn counted(chunks: Chunks, hand: &Hand) -> Chunks {
 fn of_file(file: Arc<File>, arriving: Option<Arriving>, range: Range<u64>, hand: Hand) -> Chunks {
     let most = match &hand {
         Hand::Copy => SMALL_CHUNK,
+        Hand::Send(_) if arriving.is_some() => ARRIVING_CHUNK,
         Hand::Send(_) => send_file::CHUNK,
     };
     let begun = (file, arriving, range, hand);
@@ -146,7 +150,7 @@ fn of_file(file: Arc<File>, arriving: Option<Arriving>, range: Range<u64>, hand:
             Hand::Copy => disk::read(&file, left.start, length).await?,
             Hand::Send(outbox) => {
                 disk::warm(&file, left.start, length).await?;
-                outbox.chunk(Arc::clone(&file), left.clone())
+                outbox.chunk(Arc::clone(&file), left.clone(), most)
             }
         };
         Ok(Some((chunk, (file, arriving, end..left.end, hand))))

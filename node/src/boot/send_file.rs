@@ -12,7 +12,7 @@ use std::fs::File;
 use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -27,14 +27,14 @@ use tokio::time::{Sleep, sleep};
 
 use super::metrics;
 
-/// How many bytes of a file one chunk stands for at most.
-pub const CHUNK: usize = 1024 * 1024;
+/// How many bytes of a file one chunk stands for at most. The way of each chunk through hyper takes time.
+pub const CHUNK: usize = 8 << 20;
 
 /// The kernel sends a file of this size in one go, so two system calls for the cork would gain nothing.
 const UNCORKED_MAX: usize = 60 << 10;
 
 /// What chunks are parts of. It is never read nor written, so it takes no memory.
-static HOLE: [u8; CHUNK] = [0; CHUNK];
+static HOLE: LazyLock<Vec<u8>> = LazyLock::new(|| vec![0; CHUNK]);
 
 fn is_hole(slice: &[u8]) -> bool {
     HOLE.as_ptr_range().contains(&slice.as_ptr())
@@ -59,10 +59,13 @@ impl Outbox {
     }
 
     /// A chunk in whose place the octets of a file from `part.start` on are sent: all of `part`, but
-    /// not more than [`CHUNK`].
-    pub fn chunk(&self, file: Arc<File>, part: Range<u64>) -> Bytes {
+    /// not more than `most` or [`CHUNK`].
+    pub fn chunk(&self, file: Arc<File>, part: Range<u64>, most: usize) -> Bytes {
         let length = part.end.saturating_sub(part.start);
-        let left = usize::try_from(length).unwrap_or(CHUNK).min(CHUNK);
+        let left = usize::try_from(length)
+            .unwrap_or(CHUNK)
+            .min(most)
+            .min(CHUNK);
         self.lock().push_back(Piece {
             file,
             at: part.start,
@@ -107,16 +110,19 @@ pub struct Connection {
     pace: Pace,
 }
 
-/// How long a client may take to read what it was sent last: at most a [`CHUNK`] and what its
+/// How long a client may take to read what it was sent last: at most a [`STRIDE`] and what its
 /// socket holds. A slower client takes the place of others, perhaps on purpose. If a client reads
 /// nothing at all, its socket closes much earlier.
 const SLOWEST: Duration = Duration::from_secs(300);
+const STRIDE: usize = 1 << 20;
 
 /// Whether a client takes what it is given.
 #[derive(Debug, Default)]
 struct Pace {
     /// When it must have taken all of it; none while nothing waits for it.
     until: Option<Pin<Box<Sleep>>>,
+    /// How many bytes of this stride it has taken.
+    taken: usize,
 }
 
 impl Pace {
@@ -126,6 +132,12 @@ impl Pace {
         context: &mut Context<'_>,
         written: Poll<io::Result<usize>>,
     ) -> Poll<io::Result<usize>> {
+        if let Poll::Ready(Ok(length)) = written {
+            self.taken = self.taken.saturating_add(length);
+            if self.taken >= STRIDE {
+                *self = Self::default();
+            }
+        }
         if written.is_ready() {
             return written;
         }
@@ -270,7 +282,7 @@ mod tests {
         let image = Arc::new(File::open(path).unwrap());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         // More than the sockets hold.
-        let text = vec![7; 64 * CHUNK];
+        let text = vec![7; 64 * STRIDE];
         for of_file in [false, true] {
             let _client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let (stream, _) = listener.accept().await.unwrap();
@@ -282,7 +294,7 @@ mod tests {
                     return connection.write_all(&text).await;
                 }
                 for _ in 0..64 {
-                    let chunk = outbox.chunk(Arc::clone(&image), 0..CHUNK as u64);
+                    let chunk = outbox.chunk(Arc::clone(&image), 0..CHUNK as u64, CHUNK);
                     connection.write_all(&chunk).await?;
                 }
                 Ok(())
