@@ -142,7 +142,7 @@ async fn write_due(app: &App) {
                 return;
             }
             Err(problem) => {
-                return tracing::debug!(%problem, "cannot write to the audit record yet");
+                return tracing::debug!(error = %problem, "cannot write to the audit record yet");
             }
         }
     }

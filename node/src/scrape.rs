@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::fmt::Write as _;
 
-use metrics::describe_gauge;
+use metrics::{Unit, describe_gauge};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Stream;
@@ -78,7 +78,11 @@ const FAMILIES: [Family; 11] = [
 /// Tells the reference what each is.
 pub fn describe() {
     for (name, meaning) in FAMILIES {
-        describe_gauge!(name, meaning);
+        match name.rsplit('_').next() {
+            Some("bytes") => describe_gauge!(name, Unit::Bytes, meaning),
+            Some("seconds") => describe_gauge!(name, Unit::Seconds, meaning),
+            _ => describe_gauge!(name, meaning),
+        }
     }
 }
 

@@ -143,7 +143,7 @@ pub async fn run(app: &App) {
             && app.cluster.has_quorum()
             && let Err(problem) = audit::propose(&app.cluster, Command::TokensUsed(due)).await
         {
-            tracing::debug!(%problem, "the last uses of tokens are not stored yet");
+            tracing::debug!(error = %problem, "the last uses of tokens are not stored yet");
         }
     }
 }

@@ -191,7 +191,7 @@ impl Courier {
         })?;
         if let Some(event) = event {
             self.send(event).await?;
-            self.count(SENT);
+            metrics::counter!(SENT, "receiver" => self.sort()).increment(1);
         }
         let (stream, number) = item.end();
         self.progress.pass(stream, number);
@@ -241,9 +241,9 @@ impl Courier {
 
     fn fail(&mut self, why: String) {
         if self.failure.is_none() {
-            tracing::warn!(receiver = ?self.receiver, problem = why, "cannot send events; they are kept and sent later");
+            tracing::warn!(receiver = ?self.receiver, error = why, "cannot send events; they are kept and sent later");
         }
-        self.count(FAILURES);
+        metrics::counter!(FAILURES, "receiver" => self.sort()).increment(1);
         self.link = None;
         self.progress.rewind();
         let backoff = self
@@ -257,12 +257,12 @@ impl Courier {
         });
     }
 
-    fn count(&self, metric: &'static str) {
-        let sort = match self.receiver {
+    /// The label of its metrics.
+    fn sort(&self) -> &'static str {
+        match self.receiver {
             Receiver::Syslog => "syslog",
             Receiver::Webhook(_) => "webhook",
-        };
-        metrics::counter!(metric, "receiver" => sort).increment(1);
+        }
     }
 
     async fn store_when_due(&mut self) {

@@ -385,7 +385,13 @@ impl Applying {
             }
         }
         if !self.is_limited && (self.last.is_none() && self.others.is_empty() || self.was_read) {
-            became.left = left(written, &self.file, &blank);
+            let usual = match kind {
+                ObjectKind::Settings => {
+                    digests.look_into(&Object::Settings(Settings::with_roles()))
+                }
+                _ => blank,
+            };
+            became.left = left(written, &self.file, &usual);
             // Nobody keeps these in a file.
             became.left.retain(|name| {
                 name != PASSWORD_HASH && name != "owner" && !name.starts_with("identity.")

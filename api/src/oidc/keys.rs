@@ -75,7 +75,7 @@ pub async fn run(app: &App) {
             if let Err(why) = &done.result
                 && last.get(&name).is_none_or(|it| it.result != done.result)
             {
-                tracing::warn!(provider = %name, %why, "cannot fetch the keys of a provider");
+                tracing::warn!(provider = %name, error = %why, "cannot fetch the keys of a provider");
             }
             last.insert(name, done);
         }

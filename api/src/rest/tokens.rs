@@ -108,12 +108,20 @@ fn check_count(state: &Remembered, sender: &Sender, new: &Token) -> Result<(), P
     Ok(())
 }
 
-/// Lets a token that users make for themselves end with their sign-on. Only a name frees it from a password.
+/// Lets a token that users make for themselves end with their sign-on, or with the named token that makes it. Only a
+/// name frees it from a password.
 fn join_session(app: &App, sender: &Sender, new: &mut Token) {
     if new.user != sender.actor.0 {
         return;
     }
-    new.session = match token_of(app, sender) {
+    let own = token_of(app, sender);
+    if let Some(named) = own
+        .as_ref()
+        .filter(|it| it.name.is_some() && !sender.rights.is_administrator())
+    {
+        (new.made_by, new.expires_at) = (Some(named.hash), new.expires_at.min(named.expires_at));
+    }
+    new.session = match own {
         Some(Token {
             session: session @ Some(Session::Provider { .. }),
             expires_at,

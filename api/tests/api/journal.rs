@@ -20,7 +20,7 @@ const DAY: u64 = 86_400;
 fn act(actor: &str, key: &str, outcome: Ending) -> Act {
     Act {
         outcome,
-        ..Act::new(Actor(actor.into()), None, "drained", "node", key)
+        ..Act::new(Actor(actor.into()), None, "ordered", "node", key)
     }
 }
 

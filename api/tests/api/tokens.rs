@@ -437,3 +437,21 @@ async fn what_one_node_gives_or_takes_holds_on_the_next_at_once() {
     }
     three.stop().await;
 }
+
+#[tokio::test]
+async fn what_a_named_token_makes_ends_with_it() {
+    let api = Api::new().await;
+    person(&api, "eve", "viewer").await;
+    let (laptop, id) = create(&api, ROOT, "eve", json!({"name": "laptop"})).await;
+    let (made, _) = create(&api, &laptop, "eve", json!({})).await;
+    let end = async |token| read(&api, token, "/whoami").await["token"]["expires_at"].take();
+    assert_eq!(end(&made).await, end(&laptop).await);
+    api.by(&made, "POST /users/eve/tokens", json!({"ttl_secs": 1}))
+        .await
+        .expect(403);
+    assert_eq!(
+        status(&api, ROOT, &format!("DELETE /tokens/{id}")).await,
+        204
+    );
+    assert_eq!(status(&api, &made, "GET /whoami").await, 401);
+}

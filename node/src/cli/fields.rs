@@ -57,7 +57,7 @@ impl Field<'_> {
             Some("object") if self.inside().is_some() => "the defaults of its fields",
             Some("object") => "{}",
             Some("string") if self.schema.get("default").is_some() => "\"\"",
-            Some("string") => "chosen by the cluster",
+            Some("string") if self.schema.get("writeOnly").is_none() => "chosen by the cluster",
             _ => "not set",
         };
         let has_default = !self.is_required && !self.is_read_only();
@@ -76,7 +76,7 @@ impl Field<'_> {
 
     /// The words that it may have, each with its meaning.
     pub fn choices(&self) -> Vec<(&str, String)> {
-        options(self.schema).collect()
+        options(self.schema.get("items").unwrap_or(self.schema)).collect()
     }
 
     /// The names that the map may have, if only some are allowed.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use muster_storage::model::ObjectKind;
 use serde_json::{Value, json};
@@ -29,12 +30,37 @@ fn listed<'a>(text: &'a str, title: &str) -> BTreeSet<&'a str> {
         .collect()
 }
 
+/// The short PEM texts of examples, each with a real one, as JSON.
+static PEMS: LazyLock<[(String, String); 2]> = LazyLock::new(|| {
+    let made = rcgen::generate_simple_self_signed(["muster.example.org".to_owned()]).unwrap();
+    [
+        ("CERTIFICATE", made.cert.pem()),
+        ("PRIVATE KEY", made.signing_key.serialize_pem()),
+    ]
+    .map(|(what, real)| {
+        (
+            json!(format!(
+                "-----BEGIN {what}-----\n...\n-----END {what}-----\n"
+            ))
+            .to_string(),
+            json!(real).to_string(),
+        )
+    })
+});
+
+/// The fields that a new object needs and a stored one keeps.
+const SECRETS: [&str; 2] = ["secret", "private_key"];
+
 fn ask(dir: &Path, request: &str) -> Value {
-    exchange(
+    let request = PEMS.iter().fold(request.to_owned(), |text, (short, real)| {
+        text.replace(short, real)
+    });
+    let answer = exchange(
         UnixStream::connect(dir.join("muster.sock")).unwrap(),
-        request,
+        &request,
     )["body"]
-        .take()
+        .to_string();
+    serde_json::from_str(&answer.replace(&PEMS[0].1, &PEMS[0].0)).unwrap()
 }
 
 /// A valid object, and a map in it whose fields are checked.
@@ -90,6 +116,9 @@ impl Sample<'_> {
             // The map is not shown while all its fields have their defaults.
             object["artifacts"]["verify_secs"] = 1.into();
         }
+        if self.pointer == "/journal" && name == "audit_days" {
+            object["journal"]["lease_days"] = 1.into();
+        }
         let answer = ask(self.dir, &format!("{request} {object}"));
         let mut items = answer["items"].as_array().into_iter().flatten();
         let item = items.find(|it| it["kind"] == self.kind.singular());
@@ -111,7 +140,7 @@ impl Sample<'_> {
         assert_eq!(
             explained,
             described
-                .filter(|it| !["kind", "revision"].contains(it))
+                .filter(|it| !["kind", "revision", "identity"].contains(it))
                 .collect(),
             "{path}"
         );
@@ -125,7 +154,7 @@ impl Sample<'_> {
         let taken = taken.split('`').skip(1).step_by(2);
         // The node names stored forms of secrets too, but does not take them.
         let taken = taken
-            .filter(|it| !it.ends_with("sealed"))
+            .filter(|it| !it.ends_with("sealed") && *it != "identity")
             .map(|it| it.trim_end_matches("_hash"));
         assert_eq!(explained, taken.collect(), "{path}");
 
@@ -155,15 +184,18 @@ impl Sample<'_> {
                 ..*self
             }
             .check_fields(path, inner);
+        } else if SECRETS.contains(&name) {
+            assert_eq!(stored, "<secure>", "{path}");
         } else if schema["writeOnly"] != true {
             assert_eq!(stored, example, "{path}");
         }
         for choice in listed(text, "Choices:") {
-            assert_eq!(
-                self.stored(name, &choice.into()),
-                Ok(choice.into()),
-                "{path}"
-            );
+            let choice = if example.is_array() {
+                json!([choice])
+            } else {
+                json!(choice)
+            };
+            assert_eq!(self.stored(name, &choice), Ok(choice), "{path}");
         }
         let wrong = match line(text, "Value:   ").unwrap() {
             "any JSON value" => return,
@@ -182,14 +214,13 @@ impl Sample<'_> {
     fn check_absent(&self, name: &str, text: &str, parent: &Value) {
         let is_required = line(text, "Value:").unwrap().ends_with("required");
         let required = parent["required"].as_array();
-        // The same schema is for users that exist. They keep their password.
         assert_eq!(
             is_required,
-            required.is_some_and(|it| it.contains(&name.into())) || name == "password",
+            required.is_some_and(|it| it.contains(&name.into())),
             "{text}"
         );
         let stored = self.stored(name, &Value::Null);
-        if is_required {
+        if is_required || SECRETS.contains(&name) {
             let is_in_path = (self.kind, name) == (ObjectKind::Artifact, "path");
             assert!(stored.is_err() || is_in_path, "{text}");
             return;
@@ -228,6 +259,10 @@ fn every_field_is_explained_as_the_node_takes_it() {
             kind.singular(),
             &document["components"]["schemas"][format!("{kind:?}Write")],
         );
+        if matches!(kind, ObjectKind::Provider | ObjectKind::Webhook) {
+            // The node would call their URLs.
+            continue;
+        }
         // The examples of later kinds name this one.
         let applied = ask(dir, &format!("POST /api/v1/apply [{}]", sample.object));
         assert!(applied["items"].is_array(), "{applied}");

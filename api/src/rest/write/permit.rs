@@ -10,7 +10,7 @@ use super::super::named;
 use super::super::objects::stored;
 use super::unreadable;
 use crate::App;
-use crate::input::Draft;
+use crate::input::{Draft, PASSWORD};
 use crate::problem::Problem;
 
 /// Refuses a command that may not be written.
@@ -59,10 +59,12 @@ pub fn draft(
     draft: &Draft,
     mode: PutMode,
 ) -> Result<(), Problem> {
-    if can_wait(app, rights) {
+    let kind = draft.kind;
+    let is_own_password = (kind, key, mode) == (ObjectKind::User, rights.user(), PutMode::Replace)
+        && draft.fields.keys().eq([PASSWORD]);
+    if is_own_password || can_wait(app, rights) {
         return Ok(());
     }
-    let kind = draft.kind;
     let key = &if kind == ObjectKind::Settings {
         Settings::name()
     } else {
@@ -98,12 +100,9 @@ fn can_wait(app: &App, rights: &Rights) -> bool {
 fn labels(rights: &Rights, state: &State, draft: &Draft) -> Option<Labels> {
     let text = |name: &str| draft.fields.get(name).and_then(Value::as_str);
     if draft.kind == ObjectKind::Reservation {
-        let machine = match text("machine") {
-            Some(key) => state
-                .machine(key)
-                .filter(|it| rights.sees(&Target::machine(it))),
-            None => state.machine_with_mac(text("mac")?.parse().ok()?),
-        };
+        let machine = state
+            .machine(text("machine")?)
+            .filter(|it| rights.sees(&Target::machine(it)));
         return machine.map(|it| it.labels.clone());
     }
     let labels = draft.fields.get("labels")?.as_object()?.iter();

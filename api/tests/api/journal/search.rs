@@ -87,7 +87,7 @@ async fn filters_choose_entries_and_typing_errors_are_refused() {
             "admin ann",
         ),
     ] {
-        let page = page(&api, &format!("action=drained&order=oldest&{query}")).await;
+        let page = page(&api, &format!("action=ordered&order=oldest&{query}")).await;
         assert_eq!(column(&page, "actor").join(" "), actors, "{query}");
     }
     for (query, advice) in [

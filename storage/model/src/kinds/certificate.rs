@@ -4,12 +4,14 @@ use serde::{Deserialize, Serialize};
 use super::{Kind, SecretField};
 use crate::records::Sealed;
 
-/// How certificates look in examples.
+/// How certificates and keys look in examples.
 pub(super) const EXAMPLE: &str = "-----BEGIN CERTIFICATE-----\n...\n-----END CERTIFICATE-----\n";
+const KEY_EXAMPLE: &str = "-----BEGIN PRIVATE KEY-----\n...\n-----END PRIVATE KEY-----\n";
 
 /// A certificate from another authority. The API shows it to clients that ask for one of its names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("examples" = [{"name": "site", "chain": EXAMPLE, "private_key": KEY_EXAMPLE}]))]
 pub struct Certificate {
     /// Unique name.
     #[schemars(extend("examples" = ["site"]))]
@@ -21,9 +23,9 @@ pub struct Certificate {
     /// The certificate, followed by those of intermediate authorities, as PEM.
     #[schemars(extend("examples" = [EXAMPLE]))]
     pub chain: String,
-    /// Its private key, as PEM. It is stored encrypted, and no answer shows it.
+    /// Its private key, as PEM. A new certificate needs one. It is stored encrypted, and no answer shows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["<secure>"]))]
+    #[schemars(extend("examples" = [KEY_EXAMPLE]))]
     pub private_key: Option<String>,
     /// The private key, encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]

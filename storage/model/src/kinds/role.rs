@@ -19,11 +19,11 @@ pub struct Role {
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["Installs the machines of rack 1"]))]
+    #[schemars(extend("examples" = ["Changes the machines of rack 1"]))]
     pub description: Option<String>,
     /// What it allows. Whatever no rule allows is refused.
     #[serde(default)]
-    #[schemars(extend("examples" = [[{"verbs": ["install"], "kinds": ["machines"], "selector": {"rack": "r1"}}]]))]
+    #[schemars(extend("examples" = [[{"verbs": ["write"], "kinds": ["machines"], "selector": {"rack": "r1"}}]]))]
     pub rules: Vec<Rule>,
 }
 

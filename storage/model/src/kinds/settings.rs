@@ -128,6 +128,15 @@ impl Settings {
     /// The least length of a password, unless another one is set (NIST SP 800-63B).
     pub const PASSWORD_MIN_LENGTH: u32 = 8;
 
+    /// The settings of a new cluster with roles. They say what differs in an upgraded one, so exports say it too.
+    pub fn with_roles() -> Self {
+        Self {
+            default_roles: Some(Vec::new()),
+            password_min_length: Some(Self::PASSWORD_MIN_LENGTH),
+            ..Self::default()
+        }
+    }
+
     /// Whether this is the address of a balancer.
     pub fn is_balancer(&self, address: IpAddr) -> bool {
         let mut networks = self.balancers.iter().filter_map(|it| network(it));

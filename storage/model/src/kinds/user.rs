@@ -33,7 +33,7 @@ pub struct User {
     pub roles: Option<Vec<String>>,
     /// Whether the user is locked out. Setting this revokes its tokens.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [false]))]
+    #[schemars(extend("examples" = [true]))]
     pub disabled: bool,
     /// Who the user is at a provider. Only signing on sets this.
     #[serde(default, skip_serializing_if = "Option::is_none")]

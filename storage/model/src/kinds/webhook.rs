@@ -29,7 +29,7 @@ pub struct Webhook {
     #[serde(default)]
     #[schemars(extend("examples" = [["machine", "install.failed"]]))]
     pub events: Vec<String>,
-    /// The key with which requests are signed. It is stored encrypted, and no answer shows it.
+    /// The key with which requests are signed. A new webhook needs one. It is stored encrypted, and no answer shows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["a long random text"]))]
     pub secret: Option<String>,
@@ -43,7 +43,7 @@ pub struct Webhook {
     pub ca: Option<String>,
     /// The webhook gets only what this user may read, and is deleted with the user. Default: who creates it.
     #[serde(default)]
-    #[schemars(extend("examples" = ["admin"]))]
+    #[schemars(skip_serializing_if = "String::is_empty", extend("examples" = ["admin"]))]
     pub owner: String,
 }
 

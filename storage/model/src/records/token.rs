@@ -26,6 +26,9 @@ pub struct Token {
     /// Set if it only lets an upload of another token continue. It is revoked with that one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Sha256>,
+    /// Set if a named token has created it. It is revoked with that one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub made_by: Option<Sha256>,
     /// When it was created. The state sets this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub created_at: Option<Timestamp>,

@@ -147,7 +147,8 @@ impl State {
             Command::AddToken(token) => self.add_token(context, token),
             Command::RevokeTokens { user } => Ok(self.revoke(|_, it| it.user == *user)),
             Command::RevokeToken { hash } => {
-                Ok(self.revoke(|_, it| it.hash == *hash || it.parent == Some(*hash)))
+                Ok(self
+                    .revoke(|_, it| [Some(it.hash), it.parent, it.made_by].contains(&Some(*hash))))
             }
             Command::TokensUsed(uses) => Ok(self.tokens_used(uses)),
             Command::SignOn { identity, token } => self.sign_on(context, identity, token),

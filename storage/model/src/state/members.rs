@@ -44,11 +44,10 @@ impl State {
             self.store_built_in_roles(context);
         }
         for object in [
-            Object::Settings(Settings {
-                // Stored, so that exports and old versions say them.
-                default_roles: self.has_roles().then(Vec::new),
-                password_min_length: self.has_roles().then_some(Settings::PASSWORD_MIN_LENGTH),
-                ..Settings::default()
+            Object::Settings(if self.has_roles() {
+                Settings::with_roles()
+            } else {
+                Settings::default()
             }),
             Object::User(User {
                 name: ADMIN.into(),

@@ -51,7 +51,8 @@ impl Check<'_> {
 
     /// Whether a user changes its own password, and nothing else.
     pub(super) fn is_own_password(&self, new: &Object, fields: &[String]) -> bool {
-        matches!(new, Object::User(user) if self.is_signed_on(&user.name)
+        matches!(new, Object::User(user) if self.is_self(&user.name)
+            && self.program_token().is_none()
             && user.has_password()
             && self.state.user(&user.name).is_some_and(User::has_password)
             && fields.iter().all(|it| it == "password"))
@@ -64,16 +65,23 @@ impl Check<'_> {
         if token.user == self.rights.user() && parent.is_some_and(|it| it.roles == token.roles) {
             return Ok(());
         }
-        if self.is_signed_on(&token.user) {
+        let ends_with = |own: &Token| {
+            own.made_by.is_none()
+                && token.made_by == Some(own.hash)
+                && token.expires_at <= own.expires_at
+        };
+        let is_robot = self.state.user(&token.user).is_some_and(User::is_robot);
+        if self.is_self(&token.user) && !is_robot && self.program_token().is_none_or(ends_with) {
             return Ok(());
         }
-        self.administer(&token.user).map_err(|denied| match token.user == self.rights.user() {
-            true => {
-                let why = "a robot, or a token with a name or roles, cannot create tokens; log in, or ask an administrator";
-                Denied::because(Verb::Admin, &Target::named(Scope::USERS, &token.user), why)
-            }
-            false => denied,
-        })
+        self.administer(&token.user)
+            .map_err(|denied| match token.user == self.rights.user() {
+                true => {
+                    let why = "this token cannot create others; log in, or ask an administrator";
+                    Denied::because(Verb::Admin, &Target::named(Scope::USERS, &token.user), why)
+                }
+                false => denied,
+            })
     }
 
     pub(super) fn manage_tokens(&self, user: &str) -> Result<(), Denied> {
@@ -93,15 +101,10 @@ impl Check<'_> {
         })
     }
 
-    /// Whether the user itself acts. With the token of a program, a thief could make credentials that outlast it.
-    fn is_signed_on(&self, user: &str) -> bool {
-        let token = self
-            .rights
-            .token
-            .and_then(|hash| self.state.token(&hash, self.state.time()));
-        self.is_self(user)
-            && token.is_none_or(|it| it.name.is_none())
-            && !self.state.user(user).is_some_and(User::is_robot)
+    /// The token of the request, if it is that of a program. A thief must not get credentials with it that outlast it.
+    fn program_token(&self) -> Option<&Token> {
+        let token = self.state.token(&self.rights.token?, self.state.time());
+        token.filter(|it| it.name.is_some() || it.made_by.is_some())
     }
 
     /// A token with roles of its own does not count as its user: it could get the user's other rights.
