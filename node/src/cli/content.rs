@@ -130,6 +130,18 @@ impl Catalogs {
         })
     }
 
+    /// Refuses to replace content that somebody has changed since it was read, for example while the user was asked.
+    async fn check_unchanged(&self, context: &Context, new: &[Content]) -> Result<(), Error> {
+        let present: Catalog = installed(context).await?.into_iter().collect();
+        let is_changed = |it: &&Content| present.get(&it.name) != self.installed.get(&it.name);
+        match new.iter().find(is_changed) {
+            Some(Content { name, .. }) => Err(Error::Conflict(format!(
+                "somebody has changed content `{name}` in the meantime; run the command again to see the new difference"
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// What an install or an upgrade would take.
     fn offered(&self, name: &str) -> Option<&Content> {
         self.own.get(name).or_else(|| self.built_in.get(name))

@@ -177,6 +177,20 @@ fn an_upgrade_shows_what_machines_would_get_and_spares_running_installs() {
 }
 
 #[test]
+fn an_upgrade_does_not_replace_one_that_came_while_it_asked() {
+    let (user, _site) = ready();
+    next_version(&user);
+    let mut terminal = user.terminal("muster content upgrade -f ours");
+    terminal.shows("Upgrade?");
+    write(&user, "ours/content.yaml", "name: ours\nversion: 1.2.0\n");
+    user.done("content upgrade -f ours --yes");
+    terminal.press("y\n");
+    terminal.shows("in the meantime");
+    assert_eq!(terminal.exit_code(), 4);
+    user.check("content list", 0, "1.2.0");
+}
+
+#[test]
 fn a_running_install_keeps_its_medium() {
     let (user, site) = ready();
     user.done(ORDER);

@@ -202,7 +202,11 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
         if !options.yes {
             confirm::require("Upgrade?")?;
         }
-        tell(&between_installs(context, call, options.wait).await?);
+        let send = async || {
+            catalogs.check_unchanged(context, &content).await?;
+            Ok(context.client.json(call.clone()).await?)
+        };
+        tell(&between_installs(send, options.wait).await?);
     }
     let rows: Vec<_> = content.iter().map(|it| row(&catalogs, it)).collect();
     match printer.for_programs() {
@@ -215,24 +219,26 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
 
 /// Sends the upgrade, again and again while running installs hold it up.
 async fn between_installs(
-    context: &Context,
-    call: Call,
+    send: impl AsyncFn() -> Result<Value, Error>,
     wait: Option<Duration>,
 ) -> Result<Value, Error> {
     let began = Instant::now();
     loop {
-        match context.client.json(call.clone()).await {
-            Err(ClientError::Problem { detail, .. }) if detail.contains(INSTALL_RUNS) => match wait
+        match send().await {
+            Err(Error::Api(ClientError::Problem { detail, .. }))
+                if detail.contains(INSTALL_RUNS) =>
             {
-                Some(wait) if began.elapsed() < wait => sleep(PAUSE).await,
-                Some(_) => return Err(Error::TimedOut(detail)),
-                None => {
-                    return Err(Error::Conflict(format!(
-                        "{detail}; with `--wait 1h` this command waits"
-                    )));
+                match wait {
+                    Some(wait) if began.elapsed() < wait => sleep(PAUSE).await,
+                    Some(_) => return Err(Error::TimedOut(detail)),
+                    None => {
+                        return Err(Error::Conflict(format!(
+                            "{detail}; with `--wait 1h` this command waits"
+                        )));
+                    }
                 }
-            },
-            answer => return Ok(answer?),
+            }
+            answer => return answer,
         }
     }
 }

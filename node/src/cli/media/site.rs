@@ -110,13 +110,13 @@ impl MirrorOptions {
                      which offers another name"
                 )));
             }
-            let method = if global.is_some() {
-                Method::PATCH
-            } else {
-                Method::PUT
+            // A PUT would replace a profile that somebody has just created.
+            let call = match global {
+                Some(_) => Call::new(Method::PATCH, GLOBAL),
+                None => Call::new(Method::POST, &["profiles"]),
             };
             let profile = json!({"name": "global", "params": {param: {name: url}}});
-            writes.push(Call::new(method, GLOBAL).payload(Payload::Json(profile)));
+            writes.push(call.payload(Payload::Json(profile)));
         }
         let template = keys_template(name);
         if let Some(file) = &self.keyring {
