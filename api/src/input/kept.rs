@@ -114,7 +114,14 @@ fn against_user(state: &State, user: &User) -> Option<Problem> {
     if user.password_hash == HIDDEN {
         Some(Problem::invalid(PASSWORD, MISSING))
     } else if state.has_roles() {
-        None
+        // Programs of 0.2.0 name no roles, and have never meant a robot.
+        let is_new = state.user(&user.name).is_none();
+        (is_new && user.is_robot() && user.roles.is_none()).then(|| {
+            Problem::invalid(
+                PASSWORD,
+                format!("{MISSING}; to create a robot, give `roles` instead"),
+            )
+        })
     } else if user.roles.is_some() {
         Some(Problem::invalid(
             "roles",

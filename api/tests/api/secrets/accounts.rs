@@ -8,12 +8,13 @@ use crate::common::Api;
 const JOE: &str = "/api/v1/users/joe";
 
 #[tokio::test]
-async fn only_a_new_user_that_names_no_password_is_a_robot() {
+async fn only_a_new_user_with_roles_and_no_password_is_a_robot() {
     let api = Api::new().await;
     let people = [
         json!({"password": ""}),
         json!({"password": "<secure>"}),
         json!({"robot": false}),
+        json!({}),
     ];
     for person in &people {
         let (_, detail) = api.put(JOE, person).await.problem(422);
@@ -23,7 +24,7 @@ async fn only_a_new_user_that_names_no_password_is_a_robot() {
         );
     }
     assert_eq!(
-        api.put(JOE, &json!({})).await.expect(201).json()["robot"],
+        api.put(JOE, &json!({"roles": []})).await.expect(201).json()["robot"],
         true
     );
     let stored = api
@@ -32,7 +33,7 @@ async fn only_a_new_user_that_names_no_password_is_a_robot() {
         .expect(200)
         .json();
     assert_eq!(stored["robot"], false);
-    for same in people.iter().chain([&json!({}), &stored]) {
+    for same in people.iter().chain([&stored]) {
         assert_eq!(
             api.put(JOE, same).await.expect(200).json(),
             stored,

@@ -19,7 +19,7 @@ pub struct User {
     #[schemars(extend("examples" = ["The deployment pipeline"]))]
     pub description: Option<String>,
     /// The password. The cluster stores only an Argon2id hash of it (PHC string format), and no answer shows it. A user
-    /// without a password is a robot, which uses tokens only.
+    /// that is created with `roles` and without a password is a robot, which uses tokens only.
     #[serde(default)]
     // An empty text is how a robot is stored, and no default that clients should send.
     #[schemars(skip_serializing_if = "String::is_empty")]
