@@ -6,6 +6,7 @@ mod dependents;
 mod rights;
 mod rule;
 mod target;
+mod texts;
 mod writes;
 
 pub use rights::Rights;

@@ -58,7 +58,7 @@ async fn upload(api: &Api, user: &str, meanwhile: impl Future<Output = ()>) -> A
     };
     let headers = [user];
     tokio::join!(
-        api.call("PUT", "/api/v1/artifacts/file", &headers, body),
+        api.call("PUT", "/api/v1/artifacts/team/file", &headers, body),
         between
     )
     .0

@@ -2,45 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
+use super::texts::{computed_names, is_param, mentions, template_names};
 use crate::state::GLOBAL;
-use crate::{Machine, Object, ObjectKind, State, Template};
+use crate::{Machine, Object, ObjectKind, State};
 
 pub(super) type Name = (ObjectKind, String);
-
-/// The texts in an object that may name a template: quoted ones in templates, and values of params, which can be hooks.
-pub(super) fn template_names(object: &Object) -> Vec<&str> {
-    let texts: Vec<&String> = match object {
-        Object::Template(it) => vec![&it.contents],
-        Object::Bootenv(it) => vec![&it.kernel_args],
-        Object::Machine(it) => it.options.values().collect(),
-        Object::Subnet(it) => it.options.values().collect(),
-        Object::Param(it) => return it.default.iter().filter_map(Value::as_str).collect(),
-        _ => Vec::new(),
-    };
-    let values = object.params().into_iter().flat_map(|it| it.plain.values());
-    texts
-        .into_iter()
-        .flat_map(|it| Template::quoted(it))
-        .chain(values.filter_map(Value::as_str))
-        .collect()
-}
 
 /// For each name, the objects that use it.
 pub(super) struct Dependents<'a> {
     state: &'a State,
     users: BTreeMap<Name, Vec<&'a Object>>,
+    /// The objects that compute the name of a template, so that they may use any.
+    computing: Vec<&'a Object>,
 }
 
 impl<'a> Dependents<'a> {
     pub fn of(state: &'a State) -> Self {
         let mut users = BTreeMap::<Name, Vec<&Object>>::new();
-        for record in ObjectKind::ALL
-            .into_iter()
-            .flat_map(|kind| state.objects_after(kind, None))
-        {
-            let object = &record.object;
+        let mut computing = Vec::new();
+        for object in objects(state) {
             let named = object.references().map(|it| (it.kind, it.key.into_owned()));
             let templates = template_names(object)
                 .into_iter()
@@ -53,14 +33,36 @@ impl<'a> Dependents<'a> {
             for name in named.chain(templates).chain(system) {
                 users.entry(name).or_default().push(object);
             }
+            // Content renders its hooks, whatever it calls them.
+            if computed_names(object).any(|it| !is_param(it))
+                && state.content_with(object.kind(), &object.key()).is_none()
+            {
+                computing.push(object);
+            }
         }
-        Self { state, users }
+        Self {
+            state,
+            users,
+            computing,
+        }
     }
 
     /// The machines that boot differently when this object changes. None if it is for all machines, future ones too.
     pub fn machines(&self, changed: &Object) -> Option<Vec<&'a Machine>> {
         let (mut open, mut seen, mut machines) = (vec![changed], BTreeSet::new(), Vec::new());
+        match changed {
+            // Any firmware may ask for it as a loader, or as a module of one.
+            Object::Artifact(it) if !it.path.contains('/') => return None,
+            Object::Artifact(it) => {
+                open.extend(objects(self.state).filter(|user| may_fetch(user, &it.path)))
+            }
+            _ => {}
+        }
+        let mut computing = self.computing.iter();
         while let Some(object) = open.pop() {
+            if object.kind() == ObjectKind::Template {
+                open.extend(&mut computing);
+            }
             let name = match object {
                 Object::Machine(it) => {
                     machines.extend(self.state.get::<Machine>(&it.name));
@@ -80,4 +82,24 @@ impl<'a> Dependents<'a> {
         }
         Some(machines)
     }
+}
+
+fn objects(state: &State) -> impl Iterator<Item = &Object> {
+    let kinds = ObjectKind::ALL.into_iter();
+    kinds
+        .flat_map(|kind| state.objects_after(kind, None))
+        .map(|record| &record.object)
+}
+
+/// Whether an object leads machines to an artifact that it need not refer to. A loader fetches modules from its folder.
+fn may_fetch(object: &Object, path: &str) -> bool {
+    let mut loaders = object.references().filter(|it| it.loader_of.is_some());
+    mentions(object, path)
+        || loaders.any(|loader| {
+            let below = loader
+                .key
+                .rsplit_once('/')
+                .and_then(|(folder, _)| path.strip_prefix(folder));
+            below.is_some_and(|it| it.starts_with('/'))
+        })
 }

@@ -20,10 +20,13 @@ pub struct Template {
 }
 
 impl Template {
+    /// The characters that can enclose a string.
+    pub const QUOTES: [char; 3] = ['"', '\'', '`'];
+
     /// The quoted strings of a text. They include the name of each template that the text includes or extends,
     /// because names contain no quotes.
     pub fn quoted(text: &str) -> impl Iterator<Item = &str> {
-        text.split(['"', '\'', '`']).skip(1)
+        text.split(Self::QUOTES).skip(1)
     }
 }
 

@@ -19,6 +19,8 @@ fn rights_follow_labels_fields_and_references() {
     let install = |name| {
         Command::OrderInstall { machine: site.state.machine(name).unwrap().uuid, bootenv: "b1".into(), attempts: None }
     };
+    let bootenv = json!({"name": "b3", "files": [{"path": "a", "template": "t2"}]});
+    let content = || put("content", json!({"name": "c", "version": "1.0.0", "bootenvs": [bootenv]}));
     let rack = "write,delete machines rack=r1";
     let author = "write machines rack=r1; write profiles,templates,bootenvs,params";
     let lead = "admin users,roles,providers; write machines rack=r1";
@@ -44,6 +46,11 @@ fn rights_follow_labels_fields_and_references() {
         (rack, m1(json!({"profiles": ["p2"]})), "`use` on profiles/p2"),
         (rack, m1(json!({"profiles": ["later"]})), "`use` on profiles/later"),
         (rack, m1(json!({"params": {"hook": "t2"}})), "`use` on templates/t2"),
+        (rack, m1(json!({"params": {"hooks": [{"late": "t2"}]}})), "`use` on templates/t2"),
+        (rack, m1(json!({"options": {"224": "{{ render (template = 't' ~ '2') }}"}})), "`use` on all templates"),
+        ("write content,machines", content(), "`write` on bootenvs"),
+        ("write content,machines,bootenvs", content(), "`use` on templates/t2"),
+        ("write content,machines,bootenvs; use templates", content(), "allowed"),
         ("write machines; use profiles name:p2", m1(json!({"profiles": ["p2"]})), "allowed"),
         ("install machines rack=r1", install("m1"), "`use` on bootenvs/b1"),
         ("install machines rack=r1; use bootenvs", install("m1"), "allowed"),
@@ -79,6 +86,50 @@ fn rights_follow_labels_fields_and_references() {
         let said = decided.map_or_else(|denied| denied.to_string(), |()| "allowed".to_owned());
         assert!(said.contains(expected), "{rules}: {command:?}: {said}");
     }
+}
+
+#[test]
+#[rustfmt::skip]
+fn machines_use_what_their_texts_and_loaders_lead_to() {
+    let artifact = |path| put("artifact", json!({"path": path, "sha256": "07".repeat(32), "size": 1}));
+    let template = || put("template", json!({"name": "post/db", "contents": ""}));
+    let part2 = |text| ("template", "part2", json!({"contents": text}));
+    let loader = || ("profile", "p2", json!({"loaders": {"bios": "pxe/pxelinux.0"}}));
+    // What leads the machine of the other rack to it, what is written, and whether that is allowed.
+    let cases = [
+        (part2(""), artifact("images/a.img"), true),
+        (part2(""), artifact("snponly.efi"), false),
+        (part2("wget {{ url }}/artifacts/images/a.img"), artifact("images/a.img"), false),
+        (("bootenv", "b2", json!({"kernel_args": "image=images/a.img"})), artifact("images/a.img"), false),
+        (("machine", "m2", json!({"params": {"files": ["images/a.img"]}})), artifact("images/a.img"), false),
+        (loader(), artifact("pxe/ldlinux.c32"), false),
+        (loader(), artifact("pxe2/ldlinux.c32"), true),
+        (part2("{{ render(template='post/web') }} {{ render(template=params['hook']) }}"), template(), true),
+        (part2("{{ render(template='post/' ~ machine.labels.role) }}"), template(), false),
+    ];
+    for ((kind, key, fields), command, is_allowed) in cases {
+        let mut site = racks();
+        site.run(artifact("pxe/pxelinux.0"));
+        site.run(change(&site, kind, key, fields.clone()));
+        let rights = eve(&mut site, "write machines rack=r1; write artifacts,templates");
+        assert_eq!(rights.check(&site.state, &command).is_ok(), is_allowed, "{fields}: {command:?}");
+    }
+}
+
+#[test]
+fn a_robot_revokes_only_the_token_that_it_uses() {
+    let mut site = racks();
+    site.run(put("user", json!({"name": "ci", "roles": ["viewer"]})));
+    let [own, other] = [1, 2].map(|number| token(number, "ci"));
+    site.run(Command::AddToken(other.clone()));
+    let rights = Rights::of_token(&site.state, &own).unwrap();
+    let commands = [
+        Command::RevokeToken { hash: own.hash },
+        Command::RevokeToken { hash: other.hash },
+        Command::RevokeTokens { user: own.user },
+    ];
+    let allowed = commands.map(|it| rights.check(&site.state, &it).is_ok());
+    assert_eq!(allowed, [true, false, false]);
 }
 
 #[test]

@@ -70,8 +70,7 @@ impl Check<'_> {
                 && token.made_by == Some(own.hash)
                 && token.expires_at <= own.expires_at
         };
-        let is_robot = self.state.user(&token.user).is_some_and(User::is_robot);
-        if self.is_self(&token.user) && !is_robot && self.program_token().is_none_or(ends_with) {
+        if self.owns_tokens(&token.user) && self.program_token().is_none_or(ends_with) {
             return Ok(());
         }
         self.administer(&token.user)
@@ -85,11 +84,16 @@ impl Check<'_> {
     }
 
     pub(super) fn manage_tokens(&self, user: &str) -> Result<(), Denied> {
-        if self.is_self(user) {
+        if self.owns_tokens(user) {
             Ok(())
         } else {
             self.administer(user)
         }
+    }
+
+    /// People manage their own tokens. Those of a robot belong to different programs.
+    fn owns_tokens(&self, user: &str) -> bool {
+        self.is_self(user) && !self.state.user(user).is_some_and(User::is_robot)
     }
 
     fn administer(&self, name: &str) -> Result<(), Denied> {

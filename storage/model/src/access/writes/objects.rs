@@ -1,7 +1,8 @@
 //! The rights for writing an object: on its fields before and after, on what it names, and on the machines that use it.
 
 use super::{Check, Denied, hidden};
-use crate::access::dependents::{Dependents, template_names};
+use crate::access::dependents::Dependents;
+use crate::access::texts::{computed_names, rendered, template_names};
 use crate::access::{Rights, Scope, Target, Verb};
 use crate::command::PutMode;
 use crate::{Machine, Object, ObjectKind, Reference, Settings, State};
@@ -74,6 +75,11 @@ impl Check<'_> {
                 rights.require(Verb::Install, &after)?;
             }
         }
+        if let Object::Content(content) = new {
+            content
+                .objects()
+                .try_for_each(|it| self.put(&it, PutMode::Apply))?;
+        }
         self.new_names(old, new)?;
         for version in old.into_iter().chain([new]) {
             self.account(Verb::Write, version)?;
@@ -121,6 +127,12 @@ impl Check<'_> {
 
     /// Checks what an object names that it did not name before.
     fn new_names(&self, old: Option<&Object>, new: &Object) -> Result<(), Denied> {
+        if computed_names(new).next().is_some()
+            && old.is_none_or(|old| rendered(old) != rendered(new))
+        {
+            self.rights
+                .require(Verb::Use, &Target::all(ObjectKind::Template))?;
+        }
         let known = old.map(|old| self.names_in(old)).unwrap_or_default();
         self.names_in(new)
             .iter()

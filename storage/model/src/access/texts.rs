@@ -1,0 +1,76 @@
+//! What the texts in an object may name. References are declared; these names are found by reading.
+
+use serde_json::Value;
+
+use crate::{Object, Template};
+
+/// The texts of an object that are rendered.
+pub(super) fn rendered(object: &Object) -> Vec<&str> {
+    match object {
+        Object::Template(it) => vec![&it.contents],
+        Object::Bootenv(it) => vec![&it.kernel_args],
+        Object::Machine(it) => it.options.values().map(String::as_str).collect(),
+        Object::Subnet(it) => it.options.values().map(String::as_str).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// The texts in the values of its params, also inside lists and maps.
+fn values(object: &Object) -> Vec<&str> {
+    let mut open: Vec<&Value> = match object {
+        Object::Param(it) => it.default.iter().collect(),
+        _ => Vec::from_iter(object.params().into_iter().flat_map(|it| it.plain.values())),
+    };
+    let mut texts = Vec::new();
+    while let Some(value) = open.pop() {
+        match value {
+            Value::String(text) => texts.push(text.as_str()),
+            Value::Array(items) => open.extend(items),
+            Value::Object(fields) => open.extend(fields.values()),
+            Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        }
+    }
+    texts
+}
+
+/// What may name a template: quoted strings in what is rendered, and values of params, which can be hooks.
+pub(super) fn template_names(object: &Object) -> Vec<&str> {
+    let quoted = rendered(object).into_iter().flat_map(Template::quoted);
+    quoted.chain(values(object)).collect()
+}
+
+/// Whether the path of an artifact stands anywhere in its texts, for example in a URL.
+pub(super) fn mentions(object: &Object, path: &str) -> bool {
+    let mut all = rendered(object).into_iter().chain(values(object));
+    all.any(|text| text.contains(path))
+}
+
+/// The names that it gives to `render` as expressions, and not as quoted strings.
+pub(super) fn computed_names(object: &Object) -> impl Iterator<Item = &str> {
+    let rests = rendered(object)
+        .into_iter()
+        .flat_map(|text| text.split("render").skip(1));
+    let names = rests.filter_map(|rest| {
+        let after = ["(", "template", "="]
+            .into_iter()
+            .try_fold(rest, |rest, word| rest.trim_start().strip_prefix(word))?;
+        Some(after.split_once(')').map_or(after, |(name, _)| name).trim())
+    });
+    names.filter(|name| !is_quoted(name))
+}
+
+/// Whether an expression is the value of one param, as that of a hook is.
+pub(super) fn is_param(expression: &str) -> bool {
+    let is_word = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let indexed = || expression.strip_prefix("params[")?.strip_suffix(']');
+    expression.strip_prefix("params.").is_some_and(is_word) || indexed().is_some_and(is_quoted)
+}
+
+fn is_quoted(expression: &str) -> bool {
+    Template::QUOTES.into_iter().any(|quote| {
+        let inner = expression
+            .strip_prefix(quote)
+            .and_then(|it| it.strip_suffix(quote));
+        inner.is_some_and(|it| !it.contains([quote, '\\']))
+    })
+}
