@@ -120,7 +120,7 @@ impl Survivor {
             fs::remove_dir_all(&prepared).map_err(doing())?;
         }
         let member = NewMember::like(&self.member);
-        let refounded = refound(&prepared, self.state, last, &keyring, member)?;
+        let refounded = refound(&prepared, self.state, last, &keyring, member, Vec::new())?;
         drop(self.inspection);
         let aside = format!("before-recovery-{}", self.identity.cluster_id);
         // From here on, no node can start in this directory until the recovery is complete.

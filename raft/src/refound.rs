@@ -75,13 +75,14 @@ impl NewMember {
 }
 
 /// Writes a new cluster into `dir`, which has none: `state`, whose last entry is `last`, and the
-/// authority, whose key `keyring` opens.
+/// authority, whose key `keyring` opens. `changes` are applied in the same entry.
 pub fn refound(
     dir: &Path,
     mut state: State,
     last: u64,
     keyring: &Sealer,
     NewMember(member): NewMember,
+    changes: Vec<Command>,
 ) -> Result<Refounded, Error> {
     let corrupt = |what: String| Error::Corrupt(what);
     let cluster = state.cluster().cloned();
@@ -110,7 +111,12 @@ pub fn refound(
             ..member
         },
     }));
-    let member = apply(&mut state, index, origin, command)?;
+    let member = apply(
+        &mut state,
+        index,
+        &origin,
+        changes.into_iter().chain([command]),
+    )?;
     let files = Files::open(dir)?;
     let identity = Identity {
         cluster_id,
@@ -140,25 +146,34 @@ pub fn refound(
     })
 }
 
-/// Makes the state a new cluster's; its member as it is recorded.
-fn apply(state: &mut State, index: u64, origin: Origin, command: Command) -> Result<Member, Error> {
+/// Makes the state a new cluster's, by the last of the commands. Returns its member as it is recorded.
+fn apply(
+    state: &mut State,
+    index: u64,
+    origin: &Origin,
+    commands: impl Iterator<Item = Command>,
+) -> Result<Member, Error> {
+    let proposals = commands.map(|command| Proposal {
+        request: RequestId(Uuid::new_v4()),
+        actor: Actor("node:recovery".to_owned()),
+        origin: state.has_roles().then(|| Box::new(origin.clone())),
+        if_match: None,
+        remember: None,
+        command,
+    });
     let entry = Entry {
         at: Timestamp(Host::Real.wall()),
-        proposals: vec![Proposal {
-            request: RequestId(Uuid::new_v4()),
-            actor: Actor("node:recovery".to_owned()),
-            origin: state.has_roles().then(|| Box::new(origin)),
-            if_match: None,
-            remember: None,
-            command,
-        }],
+        proposals: proposals.collect(),
     };
-    let outcome = state.apply(Revision::new(index, 0), &entry).pop();
-    let member = match outcome.map(|(outcome, _)| outcome.result) {
-        Some(Ok(Effect::Member(id))) => state.member(id).cloned(),
-        Some(Err(rejection)) => return Err(Error::Refused(rejection.to_string())),
-        Some(Ok(_)) | None => None,
-    };
+    let mut member = None;
+    for (outcome, _) in state.apply(Revision::new(index, 0), &entry) {
+        let effect = outcome
+            .result
+            .map_err(|it| Error::Refused(it.to_string()))?;
+        if let Effect::Member(id) = effect {
+            member = state.member(id).cloned();
+        }
+    }
     member.ok_or_else(|| Error::Corrupt("the new cluster has no member".to_owned()))
 }
 

@@ -10,8 +10,10 @@ use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use muster_api::client::Call;
 use muster_raft::Backup;
+use muster_storage::command::PutMode;
 use muster_storage::journal::JournalFile;
-use muster_storage::journal_file;
+use muster_storage::model::{Object, ObjectKind, Webhook};
+use muster_storage::{Command, State, journal_file};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -47,6 +49,9 @@ pub struct RestoreOptions {
     /// Read the passphrase of the backup from this file; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     pub passphrase_file: PathBuf,
+    /// Delete the webhooks and the syslog server in the restored copy. Use this to test a backup.
+    #[arg(long)]
+    pub without_receivers: bool,
 }
 
 /// Makes a backup of a running cluster. The file gets its name only when it is complete, checked
@@ -89,7 +94,20 @@ pub fn check(printer: Printer, options: &BackupOptions) -> Result<(), Error> {
 pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result<(), Error> {
     let passphrase = passphrase(Some(&options.passphrase_file))?;
     super::keep_private();
-    let restored = muster_raft::restore(&options.file, dir, &passphrase, NAME)?;
+    let mut will_send = false;
+    let restored = muster_raft::restore(&options.file, dir, &passphrase, NAME, |state| {
+        let removals = removals_of_receivers(state);
+        will_send = !options.without_receivers && !removals.is_empty();
+        match options.without_receivers && !removals.is_empty() {
+            true => vec![Command::Many(removals)],
+            false => Vec::new(),
+        }
+    })?;
+    if will_send {
+        eprintln!(
+            "muster: once started, this cluster sends to the webhooks and the syslog server of the old one; for a test, restore with --without-receivers"
+        );
+    }
     let missing: Vec<&String> = restored.missing.iter().map(|note| &note.path).collect();
     printer.object(&json!({
         "data_dir": dir,
@@ -107,6 +125,19 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
         "Make sure that no node of the old cluster runs. Then start this node with `muster serve` on \
          this directory, and let the other nodes join with empty directories.",
     )
+}
+
+fn removals_of_receivers(state: &State) -> Vec<Command> {
+    let webhooks = state.all::<Webhook>().map(|it| Command::Delete {
+        kind: ObjectKind::Webhook,
+        key: it.name.clone(),
+    });
+    let mut settings = state.settings();
+    let syslog = settings.syslog.take().map(|_| Command::Put {
+        object: Object::Settings(settings),
+        mode: PutMode::Apply,
+    });
+    webhooks.chain(syslog).collect()
 }
 
 fn described(file: &Path, backup: &Backup) -> Value {

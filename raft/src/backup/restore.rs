@@ -4,11 +4,11 @@ use std::fs;
 use std::io::{self, Read};
 use std::path::Path;
 
-use muster_storage::State;
 use muster_storage::backup::{self, ArtifactNote, Header};
 use muster_storage::blobs::Blobs;
 use muster_storage::journal::JournalFile;
 use muster_storage::model::Sha256;
+use muster_storage::{Command, State};
 
 use super::{Backup, read, seal};
 use crate::Error;
@@ -28,7 +28,8 @@ pub struct Restored {
 }
 
 /// Prepares the empty directory `dir`, so that the node that is started on it is a new cluster with
-/// the state of the backup. Nothing is written before the whole file has been checked.
+/// the state of the backup. Nothing is written before the whole file has been checked. `changes` gets the state of
+/// the backup, and returns the commands with which the new cluster begins.
 ///
 /// # Errors
 /// When the directory is not empty, the file is damaged, or the passphrase is wrong.
@@ -37,6 +38,7 @@ pub fn restore(
     dir: &Path,
     passphrase: &str,
     node_name: &str,
+    changes: impl FnOnce(&State) -> Vec<Command>,
 ) -> Result<Restored, Error> {
     check_empty(dir)?;
     let Backup {
@@ -64,12 +66,14 @@ pub fn restore(
     })?;
     let keyring = seal::open(&keys, passphrase, header.cluster_id)?;
     let state = State::load(rows).map_err(|error| Error::Corrupt(error.to_string()))?;
+    let changes = changes(&state);
     let refounded = refound(
         dir,
         state,
         header.applied,
         &keyring,
         NewMember::named(node_name),
+        changes,
     )?;
     Ok(Restored {
         header,

@@ -123,11 +123,14 @@ async fn a_new_cluster_is_made_of_a_backup() {
         (before.1, before.2)
     );
     assert!(backup.artifacts.iter().all(|artifact| artifact.included));
-    let why = restore(&file, dirs[1].path(), "battery staple", "new").err();
+    let why = restore(&file, dirs[1].path(), "battery staple", "new", |_| {
+        Vec::new()
+    })
+    .err();
     assert!(matches!(why, Some(Error::Refused(_))), "{why:?}");
-    let restored = restore(&file, dirs[1].path(), PASSPHRASE, "new").unwrap();
+    let restored = restore(&file, dirs[1].path(), PASSPHRASE, "new", |_| Vec::new()).unwrap();
     assert!(restored.missing.is_empty());
-    let again = restore(&file, dirs[1].path(), PASSPHRASE, "new").err();
+    let again = restore(&file, dirs[1].path(), PASSPHRASE, "new", |_| Vec::new()).err();
     assert!(
         matches!(&again, Some(Error::Refused(why)) if why.contains("not empty")),
         "{again:?}"
@@ -212,7 +215,9 @@ async fn a_damaged_backup_makes_nothing() {
     bytes[at.unwrap() + 1] ^= 1;
     fs::write(&file, &bytes).unwrap();
     let target = dirs[1].path().join("data");
-    let why = restore(&file, &target, PASSPHRASE, "new").err().unwrap();
+    let why = restore(&file, &target, PASSPHRASE, "new", |_| Vec::new())
+        .err()
+        .unwrap();
     assert!(why.to_string().contains("rows/000000"), "{why}");
     assert!(!target.exists());
 }
