@@ -9,10 +9,10 @@ use serde_json::Value;
 use super::conditions::Conditions;
 use super::extract::{Key, On};
 use super::{DONE, diagnosis, named, orders, search};
-use crate::Shared;
 use crate::access::Access;
 use crate::problem::Problem;
 use crate::query::{Item, Resource};
+use crate::{App, Shared};
 
 pub fn router() -> Router<Shared> {
     Router::new()
@@ -43,8 +43,30 @@ async fn remove(
 ) -> Result<StatusCode, Problem> {
     let author = orders::authorize(&app, &caller.access)?;
     conditions.check()?;
+    check_journal_stays(&app, &key)?;
     tracing::info!(node = key, actor = caller.access.actor.0, "removing a node");
     let removed = app.cluster.remove(&key, author).await;
     removed.map_err(|error| app.refusal(error))?;
     Ok(DONE)
+}
+
+/// Refuses to remove a live node while the others still lack a file of the journal that it has.
+fn check_journal_stays(app: &App, key: &str) -> Result<(), Problem> {
+    let (node, placement) = (app.cluster.find(key).ok(), app.cluster.placement());
+    let is_needed = app.cluster.read(|state| {
+        let member = node.and_then(|id| state.member(id));
+        member.is_some_and(|member| {
+            state.all_journal_files().any(|it| {
+                placement.holders(&it.sha256) == [&member.name]
+                    && !placement.missing(&it.sha256).is_empty()
+            })
+        })
+    });
+    if is_needed {
+        let why = format!(
+            "only node `{key}` has some files of the journal; wait until `muster doctor` no longer says that other nodes lack them"
+        );
+        return Err(Problem::new("conflict", why));
+    }
+    Ok(())
 }

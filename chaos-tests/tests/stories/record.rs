@@ -1,6 +1,7 @@
 //! The audit record stays whole through an upgrade, many leases, restarts, a damaged file, and a backup and restore.
 //! It takes little memory however long it is.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -117,12 +118,41 @@ fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
     tell(&cluster, || {
         cluster.wait_settled(PATIENCE)?;
         cluster.running().try_for_each(wait_files)?;
+        the_only_copy_stays(&cluster)?;
         cluster.node(founder).stop(PATIENCE)?;
         cluster.wait_settled(PATIENCE)?;
         cluster
             .running()
             .try_for_each(|node| check(node, &head, leases))
     })
+}
+
+/// The first node cannot be removed while the others cannot store the files.
+fn the_only_copy_stays(cluster: &Cluster) -> Result<()> {
+    let (first, mut blocked) = (cluster.node(0), BTreeSet::new());
+    for node in &cluster.nodes()[1..] {
+        node.stop(PATIENCE)?;
+        for file in blobs(node)? {
+            let folder = file.parent().context("no folder")?;
+            if blocked.insert(folder.to_owned()) {
+                fs::remove_dir_all(folder)?;
+                fs::write(folder, "")?;
+            }
+        }
+        node.start()?;
+        cluster.wait_settled(PATIENCE)?;
+    }
+    wait_until("the doctor to miss the files", PATIENCE, || {
+        let findings = first.cli(&["doctor"])?.stdout;
+        Ok((findings.matches("the node lacks").count() == 2).then_some(()))
+    })?;
+    let refused = first.cli(&["cluster", "remove", first.name()])?;
+    ensure!(
+        refused.stderr.contains("files of the journal"),
+        "{refused:?}"
+    );
+    blocked.iter().try_for_each(fs::remove_file)?;
+    cluster.running().try_for_each(wait_files)
 }
 
 fn remove_as_alice(follower: &Node) -> Result<()> {

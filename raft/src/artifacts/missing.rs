@@ -69,9 +69,10 @@ pub async fn pull(artifacts: Arc<Artifacts>) {
     let mut told = None;
     loop {
         let lacking = missing(&artifacts);
-        let mut pulls: FuturesUnordered<_> = lacking
+        // The journal comes first: it is small, and nobody can upload it again.
+        let mut pulls: FuturesUnordered<_> = missing_of_journal(&artifacts)
             .into_iter()
-            .chain(missing_of_journal(&artifacts))
+            .chain(lacking)
             .map(|(sha, size)| {
                 let (artifacts, permits) = (&artifacts, &permits);
                 async move {
