@@ -13,6 +13,7 @@ use muster_raft::Cluster;
 use muster_storage::journal::{Act, Ending, Proof};
 use muster_storage::{Actor, Command, Outcome, Proposal, Remember, RequestId, State};
 use parking_lot::Mutex;
+use serde_json::json;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
@@ -63,6 +64,12 @@ pub async fn record(app: &App, act: Act) -> Result<(), Problem> {
         .is_some_and(|it| it.proof == Proof::Socket)
     {
         if !cluster.has_quorum() || commit(cluster, note, ROOT_WAIT).await.is_err() {
+            // If the node stops before it has a quorum, only this line remains.
+            tracing::warn!(
+                actor = act.actor.0,
+                act = json!(act).to_string(),
+                "root acts while the audit record cannot be written; this waits in memory"
+            );
             gather(app, act);
         }
         return Ok(());

@@ -286,6 +286,12 @@ impl Tree {
             }
             // Replaced since the script was written, but still here.
             (None, Some(sha256)) => {
+                // The journal's files are blobs too, and alerts name their digests.
+                let is_journal =
+                    |state: &State| state.all_journal_files().any(|it| it.sha256 == sha256);
+                if self.cluster.read(is_journal) {
+                    return None;
+                }
                 let length = blobs.size(&sha256)?;
                 (sha256, length, Source::File(blobs.path(&sha256)))
             }

@@ -151,6 +151,16 @@ fn sealed_entries_outlast_the_removal_of_garbage_and_a_restore() {
         files.map(|file| file.unwrap().path()).collect::<Vec<_>>()
     };
     let sealed = blobs("a");
+    let (port, digest) = (
+        &site.record["boot_port"],
+        sealed[0].file_name().unwrap().display(),
+    );
+    let url = format!("http://127.0.0.1:{port}/artifacts/any?sha256={digest}");
+    let fetched = said(&desk.program("curl").args(["-si", &url]).output().unwrap());
+    assert!(
+        fetched.starts_with("HTTP/1.1 404"),
+        "machines get the journal"
+    );
     // A running node would take a minute to notice the short grace.
     assert_eq!(site.node.take().unwrap().stop(), 0);
     site.node = Some(started(&mut serve(&site.dir), &site.dir));
@@ -189,4 +199,24 @@ fn sealed_entries_outlast_the_removal_of_garbage_and_a_restore() {
         0,
         "lacks a part of the journal",
     );
+}
+
+#[test]
+fn a_backup_can_be_tested_without_its_receivers() {
+    let desk = Workstation::new();
+    let site = desk.site("a");
+    let address = format!("localhost:{}", site.record["boot_port"]);
+    Operator::of(&site.dir).apply(&format!(
+        "[{{kind: settings, name: cluster, lease_secs: 777, syslog: {{address: '{address}'}}}},
+          {{kind: webhook, name: cmdb, url: 'https://{address}', secret: correct-horse-battery-staple}}]"
+    ));
+    desk.done("--data-dir a backup file --passphrase-file password");
+    let restore = "restore file --passphrase-file password";
+    desk.check(&format!("--data-dir b {restore}"), 0, "--without-receivers");
+    desk.done(&format!("--data-dir c {restore} --without-receivers"));
+    let _node = started(&mut serve(&desk.path("c")), &desk.path("c"));
+    desk.check("--data-dir c webhooks get cmdb", 3, "");
+    let settings = desk.check("--data-dir c settings get cluster", 0, "777");
+    assert!(!settings.contains(&address), "{settings}");
+    desk.check("--data-dir c audit verify", 0, "is whole");
 }
