@@ -65,7 +65,7 @@ pub fn add_problems(object: &mut Value, problems: Vec<String>) {
 
 /// An object's fields without its secrets.
 pub fn public_fields(state: &State, object: &Object) -> Map<String, Value> {
-    let public = state.without_secrets(object.clone());
+    let public = object.clone().without_secrets(|name| state.is_secure(name));
     let mut map = public.fields();
     match object {
         Object::User(_) => {
@@ -82,6 +82,15 @@ pub fn public_fields(state: &State, object: &Object) -> Map<String, Value> {
         _ => {}
     }
     map
+}
+
+/// As [`public_fields`], for the version of an object that a revision wrote.
+pub fn version_fields(state: &State, object: &Object, written: Revision) -> Value {
+    public_fields(
+        state,
+        &state.version_without_secrets(object.clone(), written),
+    )
+    .into()
 }
 
 /// What tells which objects work.
@@ -333,7 +342,7 @@ fn member_fields(member: &Member) -> Map<String, Value> {
 /// What a write has changed, as it was after the write.
 pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timestamp) -> Value {
     match subject {
-        Subject::Object(object) => Value::Object(public_fields(state, object)),
+        Subject::Object(object) => version_fields(state, object, revision),
         Subject::Lease(it) => lease(
             state,
             &Record {

@@ -64,8 +64,21 @@ fn shown_act(rights: &Rights, state: &State, entry: &JournalEntry, act: &Act) ->
         json!({"action": act.action, "kind": act.kind, "key": act.key, "outcome": act.outcome});
     let (object, changes) = match act.subject.as_deref() {
         Some(Subject::Object(object)) => {
-            let after = version(rights, state, object);
-            let changes = changes(rights, state, act, object, after.as_ref());
+            let version = |object: &Object| {
+                let fields = view::version_fields(state, object, entry.revision);
+                visible::object(rights, state, object, fields)
+            };
+            let after = version(object);
+            let changes = act.before.as_deref().map(|before| {
+                let target = Target::object(state, object);
+                changes(
+                    rights,
+                    &target,
+                    act,
+                    version(before).as_ref(),
+                    after.as_ref(),
+                )
+            });
             (after, changes)
         }
         Some(subject) => {
@@ -96,31 +109,23 @@ fn shown_act(rights: &Rights, state: &State, entry: &JournalEntry, act: &Act) ->
     Some(shown)
 }
 
-/// The readable fields of one version of an object.
-fn version(rights: &Rights, state: &State, object: &Object) -> Option<Value> {
-    let fields = view::public_fields(state, &state.without_secrets(object.clone()));
-    visible::object(rights, state, object, Value::Object(fields))
-}
-
 /// The readable fields that an update changed, each with its two values.
 fn changes(
     rights: &Rights,
-    state: &State,
+    target: &Target<'_>,
     act: &Act,
-    object: &Object,
+    before: Option<&Value>,
     after: Option<&Value>,
-) -> Option<Value> {
-    let before = version(rights, state, act.before.as_deref()?);
+) -> Value {
     let value = |version: Option<&Value>, field: &str| match field.split_once('.') {
         Some((map, key)) => version?.get(map)?.get(key).cloned(),
         None if field == "password" => Some(Value::from(HIDDEN)),
         None => version?.get(field).cloned(),
     };
-    let target = Target::object(state, object);
     let fields = act
         .fields
         .iter()
-        .filter(|field| visible::field(rights, &target, field));
-    let changes = fields.map(|field| json!({"field": field, "before": value(before.as_ref(), field), "after": value(after, field)}));
-    Some(changes.collect())
+        .filter(|field| visible::field(rights, target, field));
+    let changes = fields.map(|field| json!({"field": field, "before": value(before, field), "after": value(after, field)}));
+    changes.collect()
 }

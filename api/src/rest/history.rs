@@ -89,8 +89,8 @@ fn shown(
     version: &Version,
 ) -> Option<Value> {
     let readable = |object: &Object| {
-        let fields = view::public_fields(state, &state.without_secrets(object.clone()));
-        let then = visible::object(rights, state, object, fields.into())?;
+        let fields = view::version_fields(state, object, version.revision);
+        let then = visible::object(rights, state, object, fields)?;
         visible::object(rights, state, newest, then)
     };
     let act = version.act.as_ref();

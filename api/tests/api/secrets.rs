@@ -2,6 +2,7 @@
 //! rendered.
 
 mod accounts;
+mod former;
 
 use crate::common::Api;
 use serde_json::{Value, json};

@@ -224,7 +224,11 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
         Row::JournalFile(file) => (whole, "journal_file".into(), json!(file)),
         Row::Delivery(delivery) => (whole, "delivery".into(), json!(delivery)),
         Row::ProviderKeys(keys) => (whole, "provider_keys".into(), json!(keys)),
-        Row::FormerSecret(name) => (whole, "former_secret".into(), json!({"name": name})),
+        Row::FormerSecret(name, end) => (
+            whole,
+            "former_secret".into(),
+            json!({"name": name, "until_revision": end.0}),
+        ),
         Row::Meta(meta) => {
             let object = json!({"schema": meta.schema, "time": view::time(meta.time)});
             (meta.revision, "meta".into(), object)

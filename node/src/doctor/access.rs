@@ -36,6 +36,10 @@ pub struct Access {
     pub lost_files: usize,
     /// How many of the other files each node lacks.
     pub missing_files: BTreeMap<String, usize>,
+    /// When files will be deleted that are kept only because the time has jumped.
+    pub respite_ends: Option<Timestamp>,
+    /// When the audit record begins, if its first entries are no longer kept.
+    pub trimmed_to: Option<Timestamp>,
 }
 
 impl Access {
@@ -51,6 +55,7 @@ impl Access {
                 .filter(|it| state.provider_keys(&it.issuer).is_none());
             let tails = Stream::ALL.map(|stream| state.tail_octets(stream));
             let (lost_files, missing_files) = absent_files(state, &placement);
+            let oldest = state.journal_files(Stream::Audit).next();
             Self {
                 now,
                 roles_are_off: !state.has_roles(),
@@ -63,6 +68,10 @@ impl Access {
                 tail_octets: tails.into_iter().max().unwrap_or_default(),
                 lost_files,
                 missing_files,
+                respite_ends: state
+                    .journal_respite(now)
+                    .filter(|end| !state.outdated_journal_files(*end).is_empty()),
+                trimmed_to: oldest.filter(|it| it.first > 1).map(|it| it.first_at),
             }
         })
     }

@@ -4,6 +4,7 @@ use muster_storage::State;
 use muster_storage::model::{HIDDEN, LOCAL, Listed as _, Machine, Object, Param};
 use serde_json::Value;
 
+use super::versions::Version;
 use crate::input::PASSWORD_HASH;
 use crate::problem::Problem;
 
@@ -17,11 +18,11 @@ pub struct Adapted {
 /// `secret` is the one that the request gave for a webhook or a certificate.
 pub fn adapt(
     state: &State,
-    earlier: &Object,
+    earlier: &Version,
     present: Option<&Object>,
     secret: Option<&str>,
 ) -> Result<Adapted, Problem> {
-    let mut object = state.without_secrets(earlier.clone());
+    let mut object = state.version_without_secrets(earlier.object.clone(), earlier.revision);
     let present = present.map(|it| it.clone().without_secrets(|name| state.is_secure(name)));
     let present = present.as_ref();
     settle_secret(&mut object, present, secret)?;
@@ -29,6 +30,10 @@ pub fn adapt(
     warnings.extend(match &mut object {
         Object::Machine(machine) => keep_boot(state, machine, present.and_then(Machine::of)),
         Object::Param(param) => keep_default(param, present.and_then(Param::of)),
+        Object::Content(content) => {
+            let declared = content.declares.iter_mut();
+            declared.fold(None, |gone, it| keep_default(it, None).or(gone))
+        }
         Object::User(user) if present.is_none() && user.identity.is_some() => {
             let why = format!(
                 "user `{}` belongs to a provider, and comes back by signing on",

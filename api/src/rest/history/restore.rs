@@ -19,7 +19,7 @@ use super::super::objects::{ATTEMPTS, busy, put_document};
 use super::super::trial::Force;
 use super::super::write::Caller;
 use super::adapt::{Adapted, adapt};
-use super::versions::{DELETED, Versions};
+use super::versions::{DELETED, Version, Versions};
 use crate::problem::Problem;
 use crate::{App, Shared, input, view};
 
@@ -71,7 +71,7 @@ pub async fn revert(
                     && it.action() != DELETED
                     && it.is_visible(cluster, rights) =>
             {
-                break it.object;
+                break it;
             }
             _ => {
                 let why = format!(
@@ -125,7 +125,7 @@ pub async fn undelete(
     let restore = Restore {
         app: &app,
         caller: &caller,
-        earlier: newest.object,
+        earlier: newest,
         secret,
         force,
     };
@@ -136,7 +136,7 @@ pub async fn undelete(
 struct Restore<'a> {
     app: &'a App,
     caller: &'a Caller,
-    earlier: Object,
+    earlier: Version,
     secret: Option<String>,
     force: Force,
 }
@@ -153,7 +153,7 @@ impl Restore<'_> {
         } = self;
         let (present, revision) = present.unzip();
         let Adapted { document, warnings } = app.cluster.read(|state| {
-            for object in present.into_iter().chain([earlier]) {
+            for object in present.into_iter().chain([&earlier.object]) {
                 let target = Target::object(state, object);
                 caller
                     .access
@@ -166,7 +166,7 @@ impl Restore<'_> {
         })?;
         let _kept = self.secure_bytes().await?;
         let mode = present.map_or(PutMode::Create, |_| PutMode::Replace);
-        let (kind, key) = (earlier.kind(), earlier.key());
+        let (kind, key) = (earlier.object.kind(), earlier.object.key());
         let answer = put_document(
             app,
             Caller::clone(caller),
@@ -189,7 +189,7 @@ impl Restore<'_> {
 
     /// Makes sure that a quorum has the bytes of an artifact, as an upload does.
     async fn secure_bytes(&self) -> Result<Option<Kept>, Problem> {
-        let Object::Artifact(artifact) = &self.earlier else {
+        let Object::Artifact(artifact) = &self.earlier.object else {
             return Ok(None);
         };
         let cluster = &self.app.cluster;

@@ -18,6 +18,8 @@ const TAIL_ERROR: usize = TAIL_OCTETS_MAX / 4 * 3;
 pub fn findings(access: &Access) -> Vec<Finding> {
     let mut findings = files(access);
     findings.extend(tail(access.tail_octets));
+    findings.extend(respite(access));
+    findings.extend(too_short(access));
     findings.extend(
         access
             .failing
@@ -44,6 +46,34 @@ fn tail(octets: usize) -> Option<Finding> {
         ),
         "make room on the disks of the nodes; the log of the leader says why it cannot write the files",
     ))
+}
+
+fn respite(access: &Access) -> Option<Finding> {
+    Some(found(
+        Severity::Warning,
+        "journal",
+        format!(
+            "old parts of the journal will be deleted at {}",
+            access.respite_ends?
+        ),
+        "the cluster's time has jumped ahead, by wrong clocks or by a restore, so they look too old",
+        "to keep them, raise `journal.audit_days` and `journal.lease_days` in the settings",
+    ))
+}
+
+/// A quiet site may have no entries of its oldest days, so only a record of less than half the time counts.
+fn too_short(access: &Access) -> Option<Finding> {
+    let days = access.now.secs_since(access.trimmed_to?) / 86_400;
+    let wanted = access.settings.journal.audit_days;
+    (days < u64::from(wanted / 2)).then(|| {
+        found(
+            Severity::Note,
+            "journal",
+            format!("the audit record goes back {days} days, not {wanted}"),
+            "so much is written that older entries have passed the limit of entries or bytes",
+            "see who writes so much with `muster audit list`, or raise `journal.audit_entries` and `journal.audit_bytes`",
+        )
+    })
 }
 
 fn files(access: &Access) -> Vec<Finding> {

@@ -6,6 +6,7 @@ use muster_api::audit::propose;
 use muster_node::doctor::access::Access;
 use muster_node::doctor::{Finding, Severity, Site, judge};
 use muster_raft::Cluster;
+use muster_storage::Timestamp;
 use muster_storage::command::{Command, PutMode};
 use muster_storage::journal::{Act, JournalFile, Stream};
 use muster_storage::model::{
@@ -239,5 +240,23 @@ async fn a_journal_that_is_not_on_the_disks_is_reported() {
             severity,
             "{mebibytes} MiB"
         );
+    }
+}
+
+#[test]
+fn a_record_that_is_cut_short_is_reported() {
+    let day = |number| Some(Timestamp(0).plus_secs(number * DAY));
+    for (respite_ends, trimmed_to, severity) in [
+        (None, day(40), None),
+        (None, day(390), Some(Severity::Note)),
+        (day(407), None, Some(Severity::Warning)),
+    ] {
+        let found = judged(Access {
+            now: Timestamp(0).plus_secs(400 * DAY),
+            respite_ends,
+            trimmed_to,
+            ..Access::default()
+        });
+        assert_eq!(found.first().map(|it| it.severity), severity, "{found:?}");
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::Object;
+use super::{Object, Param};
 use crate::records::Sealed;
 
 /// What is shown in place of a secret.
@@ -42,6 +42,15 @@ pub struct SecretField<'a> {
 }
 
 impl Object {
+    /// The params that it declares: itself, or those of content.
+    pub fn declared_params_mut(&mut self) -> &mut [Param] {
+        match self {
+            Self::Param(param) => std::slice::from_mut(param),
+            Self::Content(content) => &mut content.declares,
+            _ => &mut [],
+        }
+    }
+
     /// Whether `other` is the same object, with some secrets encrypted by newer keys.
     pub fn is_but_resealed(&self, other: &Self) -> bool {
         let mut resealed = self.clone();

@@ -197,7 +197,7 @@ impl State {
             {
                 self.put(
                     RowKey::FormerSecret(key.to_owned()),
-                    Some(Row::FormerSecret(key.to_owned())),
+                    Some(Row::FormerSecret(key.to_owned(), context.revision)),
                 );
             }
             // A later role with this name must not widen them.

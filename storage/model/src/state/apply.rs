@@ -20,8 +20,7 @@ impl State {
     /// in the same order give the same rows, outcomes and changes on every node. A refused proposal changes nothing.
     pub fn apply(&mut self, revision: Revision, entry: &Entry) -> Vec<(Outcome, Vec<Arc<Change>>)> {
         let at = self.meta.time.max(entry.at);
-        let mut meta = self.meta.clone();
-        meta.time = at;
+        let mut meta = self.meta_at(at);
         let last = entry.proposals.len().saturating_sub(1) as u64;
         meta.revision = Revision(revision.0.saturating_add(last));
         meta.schema = meta.schema.max(1);

@@ -12,8 +12,8 @@ use crate::command::PutMode;
 use crate::event::Subject;
 use crate::journal::{Act, Body, Ending, Stream, Tenure};
 use crate::{
-    Command, Effect, Install, InstallPhase, Lease, LeaseState, Object, ObjectKind, Record, Token,
-    Trouble,
+    Command, Effect, Install, InstallPhase, Lease, LeaseState, Object, ObjectKind, Record,
+    Revision, Token, Trouble,
 };
 
 impl Context<'_> {
@@ -200,21 +200,22 @@ impl State {
         key: &str,
         old: Option<&Record<Object>>,
     ) -> Option<Act> {
-        let new = self.object(kind, key).map(|record| &record.object);
-        let (action, subject, before) = match (old.map(|record| &record.object), new) {
+        let (action, subject, before) = match (old, self.object(kind, key).map(|it| &**it)) {
             (None, Some(new)) => ("created", new, None),
-            (Some(old), Some(new)) if old != new => ("updated", new, Some(old)),
+            (Some(old), Some(new)) if old.object != new.object => ("updated", new, Some(old)),
             (Some(old), None) => ("deleted", old, None),
             _ => return None,
         };
-        let public = |object: &Object| self.without_secrets(object.clone());
+        let public = |record: &Record<Object>| {
+            self.version_without_secrets(record.object.clone(), record.revision)
+        };
         Some(Act {
-            labels: Target::object(self, subject)
+            labels: Target::object(self, &subject.object)
                 .labels
                 .cloned()
                 .unwrap_or_default(),
             fields: before
-                .map(|it| it.changed_fields(subject))
+                .map(|it| it.object.changed_fields(&subject.object))
                 .unwrap_or_default(),
             before: before.map(public).map(Box::new),
             before_revision: old.map(|record| record.revision),
@@ -222,15 +223,17 @@ impl State {
         })
     }
 
-    /// An object of any age without its secrets, and without the values of params that were ever secure.
-    pub fn without_secrets(&self, mut object: Object) -> Object {
-        let is_secret =
-            |name: &str| self.is_secure(name) || self.journal.former_secrets.contains(name);
-        if let Object::Param(param) = &mut object
-            && let Some(default) = &mut param.default
-            && is_secret(&param.name)
-        {
-            *default = crate::HIDDEN.into();
+    /// The version of an object that a revision wrote, without its secrets. A value counts as one if its param is
+    /// secure, or was so at any time after that revision.
+    pub fn version_without_secrets(&self, mut object: Object, written: Revision) -> Object {
+        let is_secret = |name: &str| {
+            let end = self.journal.former_secrets.get(name);
+            self.is_secure(name) || end.is_some_and(|end| written < *end)
+        };
+        for param in object.declared_params_mut() {
+            if let Some(default) = param.default.as_mut().filter(|_| is_secret(&param.name)) {
+                *default = crate::HIDDEN.into();
+            }
         }
         object.without_secrets(is_secret)
     }

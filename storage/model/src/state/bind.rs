@@ -354,8 +354,7 @@ impl State {
             return Effect::Done;
         };
         let later = |at: Timestamp| Timestamp(at.0.saturating_add(by));
-        let mut meta = self.meta.clone();
-        meta.time = to;
+        let mut meta = self.meta_at(to);
         if meta.no_reclaim_until > context.at {
             meta.no_reclaim_until = later(meta.no_reclaim_until);
         }

@@ -1,14 +1,14 @@
 //! The rows of the journal: how entries are added to its tail, sealed into files, and deleted with them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::row::{Row, RowKey};
-use super::table::{Context, State};
+use super::table::{Context, Meta, State};
 use crate::journal::{
     Act, Body, Delivery, JournalEntry, JournalFile, Receiver, Stream, TailEntry, digest,
 };
-use crate::{Effect, Octets, Rejection, Sha256, Timestamp};
+use crate::{Effect, Octets, Rejection, Revision, Sha256, Timestamp};
 
 /// The most bytes in the tail of a stream. It grows so large only if no files can be written for a long time. Then users
 /// can write nothing more into the audit record, and the other streams lose their oldest entries.
@@ -17,6 +17,13 @@ pub const TAIL_OCTETS_MAX: usize = 128 << 20;
 /// The bytes of sealed alerts that are kept. Only webhooks read them.
 const ALERT_OCTETS: u64 = 16 << 20;
 
+/// If more time than this passes between two log entries, the clocks may be wrong, or an old backup was restored.
+const JUMP_SECS: u64 = 30 * 86_400;
+
+/// For so long after such a jump no file is deleted for its age, so that people can raise the limits. It is shorter than
+/// a jump, or an idle cluster would wait for ever.
+const RESPITE_SECS: u64 = 7 * 86_400;
+
 /// The tables of the journal.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Journal {
@@ -24,15 +31,16 @@ pub(super) struct Journal {
     tail_octets: BTreeMap<Stream, usize>,
     files: BTreeMap<(Stream, u64), JournalFile>,
     deliveries: BTreeMap<Receiver, Delivery>,
-    pub former_secrets: BTreeSet<String>,
+    pub former_secrets: BTreeMap<String, Revision>,
 }
 
 impl Journal {
     pub fn rows(&self) -> impl Iterator<Item = Row> + '_ {
         let tail = self.tail.values().cloned().map(Row::Tail);
+        let former = self.former_secrets.iter();
         tail.chain(self.files.values().cloned().map(Row::JournalFile))
             .chain(self.deliveries.values().cloned().map(Row::Delivery))
-            .chain(self.former_secrets.iter().cloned().map(Row::FormerSecret))
+            .chain(former.map(|(name, end)| Row::FormerSecret(name.clone(), *end)))
     }
 
     /// Writes or deletes one of its rows. Returns the old row.
@@ -62,12 +70,12 @@ impl Journal {
                 .insert(receiver.clone(), it)
                 .map(Row::Delivery),
             (RowKey::Delivery(receiver), _) => self.deliveries.remove(receiver).map(Row::Delivery),
-            (RowKey::FormerSecret(name), Some(_)) => self
-                .former_secrets
-                .replace(name.clone())
-                .map(Row::FormerSecret),
-            (RowKey::FormerSecret(name), None) => {
-                self.former_secrets.take(name).map(Row::FormerSecret)
+            (RowKey::FormerSecret(name), row) => {
+                let old = match row {
+                    Some(Row::FormerSecret(name, end)) => self.former_secrets.insert(name, end),
+                    _ => self.former_secrets.remove(name),
+                }?;
+                Some(Row::FormerSecret(name.clone(), old))
             }
             _ => None,
         }
@@ -128,10 +136,27 @@ impl State {
         self.journal.deliveries.get(receiver)
     }
 
+    /// The meta row at a later time.
+    pub(super) fn meta_at(&self, time: Timestamp) -> Meta {
+        let jumps = self.has_roles() && time.secs_since(self.meta.time) > JUMP_SECS;
+        Meta {
+            time,
+            jumped_at: jumps.then_some(time).or(self.meta.jumped_at),
+            ..self.meta.clone()
+        }
+    }
+
+    /// Until when no file is deleted for its age, if the time has jumped lately.
+    pub fn journal_respite(&self, now: Timestamp) -> Option<Timestamp> {
+        let end = self.meta.jumped_at?.plus_secs(RESPITE_SECS);
+        (now < end).then_some(end)
+    }
+
     /// The files that the settings no longer keep at this time. The file with the newest entry stays, because the next
     /// entry needs its digest.
     pub fn outdated_journal_files(&self, now: Timestamp) -> Vec<JournalFile> {
         let limits = self.settings().journal;
+        let counts_age = self.journal_respite(now).is_none();
         let mut outdated = Vec::new();
         for stream in Stream::ALL {
             let (days, entries, octets) = match stream {
@@ -149,7 +174,7 @@ impl State {
             let old = self.journal_files(stream).take_while(|file| {
                 let is_beyond = kept > octets
                     || newest.saturating_sub(file.last) >= entries
-                    || now.secs_since(file.last_at) > u64::from(days) * 86_400;
+                    || counts_age && now.secs_since(file.last_at) > u64::from(days) * 86_400;
                 kept = kept.saturating_sub(file.size);
                 is_beyond && file.last < newest
             });

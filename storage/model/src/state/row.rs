@@ -106,8 +106,8 @@ pub enum Row {
     Delivery(Delivery),
     /// See [`RowKey::ProviderKeys`].
     ProviderKeys(ProviderKeys),
-    /// See [`RowKey::FormerSecret`].
-    FormerSecret(String),
+    /// See [`RowKey::FormerSecret`]. The revision is that of the write since which the param is not secure.
+    FormerSecret(String, Revision),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -177,7 +177,7 @@ impl Row {
             Self::JournalFile(file) => RowKey::JournalFile(file.stream, file.first),
             Self::Delivery(delivery) => RowKey::Delivery(delivery.receiver.clone()),
             Self::ProviderKeys(keys) => RowKey::ProviderKeys(keys.issuer.clone()),
-            Self::FormerSecret(name) => RowKey::FormerSecret(name.clone()),
+            Self::FormerSecret(name, _) => RowKey::FormerSecret(name.clone()),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

@@ -93,6 +93,9 @@ pub struct Meta {
     /// Since when all members have supported a newer schema than the present one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub raisable_since: Option<Timestamp>,
+    /// When the time last jumped so far that it may be wrong. Since schema 4.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub jumped_at: Option<Timestamp>,
 }
 
 /// An event in the history.

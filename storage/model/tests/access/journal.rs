@@ -96,6 +96,23 @@ fn the_chain_outlasts_sealing_a_restart_and_trimming() {
 }
 
 #[test]
+fn a_jump_of_the_time_deletes_nothing_for_a_week() {
+    let mut site = racks();
+    site.run(Command::SealJournal(file(&site)));
+    site.run(delete("machine", "m1"));
+    for (days, files) in [(400, 1), (6, 1), (2, 0)] {
+        // An entry comes each second.
+        site.index += days * 86_400;
+        site.run(Command::TrimJournal);
+        assert_eq!(
+            site.state.journal_files(Audit).count(),
+            files,
+            "{days} days more"
+        );
+    }
+}
+
+#[test]
 fn a_value_stays_hidden_after_its_secure_param_is_deleted() {
     let mut site = racks();
     site.run(put(
@@ -106,15 +123,18 @@ fn a_value_stays_hidden_after_its_secure_param_is_deleted() {
         .state
         .object("profile".parse().unwrap(), "old")
         .unwrap()
-        .object
         .clone();
     site.run(Command::Many(vec![
         delete("profile", "old"),
         put("param", json!({"name": "pin", "secure": true})),
     ]));
     site.run(delete("param", "pin"));
-    assert_eq!(
-        site.state.without_secrets(old).fields()["params"]["pin"],
-        "<secure>"
-    );
+    let pin = |written| {
+        let version = site
+            .state
+            .version_without_secrets(old.object.clone(), written);
+        version.fields()["params"]["pin"].clone()
+    };
+    assert_eq!(pin(old.revision), "<secure>");
+    assert_eq!(pin(site.state.revision()), "sesame");
 }
