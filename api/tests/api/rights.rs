@@ -27,7 +27,7 @@ async fn site() -> Api {
         json!({"kind": "subnet", "cidr": "10.77.0.0/24"}),
         json!({"kind": "machine", "macs": ["52:54:00:00:00:50"], "params": {"it": "classified"}}),
         json!({"kind": "role"}),
-        json!({"kind": "user"}),
+        json!({"kind": "user", "roles": []}),
         json!({"kind": "webhook", "url": "http://localhost:9/", "secret": "classified and long enough"}),
     ];
     let named = objects.map(|mut object| {

@@ -36,8 +36,9 @@ async fn later_values_are_shown_kept_and_reverted_to() {
         )
         .await;
     assert_eq!(reverted.expect(200).json()["params"]["room"], "attic");
-    for path in ["history/profiles/p", "audit", "events?after=0"] {
-        let past = api.get(&format!("/api/v1/{path}")).await.expect(200).text;
+    for path in ["history/profiles/p", "audit", "events"] {
+        let (path, json) = (format!("/api/v1/{path}"), ["accept: application/json"]);
+        let past = api.call("GET", &path, &json, "").await.expect(200).text;
         assert!(
             past.contains("cellar") && !past.contains("vault"),
             "{path}: {past}"

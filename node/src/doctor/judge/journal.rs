@@ -70,7 +70,7 @@ fn too_short(access: &Access) -> Option<Finding> {
             Severity::Note,
             "journal",
             format!("the audit record goes back {days} days, not {wanted}"),
-            "so much is written that older entries have passed the limit of entries or bytes",
+            "older entries were deleted, because the limits under `journal` in the settings were or are too low for them",
             "see who writes so much with `muster audit list`, or raise `journal.audit_entries` and `journal.audit_bytes`",
         )
     })

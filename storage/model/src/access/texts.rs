@@ -51,10 +51,16 @@ pub(super) fn computed_names(object: &Object) -> impl Iterator<Item = &str> {
         .into_iter()
         .flat_map(|text| text.split("render").skip(1));
     let names = rests.filter_map(|rest| {
-        let after = ["(", "template", "="]
+        let arguments = rest.trim_start().strip_prefix('(')?;
+        let arguments = arguments.split_once(')').map_or(arguments, |(it, _)| it);
+        let name = ["template", "="]
             .into_iter()
-            .try_fold(rest, |rest, word| rest.trim_start().strip_prefix(word))?;
-        Some(after.split_once(')').map_or(after, |(name, _)| name).trim())
+            .try_fold(arguments, |rest, word| rest.trim_start().strip_prefix(word));
+        // Other arguments may stand before the name.
+        match name {
+            Some(name) => Some(name.trim()),
+            None => arguments.contains('=').then_some(arguments),
+        }
     });
     names.filter(|name| !is_quoted(name))
 }

@@ -48,6 +48,7 @@ fn rights_follow_labels_fields_and_references() {
         (rack, m1(json!({"params": {"hook": "t2"}})), "`use` on templates/t2"),
         (rack, m1(json!({"params": {"hooks": [{"late": "t2"}]}})), "`use` on templates/t2"),
         (rack, m1(json!({"options": {"224": "{{ render (template = 't' ~ '2') }}"}})), "`use` on all templates"),
+        (rack, m1(json!({"options": {"224": "{{ render(x=1, template='t' ~ '2') }}"}})), "`use` on all templates"),
         ("write content,machines", content(), "`write` on bootenvs"),
         ("write content,machines,bootenvs", content(), "`use` on templates/t2"),
         ("write content,machines,bootenvs; use templates", content(), "allowed"),
