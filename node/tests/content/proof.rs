@@ -12,6 +12,9 @@ const PAGE: &str = "docs/operate/systems.md";
 /// What emulated machines have shown. It is in the repository, because most of them run only in long tests.
 const RECORDS: &str = "chaos-tests/proof.txt";
 
+/// How a verdict begins if the checkers leave answers unread. That is not enough for `validated`.
+const IN_PART: &str = "only in part";
+
 const HEAD: &str = "| system | x86_64, BIOS | x86_64, UEFI | x86_64, Secure Boot | arm64, UEFI | checkers |\n|---|---|---|---|---|---|\n";
 const COLUMNS: [(&str, &str); 4] = [
     ("x86_64", "bios"),
@@ -49,7 +52,8 @@ fn degree(records: &str, system: System, (arch, firmware): (&str, &str)) -> &'st
         ("**started**", is_recorded("started")),
         (
             "validated",
-            checkers(system).is_some() && renderings.clone().next().is_some(),
+            checkers(system).is_some_and(|it| !it.starts_with(IN_PART))
+                && renderings.clone().next().is_some(),
         ),
         ("rendered", renderings.any(is_as_expected)),
     ];

@@ -95,6 +95,10 @@ impl Sample<'_> {
                 );
             }
         }
+        if self.kind == ObjectKind::User && name == "password" {
+            // Without one it is a robot, which needs roles.
+            fields.insert("roles".to_owned(), json!([]));
+        }
         fields.insert(name.to_owned(), value.clone());
         // Artifacts can only be patched, and there null does the same.
         fields.retain(|_, value| !value.is_null() || self.kind == ObjectKind::Artifact);

@@ -49,7 +49,11 @@ fn start(site: &Site, firmware: Firmware, dies: bool) -> Result<()> {
         "{:?}",
         machine.lines_with(&["ecure"])
     );
-    site.record(Degree::Started)
+    // The table claims the harder case.
+    match dies {
+        true => site.record(Degree::Started),
+        false => Ok(()),
+    }
 }
 
 /// Takes away the node that has sent the kernel. It is the first one in the kernel's arguments.
