@@ -17,8 +17,11 @@ export RUST_LIB_BACKTRACE ?= 0
 
 .PHONY: build demo demo-stop deb release test test-api test-long test-package test-firmware test-systems test-upgrade proof rules sim chaos fuzz bench bench-dhcp bench-boot e2e-debian lint fmt clean setup setup-build setup-bench payload
 
+# Each program takes minutes to link, so a target builds only those that it needs.
+build_release = $(cargo) build $(LOCKED) --release --workspace
+
 build: setup-build
-	$(cargo) build $(LOCKED) --release --workspace --bins
+	$(build_release) --bin muster --bin muster-chaos
 	install -D -m 755 -t target/bin $(cargo_target)/release/muster $(cargo_target)/release/muster-chaos
 
 # The Debian package, at target/package.
@@ -33,7 +36,9 @@ release: build
 
 # The binary and the demo, with nothing that the tests compile once more: for an example cargo chooses the
 # features of dependencies as for tests, for a program it does not.
-build_checked = $(cargo) build $(LOCKED) --workspace --bin muster --example demo
+# With `CHECKED_PROFILE=test` the first build takes longer, but the tests then use the same libraries.
+CHECKED_PROFILE ?= dev
+build_checked = $(cargo) build $(LOCKED) --profile $(CHECKED_PROFILE) --workspace --bin muster --example demo
 
 # Three nodes provision a machine, lose their leader, and provision again. `make demo KEEP=1` leaves them
 # running, and says how to reach them; `make demo-stop` ends them.
@@ -47,6 +52,7 @@ demo: setup-build
 demo-stop:
 	@deploy/demo-stop.sh
 
+test: CHECKED_PROFILE := test
 test: export MUSTER_BIN := $(checked)
 test: setup payload
 	deploy/previous.sh
@@ -147,16 +153,19 @@ fuzz: setup-build
 
 # Beside etcd (docs/performance.md), then the parts alone.
 bench: setup-bench build
+	$(build_release) --bin muster-bench
 	$(cargo_target)/release/muster-bench $(BENCH)
 	$(cargo) bench $(LOCKED) --workspace --benches
 
 # DHCP beside Kea, alone and as a pair, in network namespaces: `make bench-dhcp BENCH='--rounds 1'`.
 bench-dhcp: setup-bench build
+	$(build_release) --bin muster-bench-dhcp
 	$(cargo_target)/release/muster-bench-dhcp $(BENCH)
 
 # What machines fetch: HTTP beside nginx, TFTP beside tftpd-hpa and dnsmasq, scripts:
 # `make bench-boot BENCH='--parts tftp --rounds 3'`.
 bench-boot: setup-bench build
+	$(build_release) --bin muster-bench-boot
 	$(cargo_target)/release/muster-bench-boot $(BENCH)
 
 lint:
