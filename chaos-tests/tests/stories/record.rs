@@ -276,19 +276,29 @@ fn check_remover(node: &Node) -> Result<()> {
 /// Memory is compared only in the long variant, which needs a release build to end within minutes.
 #[test]
 fn a_long_record_takes_little_memory() -> Result<()> {
-    let (warm_up, rounds) = if long() { (500, 5000) } else { (1, 12) };
+    let (warm_up, rounds) = if long() { (2000, 5000) } else { (1, 12) };
     let cluster = Cluster::found(1)?;
     tell(&cluster, || {
         let node = cluster.node(0);
-        let megabytes_after = |mut versions: std::ops::Range<u32>| {
-            versions.try_for_each(|version| write_profiles(node, 200, version))?;
+        let megabytes = || anyhow::Ok(node.metric("process_resident_memory_bytes")? / 1e6);
+        // Memory rises and falls as the store flushes its buffers, so this is the median of the last 1,000 writes.
+        let megabytes_after = |versions: std::ops::Range<u32>| {
+            let mut samples = Vec::new();
+            for version in versions.clone() {
+                write_profiles(node, 200, version)?;
+                let left = versions.end - version;
+                if left < 1000 && left % 25 == 1 {
+                    samples.push(megabytes()?);
+                }
+            }
             wait_until("the tail to be sealed", PATIENCE, || {
                 Ok((node.metric("muster_journal_tail_bytes")? < f64::from(1 << 20)).then_some(()))
             })?;
-            anyhow::Ok(node.metric("process_resident_memory_bytes")? / 1e6)
+            samples.sort_by(f64::total_cmp);
+            anyhow::Ok(samples[samples.len() / 2])
         };
-        let empty = megabytes_after(0..0)?;
-        // The events and the buffers of the log fill up first. They have limits of their own.
+        let empty = megabytes()?;
+        // The events and the buffers of the store fill up first, as they do without a record.
         let before = megabytes_after(0..warm_up)?;
         let after = megabytes_after(warm_up..warm_up + rounds)?;
         let report: Value = node.cli(&["audit", "verify"])?.json()?;
