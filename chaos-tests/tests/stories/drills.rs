@@ -21,14 +21,7 @@ fn a_drill_measures_a_failure_and_leaves_nothing_but_its_report() -> Result<()> 
         content::install(&cluster, &[])?;
         let lost = loss(&cluster)?;
         let killed = kill(&cluster)?;
-        let lease = cluster.cli(&["leases", "list"])?.json::<Vec<Value>>()?;
-        let own = lease.iter().filter(|lease| lease["mac"] == MAC);
-        let own: Vec<&Value> = own.collect();
-        ensure!(!own.is_empty(), "the client had no address");
-        ensure!(
-            own.iter().all(|lease| lease["state"] != "bound"),
-            "an address is left bound: {own:#?}"
-        );
+        wait_released(&cluster)?;
         let (code, listed, said) = on_host(&cluster, 0, &["list"])?;
         ensure!(code == 0, "{said}");
         let listed: Vec<Value> = serde_json::from_str(&listed)?;
@@ -42,6 +35,20 @@ fn a_drill_measures_a_failure_and_leaves_nothing_but_its_report() -> Result<()> 
         }
         refused(&cluster)?;
         invariant::same_everywhere(&cluster)
+    })
+}
+
+/// A RELEASE has no answer, so the last one may be applied after the command has ended.
+fn wait_released(cluster: &Cluster) -> Result<()> {
+    wait_until("the client's address to be released", PATIENCE, || {
+        let mut own: Vec<Value> = cluster.cli(&["leases", "list"])?.json()?;
+        own.retain(|lease| lease["mac"] == MAC);
+        ensure!(!own.is_empty(), "the client had no address");
+        ensure!(
+            own.iter().all(|lease| lease["state"] != "bound"),
+            "an address is left bound: {own:#?}"
+        );
+        Ok(Some(()))
     })
 }
 

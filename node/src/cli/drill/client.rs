@@ -162,8 +162,10 @@ pub struct Dhcp {
     relay: Ipv4Addr,
     /// An address of the subnet.
     link: Ipv4Addr,
-    /// The address that must be returned, and its server.
-    held: Option<(Ipv4Addr, Ipv4Addr)>,
+    /// The address that the client requested last, and its server.
+    requested: Option<(Ipv4Addr, Ipv4Addr)>,
+    /// Whether that address has yet to be released.
+    holds: bool,
 }
 
 impl Dhcp {
@@ -185,12 +187,15 @@ impl Dhcp {
             servers,
             relay,
             link,
-            held: None,
+            requested: None,
+            holds: false,
         })
     }
 
     async fn attempt(&mut self) -> io::Result<()> {
-        self.give_back().await?;
+        if self.holds {
+            self.release().await?;
+        }
         let xid = rand::random();
         let discover = self.message(MessageType::Discover, xid);
         let (address, server) = self.ask(&discover, MessageType::Offer).await?;
@@ -199,16 +204,24 @@ impl Dhcp {
         options.insert(DhcpOption::RequestedIpAddress(address));
         options.insert(DhcpOption::ServerIdentifier(server));
         // The node may have bound the address even if no ACK arrives.
-        self.held = Some((address, server));
+        (self.requested, self.holds) = (Some((address, server)), true);
         self.ask(&request, MessageType::Ack).await?;
-        self.give_back().await
+        self.release().await
     }
 
-    /// Returns the address that the client may have.
-    pub async fn give_back(&mut self) -> io::Result<()> {
-        let Some((address, server)) = self.held.take() else {
+    /// Releases the address once more, when all nodes have had their time. Several nodes may answer a
+    /// REQUEST, and the slowest then binds the address again after its release.
+    pub async fn leave(mut self) {
+        tokio::time::sleep(PATIENCE).await;
+        // If this message is lost, the lease expires by itself.
+        let _ = self.release().await;
+    }
+
+    async fn release(&mut self) -> io::Result<()> {
+        let Some((address, server)) = self.requested else {
             return Ok(());
         };
+        self.holds = false;
         let mut release = self.message(MessageType::Release, rand::random());
         release.set_ciaddr(address);
         let options = release.opts_mut();

@@ -40,8 +40,9 @@ pub fn https(connection: &Connection) -> Result<reqwest::Client, Error> {
 
 /// The running clients, one for each service.
 pub struct Measuring {
+    begun: Instant,
     stop: CancellationToken,
-    tasks: BTreeMap<String, JoinHandle<Vec<Attempt>>>,
+    tasks: BTreeMap<String, JoinHandle<(Prober, Vec<Attempt>)>>,
 }
 
 /// Starts to measure all services. Also returns the services that cannot be measured, with the
@@ -94,10 +95,14 @@ pub async fn begin(
         let task = tokio::spawn(ask_again(client, stop.clone(), begun));
         tasks.insert(name.to_owned(), task);
     }
-    (Measuring { stop, tasks }, not_measured)
+    (Measuring { begun, stop, tasks }, not_measured)
 }
 
-async fn ask_again(mut client: Prober, stop: CancellationToken, begun: Instant) -> Vec<Attempt> {
+async fn ask_again(
+    mut client: Prober,
+    stop: CancellationToken,
+    begun: Instant,
+) -> (Prober, Vec<Attempt>) {
     let mut attempts = Vec::new();
     while !stop.is_cancelled() {
         let from = millis(begun.elapsed());
@@ -112,22 +117,26 @@ async fn ask_again(mut client: Prober, stop: CancellationToken, begun: Instant) 
             () = tokio::time::sleep(PACE) => {}
         }
     }
-    if let Prober::Dhcp(dhcp) = &mut client {
-        // If this message is lost, the lease expires by itself.
-        let _ = dhcp.give_back().await;
-    }
-    attempts
+    (client, attempts)
 }
 
 impl Measuring {
-    /// Stops all clients, and returns their attempts.
-    pub async fn end(&mut self) -> BTreeMap<String, Vec<Attempt>> {
+    /// Stops all clients. Returns their attempts, and for how many milliseconds they ran.
+    pub async fn end(self) -> (BTreeMap<String, Vec<Attempt>>, u64) {
         self.stop.cancel();
-        let mut all = BTreeMap::new();
-        for (name, task) in std::mem::take(&mut self.tasks) {
-            all.insert(name, task.await.unwrap_or_default());
+        let (mut all, mut leaving) = (BTreeMap::new(), None);
+        for (name, task) in self.tasks {
+            let (client, attempts) = task.await.ok().unzip();
+            all.insert(name, attempts.unwrap_or_default());
+            if let Some(Prober::Dhcp(dhcp)) = client {
+                leaving = Some(dhcp);
+            }
         }
-        all
+        let length_ms = millis(self.begun.elapsed());
+        if let Some(dhcp) = leaving {
+            dhcp.leave().await;
+        }
+        (all, length_ms)
     }
 }
 

@@ -172,7 +172,7 @@ impl Drill {
         stored_reports::announce(context, &name).await?;
         let begun = Instant::now();
         let https = measure::https(connection)?;
-        let (mut measured, not_measured) = measure::begin(&site, &https, begun).await;
+        let (measured, not_measured) = measure::begin(&site, &https, begun).await;
 
         let lasts = length(&self.options);
         let quiet = QUIET.min(lasts);
@@ -205,9 +205,8 @@ impl Drill {
         tokio::time::sleep(lasts.saturating_sub(failed_for)).await;
         let until = millis(begun.elapsed());
         tokio::time::sleep(quiet).await;
-        let services = measured.end().await;
+        let (services, length_ms) = measured.end().await;
         let failure_ms = Span { from, until };
-        let length_ms = millis(begun.elapsed());
         let report = Report {
             name,
             drill: self.kind.to_owned(),
