@@ -345,11 +345,14 @@ impl Node {
         self.data_dir.join("muster.sock")
     }
 
-    /// The sum of all its metrics whose name, with labels, begins so.
-    pub fn metric(&self, prefix: &str) -> Result<f64> {
+    /// The sum of a metric's samples. `wanted` is its whole name, and may go on with the first of its labels.
+    pub fn metric(&self, wanted: &str) -> Result<f64> {
         let (status, text) = self.get("/metrics")?;
         ensure!(status == 200, "/metrics answers {status}");
-        let samples = text.lines().filter(|line| line.starts_with(prefix));
+        let is_wanted = |rest: &str| wanted.contains('{') || rest.starts_with([' ', '{']);
+        let samples = text
+            .lines()
+            .filter(|line| line.strip_prefix(wanted).is_some_and(is_wanted));
         Ok(samples
             .filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok())
             .fold(0.0, |sum, sample| sum + sample))
