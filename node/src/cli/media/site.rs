@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_api::client::{Call, Payload};
+use muster_api::client::{Call, Error as ClientError, Payload};
 use muster_storage::model::{Bootenv, Medium};
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::mirror::Address;
 use super::rules::{Fetch, Systems, unknown_system};
@@ -47,13 +47,12 @@ pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<()
         check_name(context, &systems, name).await?;
     }
     let url = options.url.as_deref().map(storable).transpose()?;
-    let mut answers = Vec::new();
-    for write in options
-        .writes(context, &systems, name, url.as_deref())
-        .await?
-    {
-        answers.push(context.client.json(options.mode.of(write)).await?);
-    }
+    let store = || options.store(context, &systems, name, url.as_deref());
+    let answers = match store().await {
+        // Somebody else has just created the profile `global`.
+        Err(Error::Api(ClientError::Problem { status: 409, .. })) => store().await,
+        done => done,
+    }?;
     match mirrors(context, &systems).await?.remove(name) {
         _ if options.mode.dry_run => options.mode.print_changes(context, answers),
         url if context.printer.for_programs() => {
@@ -90,6 +89,21 @@ async fn list_mirrors(
 }
 
 impl MirrorOptions {
+    /// Makes the writes, and returns their answers.
+    async fn store(
+        &self,
+        context: &Context,
+        systems: &Systems,
+        name: &str,
+        url: Option<&str>,
+    ) -> Result<Vec<Value>, Error> {
+        let mut answers = Vec::new();
+        for write in self.writes(context, systems, name, url).await? {
+            answers.push(context.client.json(self.mode.of(write)).await?);
+        }
+        Ok(answers)
+    }
+
     async fn writes(
         &self,
         context: &Context,

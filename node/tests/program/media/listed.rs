@@ -19,6 +19,22 @@ fn rocky(lab: &Lab) -> Mirror<'_> {
 }
 
 #[test]
+fn first_mirrors_set_at_the_same_time_are_all_kept() {
+    let lab = &Lab::new();
+    let systems = ["rocky-9", "rocky-10", "alma-9", "alma-10", "debian-13"];
+    let url = |system| format!("http://mirror.example.org/{system}");
+    std::thread::scope(|scope| {
+        for system in systems {
+            scope.spawn(move || lab.done(&format!("media mirror {system} {}", url(system))));
+        }
+    });
+    let mirrors = &lab.json("profiles get global")["params"]["mirror"];
+    for system in systems {
+        assert_eq!(mirrors[system], url(system), "{mirrors}");
+    }
+}
+
+#[test]
 fn an_iso_needs_a_signature_or_a_digest() {
     let lab = Lab::new();
     let mirror = rocky(&lab);
