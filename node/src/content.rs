@@ -103,3 +103,15 @@ impl FromIterator<Content> for Catalog {
         Self(all.into_iter().map(|it| (it.name.clone(), it)).collect())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::BUILT_IN;
+
+    #[test]
+    fn built_in_content_adds_at_most_5_mb_to_the_binary() {
+        let sizes = BUILT_IN.iter().map(|(path, file)| path.len() + file.len());
+        let size: usize = sizes.sum();
+        assert!(size <= 5_000_000, "{size} bytes");
+    }
+}
