@@ -94,16 +94,16 @@ pub fn check(printer: Printer, options: &BackupOptions) -> Result<(), Error> {
 pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result<(), Error> {
     let passphrase = passphrase(Some(&options.passphrase_file))?;
     super::keep_private();
-    let mut will_send = false;
+    let mut has_receivers = false;
     let restored = muster_raft::restore(&options.file, dir, &passphrase, NAME, |state| {
         let removals = removals_of_receivers(state);
-        will_send = !options.without_receivers && !removals.is_empty();
-        match options.without_receivers && !removals.is_empty() {
+        has_receivers = !removals.is_empty();
+        match has_receivers && options.without_receivers {
             true => vec![Command::Many(removals)],
             false => Vec::new(),
         }
     })?;
-    if will_send {
+    if has_receivers && !options.without_receivers {
         eprintln!(
             "muster: once started, this cluster sends to the webhooks and the syslog server of the old one; for a test, restore with --without-receivers"
         );
