@@ -21,6 +21,9 @@ use crate::dhcp::search::SYNTHETIC;
 /// quorum about a client that it does not know.
 const PATIENCE: Duration = Duration::from_millis(800);
 
+/// How long a slow node may take to act on a REQUEST. It drops one that is older than 3.5 s.
+const SLOWEST: Duration = Duration::from_secs(4);
+
 /// Size of the largest answer that is read, in octets.
 const PACKET_MAX: usize = 2048;
 
@@ -209,10 +212,10 @@ impl Dhcp {
         self.release().await
     }
 
-    /// Releases the address once more, when all nodes have had their time. Several nodes may answer a
-    /// REQUEST, and the slowest then binds the address again after its release.
+    /// Waits, and releases the address once more. Several nodes may answer a REQUEST, and the slowest
+    /// then binds the address again after its release.
     pub async fn leave(mut self) {
-        tokio::time::sleep(PATIENCE).await;
+        tokio::time::sleep(SLOWEST).await;
         // If this message is lost, the lease expires by itself.
         let _ = self.release().await;
     }
