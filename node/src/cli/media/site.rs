@@ -47,7 +47,9 @@ pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<()
         check_name(context, &systems, name).await?;
     }
     let url = options.url.as_deref().map(storable).transpose()?;
-    let store = || options.store(context, &systems, name, url.as_deref());
+    let keyring = options.keyring.as_deref().map(keys::read).transpose()?;
+    let keyring = keyring.map(|keys| keys::armor(&keys));
+    let store = || options.store(context, &systems, name, url.as_deref(), keyring.as_deref());
     let answers = match store().await {
         // Somebody else has just created the profile `global`.
         Err(Error::Api(ClientError::Problem { status: 409, .. })) => store().await,
@@ -96,9 +98,10 @@ impl MirrorOptions {
         systems: &Systems,
         name: &str,
         url: Option<&str>,
+        keyring: Option<&str>,
     ) -> Result<Vec<Value>, Error> {
         let mut answers = Vec::new();
-        for write in self.writes(context, systems, name, url).await? {
+        for write in self.writes(context, systems, name, url, keyring).await? {
             answers.push(context.client.json(self.mode.of(write)).await?);
         }
         Ok(answers)
@@ -110,6 +113,7 @@ impl MirrorOptions {
         systems: &Systems,
         name: &str,
         url: Option<&str>,
+        keyring: Option<&str>,
     ) -> Result<Vec<Call>, Error> {
         let mut writes = Vec::new();
         if url.is_some() || self.unset && mirrors(context, systems).await?.contains_key(name) {
@@ -133,8 +137,8 @@ impl MirrorOptions {
             writes.push(call.payload(Payload::Json(profile)));
         }
         let template = keys_template(name);
-        if let Some(file) = &self.keyring {
-            let object = json!({"name": template, "contents": keys::armor(&keys::read(file)?)});
+        if let Some(keyring) = keyring {
+            let object = json!({"name": template, "contents": keyring});
             writes.push(
                 Call::new(Method::PUT, &["templates", &template]).payload(Payload::Json(object)),
             );
