@@ -106,7 +106,7 @@ fn times_are_read_as_people_type_them() {
         ("23:59:59", 0, 26),
         ("yesterday 3pm", 8, 35),
         ("last fri", 23, 194),
-        ("Dec 31 23:59", 0, 8790),
+        ("Dec 31 00:00", 0, 8790),
     ] {
         let (time, now) = (read(text).timestamp(), Timestamp::now());
         assert!(
