@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -56,7 +55,9 @@ fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
             node.start()?;
             cluster.wait_settled(PATIENCE)?;
         }
-        cluster.cli(&["cluster", "finalize"])?.ok()?;
+        wait_until("all nodes to announce their version", PATIENCE, || {
+            cluster.cli(&["cluster", "finalize"])?.ok().map(Some)
+        })?;
         if !long() {
             // Small limits make small files.
             cluster.apply("{kind: settings, name: cluster, journal: {audit_entries: 1000, lease_bytes: 200000}}")?;
@@ -174,8 +175,8 @@ fn remove_as_alice(follower: &Node) -> Result<()> {
 
 fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
     let relay = cluster.lab().host("relay", Some([10, 77, 0, 2].into()))?;
-    let servers: Vec<Ipv4Addr> = cluster.running().map(Node::address).collect();
-    let port = Port::relay(&relay, &servers, Vec::new())?;
+    // A second, slow node could bind an address again after its release, which would be one more lease.
+    let port = Port::relay(&relay, &[cluster.node(1).address()], Vec::new())?;
     for round in 0..leases / CROWD {
         // 10,000 machines take turns.
         let clients: Vec<Client> = (0..CROWD)
