@@ -124,7 +124,7 @@ fn time_of_day(word: &str) -> Option<Time> {
         .find_map(|form| Time::strptime(form, word).ok())
 }
 
-/// A date. Logs write it without a year, as in `Dec 22`. Today's date means today, also with a time that is yet to come.
+/// A date. Logs write it without a year, as in `Dec 22`. Today's date means today, also with a later time.
 fn date(text: &str, today: Date) -> Option<Date> {
     let read = |text: &str| {
         let mut dates = DATES

@@ -21,7 +21,7 @@ use crate::dhcp::search::SYNTHETIC;
 /// quorum about a client that it does not know.
 const PATIENCE: Duration = Duration::from_millis(800);
 
-/// How long a slow node may take to act on a REQUEST. It drops one that is older than 3.5 s.
+/// How long to wait for a slow node. It drops a REQUEST that is older than 3.5 s.
 const SLOWEST: Duration = Duration::from_secs(4);
 
 /// Size of the largest answer that is read, in octets.
