@@ -160,6 +160,7 @@ fn story(strike: impl Fn(&Disk) -> Result<()> + Sync) -> Result<()> {
         ensure!(victim.is_running(), "the node ended");
         ensure!(victim.metric("muster_raft_fault")? > 0.0, "no alarm");
         victim.kill()?;
+        cluster.wait_settled(PATIENCE)?;
         acknowledged.find_everywhere(&cluster)?;
 
         let _disk = disk.mend()?;

@@ -15,6 +15,7 @@ fn a_foreign_server_is_told_of() -> Result<()> {
     let cluster = Cluster::found(3)?;
     tell(&cluster, || {
         content::install(&cluster, &[])?;
+        cluster.wait_settled(PATIENCE)?;
         let host = cluster.lab().host("clients", None)?;
         let port = Port::direct(&host)?;
         // Clients take its offers, each by a broadcast that all nodes hear.

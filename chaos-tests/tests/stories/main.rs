@@ -54,7 +54,7 @@ mod versions;
 mod waiting;
 mod why;
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use muster_chaos::cluster::Cluster;
@@ -89,6 +89,35 @@ fn tell<T>(cluster: &Cluster, story: impl FnOnce() -> Result<T>) -> Result<T> {
 fn curl(host: &Host, arguments: &[&str]) -> Result<String> {
     let quiet = ["--silent", "--show-error", "--fail", "--max-time", "30"];
     host.run("curl", &[&quiet[..], arguments].concat())
+}
+
+/// Sends releases until they have taken effect. A release gets no answer. A busy node drops it, or binds the address
+/// again for an earlier request.
+fn release_until(
+    what: &str,
+    release: impl Fn() -> Result<()>,
+    is_done: impl Fn() -> Result<bool>,
+) -> Result<()> {
+    const AGAIN: Duration = Duration::from_secs(3);
+    let mut due = Instant::now();
+    wait_until(what, PATIENCE, || {
+        if is_done()? {
+            return Ok(Some(()));
+        }
+        if Instant::now() >= due {
+            due = Instant::now() + AGAIN;
+            release()?;
+        }
+        Ok(None)
+    })
+}
+
+/// Finalizes an upgrade. A node that has just started announces its version a moment later.
+fn finalize(cluster: &Cluster) -> Result<()> {
+    wait_until("the upgrade to be finalized", PATIENCE, || {
+        cluster.cli(&["cluster", "finalize"])?.ok()?;
+        Ok(Some(()))
+    })
 }
 
 /// Waits until a node knows that no quorum is behind it.

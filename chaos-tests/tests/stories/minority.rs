@@ -13,7 +13,7 @@ use muster_chaos::node::Node;
 use muster_chaos::{content, fault, invariant};
 use serde_json::Value;
 
-use crate::{MAC, PATIENCE, curl, tell, wait_alone};
+use crate::{MAC, PATIENCE, curl, release_until, tell, wait_alone};
 
 /// Machines that load GRUB at a time.
 const RACK: u8 = 24;
@@ -101,8 +101,9 @@ fn what_a_node_alone_confirmed_after_its_release_is_not_given_to_others() -> Res
         ensure!(again.address() == kept.address(), "another address");
         wait_lease(node, &kept, "to be bound anew", |it| it["state"] == "bound")?;
         // Its node vouches for the rest again.
-        port.send(&returner.release(kept.address(), again.server().context("a server")?))?;
-        wait_lease(node, &kept, "to be free", free)?;
+        let release = returner.release(kept.address(), again.server().context("a server")?);
+        let is_free = || Ok(free(&lease(node, &kept)?));
+        release_until("the address to be free", || port.send(&release), is_free)?;
         invariant::same_everywhere(&cluster)
     })
 }

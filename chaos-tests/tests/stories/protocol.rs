@@ -23,6 +23,7 @@ fn three_nodes_speak_as_one_server() -> Result<()> {
     let cluster = Cluster::found(3)?;
     tell(&cluster, || {
         cluster.apply(content::SUBNET)?;
+        cluster.wait_settled(PATIENCE)?;
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         one_answer_to_each(&port)?;
         inform(&cluster, &port)?;
@@ -92,9 +93,10 @@ fn inform(cluster: &Cluster, port: &Port) -> Result<()> {
 fn renew_and_rebind(port: &Port) -> Result<()> {
     let client = Client::numbered(2, 0);
     let ack = port.bind(&client)?;
-    let server = ack.server().context("no identifier")?;
+    // The ACK names another node than its sender, if that one was late.
+    let server = *ack.from.ip();
     let renew = client.renew(ack.address());
-    port.send_to(&renew, (ack.from_mac.context("a MAC")?, *ack.from.ip()))?;
+    port.send_to(&renew, (ack.from_mac.context("a MAC")?, server))?;
     let renewed = port
         .first(&renew, PATIENCE)?
         .context("no answer to RENEW")?;
@@ -184,7 +186,7 @@ fn release(cluster: &Cluster, port: &Port) -> Result<()> {
     state("bound")?;
     port.send_to(
         &client.release(address, server),
-        (ack.from_mac.context("a MAC")?, server),
+        (ack.from_mac.context("a MAC")?, *ack.from.ip()),
     )?;
     state("released")?;
     let again = port.bind(&client)?;

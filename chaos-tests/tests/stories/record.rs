@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::cluster::Cluster;
@@ -16,7 +15,7 @@ use muster_chaos::{crowd, invariant};
 use serde_json::{Value, json};
 
 use crate::upgrade::Binaries;
-use crate::{PATIENCE, long, tell};
+use crate::{PATIENCE, finalize, long, release_until, tell};
 
 const SITE: &str = "\
 {kind: subnet, name: lab, cidr: 10.77.0.0/16, pools: [10.77.64.0-10.77.127.255], lease_secs: 3600}
@@ -26,9 +25,6 @@ const SITE: &str = "\
 
 /// How many clients have a lease at the same time.
 const CROWD: u32 = 50;
-
-/// A release gets no answer, and one that waits too long on a busy node is dropped. It is sent again after this time.
-const RELEASE_AGAIN: Duration = Duration::from_secs(3);
 
 #[test]
 fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
@@ -55,9 +51,7 @@ fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
             node.start()?;
             cluster.wait_settled(PATIENCE)?;
         }
-        wait_until("all nodes to announce their version", PATIENCE, || {
-            cluster.cli(&["cluster", "finalize"])?.ok().map(Some)
-        })?;
+        finalize(&cluster)?;
         if !long() {
             // Small limits make small files.
             cluster.apply("{kind: settings, name: cluster, journal: {audit_entries: 1000, lease_bytes: 200000}}")?;
@@ -195,21 +189,13 @@ fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
         cluster
             .node(0)
             .wait_applied(applied.into_iter().max().unwrap_or_default(), PATIENCE)?;
-        let mut due = Instant::now();
-        wait_until("all addresses to be released", PATIENCE, || {
-            if cluster.node(0).metric("muster_dhcp_leases{")? == 0.0 {
-                return Ok(Some(()));
-            }
-            if Instant::now() < due {
-                return Ok(None);
-            }
-            due = Instant::now() + RELEASE_AGAIN;
-            for it in &given {
-                port.send(
-                    &Client::new(it.mac).release(it.address, it.server.context("no server")?),
-                )?;
-            }
-            Ok(None)
+        let release = || {
+            given.iter().try_for_each(|it| {
+                port.send(&Client::new(it.mac).release(it.address, it.server.context("no server")?))
+            })
+        };
+        release_until("all addresses to be released", release, || {
+            Ok(cluster.node(0).metric("muster_dhcp_leases{")? == 0.0)
         })?;
     }
     Ok(())
