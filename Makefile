@@ -74,7 +74,7 @@ test-package: setup
 	$(build_checked)
 	deploy/test-package.sh "$$(deploy/previous.sh --kept)" $(MUSTER_BIN)
 
-# As `test`, with every variant of the stories that have many.
+# As `test`, with every variant of the stories that have many, more simulated seeds and all mutants.
 test-long: export MUSTER_LONG := 1
 test-long: test
 

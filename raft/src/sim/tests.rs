@@ -22,7 +22,13 @@ const ECHO: &str = "MUSTER_SIM_ECHO";
 /// Stands before the report in the child's output.
 const REPORT: &str = "muster-sim-report ";
 
-const SEEDS_IN_CI: u64 = 200;
+/// How many seeds `make test` runs, and how many `make test-long`.
+const SEEDS_QUICK: u64 = 40;
+const SEEDS_LONG: u64 = 200;
+
+fn long() -> bool {
+    env::var_os("MUSTER_LONG").is_some_and(|value| value != "0")
+}
 
 fn number(name: &str) -> Option<u64> {
     env::var(name).ok()?.parse().ok()
@@ -113,7 +119,8 @@ struct Sum {
 fn seeds_hold() {
     let start = Instant::now();
     let first = number(FIRST).unwrap_or(1);
-    let seeds = first..first + number(SEEDS).unwrap_or(SEEDS_IN_CI);
+    let usual = if long() { SEEDS_LONG } else { SEEDS_QUICK };
+    let seeds = first..first + number(SEEDS).unwrap_or(usual);
     let sum = Mutex::new(Sum::default());
     many(seeds, None, |seed, report| {
         let mut sum = sum.lock();
@@ -211,15 +218,22 @@ mutants! {
     leader_restore: LeaderRestore,
     apply_before_commit: ApplyBeforeCommit,
     forget_vote: ForgetVote,
-    vote_not_synced: VoteNotSynced,
     ack_before_commit: AckBeforeCommit,
     forget_quarantine: ForgetQuarantine,
-    forget_promises: ForgetPromises,
-    forget_earlier_lives: ForgetEarlierLives,
-    forget_margin: ForgetMargin,
     read_without_index: ReadWithoutIndex,
     read_before_applied: ReadBeforeApplied,
     repeat_unknown: RepeatUnknown,
-    propose_twice: ProposeTwice,
-    trust_wall_clock: TrustWallClock,
+}
+
+/// Few seeds catch these, so the search takes minutes. Only `make test-long` runs it.
+#[test]
+fn rare_mutants_are_caught() {
+    if long() {
+        is_caught(Mutant::VoteNotSynced);
+        is_caught(Mutant::ForgetPromises);
+        is_caught(Mutant::ForgetEarlierLives);
+        is_caught(Mutant::ForgetMargin);
+        is_caught(Mutant::ProposeTwice);
+        is_caught(Mutant::TrustWallClock);
+    }
 }
