@@ -112,14 +112,6 @@ fn release_until(
     })
 }
 
-/// Finalizes an upgrade. A node that has just started announces its version a moment later.
-fn finalize(cluster: &Cluster) -> Result<()> {
-    wait_until("the upgrade to be finalized", PATIENCE, || {
-        cluster.cli(&["cluster", "finalize"])?.ok()?;
-        Ok(Some(()))
-    })
-}
-
 /// Waits until a node knows that no quorum is behind it.
 fn wait_alone(cluster: &Cluster, node: usize) -> Result<()> {
     wait_until("a node to know that it is alone", PATIENCE, || {

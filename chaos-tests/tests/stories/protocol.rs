@@ -93,6 +93,7 @@ fn inform(cluster: &Cluster, port: &Port) -> Result<()> {
 fn renew_and_rebind(port: &Port) -> Result<()> {
     let client = Client::numbered(2, 0);
     let ack = port.bind(&client)?;
+    ensure!(ack.server().is_some(), "no identifier");
     // The ACK names another node than its sender, if that one was late.
     let server = *ack.from.ip();
     let renew = client.renew(ack.address());

@@ -15,7 +15,7 @@ use muster_chaos::{crowd, invariant};
 use serde_json::{Value, json};
 
 use crate::upgrade::Binaries;
-use crate::{PATIENCE, finalize, long, release_until, tell};
+use crate::{PATIENCE, long, release_until, tell};
 
 const SITE: &str = "\
 {kind: subnet, name: lab, cidr: 10.77.0.0/16, pools: [10.77.64.0-10.77.127.255], lease_secs: 3600}
@@ -148,6 +148,15 @@ fn the_only_copy_stays(cluster: &Cluster) -> Result<()> {
     );
     blocked.iter().try_for_each(fs::remove_file)?;
     cluster.running().try_for_each(wait_files)
+}
+
+/// A node that has just started announces its version a moment later. Any other refusal is a failure.
+fn finalize(cluster: &Cluster) -> Result<()> {
+    let answer = wait_until("all nodes to announce their version", PATIENCE, || {
+        let answer = cluster.cli(&["cluster", "finalize"])?;
+        Ok((!answer.stderr.contains("do not support schema")).then_some(answer))
+    })?;
+    answer.ok().map(drop)
 }
 
 fn remove_as_alice(follower: &Node) -> Result<()> {

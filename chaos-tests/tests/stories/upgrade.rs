@@ -17,7 +17,7 @@ use muster_chaos::lab::Lab;
 use muster_chaos::load::Acknowledged;
 use muster_chaos::node::{self, Node};
 
-use crate::{PATIENCE, finalize, long, tell};
+use crate::{PATIENCE, long, tell};
 
 /// How a node is taken down.
 #[derive(Clone, Copy, Debug)]
@@ -259,7 +259,7 @@ fn raise(cluster: &Cluster, back: usize, binaries: &Binaries) -> Result<()> {
         .cli(&["reservations", "delete", "198.51.100.1"])?
         .ok()?;
     cluster.cli(&["cluster", "upgrade", "check"])?.ok()?;
-    finalize(cluster)?;
+    cluster.cli(&["cluster", "finalize"])?.ok()?;
     let refused = reserve()?;
     ensure!(
         refused.code != 0 && refused.stderr.contains("router"),
