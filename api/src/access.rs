@@ -32,9 +32,6 @@ pub enum Needs {
 
 impl Needs {
     /// Decides about a request. `owner` is the first key in its path.
-    ///
-    /// # Errors
-    /// When no request on this route can be allowed.
     pub fn check(self, rights: &Rights, owner: Option<&str>) -> Result<(), Denied> {
         match self {
             Self::Account => Ok(()),
@@ -89,9 +86,6 @@ impl Deref for Access {
 
 impl Sender {
     /// What the sender may do now. Writes and long requests ask this again.
-    ///
-    /// # Errors
-    /// When the credentials are no longer valid.
     pub fn rights_now(&self, state: &State, now: Timestamp) -> Result<Rights, Problem> {
         let rights = match &self.credential {
             Credential::Socket => Some(Rights::of_root()),

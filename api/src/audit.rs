@@ -156,9 +156,6 @@ async fn write_due(app: &App) {
 }
 
 /// Writes a command in the name of this node. Returns when this node has applied it.
-///
-/// # Errors
-/// When it is not committed in time, or the state rejects it.
 pub async fn propose(cluster: &Cluster, command: Command) -> Result<Outcome, Problem> {
     commit(cluster, proposal(cluster, command), WRITE_WAIT).await
 }

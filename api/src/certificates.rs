@@ -17,9 +17,6 @@ use chain::Chain;
 const CERTIFICATES_MAX: usize = 200;
 
 /// Checks a certificate or the names of the site before they are written. Other objects pass.
-///
-/// # Errors
-/// When clients could not use them.
 pub fn check(cluster: &Cluster, object: &Object) -> Result<(), Problem> {
     match object {
         Object::Certificate(certificate) => check_certificate(cluster, certificate),

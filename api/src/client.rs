@@ -134,9 +134,6 @@ pub struct Client {
 
 impl Client {
     /// A client that tries for `timeout` before it gives up.
-    ///
-    /// # Errors
-    /// When there is no endpoint, or the certificate cannot be read.
     pub fn new(
         target: Target,
         credentials: Option<Credentials>,
@@ -238,9 +235,6 @@ impl Client {
     }
 
     /// Sends a request to the first node that can take it. Returns only a successful answer.
-    ///
-    /// # Errors
-    /// When it is refused, or no node takes it in time.
     pub async fn send(&self, call: Call) -> Result<Response, Error> {
         let mut call = call.keyed();
         let deadline = Instant::now() + self.timeout;
@@ -285,9 +279,6 @@ impl Client {
     }
 
     /// As [`Client::send`], reading the answer as JSON.
-    ///
-    /// # Errors
-    /// As [`Client::send`], and when the answer is not JSON.
     pub async fn json(&self, call: Call) -> Result<Value, Error> {
         let response = self.send(call).await?;
         if response.status() == StatusCode::NO_CONTENT {

@@ -64,9 +64,6 @@ fn receivers(state: &State) -> Vec<Receiver> {
 }
 
 /// Checks a webhook, or the syslog server in the settings, before it is written. Contacts nobody.
-///
-/// # Errors
-/// When nothing could be sent to it.
 pub fn check(object: &Object) -> Result<(), Problem> {
     let wrong = |field: &'static str| move |why: String| Problem::invalid(field, why);
     let trust = |ca: Option<&str>| ca.map_or(Ok(()), |pem| outbound::tls(Some(pem)).map(drop));

@@ -76,17 +76,11 @@ pub struct Draft {
 
 impl Draft {
     /// Reads what was sent. `kind` comes from the path. Without it, the object must have a `kind`.
-    ///
-    /// # Errors
-    /// When it is not an object, or has no kind or a different one.
     pub fn new(kind: Option<ObjectKind>, value: impl Into<Node>) -> Result<Self, Problem> {
         Self::fitted(kind, value.into(), Empty::Absent)
     }
 
     /// As [`Draft::new`], for changes to an object. Here an empty field removes the stored value.
-    ///
-    /// # Errors
-    /// As [`Draft::new`].
     pub fn changes(kind: Option<ObjectKind>, value: impl Into<Node>) -> Result<Self, Problem> {
         Self::fitted(kind, value.into(), Empty::Removes)
     }
@@ -147,9 +141,6 @@ impl Draft {
     }
 
     /// Makes a draft from fields that all belong to the object itself.
-    ///
-    /// # Errors
-    /// When they include a field that only the cluster sets.
     pub fn of_fields(kind: ObjectKind, fields: Map<String, Value>) -> Result<Self, Problem> {
         match fields.keys().find(|name| is_sealed(name)) {
             Some(name) => Err(unknown_field(
@@ -167,9 +158,6 @@ impl Draft {
     }
 
     /// Adds the key from the path. If a key was sent too, it must be the same.
-    ///
-    /// # Errors
-    /// When a different key was sent: objects cannot be renamed.
     pub fn with_key(mut self, key: &str) -> Result<Self, Problem> {
         let field = self.kind.key_field();
         let sent = self.fields.entry(field).or_insert_with(|| key.into());
@@ -189,9 +177,6 @@ impl Draft {
     }
 
     /// Hashes the password that was sent for a user.
-    ///
-    /// # Errors
-    /// When it is not a valid password.
     pub async fn with_password_hashed(mut self) -> Result<Self, Problem> {
         if self.kind != ObjectKind::User {
             return Ok(self);
@@ -214,9 +199,6 @@ impl Draft {
     }
 
     /// A reservation may give its machine by name or MAC. This replaces it with the UUID, which `find` returns.
-    ///
-    /// # Errors
-    /// When there is no such machine.
     pub fn settle_machine(&mut self, find: impl Fn(&str) -> Option<Uuid>) -> Result<(), Problem> {
         if self.kind != ObjectKind::Reservation {
             return Ok(());
@@ -251,9 +233,6 @@ impl Draft {
     }
 
     /// As [`Draft::parse`], but returns all problems.
-    ///
-    /// # Errors
-    /// One problem for each field that is wrong.
     pub fn parse_all(mut self) -> Result<Object, Vec<Problem>> {
         options_to_text(self.fields.get_mut("options"));
         let classes = self.fields.get_mut("classes").and_then(Value::as_array_mut);
@@ -369,17 +348,11 @@ fn options_to_text(options: Option<&mut Value>) {
 }
 
 /// As [`parse`], for request bodies that are not objects. Accepts the same spellings as for objects.
-///
-/// # Errors
-/// As [`Draft::parse`].
 pub fn read_as<T: DeserializeOwned + JsonSchema>(value: Node) -> Result<T, Problem> {
     parse(fit_to::<T>(value))
 }
 
 /// Reads a value into a type that refuses unknown fields. The problem names the wrong field.
-///
-/// # Errors
-/// As [`Draft::parse`].
 pub fn parse<T: DeserializeOwned>(value: Value) -> Result<T, Problem> {
     serde_path_to_error::deserialize(value).map_err(|error| explain(error.path(), error.inner()))
 }

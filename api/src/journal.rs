@@ -22,9 +22,6 @@ use muster_storage::journal::Stream;
 pub const RECORD: [Stream; 2] = [Stream::Audit, Stream::Refusals];
 
 /// Reads a time of RFC 3339.
-///
-/// # Errors
-/// When it is none.
 pub fn parse_time(text: &str) -> Result<Timestamp, String> {
     let text = text.trim();
     // In a query, a `+` that was not escaped arrives as a space.

@@ -114,9 +114,6 @@ pub struct Line {
 
 impl Line {
     /// Reads arguments as people write them, on one line or several.
-    ///
-    /// # Errors
-    /// The reason, when no loader for PCs can pass the line on unchanged.
     pub fn read(text: &str) -> Result<Self, String> {
         let odd = |c: &char| !c.is_whitespace() && !c.is_ascii_graphic();
         if let Some(odd) = text.chars().find(odd) {

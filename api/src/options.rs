@@ -117,9 +117,6 @@ pub fn is_template(value: &str) -> bool {
 }
 
 /// The number of an option: `42`, `ntp-servers`, `ntp_servers` or `NtpServers`.
-///
-/// # Errors
-/// When there is no such option, or only the server sets it.
 pub fn code_of(key: &str) -> Result<u8, BadOption> {
     let unknown = || BadOption::Unknown(key.to_owned());
     let code = match key.trim().parse::<u8>() {
@@ -187,9 +184,6 @@ pub fn written(object: &Object) -> Vec<Written<'_>> {
 }
 
 /// Checks that an option can be sent, as far as possible before its value is rendered.
-///
-/// # Errors
-/// When it cannot.
 pub fn check(key: &str, value: &str) -> Result<(), BadOption> {
     let code = code_of(key)?;
     match is_template(value) {
@@ -226,9 +220,6 @@ fn may_mean_octets(text: &str) -> bool {
 }
 
 /// Encodes a value. `0x…` gives the bytes as written, everything else is encoded by the type of the option.
-///
-/// # Errors
-/// When the value is not of that type.
 pub fn encode(code: u8, text: &str) -> Result<Vec<u8>, BadOption> {
     let text = text.trim();
     let bad = |wanted| BadOption::Value {

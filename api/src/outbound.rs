@@ -19,9 +19,6 @@ use rustls_platform_verifier::BuilderVerifierExt as _;
 const CAUSE_MAX: usize = 300;
 
 /// TLS that trusts only the certificates in `ca_pem`, or without it those that the host trusts. Reading the latter blocks.
-///
-/// # Errors
-/// When there is no certificate to trust.
 pub fn tls(ca_pem: Option<&str>) -> Result<ClientConfig, String> {
     let builder = builder()?;
     let builder = match ca_pem {

@@ -109,9 +109,6 @@ impl Schemas {
     }
 
     /// Checks a value of a param. `field` is where it stands.
-    ///
-    /// # Errors
-    /// When the value does not fit: the place in the field, and why.
     pub fn check(&self, field: &str, param: &str, value: &Value) -> Result<(), (String, String)> {
         let Some(schema) = self.0.get(param) else {
             return Ok(());
@@ -183,9 +180,6 @@ impl Affected {
     }
 
     /// Refuses a schema that does not fit the stored values.
-    ///
-    /// # Errors
-    /// When some values do not fit: with their objects.
     pub fn check(self, keyring: Option<&Keyring>) -> Result<(), Problem> {
         let mut unfit = Vec::new();
         for (param, holders) in self.0 {

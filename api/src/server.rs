@@ -214,9 +214,6 @@ pub async fn serve_unix(listener: UnixListener, serving: Serving, stop: Cancella
 
 /// Listens on a Unix socket that only its owner and group may use; one that a dead process left
 /// behind is replaced.
-///
-/// # Errors
-/// When the path cannot be used, or another process listens on it.
 pub fn listen_unix(path: &Path) -> io::Result<UnixListener> {
     use std::os::unix::fs::PermissionsExt as _;
     if std::os::unix::net::UnixStream::connect(path).is_ok() {
@@ -235,9 +232,6 @@ pub fn listen_unix(path: &Path) -> io::Result<UnixListener> {
 }
 
 /// Listens on a TCP port on all addresses.
-///
-/// # Errors
-/// When the port is taken or not allowed.
 pub async fn listen_tcp(port: u16) -> io::Result<TcpListener> {
     // IPv6 sockets take IPv4 as well, unless the machine has no IPv6.
     match TcpListener::bind(SocketAddr::from((std::net::Ipv6Addr::UNSPECIFIED, port))).await {

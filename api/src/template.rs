@@ -58,9 +58,6 @@ const WAIT: Duration = Duration::from_secs(2);
 static TURNS: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new(TURNS_MAX)));
 
 /// Runs a rendering on a thread. All renderings together are limited to `TURNS_MAX` at a time.
-///
-/// # Errors
-/// When it takes too long, or its turn does not come.
 pub async fn on_pool<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Problem> {
@@ -86,17 +83,11 @@ pub async fn on_pool<T: Send + 'static>(
 }
 
 /// Renders a template by name, as `machine` gets it from `node`.
-///
-/// # Errors
-/// When the template does not exist or compile, uses an unknown name, or writes too much.
 pub fn render(state: &State, context: &RenderContext<'_>, name: &str) -> Result<String, Problem> {
     Job::named(state, context, name).run()
 }
 
 /// Renders a text that may include templates: kernel arguments, values of DHCP options.
-///
-/// # Errors
-/// As [`render`].
 pub fn render_text(
     state: &State,
     context: &RenderContext<'_>,
@@ -206,9 +197,6 @@ impl Job {
     }
 
     /// Renders the text. Blocks for as long as the template takes, so do not call it from an async task.
-    ///
-    /// # Errors
-    /// As [`render`].
     pub fn run(self) -> Result<String, Problem> {
         let rendered = run_all(vec![self]).pop();
         rendered.unwrap_or_else(|| Err(Problem::message("there was nothing to render")))

@@ -30,9 +30,6 @@ pub enum Degree {
 }
 
 /// Records a proof. Call it after the last assertion of a test.
-///
-/// # Errors
-/// When the file of records cannot be written.
 pub fn record(system: &str, arch: Arch, firmware: Firmware, degree: Degree) -> Result<()> {
     let firmware = match firmware {
         Firmware::Bios => "bios",

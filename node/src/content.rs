@@ -41,17 +41,11 @@ pub struct Catalog(BTreeMap<String, Content>);
 
 impl Catalog {
     /// The content that this binary carries.
-    ///
-    /// # Errors
-    /// When a file of it is not valid.
     pub fn built_in() -> Result<Self, Error> {
         Self::of(BUILT_IN)
     }
 
     /// The content in a folder, a folder of such folders, or a tar archive of either.
-    ///
-    /// # Errors
-    /// When there is none, or a file cannot be read or is not valid.
     pub fn read(path: &Path) -> Result<Self, Error> {
         let files = files::read(path).map_err(|error| Error::new(path.display(), error))?;
         let files: Vec<_> = files

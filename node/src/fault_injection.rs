@@ -17,9 +17,6 @@ const LAST_WORDS: Duration = Duration::from_millis(300);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// Makes this node fail in a moment, if the other nodes can go on without it.
-///
-/// # Errors
-/// Why it does not fail, and what to do.
 pub async fn carry_out(cluster: &Cluster, failure: Failure) -> Result<(), String> {
     check(cluster).await?;
     match failure {
@@ -89,9 +86,6 @@ fn pause(length: Duration) -> std::io::Result<()> {
 }
 
 /// Pauses the parent process after a moment, for `length`.
-///
-/// # Errors
-/// When the parent has ended.
 pub fn pause_parent(after: Duration, length: Duration) -> std::io::Result<()> {
     let parent = getppid();
     let still = |parent: Pid| match getppid() == parent {

@@ -10,9 +10,6 @@ use muster_storage::model::NodeId;
 use serde_json::Value;
 
 /// Asks a node, this one or another.
-///
-/// # Errors
-/// As [`Cluster::ask`]; refused when the answer cannot be read.
 pub async fn ask(cluster: &Cluster, node: NodeId, question: &Question) -> Result<Value, Error> {
     let unreadable = |error: serde_json::Error| Error::Refused(error.to_string());
     let question = serde_json::to_vec(question).map_err(unreadable)?;

@@ -80,9 +80,6 @@ fn system(doing: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
 }
 
 /// Whether a node could start with these options, as far as that can be known before.
-///
-/// # Errors
-/// Why not, and what to do.
 pub fn check(data_dir: &Path, options: &ServeOptions) -> Result<(), Error> {
     Settings::new(data_dir, options)?;
     interfaces(&options.dhcp_interfaces).map(drop)

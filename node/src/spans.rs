@@ -109,9 +109,6 @@ pub struct Spans(Option<mpsc::Sender<SpanData>>);
 
 impl Spans {
     /// Sends spans to the log and to the collector at this URL.
-    ///
-    /// # Errors
-    /// When it is not a URL.
     pub fn export(url: &str, cluster: &Cluster) -> Result<Self, ExporterBuildError> {
         let builder = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
         // Plain HTTP needs no certificate authorities, and this host may have none.

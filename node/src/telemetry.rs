@@ -70,9 +70,6 @@ pub struct Log {
 
 /// Logs to standard error from now on, until the log is dropped. A thread of its own writes: whoever
 /// reads the log may be slow, and the node is not; lines for which there is no room are counted.
-///
-/// # Errors
-/// When `level` is no filter.
 pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
     let filter: EnvFilter = match level {
         // Raft tells each of its steps, and each heartbeat that a dead peer misses: that is for
@@ -102,9 +99,6 @@ pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
 }
 
 /// Records metrics from now on; the handle gives them as text.
-///
-/// # Errors
-/// When this process records them already.
 pub fn metrics() -> Result<PrometheusHandle, Error> {
     let mut builder = PrometheusBuilder::new().set_buckets(BUCKETS)?;
     for (name, bounds) in OTHER_BUCKETS {

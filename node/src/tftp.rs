@@ -84,9 +84,6 @@ const WINDOW_MAX: u16 = 64;
 const RECEIVE_BUFFER: usize = 1 << 20;
 
 /// Serves until `stop` is cancelled and the transfers that run are done, or time is up.
-///
-/// # Errors
-/// When the port of the advertised address cannot be listened on, or there is no thread.
 pub async fn serve(
     cluster: Cluster,
     options: Options,
@@ -214,9 +211,6 @@ async fn end(servers: Running) {
 }
 
 /// Sockets that share an address. All packets from one port of a client come to the same socket.
-///
-/// # Errors
-/// When another program has the port.
 fn listen(address: SocketAddr, count: usize) -> io::Result<Vec<std::net::UdpSocket>> {
     let mut sockets = Vec::new();
     for _ in 0..count {

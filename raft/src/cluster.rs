@@ -72,9 +72,6 @@ impl Cluster {
     }
 
     /// Reads this node's state when it has everything that was committed before the call.
-    ///
-    /// # Errors
-    /// When no leader confirms in time.
     pub async fn read_linear<T>(&self, f: impl FnOnce(&State) -> T) -> Result<T, Error> {
         self.parts.reads.barrier().await?;
         Ok(self.read(f))
@@ -197,9 +194,6 @@ impl Cluster {
     }
 
     /// Hands leadership to a node, or to the one that has most of the log.
-    ///
-    /// # Errors
-    /// When that node cannot lead.
     pub async fn transfer(&self, to: Option<NodeId>) -> Result<(), Error> {
         let order = Order::TransferTo(to.map_or(0, |id| id.0));
         let author = self.parts.node.actor().into();
@@ -217,9 +211,6 @@ impl Cluster {
     }
 
     /// Finds a member by name or number.
-    ///
-    /// # Errors
-    /// When there is none.
     pub fn find(&self, node: &str) -> Result<NodeId, Error> {
         let number = node.parse().ok().map(NodeId);
         self.read(|state| {
@@ -236,9 +227,6 @@ impl Cluster {
     }
 
     /// Makes a join token that lets nodes in for `ttl`.
-    ///
-    /// # Errors
-    /// When it cannot be committed.
     pub async fn join_token(
         &self,
         ttl: Duration,
@@ -254,9 +242,6 @@ impl Cluster {
     }
 
     /// Removes a node, by name or number, for good.
-    ///
-    /// # Errors
-    /// When there is no such node, or the rest would have no majority.
     pub async fn remove(&self, node: &str, author: impl Into<Author>) -> Result<(), Error> {
         let id = self.find(node)?;
         let order = Order::Remove(id.0);
@@ -297,10 +282,6 @@ impl Cluster {
 
     /// Makes a node, this one or another, ready to be stopped: it hands leadership over if it has
     /// it, and is draining from then on, until it is started again.
-    ///
-    /// # Errors
-    /// When the node is no member or not live, when another one is draining, or when the others
-    /// would be no majority without it.
     pub async fn drain(&self, node: NodeId) -> Result<(), Error> {
         self.parts.drain.order(node).await
     }
@@ -311,9 +292,6 @@ impl Cluster {
     }
 
     /// Checks that the cluster can still write without this node, as before draining it.
-    ///
-    /// # Errors
-    /// When it cannot, and when a node is draining.
     pub async fn check_spare(&self) -> Result<(), Error> {
         self.parts.drain.check_spare().await
     }
@@ -330,9 +308,6 @@ impl Cluster {
 
     /// Raises the schema to the newest one that all nodes support, and returns it. Versions that do not
     /// know this schema cannot be started again.
-    ///
-    /// # Errors
-    /// When a node is not live, and without a quorum.
     pub async fn finalize(&self, author: impl Into<Author>) -> Result<u16, Error> {
         let Parts {
             node,
@@ -405,17 +380,11 @@ impl Cluster {
     }
 
     /// The keys of the cluster's secrets.
-    ///
-    /// # Errors
-    /// When this node does not hold the key that opens them.
     pub fn keyring(&self) -> Result<Keyring, Error> {
         self.parts.secrets.keyring()
     }
 
     /// Adds a key to the cluster's keyring, which seals everything from now on. Returns its number.
-    ///
-    /// # Errors
-    /// When it cannot be committed, or others add one as well.
     pub async fn add_key(&self, author: impl Into<Author>) -> Result<u32, Error> {
         let key = self.parts.secrets.next_key()?;
         let id = key.id;
@@ -488,17 +457,11 @@ impl Cluster {
 
     /// An artifact of `size` octets that this node lacks, as it arrives from peers. All who ask for it at
     /// the same time share one pull.
-    ///
-    /// # Errors
-    /// When it cannot be stored now: the disk has no room, or too many are being pulled.
     pub fn arriving_blob(&self, sha: Sha256, size: u64) -> io::Result<Arriving> {
         self.parts.artifacts.arriving(sha, size, None)
     }
 
     /// Streams a part of an artifact that this node lacks from peers that have it.
-    ///
-    /// # Errors
-    /// When no live peer has it.
     pub async fn fetch_blob(
         &self,
         sha: Sha256,
@@ -508,9 +471,6 @@ impl Cluster {
     }
 
     /// The checked bytes of a file of the journal, from a peer. None if no other member has them.
-    ///
-    /// # Errors
-    /// When a member that may have them does not answer.
     pub async fn fetch_journal_file(&self, file: &JournalFile) -> Result<Option<Vec<u8>>, Error> {
         artifacts::fetch_journal_file(&self.parts.node, file).await
     }
@@ -527,9 +487,6 @@ impl Cluster {
     }
 
     /// Removes damaged files that were put aside longer ago than `age`. Blocks.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn clear_aside_blobs(&self, age: Duration) -> io::Result<()> {
         let age = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
         let before = Timestamp(self.wall().0.saturating_sub(age));
@@ -561,9 +518,6 @@ impl Cluster {
     }
 
     /// Removes an unfinished upload and its bytes. Blocks.
-    ///
-    /// # Errors
-    /// When the disk fails; it is forgotten all the same.
     pub fn remove_upload(&self, id: Uuid) -> io::Result<()> {
         self.parts.artifacts.uploads.remove(id)
     }

@@ -49,9 +49,6 @@ impl Host {
     }
 
     /// Runs what blocks where it holds up nobody; a stopping node waits for what is in `jobs`.
-    ///
-    /// # Errors
-    /// Those of the job; and when it panicked, or the process is ending.
     pub async fn blocking<T: Send + 'static>(
         &self,
         jobs: Option<&TaskTracker>,

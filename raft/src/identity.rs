@@ -231,9 +231,6 @@ impl Files {
 }
 
 /// Whether a data directory belongs to a cluster already.
-///
-/// # Errors
-/// When the directory has a log without an identity, or a damaged identity.
 pub fn belongs_to_cluster(data_dir: &Path) -> Result<bool, Error> {
     let files = Files::at(data_dir);
     Ok(files.identity()?.is_some_and(|identity| identity.complete))

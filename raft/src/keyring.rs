@@ -109,17 +109,11 @@ impl Keyring {
     }
 
     /// Number of the key that seals.
-    ///
-    /// # Errors
-    /// When the cluster has no keys.
     pub fn newest_key(&self) -> Result<u32, Error> {
         Ok(self.newest()?.0)
     }
 
     /// Seals a secret for one place. The same place has to be named to open it.
-    ///
-    /// # Errors
-    /// When the cluster has no keys.
     pub fn seal(&self, purpose: Purpose, secret: &[u8], place: &str) -> Result<Sealed, Error> {
         let (id, key) = self.newest()?;
         let nonce: [u8; NONCE] = rand::random();
@@ -137,9 +131,6 @@ impl Keyring {
     }
 
     /// Opens what [`Keyring::seal`] made for the same purpose and place.
-    ///
-    /// # Errors
-    /// When it was made for another place, is damaged, or its key is gone.
     pub fn open_sealed(
         &self,
         purpose: Purpose,
@@ -165,9 +156,6 @@ impl Keyring {
 
     /// A proof that a member of this cluster said `message`: HMAC-SHA-256 (RFC 2104) under the
     /// newest key.
-    ///
-    /// # Errors
-    /// When the cluster has no keys.
     pub fn sign(&self, purpose: Purpose, message: &[u8]) -> Result<[u8; 32], Error> {
         let (_, key) = self.newest()?;
         let tag = hmac::sign(&self.hmac(purpose, key)?, message);
@@ -185,9 +173,6 @@ impl Keyring {
     }
 
     /// What makes digests with each of the keys, by its number; the last one is the newest.
-    ///
-    /// # Errors
-    /// When a key cannot be derived.
     pub fn digesters(&self, purpose: Purpose) -> Result<BTreeMap<u32, Digester>, Error> {
         let all = self.keys.iter();
         all.map(|(id, key)| Ok((*id, Digester(self.hmac(purpose, key)?))))

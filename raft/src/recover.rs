@@ -59,9 +59,6 @@ pub struct Loss {
 
 impl Survivor {
     /// Opens the directory of a stopped node. Nothing is changed yet.
-    ///
-    /// # Errors
-    /// When it is not a node's, is damaged, or a node is running on it.
     pub fn open(dir: &Path) -> Result<Self, Error> {
         if !dir.is_dir() {
             return Err(Error::NoCluster(dir.to_owned()));
@@ -89,9 +86,6 @@ impl Survivor {
     }
 
     /// What would be lost.
-    ///
-    /// # Errors
-    /// When the log cannot be read.
     pub fn loss(&self) -> Result<Loss, Error> {
         let others = self.state.members();
         let others = others.filter(|member| member.id != self.member.id);

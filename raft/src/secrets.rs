@@ -57,9 +57,6 @@ impl Secrets {
     }
 
     /// The keyring.
-    ///
-    /// # Errors
-    /// When this node does not have the state yet, or not the key that opens it.
     pub fn keyring(&self) -> Result<Keyring, Error> {
         let last = self.opened.lock().clone();
         if let Some((cluster, keyring)) = last.as_deref()

@@ -58,9 +58,6 @@ impl Shared {
 
 impl Blobs {
     /// Opens or creates `dir/artifacts`, and deletes the unfinished files of the last process.
-    ///
-    /// # Errors
-    /// When the disk fails or the directory cannot be written.
     pub fn open(dir: &Path) -> io::Result<Self> {
         let root = dir.join("artifacts");
         let temporary = root.join(TEMPORARY);
@@ -103,9 +100,6 @@ impl Blobs {
     }
 
     /// Opens a file of `size` bytes, and keeps it open until it is removed, set aside or replaced.
-    ///
-    /// # Errors
-    /// When it cannot be opened, or has another length.
     pub fn keep_open(&self, sha256: &Sha256, size: u64) -> io::Result<Arc<File>> {
         let _changing = self.shared.changing();
         let file = Arc::new(File::open(self.path(sha256))?);
@@ -122,9 +116,6 @@ impl Blobs {
     }
 
     /// Begins a new file. Its digest is computed while its bytes are written.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn writer(&self) -> io::Result<BlobWriter> {
         let number = self.shared.next_temporary.fetch_add(1, Ordering::Relaxed);
         let path = self.shared.root.join(TEMPORARY).join(number.to_string());
@@ -174,9 +165,6 @@ impl Blobs {
     }
 
     /// Reads the digests of all files from the disk, in order.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn list(&self) -> io::Result<Vec<Sha256>> {
         // Files cannot be added or removed during this, because the new list would miss that.
         let _changing = self.shared.changing();
@@ -199,9 +187,6 @@ impl Blobs {
     }
 
     /// Deletes a file. It is no error if it does not exist. Readers that have opened it can continue to read it.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn remove(&self, sha256: &Sha256) -> io::Result<()> {
         let path = self.path(sha256);
         let changing = self.shared.changing();
@@ -223,9 +208,6 @@ impl Blobs {
 
     /// Moves a damaged file to another directory, where nobody reads it, and returns its new path. Replaces an older
     /// damaged file with the same name. It is no error if the file does not exist.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn set_aside(&self, sha256: &Sha256) -> io::Result<PathBuf> {
         let dir = self.shared.root.join(DAMAGED);
         fs::create_dir_all(&dir)?;
@@ -243,9 +225,6 @@ impl Blobs {
     }
 
     /// Deletes the damaged files that were set aside before this time.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn clear_aside(&self, before: Timestamp) -> io::Result<()> {
         let dir = match fs::read_dir(self.shared.root.join(DAMAGED)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -274,9 +253,6 @@ pub struct BlobWriter {
 
 impl BlobWriter {
     /// Adds bytes.
-    ///
-    /// # Errors
-    /// When the disk fails or is full.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.file.write_all(bytes)?;
         self.hash.update(bytes);
@@ -290,9 +266,6 @@ impl BlobWriter {
     }
 
     /// A handle to read the bytes written so far. It stays valid when the file is renamed or deleted.
-    ///
-    /// # Errors
-    /// When no file descriptor is left.
     pub fn file(&self) -> io::Result<File> {
         self.file.try_clone()
     }

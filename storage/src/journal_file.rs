@@ -23,9 +23,6 @@ const LEVEL: u32 = 2;
 const UNPACKED_MAX: u64 = 256 << 20;
 
 /// The bytes of a file with these stored entries.
-///
-/// # Errors
-/// When an entry is too long for the format.
 pub fn pack<'a>(entries: impl IntoIterator<Item = &'a [u8]>) -> io::Result<Vec<u8>> {
     let mut plain = FIRST_LINE.to_vec();
     for stored in entries {
@@ -39,9 +36,6 @@ pub fn pack<'a>(entries: impl IntoIterator<Item = &'a [u8]>) -> io::Result<Vec<u
 }
 
 /// The stored entries in the bytes of a file.
-///
-/// # Errors
-/// When the bytes are damaged, or in another format.
 pub fn unpack(packed: &[u8]) -> io::Result<Vec<Bytes>> {
     let invalid = |why: &str| io::Error::new(ErrorKind::InvalidData, why);
     let mut plain = Vec::new();
@@ -76,9 +70,6 @@ pub enum OnDisk {
 }
 
 /// Reads a file, and compares it with its row. Blocks.
-///
-/// # Errors
-/// When the disk fails.
 pub fn read(blobs: &Blobs, file: &JournalFile) -> io::Result<OnDisk> {
     let opened = match File::open(blobs.path(&file.sha256)) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(OnDisk::Missing),

@@ -84,9 +84,6 @@ pub async fn is_password(password: &str, hash: &str) -> Result<bool, Problem> {
 }
 
 /// The PHC string of a password, computed on a thread of its own.
-///
-/// # Errors
-/// When the password is empty or too long.
 pub async fn hash_password(password: String) -> Result<String, Problem> {
     if password.is_empty() || password.len() > PASSWORD_MAX {
         return Err(Problem::invalid(

@@ -30,9 +30,6 @@ const ROUND: Duration = Duration::from_secs(2);
 const BATCH_MAX: usize = 1000;
 
 /// 256 random bits as text: a password or the secret part of a token.
-///
-/// # Errors
-/// When the system gives no random numbers.
 pub fn random_secret() -> Result<String, Problem> {
     let mut bytes = [0; 32];
     rand::rngs::SysRng
@@ -47,9 +44,6 @@ pub fn random_secret() -> Result<String, Problem> {
 }
 
 /// A new bearer token and the hash under which the cluster knows it.
-///
-/// # Errors
-/// As [`random_secret`].
 pub fn new_token() -> Result<(String, Sha256), Problem> {
     let token = format!("{TOKEN_PREFIX}{}", random_secret()?);
     let hash = hash(&token);

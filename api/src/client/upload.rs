@@ -42,17 +42,11 @@ pub struct Upload<'a> {
 impl Client {
     /// Announces files before their upload, by path and length. The cluster refuses now what it could not
     /// take. The uploads continue even if the login expires meanwhile.
-    ///
-    /// # Errors
-    /// When one is refused, or no node answers in time.
     pub async fn announce(&self, files: &[(String, u64)]) -> Result<(), Error> {
         self.announce_with(files, json!({})).await
     }
 
     /// As [`Client::announce`], and each live node must have room for all files.
-    ///
-    /// # Errors
-    /// As [`Client::announce`].
     pub async fn announce_everywhere(&self, files: &[(String, u64)]) -> Result<(), Error> {
         self.announce_with(files, json!({"everywhere": true})).await
     }
@@ -77,9 +71,6 @@ impl Client {
     }
 
     /// Sends a file. `at` is called with the number of bytes that were sent.
-    ///
-    /// # Errors
-    /// When it is refused, when no node takes it in time, or when it cannot be read.
     pub async fn upload(
         &self,
         upload: &Upload<'_>,

@@ -153,9 +153,6 @@ pub struct Step {
 
 impl Applying {
     /// Merges the object of a file into the stored one. The second value is what to write.
-    ///
-    /// # Errors
-    /// When that would abort an install.
     pub fn new(
         rights: &Rights,
         state: &State,

@@ -20,9 +20,6 @@ pub struct Settled {
 
 /// A machine keeps the bootenv that an install gave it, unless the file has a new one. `said` is the bootenv in
 /// the file, `last` is what the cluster remembers of the last apply.
-///
-/// # Errors
-/// When it would abort an install.
 pub fn settle(
     state: &State,
     machine: &Machine,

@@ -30,9 +30,6 @@ pub struct Sealing {
 }
 
 /// Takes from the state what is needed to encrypt `objects`.
-///
-/// # Errors
-/// When a param that becomes secure has too many values.
 pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sealing, Problem> {
     let mut secure = BTreeSet::new();
     let mut holders: BTreeMap<(ObjectKind, String), Arc<Record<Object>>> = BTreeMap::new();
@@ -96,9 +93,6 @@ impl Sealing {
     }
 
     /// Encrypts the secrets of `objects`, and returns what must be written before them.
-    ///
-    /// # Errors
-    /// When a secret is missing or cannot be encrypted.
     pub fn seal(self, keyring: &Keyring, objects: &mut [Object]) -> Result<Vec<Command>, Problem> {
         for object in objects {
             let known = self.known.get(&(object.kind(), object.key()));
@@ -161,9 +155,6 @@ fn seal_object(
 }
 
 /// Encrypts the secrets of an object again, with the newest key.
-///
-/// # Errors
-/// When one cannot be decrypted.
 pub fn reseal(keyring: &Keyring, object: &mut Object) -> Result<(), Problem> {
     let (kind, key) = (object.kind(), object.key());
     let owner = Owner { kind, key: &key };
@@ -176,9 +167,6 @@ pub fn reseal(keyring: &Keyring, object: &mut Object) -> Result<(), Problem> {
 }
 
 /// Decrypts the secret of a webhook, or the private key of a certificate.
-///
-/// # Errors
-/// When the object has none, or this node cannot decrypt it.
 pub fn open_secret(cluster: &Cluster, object: &Object) -> Result<String, Problem> {
     let (kind, key) = (object.kind(), object.key());
     let unreadable = || {

@@ -122,9 +122,6 @@ impl Reader {
     }
 
     /// The next entry. Nothing is skipped if the call is cancelled or fails.
-    ///
-    /// # Errors
-    /// When a file cannot be had now, or cannot be decoded.
     pub async fn next(&mut self) -> Result<Option<Found>, Problem> {
         while self.decoded.is_empty() {
             if self.loaded.is_empty() {

@@ -101,9 +101,6 @@ impl Search {
     }
 
     /// The next match. It stays the next one until [`Search::advance`] is called.
-    ///
-    /// # Errors
-    /// As [`Reader::next`].
     pub async fn peek(&mut self) -> Result<Option<&Found>, Problem> {
         for lane in &mut self.lanes {
             while lane.next.is_none() && !lane.is_done {

@@ -51,9 +51,6 @@ impl std::fmt::Display for Head {
 }
 
 /// Verifies these streams, and returns the report.
-///
-/// # Errors
-/// When the disk of this node fails.
 pub async fn verify(
     cluster: &Cluster,
     streams: &[Stream],

@@ -50,9 +50,6 @@ impl From<Provider> for Offer {
 }
 
 /// Refuses a provider with which nobody could sign on safely. It is not contacted.
-///
-/// # Errors
-/// Names the wrong field.
 pub fn check(object: &Object) -> Result<(), Problem> {
     let Object::Provider(provider) = object else {
         return Ok(());
@@ -104,9 +101,6 @@ fn check_issuer(issuer: &str) -> Result<(), String> {
 }
 
 /// Where a client listens for the browser (RFC 8252 §7.3). The port is 0 if the URL has none.
-///
-/// # Errors
-/// When the URL does not lead to the client's own host.
 pub fn redirect_address(url: &str) -> Result<(Url, SocketAddr), &'static str> {
     let found = Url::parse(url).ok().and_then(|url| {
         let address = SocketAddr::new(loopback(&url)?, url.port().unwrap_or(0));

@@ -26,9 +26,6 @@ pub struct Remote {
 
 impl Remote {
     /// Reads the description of a provider. Each request may take `wait`.
-    ///
-    /// # Errors
-    /// When it cannot be reached, or has another issuer.
     pub async fn discover(
         issuer: &str,
         ca_pem: Option<String>,
@@ -71,9 +68,6 @@ impl Remote {
     }
 
     /// The URL that the description has under this name.
-    ///
-    /// # Errors
-    /// When there is none, or it is not encrypted.
     pub fn endpoint(&self, name: &str) -> Result<Url, String> {
         let url = self.metadata[name]
             .as_str()
@@ -90,9 +84,6 @@ impl Remote {
     }
 
     /// Sends a form to an endpoint. A refusal with an `error` (RFC 6749 §5.2) is an answer too.
-    ///
-    /// # Errors
-    /// When there is no such answer.
     pub async fn post(&self, endpoint: &str, form: &[(&str, &str)]) -> Result<Value, String> {
         let url = self.endpoint(endpoint)?;
         match send(self.http.post(url.clone()).form(form)).await? {

@@ -76,9 +76,6 @@ impl Verified {
 }
 
 /// Exchanges an ID token for a session.
-///
-/// # Errors
-/// When the token does not count, the person has no role, or there is no quorum.
 pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<Granted, Problem> {
     let failed = |actor: &str, origin: &Origin, problem: &Problem| {
         gather(app, actor, origin, "sign_on", problem)
@@ -101,9 +98,6 @@ pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<Grante
 }
 
 /// Ends the sessions that a logout token names (OpenID Connect Back-Channel Logout §2.7).
-///
-/// # Errors
-/// When the token does not count, or there is no quorum.
 pub async fn sign_off(app: &App, origin: Origin, logout_token: &str) -> Result<(), Problem> {
     let failed = |problem: &Problem| gather(app, audit::ANONYMOUS, &origin, "sign_off", problem);
     let verified = verify(app, &origin, logout_token, Purpose::Logout)

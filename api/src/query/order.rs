@@ -41,9 +41,6 @@ enum Sortable {
 
 impl Order {
     /// Reads `labels.rack,-name`.
-    ///
-    /// # Errors
-    /// When a field does not exist, or there are too many.
     pub fn parse(resource: Resource, text: &str) -> Result<Self, String> {
         if text.split(',').count() > FIELDS_MAX {
             return Err(format!(

@@ -54,9 +54,6 @@ impl Condition {
     }
 
     /// Reads the parameters `where` and `label`. Both must hold.
-    ///
-    /// # Errors
-    /// As [`Condition::parse`].
     pub fn selector(
         resource: Resource,
         text: Option<&str>,

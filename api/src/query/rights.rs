@@ -7,9 +7,6 @@ use crate::access::visible;
 use crate::problem::Problem;
 
 /// Checks the fields of a condition or an order.
-///
-/// # Errors
-/// When one of them may be read on no item.
 pub fn require<'a>(
     rights: &Rights,
     resource: Resource,
@@ -28,9 +25,6 @@ impl Field {
     }
 
     /// Checks that it may be read on the target.
-    ///
-    /// # Errors
-    /// When it may not.
     pub fn require(&self, rights: &Rights, target: &Target<'_>) -> Result<(), Denied> {
         match self.is_readable(rights, target) {
             true => Ok(()),

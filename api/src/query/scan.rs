@@ -79,9 +79,6 @@ impl<'a> Scan<'a> {
     }
 
     /// The matches among the next few items, in the order of their keys. `None` at the end.
-    ///
-    /// # Errors
-    /// When the key to begin after is not valid, or a field of the query may be read on no item.
     pub async fn next(&mut self) -> Result<Option<Vec<(Rank, Item)>>, Problem> {
         self.allowed.clone()?;
         let query = Arc::clone(&self.query);

@@ -21,9 +21,6 @@ pub(super) enum Unread {
 }
 
 /// Reads a JSON text with one value.
-///
-/// # Errors
-/// When it is not JSON, or has a field twice.
 pub fn json(bytes: &[u8]) -> Result<Value, Fault> {
     let text = text(bytes)?;
     // The fast way gives no line numbers. They are only needed for errors.

@@ -17,9 +17,6 @@ const NO_TEXT: [(&[u8], &str); 5] = [
 ];
 
 /// The text of a file or a request: UTF-8, or UTF-16 as Windows shells write it.
-///
-/// # Errors
-/// When it has another encoding. The error names the likely one.
 pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, Fault> {
     let mut others = NO_TEXT.iter();
     if let Some((_, what)) = others.find(|(start, _)| bytes.starts_with(start)) {

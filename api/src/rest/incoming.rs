@@ -14,17 +14,11 @@ const PIECES_MAX: usize = 8;
 /// Takes bytes. Blocks while it writes them.
 pub trait Sink: Send + 'static {
     /// Adds bytes.
-    ///
-    /// # Errors
-    /// When they cannot be stored.
     fn write(&mut self, bytes: &[u8]) -> io::Result<()>;
 }
 
 /// Writes a body of at most `most` bytes to the disk, on a separate thread. Returns the sink with everything that
 /// arrived, even if the body broke off.
-///
-/// # Errors
-/// When the body breaks off or is too long, or the disk fails.
 pub async fn pour<S: Sink>(
     body: Body,
     most: u64,

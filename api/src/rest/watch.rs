@@ -112,9 +112,6 @@ pub async fn get(
 }
 
 /// Reads the name of a kind of event, in the singular or the plural.
-///
-/// # Errors
-/// When there is no such kind.
 pub fn event_kind(name: &str) -> Result<&'static str, Problem> {
     let name = name.trim();
     let found = all_kinds().find(|kind| *kind == name || name.strip_suffix('s') == Some(kind));

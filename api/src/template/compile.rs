@@ -392,9 +392,6 @@ impl Compiled {
     }
 
     /// Why a text that may include templates cannot be used.
-    ///
-    /// # Errors
-    /// When it does not compile.
     pub fn check_text(&self, text: &str) -> Result<(), Problem> {
         limits::check(text)?;
         let mut tera = self.tera.clone();
@@ -432,9 +429,6 @@ impl Compiled {
 }
 
 /// Checks the syntax of one template on its own, and that the filters and functions it names exist.
-///
-/// # Errors
-/// When it does not compile; the first problem, with its place.
 pub fn compile(name: &str, text: &str) -> Result<(), Problem> {
     let set = Compiled::new([(name, text)]);
     match set.bad.into_values().next() {

@@ -7,9 +7,6 @@ pub const LOOPS_MAX: usize = 2;
 
 /// Refuses loops that are nested too deeply, and variables that outlive their loop: with these, a few lines
 /// could produce endless text.
-///
-/// # Errors
-/// The problem, with its line.
 pub fn check(text: &str) -> Result<(), Problem> {
     let mut depth = 0usize;
     let mut raw = false;

@@ -270,9 +270,6 @@ fn read_answers(from: &mut ChildStdout, mut take: impl FnMut(Vec<u8>) -> bool) {
 }
 
 /// The main loop of a worker: renders until its input is closed.
-///
-/// # Errors
-/// When its limits cannot be set, or the parent process is gone.
 pub fn work() -> io::Result<()> {
     let limit = |resource, most| setrlimit(resource, most, most).map_err(io::Error::from);
     limit(Resource::RLIMIT_DATA, MEMORY_MAX)?;

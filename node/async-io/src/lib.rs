@@ -45,9 +45,6 @@ impl<T: AsRawFd> AsRef<T> for Async<T> {
 impl Async<UdpSocket> {
     /// Takes a socket, which does not block from then on.
     ///
-    /// # Errors
-    /// When the system refuses.
-    ///
     /// # Panics
     /// Outside of a tokio runtime.
     pub fn new(socket: UdpSocket) -> io::Result<Self> {
@@ -60,9 +57,6 @@ impl Async<UdpSocket> {
     /// A socket at this address for one peer, as one transfer is: whom it sends to first. The kernel
     /// then looks for the way once and not for each packet, drops what others send, and says when the
     /// peer's port is closed.
-    ///
-    /// # Errors
-    /// When the address is not this host's, or taken.
     ///
     /// # Panics
     /// Outside of a tokio runtime.

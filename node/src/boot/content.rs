@@ -42,9 +42,6 @@ enum Hand {
 
 impl Content {
     /// The octets of `range`, in chunks that the connection of this outbox fills.
-    ///
-    /// # Errors
-    /// When the file is gone, or no peer gives it.
     pub async fn chunks(
         self,
         cluster: &Cluster,
@@ -55,9 +52,6 @@ impl Content {
     }
 
     /// All octets, as a reader.
-    ///
-    /// # Errors
-    /// When the file is gone, or no peer gives it.
     pub async fn reader(self, cluster: &Cluster) -> Result<Reader, Problem> {
         let length = self.length;
         let chunks = self.chunks_by(Hand::Copy, cluster, 0..length).await?;

@@ -22,9 +22,6 @@ pub async fn open(path: PathBuf) -> io::Result<Arc<File>> {
 }
 
 /// The octets from `at` on, `length` of them.
-///
-/// # Errors
-/// `UnexpectedEof` when the file ends before; else when the disk fails.
 pub async fn read(file: &Arc<File>, at: u64, length: usize) -> io::Result<Bytes> {
     let mut octets = vec![0; length];
     if without_waiting(file, &mut octets, at) == Some(length) {
@@ -35,9 +32,6 @@ pub async fn read(file: &Arc<File>, at: u64, length: usize) -> io::Result<Bytes>
 }
 
 /// Has the octets from `at` on, `length` of them, in the page cache, as far as the file goes.
-///
-/// # Errors
-/// When the disk fails.
 pub async fn warm(file: &Arc<File>, at: u64, length: usize) -> io::Result<()> {
     let last = at.saturating_add((length as u64).saturating_sub(1));
     if is_cached(file, at) && is_cached(file, last) {

@@ -72,9 +72,6 @@ pub enum Error {
 pub(crate) const DRAIN: Duration = Duration::from_secs(5);
 
 /// Serves HTTP until `stop` is cancelled and what runs is done, or [`DRAIN`] is over.
-///
-/// # Errors
-/// When the port cannot be listened on.
 pub async fn serve(
     cluster: Cluster,
     options: Options,

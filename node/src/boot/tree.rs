@@ -176,9 +176,6 @@ impl Tree {
     }
 
     /// What is at `target` for `client`. A report is nothing that can be read.
-    ///
-    /// # Errors
-    /// When there is nothing, or it cannot be had now.
     pub async fn find(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
         match self.known(target, client).await {
             Err(problem) if matches!(target, Target::Medium { .. } | Target::Media { .. }) => {
@@ -228,9 +225,6 @@ impl Tree {
     }
 
     /// Whether the machine exists, after asking the others if this node does not know it.
-    ///
-    /// # Errors
-    /// When this node does not know it and cannot ask.
     pub async fn knows_machine(&self, machine: Uuid) -> Result<bool, Problem> {
         let known = || {
             let found = |state: &State| state.machine_with_uuid(machine).is_some();

@@ -3,9 +3,6 @@
 use std::time::Duration;
 
 /// Reads `500ms`, `10s`, `5m`, `24h`, `7d`, or seconds.
-///
-/// # Errors
-/// When it is none of these.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let bad = || format!("`{text}` is not a duration; write it like 500ms, 10s, 5m, 24h or 7d");
     let digits = text

@@ -170,9 +170,6 @@ fn is_page(fields: &[Field]) -> bool {
 }
 
 /// As [`objects`], for a file that must have exactly one object.
-///
-/// # Errors
-/// As [`objects`], and if there is none or more than one.
 pub fn object(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
     let name = contents
         .first()
@@ -432,17 +429,11 @@ fn unreadable(path: &Path, source: std::io::Error) -> Error {
 }
 
 /// A password from a file or standard input, without the line end.
-///
-/// # Errors
-/// When it cannot be read.
 pub fn secret(path: &Path) -> Result<String, Error> {
     Ok(text(path)?.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 /// A text from a file or standard input.
-///
-/// # Errors
-/// When it cannot be read.
 pub fn text(path: &Path) -> Result<String, Error> {
     let bytes = bytes(path)?;
     let text = read::text(&bytes).map_err(|fault| {

@@ -40,9 +40,6 @@ impl Printer {
     }
 
     /// A text as it is.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn text(self, text: &str) -> Result<(), Error> {
         let mut out = io::stdout().lock();
         out.write_all(text.as_bytes())?;
@@ -50,9 +47,6 @@ impl Printer {
     }
 
     /// One object.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn object(self, value: &Value) -> Result<(), Error> {
         match self.0 {
             Format::Json => self.text(&format!("{value:#}\n")),
@@ -66,9 +60,6 @@ impl Printer {
     }
 
     /// A list. A table has these columns, named by their fields.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn list(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
         match self.0 {
             Format::Table => self.text(&table(&items, columns)),
@@ -82,9 +73,6 @@ impl Printer {
     }
 
     /// One line of a stream: compact JSON, a YAML document, or a line for people.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn event(self, value: &Value) -> Result<(), Error> {
         match self.0 {
             Format::Json => self.text(&format!("{value}\n")),
@@ -106,9 +94,6 @@ impl Printer {
     }
 
     /// What was done, for people only.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn done(self, text: &str) -> Result<(), Error> {
         match self.0 {
             Format::Table => self.text(&format!("{text}\n")),

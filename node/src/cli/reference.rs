@@ -22,9 +22,6 @@ use crate::telemetry;
 const WIDTH: usize = 100;
 
 /// Writes the reference into a directory.
-///
-/// # Errors
-/// When it cannot be written.
 pub fn write(dir: &Path) -> io::Result<()> {
     std::fs::create_dir_all(dir)?;
     for (name, text) in pages() {

@@ -54,9 +54,6 @@ impl ArpSocket {
     }
 
     /// Asks who has an address, on behalf of nobody.
-    ///
-    /// # Errors
-    /// When the kernel does not take it.
     pub fn probe(&self, address: Ipv4Addr) -> io::Result<()> {
         let socket = self.socket.get_ref();
         let to = link_address(self.index, libc::ETH_P_ARP, Some(EVERYBODY))?;
@@ -66,9 +63,6 @@ impl ArpSocket {
     }
 
     /// The next answer to a probe: who says that it has which address.
-    ///
-    /// # Errors
-    /// When the socket is broken: its interface may be gone.
     pub async fn next(&self) -> io::Result<(Mac, Ipv4Addr)> {
         loop {
             let mut ready = self.socket.readable().await?;

@@ -17,9 +17,6 @@ pub struct FrameSocket {
 
 impl FrameSocket {
     /// Opens one for the interface with this index.
-    ///
-    /// # Errors
-    /// Without the right to send raw frames (`CAP_NET_RAW`).
     pub fn open(index: u32) -> io::Result<Self> {
         // Protocol 0: nothing is received. The kernel writes the Ethernet header.
         let socket = Socket::new(Domain::PACKET, Type::DGRAM, None)?;
@@ -28,9 +25,6 @@ impl FrameSocket {
     }
 
     /// Sends a UDP datagram in a frame to `mac`.
-    ///
-    /// # Errors
-    /// When the kernel does not take it.
     pub fn send(
         &self,
         mac: Mac,
@@ -47,9 +41,6 @@ impl FrameSocket {
 }
 
 /// An interface, a protocol, and somebody on its link.
-///
-/// # Errors
-/// When there can be no interface of this index.
 pub fn link_address(index: u32, protocol: libc::c_int, mac: Option<Mac>) -> io::Result<SockAddr> {
     let mut storage = SockAddrStorage::zeroed();
     let index = i32::try_from(index).map_err(io::Error::other)?;

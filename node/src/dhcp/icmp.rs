@@ -26,9 +26,6 @@ pub struct EchoSocket {
 
 impl EchoSocket {
     /// Opens one.
-    ///
-    /// # Errors
-    /// Without the right to send raw packets (`CAP_NET_RAW`).
     pub fn open(identifier: u16) -> io::Result<Self> {
         let socket = Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::ICMPV4))?;
         socket.set_nonblocking(true)?;
@@ -50,9 +47,6 @@ impl EchoSocket {
 
     /// Asks whether somebody has an address. That there is no way to it is an answer too: nobody that
     /// matters.
-    ///
-    /// # Errors
-    /// When the socket is broken.
     pub fn probe(&self, address: Ipv4Addr) -> io::Result<()> {
         let to = SocketAddrV4::new(address, 0);
         let sent = self
@@ -66,9 +60,6 @@ impl EchoSocket {
     }
 
     /// The next address that answers.
-    ///
-    /// # Errors
-    /// When the socket is broken.
     pub async fn next(&self) -> io::Result<Ipv4Addr> {
         loop {
             let mut ready = self.socket.readable().await?;

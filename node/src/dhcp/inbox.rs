@@ -58,9 +58,6 @@ impl Default for Inbox {
 impl Inbox {
     /// Takes what is there from a socket whose interface has these addresses. One without an interface
     /// has none: there a packet's link is the address that it was sent to.
-    ///
-    /// # Errors
-    /// `WouldBlock` when nothing is there, and those of recvmsg(2).
     pub fn take(
         &mut self,
         socket: RawFd,

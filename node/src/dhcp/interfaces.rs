@@ -66,9 +66,6 @@ fn permanent(name: &str) -> Option<Mac> {
 
 /// Hardware addresses of the interfaces that have an IPv4 address, and of all cards; nothing while none has
 /// `own`, for then the node is only about to get its addresses.
-///
-/// # Errors
-/// When the kernel does not list its interfaces.
 pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
     let (mut addressed, mut cards) = (BTreeSet::new(), Vec::new());
     let mut is_there = false;
@@ -100,9 +97,6 @@ pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
 
 impl Interfaces {
     /// What is to be served by routes now.
-    ///
-    /// # Errors
-    /// When the kernel does not list its interfaces.
     pub fn routed(&self) -> nix::Result<Routed> {
         let (mut addresses, mut wanted) = (Vec::new(), BTreeSet::new());
         let mut by_any = *self == Self::All;
@@ -144,9 +138,6 @@ impl Interfaces {
     }
 
     /// The interfaces to serve now, by name.
-    ///
-    /// # Errors
-    /// When the kernel does not list its interfaces.
     pub fn present(&self) -> nix::Result<BTreeMap<String, Interface>> {
         let mut found: BTreeMap<String, Interface> = BTreeMap::new();
         for entry in getifaddrs()? {

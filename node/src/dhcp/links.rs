@@ -54,9 +54,6 @@ impl Interfaces {
 }
 
 /// The wanted links, as the kernel reports them.
-///
-/// # Errors
-/// When the kernel does not list its interfaces.
 pub fn links(wanted: &Interfaces) -> nix::Result<Links> {
     let (present, routed) = (wanted.present()?, wanted.routed()?);
     // If the host has its addresses on the loopback interface, other interfaces need none.

@@ -126,9 +126,6 @@ impl Server {
     }
 
     /// Serves until `shutdown`. Interfaces may come and go meanwhile.
-    ///
-    /// # Errors
-    /// When an interface that is there at the start cannot be served.
     pub async fn serve(self, shutdown: CancellationToken) -> Result<(), Error> {
         run(self.cluster, self.options, self.service, shutdown).await
     }
@@ -158,9 +155,6 @@ impl Server {
 }
 
 /// Serves DHCP until `shutdown`, as [`Server::serve`].
-///
-/// # Errors
-/// When an interface that is there at the start cannot be served.
 pub async fn serve(
     cluster: Cluster,
     options: Options,

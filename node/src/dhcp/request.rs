@@ -154,9 +154,6 @@ pub struct Request {
 
 impl Request {
     /// Reads a packet.
-    ///
-    /// # Errors
-    /// When it is none; such packets are dropped.
     pub fn parse(bytes: &[u8], arrival: Arrival) -> Result<Self, Malformed> {
         if bytes.len() < HEADER {
             return Err(Malformed::Short);

@@ -59,9 +59,6 @@ pub struct Link {
 
 impl Link {
     /// Opens the sockets of an interface.
-    ///
-    /// # Errors
-    /// When a port is taken, or the process may not bind it.
     pub fn open(interface: &Interface, server_port: u16, boot_port: u16) -> io::Result<Self> {
         let frames = FrameSocket::open(interface.index)
             .inspect_err(|problem| {
@@ -88,9 +85,6 @@ impl Link {
 
     /// Opens sockets that belong to no interface. They send by the host's routes. They receive
     /// packets to an address of this node that come in on an interface without sockets of its own.
-    ///
-    /// # Errors
-    /// When a port is taken by somebody who does not share it.
     pub fn open_routed(server_port: u16, boot_port: u16) -> io::Result<Self> {
         Ok(Self {
             name: "any".to_owned(),
@@ -143,9 +137,6 @@ impl Link {
     }
 
     /// Waits for packets and takes what is there, up to [`BATCH_MAX`].
-    ///
-    /// # Errors
-    /// When the socket is broken: its interface may be gone.
     pub async fn receive(&self, port: Port, inbox: &mut Inbox) -> io::Result<Vec<Packet>> {
         let socket = self.socket(port);
         loop {
@@ -176,9 +167,6 @@ impl Link {
     }
 
     /// Sends a reply from `source`, an address of this node.
-    ///
-    /// # Errors
-    /// When the kernel does not take it.
     pub fn send(
         &self,
         port: Port,

@@ -19,9 +19,6 @@ const READ_MAX: u64 = 2 << 30;
 /// Where the bytes of an image come from.
 pub trait ReadAt {
     /// Fills the buffer with the bytes from `offset` on.
-    ///
-    /// # Errors
-    /// When they cannot be had.
     fn fill(&self, buffer: &mut [u8], offset: u64) -> io::Result<()>;
 }
 

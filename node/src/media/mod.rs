@@ -32,9 +32,6 @@ pub struct Iso {
 
 impl Iso {
     /// Opens an ISO and reads its table.
-    ///
-    /// # Errors
-    /// When the file cannot be read, is no ISO, or is damaged.
     pub fn open(path: &Path) -> Result<Self, IsoError> {
         let mut file = File::open(path)?;
         // The metadata of a drive have no length.
@@ -44,9 +41,6 @@ impl Iso {
     }
 
     /// The bytes of a small file. None if there is no such file.
-    ///
-    /// # Errors
-    /// When the file is not small, or the disk fails.
     pub fn read(&self, path: &str) -> Result<Option<Vec<u8>>, IsoError> {
         let Some(Entry::File(Extent { offset, size })) = self.find(path) else {
             return Ok(None);

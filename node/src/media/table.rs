@@ -32,9 +32,6 @@ pub struct Table {
 
 impl Table {
     /// Reads the table of an image of `size` bytes.
-    ///
-    /// # Errors
-    /// When the image cannot be read, is no ISO, or is damaged.
     pub fn of(source: &dyn ReadAt, size: u64) -> Result<Self> {
         let image = &Image::new(source, size);
         let (iso, udf) = (Volume::find(image)?, Udf::find(image)?);

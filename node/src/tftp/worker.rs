@@ -22,9 +22,6 @@ pub(super) struct Worker {
 
 impl Worker {
     /// Starts a thread for each processor, up to four.
-    ///
-    /// # Errors
-    /// When the system gives no thread.
     pub(super) fn start_all() -> io::Result<Vec<Self>> {
         let processors = thread::available_parallelism().map_or(1, NonZeroUsize::get);
         let threads = processors.min(THREADS_MAX);

@@ -65,9 +65,6 @@ impl Arriving {
     }
 
     /// Waits until so many octets can be read.
-    ///
-    /// # Errors
-    /// When the pull fails before.
     pub async fn wait(&mut self, octets: u64) -> io::Result<()> {
         self.settled(|progress| match progress {
             Progress::Written(written) => *written >= octets,

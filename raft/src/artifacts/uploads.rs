@@ -71,9 +71,6 @@ impl Session {
 
 impl Uploads {
     /// The uploads that an earlier process has left unfinished.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn open(blobs: Blobs, data_dir: PathBuf) -> io::Result<Self> {
         let mut open = BTreeMap::new();
         for (id, note) in blobs.partials()? {
@@ -169,9 +166,6 @@ impl Uploads {
     }
 
     /// Removes an upload that is finished or given up.
-    ///
-    /// # Errors
-    /// When the disk fails; it is forgotten all the same.
     pub fn remove(&self, id: Uuid) -> io::Result<()> {
         self.lock().remove(&id);
         self.blobs.remove_partial(id)

@@ -170,10 +170,6 @@ pub struct Backup {
 impl Backup {
     /// Reads a backup and checks all of it: checksums, that every row can be read, and the digest
     /// over all rows; with the passphrase also that it opens the key.
-    ///
-    /// # Errors
-    /// When it is damaged, cut short or of a newer format, with the name of the section; or the
-    /// passphrase is wrong.
     pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Self, Error> {
         let (mut count, mut digest) = (0u64, Digest::default());
         let mut artifacts = Vec::new();

@@ -30,9 +30,6 @@ pub struct Restored {
 /// Prepares the empty directory `dir`, so that the node that is started on it is a new cluster with
 /// the state of the backup. Nothing is written before the whole file has been checked. `changes` gets the state of
 /// the backup, and returns the commands with which the new cluster begins.
-///
-/// # Errors
-/// When the directory is not empty, the file is damaged, or the passphrase is wrong.
 pub fn restore(
     file: &Path,
     dir: &Path,

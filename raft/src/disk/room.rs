@@ -144,9 +144,6 @@ pub fn check_for_artifact(dir: &Path, more: u64) -> io::Result<()> {
 
 /// Refuses to open the stores of a data directory when there is no room for it: what their
 /// write-ahead logs hold is written once more then.
-///
-/// # Errors
-/// When it is so, or the disk fails.
 pub fn check_for_start(dir: &Path) -> Result<(), Error> {
     let doing = || {
         Error::io(format!(

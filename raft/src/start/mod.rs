@@ -32,9 +32,6 @@ impl Cluster {
     /// Starts a node: resumes what its directory holds, or founds or joins a cluster.
     ///
     /// Joining waits until a member answers, however long that takes.
-    ///
-    /// # Errors
-    /// When the token is refused, the directory cannot be used, or the port is taken.
     pub async fn start(mut options: Options) -> Result<Self, Error> {
         let files = Files::open(&options.data_dir)?;
         let known = files.identity()?.filter(|identity| identity.complete);

@@ -43,9 +43,6 @@ impl Damage {
 
 /// Reads everything in the directory of a stopped node, and says what is damaged. Nothing there is
 /// changed.
-///
-/// # Errors
-/// When it is no node's directory, or cannot be read at all.
 pub fn damages(dir: &Path) -> Result<Vec<Damage>, Error> {
     let files = Files::at(dir);
     let mut found = check_identity(&files);

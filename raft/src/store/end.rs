@@ -16,9 +16,6 @@ fn end(log: &dyn Log) -> io::Result<Vec<u8>> {
 }
 
 /// Notes how the log ends. Nothing may be written to it afterwards.
-///
-/// # Errors
-/// When the disk fails.
 pub fn note_end(engine: &Engine) -> io::Result<()> {
     engine.log.sync()?;
     let end = end(&*engine.log)?;
@@ -27,9 +24,6 @@ pub fn note_end(engine: &Engine) -> io::Result<()> {
 }
 
 /// Refuses a log that does not end as it did when the node was stopped.
-///
-/// # Errors
-/// Of kind `InvalidData` when it is so; and when the disk fails.
 pub fn check_end(log: &dyn Log, rows: &dyn Rows) -> io::Result<()> {
     match rows.note(note::LOG_END)? {
         Some(noted) if !noted.is_empty() && noted != end(log)? => Err(io::Error::new(
@@ -42,9 +36,6 @@ pub fn check_end(log: &dyn Log, rows: &dyn Rows) -> io::Result<()> {
 }
 
 /// Removes the note. This has to happen before anything is written to the log.
-///
-/// # Errors
-/// When the disk fails.
 pub fn forget_end(rows: &dyn Rows) -> io::Result<()> {
     if rows
         .note(note::LOG_END)?

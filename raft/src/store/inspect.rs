@@ -31,9 +31,6 @@ pub struct Inspection {
 impl Inspection {
     /// Opens the directory of a stopped node, or a copy of one, and verifies what can be: checksums,
     /// that the log has no hole, that every row can be read, and the digest over all rows.
-    ///
-    /// # Errors
-    /// When it is no such directory, or something in it is damaged or of a newer schema.
     pub fn open(dir: &Path) -> Result<Self, Error> {
         check_is_node(dir)?;
         let copy = TempDir::new().map_err(Error::io("cannot create a directory for a copy"))?;
@@ -44,9 +41,6 @@ impl Inspection {
     }
 
     /// Opens the directory of a stopped node itself, and keeps every other process out of it.
-    ///
-    /// # Errors
-    /// As [`Inspection::open`], and when a node is running on it.
     pub fn open_in_place(dir: &Path) -> Result<Self, Error> {
         check_is_node(dir)?;
         let doing = format!(
@@ -90,9 +84,6 @@ impl Inspection {
     }
 
     /// Indexes of the first and last entry of the log.
-    ///
-    /// # Errors
-    /// When it cannot be read.
     pub fn log(&self) -> Result<Option<RangeInclusive<u64>>, Error> {
         self.engine
             .0
@@ -102,9 +93,6 @@ impl Inspection {
     }
 
     /// Term and index of the last entry of the log: by it the furthest of several nodes is told.
-    ///
-    /// # Errors
-    /// When it cannot be read.
     pub fn last(&self) -> Result<(u64, u64), Error> {
         let reading = || Error::io("cannot read the log");
         let log = &self.engine.0.log;

@@ -148,9 +148,6 @@ impl Known {
 
 /// Notes in a log which node it belongs to, before the node promises anything. If the log cannot be
 /// new, but has neither this note nor a vote, it has lost what the node promised.
-///
-/// # Errors
-/// When it is another node's, has lost its promises, or the disk fails.
 pub fn claim(log: &dyn Log, identity: &str, must_exist: bool) -> io::Result<()> {
     match log.note(note::IDENTITY)? {
         Some(known) if known == identity.as_bytes() => return Ok(()),
@@ -174,9 +171,6 @@ pub fn claim(log: &dyn Log, identity: &str, must_exist: bool) -> io::Result<()> 
 
 impl LogStore {
     /// Takes the log of an engine into use.
-    ///
-    /// # Errors
-    /// Of kind `InvalidData` when it is damaged; and when the disk fails.
     pub fn open(
         engine: &Engine,
         disk: &Disk,
@@ -231,9 +225,6 @@ impl LogStore {
 
     /// Refuses a log if its last vote is older than entries that this node has accepted. A vote is
     /// always on the disk before any entry of its term, so a later vote must have been lost.
-    ///
-    /// # Errors
-    /// Of kind `InvalidData` when it is so.
     pub fn check_vote(&self, applied: Option<LogId>) -> io::Result<()> {
         let known = self.known();
         let voted = known.vote.map_or(0, |vote| proto::Vote::from(&vote).term);

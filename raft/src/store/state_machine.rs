@@ -117,9 +117,6 @@ impl StateMachine {
     /// - The rows are ahead of the log, which ends at `last`. This happens after a power cut,
     ///   because rows and log reach the disk at different times. openraft then takes the missing
     ///   entries for purged, and does not start without a snapshot of them.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn cover(&self, last: Option<LogId>, purged: u64) -> io::Result<()> {
         if self.applied > last {
             tracing::info!("the stored state is ahead of the log; making a snapshot of it");

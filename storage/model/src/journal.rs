@@ -207,17 +207,11 @@ pub struct JournalEntry {
 
 impl JournalEntry {
     /// Reads the stored form.
-    ///
-    /// # Errors
-    /// When it is damaged, or of a newer schema.
     pub fn decode(stored: &[u8]) -> Result<Self, Corrupt> {
         schema::decode("journal entry", stored)
     }
 
     /// The stored form.
-    ///
-    /// # Errors
-    /// When it has a value that cannot be encoded. Commands that were checked have none.
     pub fn encode(&self) -> Result<Vec<u8>, Corrupt> {
         schema::encode("journal entry", self)
     }

@@ -214,9 +214,6 @@ macro_rules! kinds {
             }
 
             /// Reads an object of this kind.
-            ///
-            /// # Errors
-            /// When a field is missing, unknown or of the wrong type.
             pub fn read<'de, D: Deserializer<'de>>(self, from: D) -> Result<Object, D::Error> {
                 match self {
                     $(Self::$kind => <$held>::deserialize(from).map(Object::$kind),)*

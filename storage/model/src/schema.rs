@@ -79,17 +79,11 @@ pub enum Corrupt {
 }
 
 /// Encodes a log entry for the disk and the network.
-///
-/// # Errors
-/// When it has a value that cannot be encoded. Commands that were checked have none.
 pub fn encode_entry(entry: &Entry) -> Result<Vec<u8>, Corrupt> {
     encode("log entry", entry)
 }
 
 /// Reads what [`encode_entry`] wrote.
-///
-/// # Errors
-/// When the bytes are damaged or of a newer schema.
 pub fn decode_entry(bytes: &[u8]) -> Result<Entry, Corrupt> {
     decode("log entry", bytes)
 }

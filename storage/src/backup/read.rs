@@ -123,9 +123,6 @@ fn parse_header(bytes: &[u8]) -> Result<Header, Error> {
 }
 
 /// Reads the rows in the section `name`, as keys and values.
-///
-/// # Errors
-/// When it is damaged.
 pub fn rows(name: &str, contents: &mut dyn Read) -> Result<Vec<Pair>, Error> {
     let mut contents = contents;
     let bytes = whole(&mut contents).map_err(|error| damaged(name, error))?;

@@ -77,9 +77,6 @@ impl<W: Write> Writer<W> {
     }
 
     /// Adds a section of `size` bytes.
-    ///
-    /// # Errors
-    /// When something cannot be read or written, or when there are fewer bytes.
     pub fn stream(&mut self, name: &str, size: u64, from: impl Read) -> io::Result<Sha256> {
         let sum = self.append(name, size, from)?;
         self.sums.push_str(&format!("{sum}  {name}\n"));
@@ -87,17 +84,11 @@ impl<W: Write> Writer<W> {
     }
 
     /// Adds a section.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn section(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
         self.stream(name, bytes.len() as u64, bytes).map(drop)
     }
 
     /// Adds all rows of a store. The store must not change during this. `seen` is called with each row.
-    ///
-    /// # Errors
-    /// When something cannot be read or written.
     pub fn rows(
         &mut self,
         rows: &dyn Rows,
@@ -131,9 +122,6 @@ impl<W: Write> Writer<W> {
     }
 
     /// Writes the sections with the checksums and the end.
-    ///
-    /// # Errors
-    /// When they cannot be written.
     pub fn finish(mut self) -> io::Result<W> {
         let sums = std::mem::take(&mut self.sums);
         let sum = self.append(SUMS, sums.len() as u64, sums.as_bytes())?;

@@ -41,9 +41,6 @@ impl Blobs {
     }
 
     /// Begins a partial file with a note. The note is durable when this returns.
-    ///
-    /// # Errors
-    /// When the disk fails or is full, or when there already is a partial file with this id.
     pub fn begin_partial(&self, id: Uuid, note: &[u8]) -> io::Result<Partial> {
         let dir = self.partial_dir();
         fs::create_dir_all(&dir)?;
@@ -86,9 +83,6 @@ impl Blobs {
     }
 
     /// All partial files, with their notes. Deletes files without a note: a crash interrupted their creation.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn partials(&self) -> io::Result<Vec<(Uuid, Vec<u8>)>> {
         let dir = match fs::read_dir(self.partial_dir()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -119,9 +113,6 @@ impl Blobs {
     }
 
     /// Deletes a partial file and its note. It is no error if they do not exist.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn remove_partial(&self, id: Uuid) -> io::Result<()> {
         let path = self.partial_path(id);
         // The note is deleted last, because it says what the file is for.

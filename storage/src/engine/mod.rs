@@ -27,51 +27,27 @@ pub type Pair = (Vec<u8>, Vec<u8>);
 /// durable in the order in which they were made.
 pub trait Log: Send + Sync + 'static {
     /// The indexes of the first and the last entry. None if the log is empty.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn bounds(&self) -> io::Result<Option<RangeInclusive<u64>>>;
 
     /// The existing entries of a range, in order. Returns fewer if they have more than `max_bytes`, but at least one.
-    ///
-    /// # Errors
-    /// When the disk fails or an entry is damaged.
     fn read(&self, range: Range<u64>, max_bytes: usize) -> io::Result<Vec<(u64, Vec<u8>)>>;
 
     /// Adds or overwrites entries, and can write a note together with them.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn append(&self, entries: &[(u64, Vec<u8>)], note: Option<(&str, &[u8])>) -> io::Result<()>;
 
     /// Deletes the entry `first` and all entries after it.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn truncate(&self, first: u64) -> io::Result<()>;
 
     /// Deletes the entry `last` and all entries before it, and writes a note together with that.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn purge(&self, last: u64, note: (&str, &[u8])) -> io::Result<()>;
 
     /// Reads a named note.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn note(&self, name: &str) -> io::Result<Option<Vec<u8>>>;
 
     /// Writes a named note.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn set_note(&self, name: &str, value: &[u8]) -> io::Result<()>;
 
     /// Makes all writes so far durable. After an error, the node must not confirm any more writes with this log.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn sync(&self) -> io::Result<()>;
 
     /// Closes the files. All later calls fail.
@@ -81,52 +57,28 @@ pub trait Log: Send + Sync + 'static {
 /// The stored rows of [`State`], and a few named notes.
 pub trait Rows: Send + Sync + 'static {
     /// Writes rows and notes, either all or none. Does not sync.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn write(&self, rows: &[RowWrite], notes: &[(&str, Vec<u8>)]) -> io::Result<()>;
 
     /// Up to `count` rows in the order of their keys, beginning after the key `after`.
-    ///
-    /// # Errors
-    /// When the disk fails or a block is damaged.
     fn page(&self, after: Option<&[u8]>, count: usize) -> io::Result<Vec<Pair>>;
 
     /// Reads a named note.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn note(&self, name: &str) -> io::Result<Option<Vec<u8>>>;
 
     /// Makes all writes so far durable.
-    ///
-    /// # Errors
-    /// When the disk fails.
     fn sync(&self) -> io::Result<()>;
 
     /// Makes a consistent copy in the new directory `dir`.
-    ///
-    /// # Errors
-    /// When the disk fails, or the directory exists.
     fn checkpoint(&self, dir: &Path) -> io::Result<()>;
 
     /// Opens a copy that [`Rows::checkpoint`] made, for reading.
-    ///
-    /// # Errors
-    /// When the copy is not complete.
     fn open_checkpoint(&self, dir: &Path) -> io::Result<Box<dyn Rows>>;
 
     /// Replaces all rows by the copy in `dir`. The directory `dir` is moved and no longer exists afterwards. After a
     /// crash, the store has either the old rows or the new ones.
-    ///
-    /// # Errors
-    /// When the disk fails. The store cannot be used after that.
     fn replace(&self, dir: &Path) -> io::Result<()>;
 
     /// Moves damaged rows to another directory, and begins with an empty store.
-    ///
-    /// # Errors
-    /// When the disk fails. The store cannot be used after that.
     fn set_aside(&self) -> io::Result<()>;
 
     /// Closes the files. All later calls fail.
@@ -144,9 +96,6 @@ pub struct Engine {
 
 impl Engine {
     /// Opens or creates `dir/log` and `dir/state`.
-    ///
-    /// # Errors
-    /// When the disk fails, entries are missing in the log, or another process uses the directory.
     pub fn open(dir: &Path) -> io::Result<Self> {
         Ok(Self {
             log: Arc::new(RocksLog::open(&dir.join("log"))?),
@@ -155,9 +104,6 @@ impl Engine {
     }
 
     /// Opens `dir/log`, which must exist, and opens or creates `dir/state`, which can be rebuilt from the log.
-    ///
-    /// # Errors
-    /// When there is no log, and as for [`Engine::open`].
     pub fn open_existing(dir: &Path) -> io::Result<Self> {
         Ok(Self {
             log: Arc::new(RocksLog::open_existing(&dir.join("log"))?),
@@ -184,9 +130,6 @@ impl Engine {
 const PAGE: usize = 4096;
 
 /// Computes the digest of all stored rows, without loading the state into memory.
-///
-/// # Errors
-/// When the disk fails or a block is damaged.
 pub fn digest_of(rows: &dyn Rows) -> io::Result<Digest> {
     let (mut digest, mut after) = (Digest::default(), None::<Vec<u8>>);
     loop {
@@ -201,9 +144,6 @@ pub fn digest_of(rows: &dyn Rows) -> io::Result<Digest> {
 }
 
 /// Loads the state from stored rows.
-///
-/// # Errors
-/// When the disk fails, or a row is damaged or needs a newer schema.
 pub fn load_state(rows: &dyn Rows) -> Result<State, LoadError> {
     let mut failure = None;
     let mut after: Option<Vec<u8>> = None;

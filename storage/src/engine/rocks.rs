@@ -152,17 +152,11 @@ pub struct RocksLog {
 
 impl RocksLog {
     /// Opens or creates the log in `path`, and checks that no entries are missing.
-    ///
-    /// # Errors
-    /// When the disk fails, the log is damaged, or another process uses it.
     pub fn open(path: &Path) -> io::Result<Self> {
         Self::open_with(path, options())
     }
 
     /// Opens the log in `path`, but never creates one.
-    ///
-    /// # Errors
-    /// When there is no log, and as for [`RocksLog::open`].
     pub fn open_existing(path: &Path) -> io::Result<Self> {
         let mut options = options();
         options.create_if_missing(false);
@@ -320,9 +314,6 @@ pub struct RocksRows {
 impl RocksRows {
     /// Opens or creates the rows in `path`, and finishes a replacement that was interrupted by a crash. This succeeds
     /// even if the rows are damaged. All calls then return the error, until the rows are replaced or set aside.
-    ///
-    /// # Errors
-    /// When the disk fails, or another process uses the rows.
     pub fn open(path: &Path) -> io::Result<Self> {
         let rows = Self {
             path: path.to_owned(),

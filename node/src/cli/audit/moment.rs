@@ -22,9 +22,6 @@ const DATES: [&str; 7] = [
 ];
 
 /// Turns what was typed into RFC 3339.
-///
-/// # Errors
-/// When it is no time, or can be read in two ways.
 pub fn parse(text: &str) -> Result<String, String> {
     let (text, now) = (text.trim(), ZonedDateTime::now());
     let plain = text

@@ -173,9 +173,6 @@ pub struct Dhcp {
 
 impl Dhcp {
     /// A client on the subnet of `link`.
-    ///
-    /// # Errors
-    /// If no server can be reached over IPv4.
     pub async fn new(servers: Vec<SocketAddr>, link: Ipv4Addr) -> io::Result<Self> {
         let reached = servers.first().copied();
         let reached = reached.ok_or_else(|| io::Error::other("no node serves DHCP"))?;

@@ -28,17 +28,11 @@ impl Archive {
     }
 
     /// Adds a text.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn text(&mut self, file: &str, text: &str) -> Result<(), Error> {
         self.add(file, &scrub::text(text))
     }
 
     /// Adds a value.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn json(&mut self, file: &str, value: &Value) -> Result<(), Error> {
         self.add(file, &format!("{:#}\n", scrub::value(value)))
     }
@@ -53,9 +47,6 @@ impl Archive {
     }
 
     /// Ends it.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn finish(self) -> io::Result<File> {
         self.tar.into_inner()?.finish()
     }

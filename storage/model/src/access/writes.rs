@@ -55,9 +55,6 @@ impl Denied {
 
 impl Rights {
     /// As [`Rights::may`], with the reason for the user.
-    ///
-    /// # Errors
-    /// When it is not allowed.
     pub fn require(&self, verb: Verb, target: &Target<'_>) -> Result<(), Denied> {
         if self.may(verb, target) {
             Ok(())
@@ -67,9 +64,6 @@ impl Rights {
     }
 
     /// Decides about a write.
-    ///
-    /// # Errors
-    /// When some part of it is not allowed.
     pub fn check(&self, state: &State, command: &Command) -> Result<(), Denied> {
         Check::unless_administrator(self, state, |check| check.command(command))
     }

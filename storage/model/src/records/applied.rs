@@ -18,9 +18,6 @@ impl SetName {
     const DEFAULT: &str = "default";
 
     /// Checks a name.
-    ///
-    /// # Errors
-    /// When it cannot be one part of a path.
     pub fn new(name: &str) -> Result<Self, Rejection> {
         check_name("set", name)?;
         match name.contains('/') {

@@ -78,9 +78,6 @@ impl State {
 
     /// Refuses an apply that would end an install by another bootenv. People apply a file many
     /// times, usually to change something else in it.
-    ///
-    /// # Errors
-    /// When the machine is being installed by another bootenv.
     pub fn check_install_goes_on(&self, machine: &Machine, bootenv: &str) -> Result<(), Rejection> {
         match self.active_install(machine.uuid) {
             Some(install) if install.bootenv != bootenv => Err(Rejection::Conflict(format!(

@@ -7,9 +7,6 @@ use crate::rules::check_name;
 
 impl State {
     /// Checks whether an artifact of this size can be stored at this path.
-    ///
-    /// # Errors
-    /// When the path is not valid, or when the artifact is larger than the settings allow.
     pub fn check_artifact(&self, path: &str, size: u64) -> Result<(), Rejection> {
         check_name("path", path)?;
         let limits = self.settings().artifacts;

@@ -14,9 +14,6 @@ const INSTALL_MEDIUM: &str = "install-medium";
 
 impl State {
     /// The medium from which a machine, or an unknown one, boots a system. It has boot files, and they all exist.
-    ///
-    /// # Errors
-    /// Why there is none, with the command that adds it.
     pub fn medium_for(&self, system: &str, machine: Option<&Machine>) -> Result<&Medium, String> {
         let running = machine.and_then(|it| self.running_medium(it));
         // Params do not take its medium from a running installer. Only the firmware can show that it is the wrong one.
@@ -32,9 +29,6 @@ impl State {
     }
 
     /// As [`State::medium_for`], if the caller knows the architecture. Without one, x86_64 is preferred.
-    ///
-    /// # Errors
-    /// As [`State::medium_for`].
     pub fn medium_for_arch(
         &self,
         system: &str,

@@ -184,9 +184,6 @@ impl State {
     }
 
     /// The changes after a revision, oldest first.
-    ///
-    /// # Errors
-    /// When some of these changes are no longer stored.
     pub fn events_after(
         &self,
         after: Revision,

@@ -185,17 +185,11 @@ impl Row {
     }
 
     /// The stored form of the row.
-    ///
-    /// # Errors
-    /// When it has a value that cannot be encoded. Commands that were checked have none.
     pub fn encode(&self) -> Result<Vec<u8>, Corrupt> {
         schema::encode("row", self)
     }
 
     /// Decodes a stored row, and checks that it was stored under the right key.
-    ///
-    /// # Errors
-    /// When it is damaged, has the wrong key, or needs a newer schema.
     pub fn decode(key: &[u8], value: &[u8]) -> Result<(RowKey, Self), Corrupt> {
         let row: Self = schema::decode("row", value)?;
         let position = key

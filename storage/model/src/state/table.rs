@@ -169,9 +169,6 @@ impl State {
     }
 
     /// Loads the state from stored rows. They can be in any order.
-    ///
-    /// # Errors
-    /// When a row is damaged, has the wrong key, or needs a newer schema.
     pub fn load(rows: impl IntoIterator<Item = (Vec<u8>, Vec<u8>)>) -> Result<Self, Corrupt> {
         let mut state = Self::default();
         for (key, value) in rows {
@@ -193,9 +190,6 @@ impl State {
     }
 
     /// All rows, in the order of their keys.
-    ///
-    /// # Errors
-    /// When a row cannot be encoded.
     pub fn rows(&self) -> Result<Vec<RowWrite>, Corrupt> {
         let mut rows = vec![(RowKey::Meta, Row::Meta(self.meta.clone()))];
         if let Some(cluster) = &self.cluster {

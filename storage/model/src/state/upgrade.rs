@@ -38,9 +38,6 @@ impl State {
     }
 
     /// Checks that the present schema has this command and all fields in it.
-    ///
-    /// # Errors
-    /// When the command needs a newer schema.
     pub fn check_needs(&self, command: &Command) -> Result<(), Rejection> {
         let schema = self.schema();
         // A command that this version can read never needs a newer schema than this version knows.

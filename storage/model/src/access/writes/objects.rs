@@ -9,9 +9,6 @@ use crate::{Machine, Object, ObjectKind, Reference, Settings, State};
 
 impl Rights {
     /// Checks what a change of these fields of a stored object needs, besides the verb on the object itself.
-    ///
-    /// # Errors
-    /// When it would reach other machines or more rights.
     pub fn check_reach(
         &self,
         state: &State,
