@@ -5,7 +5,7 @@
 SHELL := /bin/bash
 # Cargo's own directory may be elsewhere (CI keeps it outside the clone).
 cargo_target := $(abspath $(or $(CARGO_TARGET_DIR),target))
-cargo := deploy/cargo.sh
+cargo := deploy/build/cargo.sh
 # `make test LOCKED=--locked` refuses a Cargo.lock that is out of date.
 LOCKED ?=
 
@@ -32,7 +32,7 @@ deb: build
 # What is published of a release, at target/release-artifacts: package, binary, SBOM, licences, checksums.
 release: build
 	rm -rf target/release-artifacts
-	deploy/release.sh target/bin/muster target/release-artifacts
+	deploy/build/release.sh target/bin/muster target/release-artifacts
 
 # The binary and the demo, with nothing that the tests compile once more: for an example cargo chooses the
 # features of dependencies as for tests, for a program it does not.
@@ -46,33 +46,33 @@ KEEP ?=
 demo: export MUSTER_BIN := $(checked)
 demo: setup-build
 	@# What machines need is downloaded meanwhile.
-	@(deploy/setup.sh demo && deploy/payload.sh) & lab=$$!; $(build_checked); built=$$?; wait $$lab && exit $$built
+	@(deploy/build/setup.sh demo && chaos-tests/scripts/boot-payload.sh) & lab=$$!; $(build_checked); built=$$?; wait $$lab && exit $$built
 	@$(cargo_target)/debug/examples/demo $(if $(KEEP),--keep)
 
 demo-stop:
-	@deploy/demo-stop.sh
+	@chaos-tests/scripts/demo-stop.sh
 
 test: CHECKED_PROFILE := test
 test: export MUSTER_BIN := $(checked)
 test: setup payload
-	deploy/previous.sh
+	deploy/build/previous.sh
 	$(build_checked)
 	$(cargo) test $(LOCKED) --workspace
-	deploy/test-api.sh $(MUSTER_BIN)
-	deploy/test-package.sh "$$(deploy/previous.sh --kept)" $(MUSTER_BIN)
+	chaos-tests/scripts/test-api.sh $(MUSTER_BIN)
+	chaos-tests/scripts/test-package.sh "$$(deploy/build/previous.sh --kept)" $(MUSTER_BIN)
 
 # The OpenAPI document alone, with a generated client and schemathesis. Longer: `make test-api EXAMPLES=100 SEED=7`.
 test-api:
-	@deploy/setup.sh api
+	@deploy/build/setup.sh api
 	$(build_checked)
-	deploy/test-api.sh $(checked)
+	chaos-tests/scripts/test-api.sh $(checked)
 
 # The package alone: installed in clean Debians, upgraded, removed.
 test-package: export MUSTER_BIN := $(checked)
 test-package: setup
-	deploy/previous.sh
+	deploy/build/previous.sh
 	$(build_checked)
-	deploy/test-package.sh "$$(deploy/previous.sh --kept)" $(MUSTER_BIN)
+	chaos-tests/scripts/test-package.sh "$$(deploy/build/previous.sh --kept)" $(MUSTER_BIN)
 
 # As `test`, with every variant of the stories that have many, more simulated seeds and all mutants.
 test-long: export MUSTER_LONG := 1
@@ -83,7 +83,7 @@ test-long: test
 test-upgrade: export MUSTER_LONG := 1
 test-upgrade: export MUSTER_BIN := $(checked)
 test-upgrade: setup
-	deploy/previous.sh
+	deploy/build/previous.sh
 	$(build_checked)
 	$(cargo) test $(LOCKED) --workspace --test stories -- --exact --nocapture \
 		upgrade::a_cluster_is_upgraded_while_it_serves
@@ -98,7 +98,7 @@ test-firmware: setup payload build
 e2e-debian: export MUSTER_DEBIAN := 1
 e2e-debian: export MUSTER_BIN := $(checked)
 e2e-debian: setup payload
-	@deploy/debian.sh
+	@deploy/media/debian.sh
 	$(build_checked)
 	$(cargo) test $(LOCKED) --workspace --test stories -- --exact --nocapture \
 		install_debian::debian_is_installed_and_reached_by_ssh
@@ -169,7 +169,7 @@ bench-boot: setup-bench build
 	$(cargo_target)/release/muster-bench-boot $(BENCH)
 
 lint:
-	@deploy/setup.sh lint
+	@deploy/build/setup.sh lint
 	tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 api/src/rest/page/*.js
 	cargo fmt --all --check
 	$(cargo) clippy $(LOCKED) --workspace --all-targets -- -D warnings
@@ -182,21 +182,21 @@ clean:
 	rm -rf target/bin
 
 setup-build:
-	@deploy/setup.sh build
+	@deploy/build/setup.sh build
 
 setup-bench:
-	@deploy/setup.sh bench
+	@deploy/build/setup.sh bench
 
 setup:
-	@deploy/setup.sh
+	@deploy/build/setup.sh
 
 # What lab machines boot, by which GRUB and iPXE, what installs them, a small disk to install, and what reads their metadata.
 payload: setup
-	@deploy/payload.sh
-	@deploy/grub.sh
-	@deploy/ipxe.sh
-	@deploy/installer.sh --virtual "$${XDG_CACHE_HOME:-$$HOME/.cache}/muster/installer-virtual"
-	@deploy/disk.sh
-	@deploy/readers.sh
-	@deploy/validators.sh
-	@deploy/provider.sh
+	@chaos-tests/scripts/boot-payload.sh
+	@deploy/media/grub.sh
+	@chaos-tests/scripts/newer-ipxe.sh
+	@deploy/media/installer.sh --virtual "$${XDG_CACHE_HOME:-$$HOME/.cache}/muster/installer-virtual"
+	@chaos-tests/scripts/small-disk-image.sh
+	@chaos-tests/scripts/metadata-readers.sh
+	@chaos-tests/scripts/answer-validators.sh
+	@chaos-tests/scripts/oidc-provider.sh

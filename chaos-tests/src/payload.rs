@@ -15,7 +15,7 @@ pub struct Payload {
 }
 
 impl Payload {
-    /// `deploy/payload.sh`.
+    /// `chaos-tests/scripts/boot-payload.sh`.
     pub fn assemble() -> Result<Self> {
         let dir = assemble("payload", &["vmlinuz", "initrd.img", "busybox"])?;
         Ok(Self { dir })
@@ -46,14 +46,14 @@ pub struct Installer {
 impl Installer {
     const FILES: [&str; 2] = ["vmlinuz", "initrd.img"];
 
-    /// `deploy/installer.sh --virtual`, which emulated machines boot sooner.
+    /// `deploy/media/installer.sh --virtual`, which emulated machines boot sooner.
     pub fn assemble() -> Result<Self> {
         let dir = dir("installer-virtual")?;
         make("installer", &["--virtual"], &dir, &Self::FILES)?;
         Ok(Self { dir })
     }
 
-    /// `deploy/installer.sh`, which knows the hardware of servers.
+    /// `deploy/media/installer.sh`, which knows the hardware of servers.
     pub fn for_servers() -> Result<Self> {
         let dir = assemble("installer", &Self::FILES)?;
         Ok(Self { dir })
@@ -70,17 +70,17 @@ impl Installer {
     }
 }
 
-/// `deploy/disk.sh`: a small image of a disk that boots, says whose it is, and switches the machine off.
+/// `chaos-tests/scripts/small-disk-image.sh`: a small image of a disk that boots, says whose it is, and switches the machine off.
 pub fn small_image() -> Result<PathBuf> {
     Ok(assemble("disk", &["disk.img.gz"])?.join("disk.img.gz"))
 }
 
-/// `deploy/debian.sh`: an image of a disk with Debian on it, which takes minutes the first time.
+/// `deploy/media/debian.sh`: an image of a disk with Debian on it, which takes minutes the first time.
 pub fn debian_image() -> Result<PathBuf> {
     Ok(assemble("debian", &["debian.img.gz"])?.join("debian.img.gz"))
 }
 
-/// `deploy/grub.sh`: `grubx64.efi` and `grub.0`, in the directory that this returns.
+/// `deploy/media/grub.sh`: `grubx64.efi` and `grub.0`, in the directory that this returns.
 pub fn grub() -> Result<PathBuf> {
     assemble("grub", &["grubx64.efi", "grub.0"])
 }
@@ -90,19 +90,19 @@ pub fn grub_dir() -> Result<PathBuf> {
     dir("grub")
 }
 
-/// `deploy/ipxe.sh`: the iPXE of a later Debian, `undionly.kpxe`, `snponly.efi` and `virtio.rom`, in the
+/// `chaos-tests/scripts/newer-ipxe.sh`: the iPXE of a later Debian, `undionly.kpxe`, `snponly.efi` and `virtio.rom`, in the
 /// directory that this returns.
 pub fn ipxe() -> Result<PathBuf> {
     assemble("ipxe", &["undionly.kpxe", "snponly.efi", "virtio.rom"])
 }
 
-/// `deploy/readers.sh`: roots with the cloud-init of Debian 12 and a later one, `bookworm` and `trixie`, in the
+/// `chaos-tests/scripts/metadata-readers.sh`: roots with the cloud-init of Debian 12 and a later one, `bookworm` and `trixie`, in the
 /// directory that this returns.
 pub fn readers() -> Result<PathBuf> {
     assemble("readers", &["bookworm", "trixie"])
 }
 
-/// `deploy/udebs.sh`: stand-ins for parts of the debian-installer with this kernel, in the directory that this returns.
+/// `chaos-tests/scripts/stand-in-udebs.sh`: stand-ins for parts of the debian-installer with this kernel, in the directory that this returns.
 pub fn udebs(suite: &str, kernel: &str) -> Result<PathBuf> {
     let dir = dir("udebs")?;
     make("udebs", &[suite, kernel], &dir, &["stand-ins.udeb"])?;
@@ -122,7 +122,15 @@ fn assemble(name: &str, files: &[&str]) -> Result<PathBuf> {
 }
 
 fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../deploy/{name}.sh"));
+    let script = match name {
+        "payload" => "scripts/boot-payload.sh".to_owned(),
+        "disk" => "scripts/small-disk-image.sh".to_owned(),
+        "ipxe" => "scripts/newer-ipxe.sh".to_owned(),
+        "readers" => "scripts/metadata-readers.sh".to_owned(),
+        "udebs" => "scripts/stand-in-udebs.sh".to_owned(),
+        shipped => format!("../deploy/media/{shipped}.sh"),
+    };
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(script);
     run(Command::new(&script).args(options).arg(dir))
         .with_context(|| format!("assembling the {name}"))?;
     for file in files {

@@ -28,4 +28,4 @@ if [ "$version" != "muster 0.2.0" ]; then
 fi
 
 export CARGO_TARGET_DIR=$stage
-"$(deploy/tool.sh cargo-deb)" deb --package muster-node --no-build --strip --quiet --output "$dir" "$@"
+"$(deploy/build/tool.sh cargo-deb)" deb --package muster-node --no-build --strip --quiet --output "$dir" "$@"

@@ -1,4 +1,4 @@
-"""Checks the served OpenAPI document with outside tools. deploy/test-api.sh runs this in an empty directory."""
+"""Checks the served OpenAPI document with outside tools. chaos-tests/scripts/test-api.sh runs this in an empty directory."""
 
 import json
 import os

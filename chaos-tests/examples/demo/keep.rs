@@ -1,7 +1,7 @@
 //! `make demo KEEP=1`: three nodes and some machines go on running when the command has ended.
 //!
 //! The demo is told by a process in a session of its own, the keeper: what it started ends with it, and it
-//! outlives the shell. What people need to reach the nodes lies in [`PLACE`]; `deploy/demo-stop.sh` ends it.
+//! outlives the shell. What people need to reach the nodes lies in [`PLACE`]; `chaos-tests/scripts/demo-stop.sh` ends it.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};

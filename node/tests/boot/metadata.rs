@@ -133,14 +133,17 @@ async fn machine_reads_what_it_is_told_with_its_token_only() {
     assert_eq!(site.get(&seed).await.ok_text(), "for m1");
 }
 
-/// Where `deploy/readers.sh` unpacks cloud-init and Ignition.
+/// Where `chaos-tests/scripts/metadata-readers.sh` unpacks cloud-init and Ignition.
 fn readers() -> PathBuf {
     let cache = match (std::env::var_os("XDG_CACHE_HOME"), std::env::var_os("HOME")) {
         (Some(cache), _) if !cache.is_empty() => PathBuf::from(cache),
         (_, home) => PathBuf::from(home.unwrap()).join(".cache"),
     };
     let dir = cache.join("muster/readers");
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/readers.sh");
+    let script = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../chaos-tests/scripts/metadata-readers.sh"
+    );
     let unpacked = process::Command::new(script).arg(&dir).status().unwrap();
     assert!(unpacked.success());
     dir.join("bookworm/usr")
@@ -155,7 +158,7 @@ async fn written(mut command: process::Command) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// cloud-init and Ignition themselves; `deploy/readers.sh` unpacks them.
+/// cloud-init and Ignition themselves; `chaos-tests/scripts/metadata-readers.sh` unpacks them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn those_who_read_it_understand_it() {
     let readers = tokio::task::spawn_blocking(readers).await.unwrap();

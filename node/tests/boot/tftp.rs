@@ -256,7 +256,7 @@ async fn port_that_is_taken_is_an_error() {
     assert!(matches!(served, Err(tftp::Error::Listen { .. })));
 }
 
-/// The clients that people have; `deploy/setup.sh` installs them.
+/// The clients that people have; `deploy/build/setup.sh` installs them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn real_clients_read_files() {
     let site = Site::new().await;

@@ -93,7 +93,7 @@ impl Cluster {
             members.push(Member {
                 client: SocketAddr::from((Ipv4Addr::LOCALHOST, *client)),
                 process: Process::start(&name, command, &log)
-                    .context("is etcd-server installed? `deploy/setup.sh bench` does")?,
+                    .context("is etcd-server installed? `deploy/build/setup.sh bench` does")?,
             });
         }
         Ok(Self {

@@ -46,7 +46,7 @@ pub fn provide(cluster: &Cluster, root: &Path, count: usize, large: &[u8]) -> Re
     run(Command::new("xorriso")
         .args(["-as", "mkisofs", "-r", "-o", &iso])
         .arg(root.join("media/bench")))
-    .context("xorriso (`deploy/setup.sh bench` installs it)")?;
+    .context("xorriso (`deploy/build/setup.sh bench` installs it)")?;
     cluster
         .cli(&["artifacts", "upload", &iso, "--path", "bench/iso"])?
         .ok()?;

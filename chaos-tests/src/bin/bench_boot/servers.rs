@@ -305,7 +305,7 @@ impl Other {
             .spawn()
             .with_context(|| {
                 let name = kind.name();
-                format!("starting {name} (`deploy/setup.sh bench` installs it)")
+                format!("starting {name} (`deploy/build/setup.sh bench` installs it)")
             })?;
         Ok(Self {
             kind,
@@ -343,7 +343,7 @@ fn nginx(host: &Host, dir: &Path, root: &Path) -> Result<Command> {
         .arg(&file)
         .arg("-e")
         .arg(dir.join("error.log")))
-    .context("nginx (`deploy/setup.sh bench` installs it)")?;
+    .context("nginx (`deploy/build/setup.sh bench` installs it)")?;
     Ok(command)
 }
 

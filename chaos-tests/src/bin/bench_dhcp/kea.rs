@@ -86,7 +86,7 @@ impl Server {
             .stdout(output.try_clone().context("sharing a log")?)
             .stderr(output)
             .spawn()
-            .context("starting kea-dhcp4 (`deploy/setup.sh bench` installs it)")?;
+            .context("starting kea-dhcp4 (`deploy/build/setup.sh bench` installs it)")?;
         Ok(Self {
             host: host.clone(),
             process,
@@ -166,5 +166,5 @@ fn hooks_dir() -> Result<PathBuf> {
     let mut candidates = found.flatten().map(|entry| entry.path().join(HOOKS));
     candidates
         .find(|path| path.is_dir())
-        .context("no hooks of Kea below /usr/lib (`deploy/setup.sh bench` installs them)")
+        .context("no hooks of Kea below /usr/lib (`deploy/build/setup.sh bench` installs them)")
 }

@@ -1,6 +1,6 @@
 //! The installer of Debian 13 goes on to the disks. Each case has its params in `fixtures/debian/CASE.yaml`.
 //!
-//! The lab's mirror has stand-ins for a few parts of the installer: see `deploy/udebs.sh`.
+//! The lab's mirror has stand-ins for a few parts of the installer: see `chaos-tests/scripts/stand-in-udebs.sh`.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;

@@ -14,7 +14,7 @@ use crate::cli::Error;
 
 macro_rules! scripts {
     ($($name:literal),*) => {
-        &[$(($name, include_str!(concat!("../../../../deploy/", $name)))),*]
+        &[$(($name, include_str!(concat!("../../../../deploy/media/", $name)))),*]
     };
 }
 

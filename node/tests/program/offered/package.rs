@@ -45,7 +45,7 @@ fn the_package_has_its_files() {
 
 #[test]
 fn the_installer_takes_its_arguments() {
-    let installer = read("../deploy/installer.sh");
+    let installer = read("../deploy/media/installer.sh");
     for name in ARGUMENTS {
         let reads = format!("$(argument muster.{name}");
         assert!(
@@ -71,7 +71,7 @@ fn the_scripts_leave_what_they_make_where_they_did() {
         let mut words = call.split(' ');
         let name = words.next().unwrap();
         let script = scratch.path().join(name);
-        fs::write(&script, read(&format!("../deploy/{name}"))).unwrap();
+        fs::write(&script, read(&format!("../deploy/media/{name}"))).unwrap();
         let said = Command::new("bash").arg(script).args(words).output();
         let said = String::from_utf8(said.unwrap().stdout).unwrap();
         assert_eq!(said.trim(), dir, "{call}");

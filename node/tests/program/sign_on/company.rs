@@ -23,7 +23,7 @@ fn run(command: &mut Command) -> String {
     said(&output)
 }
 
-/// Where `deploy/provider.sh` puts the provider.
+/// Where `chaos-tests/scripts/oidc-provider.sh` puts the provider.
 fn installed() -> PathBuf {
     let cache = std::env::var_os("XDG_CACHE_HOME").filter(|it| !it.is_empty());
     let dir = cache
@@ -34,7 +34,7 @@ fn installed() -> PathBuf {
         .join("muster/provider");
     run(Command::new(concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../deploy/provider.sh"
+        "/../chaos-tests/scripts/oidc-provider.sh"
     ))
     .arg(&dir));
     dir

@@ -2,13 +2,13 @@
 # Gets the programs with which the tests check answer files: netplan and NetworkManager in a root of their own, and
 # ksvalidator. They are not installed: the first two would take over the network of the host.
 #
-#   validators.sh [DIR]     leaves DIR/root and DIR/python; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/validators if
+#   answer-validators.sh [DIR]     leaves DIR/root and DIR/python; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/validators if
 #                           not given
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
-. "$(dirname "${BASH_SOURCE[0]}")/archive.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/debian-archive.sh"
 
-begin "${1:-$cache/validators}" "$(cat "$(dirname "${BASH_SOURCE[0]}")/archive.sh")"
+begin "${1:-$cache/validators}" "$(cat "$(dirname "${BASH_SOURCE[0]}")/debian-archive.sh")"
 echo "validators: downloading netplan and NetworkManager with apt-get (unpacked, not installed), pykickstart with pip"
 apt_of bookworm
 unpack_root "$work/root" netplan.io network-manager

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Unpacks the iPXE of a later Debian than 12, so that the tests boot by it as well. It is not installed.
 #
-#   ipxe.sh [DIR]        leaves DIR/undionly.kpxe, DIR/snponly.efi, and DIR/virtio.rom, which is for emulated network
+#   newer-ipxe.sh [DIR]        leaves DIR/undionly.kpxe, DIR/snponly.efi, and DIR/virtio.rom, which is for emulated network
 #                        cards; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/ipxe if not given
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
-. "$(dirname "${BASH_SOURCE[0]}")/archive.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/debian-archive.sh"
 
 suite=trixie
 begin "${1:-$cache/ipxe}" "$suite"

@@ -6,7 +6,7 @@
 # so neighbours are compiled as one unit: a quarter of the time that cargo takes for them. The library is
 # kept outside the clone, for each version of the sources and of the compiler; cargo.sh hands it to cargo.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 version=$(sed -n '/^name = "librocksdb-sys"$/{n;s/^version = "\(.*\)"$/\1/p}' Cargo.lock)
 cxx=${CXX:-g++}

@@ -4,13 +4,13 @@
 #
 # With --kept it builds nothing, and fails when it is not there.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 read -r version commit < <(grep -v '^#' deploy/releases | tail -n 1)
 kept="${XDG_CACHE_HOME:-$HOME/.cache}/muster/releases/$commit"
 binary="$kept/muster"
 if [ ! -x "$binary" ] && [ "${1:-}" = --kept ]; then
-    echo "previous: $version is not built; run deploy/previous.sh, as \`make test\` does" >&2
+    echo "previous: $version is not built; run deploy/build/previous.sh, as \`make test\` does" >&2
     exit 1
 fi
 if [ ! -x "$binary" ]; then
@@ -34,7 +34,7 @@ if [ ! -x "$binary" ]; then
     sed -i 's/^version = ".*[^"]/&+released/' "$source/node/async-io/Cargo.toml"
     mkdir -p "$source/node/examples"
     echo 'fn main() {}' >"$source/node/examples/nothing.rs"
-    cargo=$PWD/deploy/cargo.sh target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+    cargo=$PWD/deploy/build/cargo.sh target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
     (cd "$source" && CARGO_TARGET_DIR=$target "$cargo" build --workspace \
         --bin muster --example nothing >&2)
     cp "$target/debug/muster" "$binary.part"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Assembles what a lab machine boots: a real Debian kernel and an initrd of busybox and virtio drivers.
 #
-#   payload.sh [DIR]     leaves DIR/vmlinuz, DIR/initrd.img and DIR/busybox (the client tools of the
+#   boot-payload.sh [DIR]     leaves DIR/vmlinuz, DIR/initrd.img and DIR/busybox (the client tools of the
 #                        tests); DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/payload if not given
 #
 # The initrd reads the kernel command line:
@@ -10,7 +10,7 @@
 #   lab.file=NAME        the rendered file to fetch and show (default hello.cfg)
 #   lab.hold=SECONDS     stay up for so long before powering off (default 0)
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
 
 begin "${1:-$cache/payload}"
 begin_initramfs linux-image-cloud-amd64

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Makes a Debian 12 as small as it can be started and reached by SSH, in which packages are tried.
 #
-#   clean-root.sh [DIR]  leaves DIR/root; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/clean-root if not
+#   clean-debian.sh [DIR]  leaves DIR/root; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/clean-root if not
 #                        given. What is tried in it goes into an overlay.
 #
 # Root may log in from one to the other. What the package recommends lies in apt's cache: it is installed
 # where there is no other network.
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
 
 begin "${1:-$cache/clean-root}"
 root=$work/root

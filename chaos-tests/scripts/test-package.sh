@@ -12,13 +12,13 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster
 
 outside() {
-    "$here/clean-root.sh"
-    "$here/payload.sh"
+    "$here/clean-debian.sh"
+    "$here/boot-payload.sh"
     work=$(mktemp -d -p "${TMPDIR:-/var/tmp}" muster-package.XXXXXX)
     trap 'clear_up' EXIT
     old=$(version "$1") new=$(version "$2")
-    "$here/deb/build.sh" "$1" "$work/old" --fast --deb-version "$old-1" >/dev/null
-    "$here/deb/build.sh" "$2" "$work/new" --fast --deb-version "$new-1" >/dev/null
+    "$here/../../deploy/deb/build.sh" "$1" "$work/old" --fast --deb-version "$old-1" >/dev/null
+    "$here/../../deploy/deb/build.sh" "$2" "$work/new" --fast --deb-version "$new-1" >/dev/null
     unshare --mount --net --pid --fork --kill-child --mount-proc \
         "${BASH_SOURCE[0]}" --inside "$work" "$old" "$new"
 }
@@ -97,7 +97,7 @@ start() {
 # The commands of a block of the documentation, each on a line.
 documented() {
     awk -v wanted="$1" '/^```/ { if (within) exit; block++; within = block == 2 * wanted - 1; next }
-        within' "$here/../docs/operate/install.md"
+        within' "$here/../../docs/operate/install.md"
 }
 
 ready() { on "$1" 'muster cluster status >/dev/null'; }
@@ -260,7 +260,7 @@ play() {
     # The second time there is nothing left.
     for _ in first second; do
         HOME=$work ANSIBLE_HOST_KEY_CHECKING=false ANSIBLE_PRIVATE_KEY_FILE=$work/node1/root/root/.ssh/id_ed25519 \
-            ansible-playbook --inventory "$work/hosts" "$here/ansible/upgrade.yml" --user root \
+            ansible-playbook --inventory "$work/hosts" "$here/../../deploy/ansible/upgrade.yml" --user root \
             --extra-vars "version=$new package=$(echo "$work/new"/*.deb)" >"$work/said" 2>&1 </dev/null ||
             fail "the playbook"
         until_so "a cluster of three voters" eval "[ \$(voters node1) = 3 ]"

@@ -3,13 +3,13 @@
 # later one, each in a root of its own to run it in, and Ignition. They are not installed: cloud-init would take the
 # host for a machine of its own.
 #
-#   readers.sh [DIR]     leaves DIR/bookworm and DIR/trixie; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/readers if
+#   metadata-readers.sh [DIR]     leaves DIR/bookworm and DIR/trixie; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/readers if
 #                        not given
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
-. "$(dirname "${BASH_SOURCE[0]}")/archive.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/debian-archive.sh"
 
-begin "${1:-$cache/readers}" "$(cat "$(dirname "${BASH_SOURCE[0]}")/archive.sh")"
+begin "${1:-$cache/readers}" "$(cat "$(dirname "${BASH_SOURCE[0]}")/debian-archive.sh")"
 echo "readers: downloading cloud-init and Ignition with apt-get (unpacked, not installed)"
 for suite in bookworm trixie; do
     apt_of $suite

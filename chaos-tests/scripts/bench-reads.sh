@@ -6,7 +6,7 @@
 set -euo pipefail
 
 before=${1:?usage: $0 BEFORE AFTER} after=${2:?usage: $0 BEFORE AFTER}
-"$(dirname "${BASH_SOURCE[0]}")/setup.sh" bench
+"$(dirname "${BASH_SOURCE[0]}")/../../deploy/build/setup.sh" bench
 work=$(mktemp -d)
 trap 'kill $(jobs -p); wait; rm -rf "$work"' EXIT
 

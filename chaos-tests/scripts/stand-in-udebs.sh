@@ -2,14 +2,14 @@
 # For tests only: makes stand-ins for some parts of debian-installer (udebs) out of ordinary packages. A package cache
 # often lacks the udebs of the latest point release, and then no install gets as far as its disks.
 #
-#   udebs.sh SUITE KERNEL DIR
+#   stand-in-udebs.sh SUITE KERNEL DIR
 #
 # writes files that the lab's mirror serves in place of the archive's: one udeb with the modules of KERNEL and the tools
 # for ext4, a list of udebs that names it, and a Release file without a signature. All scripts of the installer and all
 # packages of the installed system still come from the archive.
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
-. "$(dirname "${BASH_SOURCE[0]}")/archive.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/debian-archive.sh"
 
 suite=$1 kernel=$2
 begin "$3" "$suite" "$kernel"

@@ -8,7 +8,7 @@ binary=$(realpath "$1")
 mkdir -p "$2"
 dir=$(realpath "$2")
 [ -z "$(ls -A "$dir")" ] || { echo "release: $2 is not empty" >&2; exit 1; }
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
 
@@ -26,7 +26,7 @@ strip "$work/artifacts/$name"
 echo "release: what it is made of"
 mkdir "$work/source"
 git ls-files -z --cached | xargs -0 cp --parents --target-directory "$work/source"
-cyclonedx=$(deploy/tool.sh cargo-cyclonedx)
+cyclonedx=$(deploy/build/tool.sh cargo-cyclonedx)
 target=$(rustc -vV | sed -n 's/^host: //p')
 (cd "$work/source" && "$cyclonedx" cyclonedx --quiet --manifest-path node/Cargo.toml --format json \
     --describe binaries --target "$target" --no-build-deps)
@@ -34,12 +34,12 @@ target=$(rustc -vV | sed -n 's/^host: //p')
 sed "s|$work/source|/muster|g" "$work/source/node/muster_bin.cdx.json" >"$work/artifacts/$name.cdx.json"
 
 echo "release: licences"
-about=$(deploy/tool.sh cargo-about)
+about=$(deploy/build/tool.sh cargo-about)
 # Those that deny.toml allows, and no others.
 sed -n '/^allow = \[/,/^\]/p' deny.toml | sed 's/^allow/accepted/' >"$work/licences.toml"
 printf 'ignore-%s-dependencies = true\n' dev build >>"$work/licences.toml"
 "$about" generate --fail --locked --manifest-path node/Cargo.toml --target "$target" --config "$work/licences.toml" \
-    --output-file "$work/artifacts/$name.licences.txt" deploy/licences.hbs
+    --output-file "$work/artifacts/$name.licences.txt" deploy/build/licences.hbs
 
 (cd "$work/artifacts" && sha256sum -- * >"$work/SHA256SUMS")
 install -m 644 -t "$dir" "$work/artifacts"/* "$work/SHA256SUMS"

@@ -29,7 +29,7 @@ begin() {
     here=$(dirname "${BASH_SOURCE[0]}") name=$(basename "$0")
     dir=$1
     shift
-    stamp=$({ cat "$here"/{assemble.sh,image.sh,"$name"}; echo "$*"; } | sha256sum)
+    stamp=$({ cat "$here"/{assemble.sh,image.sh} "$0"; echo "$*"; } | sha256sum)
     mkdir -p "$dir"
     dir=$(cd "$dir" && pwd)
     exec 9>"$dir/.lock"

@@ -2,9 +2,9 @@
 # Gets the certified OpenID Connect provider against which the tests sign on. Version 8 is the last one that runs on the
 # Node.js of Debian 12.
 #
-#   provider.sh [DIR]     leaves DIR/node_modules; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/provider if not given
+#   oidc-provider.sh [DIR]     leaves DIR/node_modules; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/provider if not given
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
 
 need node:nodejs npm:npm
 begin "${1:-$cache/provider}"

@@ -7,7 +7,7 @@
 set -euo pipefail
 
 binary=$(realpath "${1:?usage: $0 BINARY}")
-tests=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../api/tests/contract")
+tests=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../api/tests/contract")
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/muster/api-tools
 
 mkdir -p "$tools"
