@@ -10,30 +10,30 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// About whom is asked.
+/// The subject of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum About {
     /// The client with this MAC.
     Mac(Mac),
-    /// Whoever has, had or asks for this address.
+    /// Any client that has, had or requests this address.
     Address(Ipv4Addr),
 }
 
-/// What one node asks of another beside the log. One that a node does not know it answers with words.
+/// A direct query from one node to another, outside the log. A node answers an unknown one with an error.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "ask")]
 pub enum Question {
-    /// What the node says of itself and the machine that it runs on.
+    /// Facts about the node and its host.
     Facts {
         /// Whether it looks for other DHCP servers first.
         probe: bool,
     },
-    /// Its metrics, a text.
+    /// Its metrics, as text.
     Metrics,
     /// The last lines of its log.
     Log,
-    /// That it fails now, if the others can go on without it.
+    /// Tells the node to fail now, if the others can go on without it.
     Fail {
         /// How.
         how: Failure,
@@ -57,7 +57,7 @@ pub enum Failure {
     },
 }
 
-/// The services beside the API.
+/// The node's other services, as the API uses them.
 pub trait Node: Send + Sync + 'static {
     /// Metrics in the text format of Prometheus.
     fn metrics(&self) -> String;
@@ -67,15 +67,15 @@ pub trait Node: Send + Sync + 'static {
         None
     }
 
-    /// What DHCP would answer to a DISCOVER of each of `clients` now (`now`), and what nodes remember
-    /// of refusals (`refusals`).
+    /// What DHCP would answer to a DISCOVER of each of `clients` (`now`), and the refusals that the nodes remember
+    /// (`refusals`).
     fn explain<'a>(&'a self, about: About, clients: Vec<DhcpClient>) -> BoxFuture<'a, Value> {
         let _ = (about, clients);
         Box::pin(async { json!({"now": [], "refusals": [], "unheard": []}) })
     }
 
-    /// What is wrong with the site: `findings`, and the facts that they follow from. With `probe` nodes
-    /// look for other DHCP servers first.
+    /// What is wrong with the site: `findings`, and the facts behind them. With `probe`, the nodes first look for other
+    /// DHCP servers.
     fn diagnose(&self, probe: bool) -> BoxFuture<'_, Value> {
         let _ = probe;
         Box::pin(async { json!({"findings": []}) })

@@ -1,7 +1,7 @@
-//! The API on the wire: HTTPS for everyone, and a Unix socket for those on the machine.
+//! The listeners of the API: HTTPS for everyone, and a Unix socket for local users.
 //!
-//! A server is up before the node belongs to a cluster: what it serves, and with which
-//! certificate, is set when that is known.
+//! The server listens before the node belongs to a cluster. Its router and its certificate are set as soon as they are
+//! known.
 
 mod balancers;
 mod certificate;
@@ -41,33 +41,32 @@ use crate::auth::Peer;
 use balancers::{Announced, Unnamed};
 use prompt::{Prompt, Requests};
 
-/// Connections at a time, on each of the two listeners.
+/// Most open connections on each of the two listeners.
 pub const CONNECTIONS_MAX: usize = 8192;
 
-/// Octets with which an HTTP/2 client introduces itself (RFC 9113 §3.4).
+/// Length of the HTTP/2 connection preface (RFC 9113 §3.4).
 const PREFACE: usize = 24;
 
-/// How often a quiet HTTP/2 client is asked whether it is there, and how long it may take to say so.
+/// The interval and the time-out of HTTP/2 keep-alive pings.
 const PING: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(10));
 
-/// A client that does not finish its TLS handshake, or the head of a request that it has begun, by
-/// then is gone.
+/// Time-out for the TLS handshake, and for the headers of a request from their first byte.
 const HANDSHAKE_WAIT: Duration = Duration::from_secs(10);
 
-/// How long a client may keep a connection without asking anything: longer than most keep one.
+/// Time-out for an idle connection. It is longer than that of most clients.
 const IDLE_WAIT: Duration = Duration::from_secs(75);
 
 /// How long open requests may take once the server stops.
 const STOP_WAIT: Duration = Duration::from_secs(5);
 
-/// After an error of `accept` (no file descriptors, mostly) we wait a little.
+/// The pause after an error of `accept`, which usually means that no file descriptor is left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// The id of the process that sent a request on the socket.
 #[derive(Clone, Copy, Debug)]
 pub struct PeerProcess(pub i32);
 
-/// What is served now.
+/// The current router and TLS configuration.
 #[derive(Clone)]
 pub struct Serving {
     served: Arc<RwLock<(Router, Arc<rustls::ServerConfig>)>>,
@@ -83,7 +82,7 @@ impl Serving {
         }
     }
 
-    /// Serves something else from now on, also on connections that are open.
+    /// Replaces both. Open connections use the new router too.
     pub fn set(&self, router: Router, tls: Arc<rustls::ServerConfig>) {
         *self.served.write() = (router, tls);
     }
@@ -152,14 +151,14 @@ struct Greeted {
     share: Option<Share>,
 }
 
-/// Finds out who the client is, and shakes hands with it. None if it has too many connections.
+/// Finds the client's address, and does the TLS handshake. None if the client has too many connections.
 async fn greet(
     mut stream: TcpStream,
     mut client: SocketAddr,
     serving: &Serving,
     shares: &Shares,
 ) -> io::Result<Option<Greeted>> {
-    // Small answers must not wait for more to send.
+    // Send small responses at once.
     let _ = stream.set_nodelay(true);
     let mut known = Extensions::new();
     if serving.is_balancer(client.ip()) {
@@ -212,8 +211,7 @@ pub async fn serve_unix(listener: UnixListener, serving: Serving, stop: Cancella
     connections.finish().await;
 }
 
-/// Listens on a Unix socket that only its owner and group may use; one that a dead process left
-/// behind is replaced.
+/// Listens on a Unix socket that only its owner and group may use. Replaces the stale socket of a dead process.
 pub fn listen_unix(path: &Path) -> io::Result<UnixListener> {
     use std::os::unix::fs::PermissionsExt as _;
     if std::os::unix::net::UnixStream::connect(path).is_ok() {
@@ -268,7 +266,7 @@ impl Connections {
         }
     }
 
-    /// The next connection, when there is room for it; none once the server stops.
+    /// Accepts the next connection once a slot is free. None when the server stops.
     async fn accept<S, A, F>(
         &self,
         stop: &CancellationToken,
@@ -309,14 +307,14 @@ impl Connections {
 /// Name of a metric.
 pub(crate) const MALFORMED: &str = "muster_http_malformed_total";
 
-/// Counts why a connection to a service ended, if it was that what came is no HTTP.
+/// Counts a connection that ended because the client sent malformed HTTP.
 pub fn count_malformed(service: &'static str, error: &hyper::Error) {
     if error.is_parse() || error.is_incomplete_message() {
         metrics::counter!(MALFORMED, "service" => service).increment(1);
     }
 }
 
-/// What is spoken on a connection.
+/// The HTTP version of a connection.
 enum Http {
     One,
     Two,
@@ -343,7 +341,7 @@ async fn serve(
     let service = TowerToHyperService::new(service);
     let result = match version {
         Http::One => {
-            // Over TLS it has said something already.
+            // A TLS client has already shown by its handshake that it is alive.
             let at_once = matches!(peer, Peer::Local { .. });
             let stream = Prompt::new(stream, HANDSHAKE_WAIT, at_once, requests);
             let connection = http1::Builder::new()
@@ -353,7 +351,7 @@ async fn serve(
             watcher.watch(connection).await
         }
         Http::Two => {
-            // Until the client has introduced itself nothing else watches it.
+            // No other time-out applies until the preface has arrived.
             let (mut reading, writing) = tokio::io::split(stream);
             let mut preface = [0; PREFACE];
             let introduced = reading.read_exact(&mut preface);
@@ -394,7 +392,7 @@ mod tests {
 
     const REQUEST: &[u8] = b"GET / HTTP/1.1\r\nhost: node\r\n\r\n";
 
-    /// A connection to a server of one answer.
+    /// Connects to a server that has one route.
     fn connect(peer: Peer) -> DuplexStream {
         let provider = Arc::new(muster_raft::crypto());
         let tls = rustls::ServerConfig::builder_with_provider(provider)
@@ -419,7 +417,7 @@ mod tests {
         client
     }
 
-    /// What comes until the connection is closed, or the answer is there.
+    /// Reads until the response is complete or the connection is closed.
     async fn answer(client: &mut DuplexStream) -> String {
         let mut text = Vec::new();
         while !text.ends_with(b"yes") && client.read_buf(&mut text).await.unwrap() > 0 {}
@@ -437,7 +435,7 @@ mod tests {
         let begun = Instant::now();
         assert_eq!(answer(&mut client).await, "");
         assert_eq!(begun.elapsed().as_secs(), IDLE_WAIT.as_secs());
-        // On the socket nothing has been said before the first request.
+        // On the Unix socket, the header time-out starts when the client connects.
         let begun = Instant::now();
         let mut silent = connect(Peer::Local { uid: 0 });
         answer(&mut silent).await;

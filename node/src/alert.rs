@@ -1,5 +1,4 @@
-//! What this node tells people to look into: in its log at once, and as an event of the cluster as
-//! soon as that can be written.
+//! Stores an alert of this node as an event of the cluster, as soon as that can be written. The caller logs it at once.
 
 use std::time::Duration;
 
@@ -7,10 +6,10 @@ use muster_raft::{Cluster, Error};
 use muster_storage::model::{Alert, Trouble};
 use muster_storage::{Actor, Command, Proposal, RequestId};
 
-/// How often an event is tried to be written; after that the log has to do.
+/// How often the write is tried. After that, the alert is only in the log.
 const ATTEMPTS: u32 = 10;
 
-/// Between two attempts.
+/// Time between two attempts.
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// Writes an event.
@@ -30,7 +29,7 @@ pub async fn raise(cluster: Cluster, trouble: Trouble) {
             command: command.clone(),
         };
         match cluster.propose(proposal).await {
-            // Written, or perhaps: told twice would be worse than told in the log alone.
+            // After a time-out the event may be written. A missing event is better than a duplicate.
             Ok(_) | Err(Error::Timeout) => return,
             Err(problem) => {
                 tracing::debug!(error = %problem, trouble = label, "an event is not written yet")

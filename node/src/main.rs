@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use muster_node::cli::{self, Cli, Command};
 use muster_node::serve;
 
-/// A write is many small allocations, freed on other threads: with the C library's, a leader under
-/// load spends a fifth of its time on them.
+/// A write makes many small allocations that other threads free. With the C library's allocator, a busy leader spends a
+/// fifth of its time on them.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

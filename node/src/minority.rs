@@ -1,5 +1,5 @@
-//! Minority mode (invariant 7): for how long this node has had no quorum behind it, told in its log,
-//! in its metrics and its status, and as an event when it is over.
+//! Minority mode (invariant 7): tracks since when this node has had no quorum. It reports that in the log, the metrics
+//! and the status, and as an event afterwards.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use crate::alert;
 
 const MINORITY: &str = "muster_minority";
 
-/// How often it is looked whether there is a quorum.
+/// How often the quorum is checked.
 const LOOK: Duration = Duration::from_millis(250);
 
-/// Says what the metric means.
+/// Describes the metric.
 pub fn describe() {
     describe_gauge!(
         MINORITY,
@@ -35,12 +35,12 @@ impl Default for Minority {
 }
 
 impl Minority {
-    /// Since when it has had no quorum; none while it has one, or an election may be all that it is.
+    /// Since when this node has had no quorum. None while it has one, or while an election may still end in time.
     pub fn since(&self) -> Option<Timestamp> {
         *self.0.borrow()
     }
 
-    /// Watches for ever.
+    /// Watches the quorum. Never ends.
     pub async fn watch(self, cluster: Cluster) {
         loop {
             gauge!(MINORITY).set(0.0);

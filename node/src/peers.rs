@@ -1,4 +1,4 @@
-//! What the services of one node ask of those of another.
+//! Direct queries between the services of two nodes.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ pub async fn ask(cluster: &Cluster, node: NodeId, question: &Question) -> Result
     serde_json::from_slice(&answer).map_err(unreadable)
 }
 
-/// Answers questions in the form in which they travel.
+/// Wraps a handler with the JSON encoding of questions and answers.
 pub fn answerer<F>(answer: F) -> Answerer
 where
     F: Fn(Question) -> BoxFuture<'static, Result<Value, String>> + Send + Sync + 'static,

@@ -1,9 +1,8 @@
-//! Router advertisements that say that this is no router (RFC 4861 §6.2.3), on links whose subnet
-//! asks for them.
+//! Router advertisements that announce no router (RFC 4861 §6.2.3), on links whose subnet enables them.
 //!
-//! iPXE solicits a router in each of its stages, and waits 13 to 16 s for one to answer before it goes
-//! on with IPv4. An advertisement with a lifetime of 0 and without prefixes ends the wait: nobody takes
-//! its sender for a router, and nobody gets an address or a route from it.
+//! iPXE solicits a router in each of its stages, and waits 13 to 16 s for an answer before it goes on with IPv4. An
+//! advertisement with a lifetime of 0 and no prefixes ends the wait. No host takes its sender for a router, or gets an
+//! address or a route from it.
 
 mod solicitation;
 
@@ -25,11 +24,10 @@ use crate::dhcp::Interfaces;
 use crate::dhcp::interfaces::Interface;
 use solicitation::{ALL_ROUTERS, Pace, is_solicitation};
 
-/// How often interfaces, and what their subnets say, are looked at.
+/// How often the interfaces and their subnets are read again.
 const RESCAN: Duration = Duration::from_secs(2);
 
-/// What every message of Neighbor Discovery is sent and received with: routers do not pass it on
-/// (RFC 4861 §6.1.1).
+/// The hop limit of all Neighbor Discovery messages. It proves that no router forwarded them (RFC 4861 §6.1.1).
 const HOP_LIMIT: u32 = 255;
 
 const ROUTER_SOLICITATION: u32 = 133;
@@ -38,7 +36,7 @@ const ROUTER_SOLICITATION: u32 = 133;
 /// times (RFC 4861 §4.2).
 const ADVERTISEMENT: [u8; 16] = [134, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
-/// Answers until `stop`. What cannot be had, such as IPv6 on an interface, is done without.
+/// Answers solicitations until `stop`. Skips interfaces on which that fails, for example without IPv6.
 pub async fn serve(cluster: Cluster, interfaces: Interfaces, stop: CancellationToken) {
     let mut links: BTreeMap<String, (u32, AbortOnDropHandle<()>)> = BTreeMap::new();
     loop {
@@ -69,7 +67,7 @@ pub async fn serve(cluster: Cluster, interfaces: Interfaces, stop: CancellationT
     }
 }
 
-/// The interfaces on whose link a subnet asks for it, by name.
+/// The interfaces whose subnet enables advertisements, by name.
 fn wanted(cluster: &Cluster, interfaces: &Interfaces) -> BTreeMap<String, Interface> {
     let mut present = interfaces.present().unwrap_or_default();
     cluster.read(|state| {
@@ -100,7 +98,7 @@ async fn answer(socket: Solicitations, interface: String) {
     }
 }
 
-/// A socket on one interface that hears router solicitations, and nothing else.
+/// A socket on one interface that receives only router solicitations.
 struct Solicitations {
     socket: AsyncFd<Socket>,
     index: u32,
@@ -111,8 +109,8 @@ impl Solicitations {
         let socket = Socket::new(Domain::IPV6, Type::RAW, Some(Protocol::ICMPV6))?;
         socket.set_nonblocking(true)?;
         socket.attach_filter(&[
-            // The type, and the hop limit, which is in the header before what the socket gets: at
-            // 7 octets from the start of the network layer (SKF_NET_OFF).
+            // Check the type and the hop limit. The socket does not get the IPv6 header, so the hop limit is read at
+            // offset 7 of the network layer (SKF_NET_OFF).
             SockFilter::new(0x30, 0, 0, 0),
             SockFilter::new(0x15, 0, 3, ROUTER_SOLICITATION),
             SockFilter::new(0x30, 0, 0, 0xfff0_0007),
@@ -126,7 +124,7 @@ impl Solicitations {
         socket.set_multicast_if_v6(interface.index)?;
         socket.set_multicast_loop_v6(false)?;
         socket.join_multicast_v6(&ALL_ROUTERS, interface.index)?;
-        // SAFETY: a socket is one open file, which stays open until it is dropped with this.
+        // SAFETY: the socket owns its file descriptor, which stays open until the `AsyncFd` is dropped.
         let socket = unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?;
         Ok(Self {
             socket,
@@ -134,7 +132,7 @@ impl Solicitations {
         })
     }
 
-    /// Who solicits next.
+    /// Waits for a solicitation, and returns its sender.
     async fn next(&self) -> io::Result<Ipv6Addr> {
         loop {
             let mut ready = self.socket.readable().await?;

@@ -1,5 +1,5 @@
-//! The last lines of this process's log, kept in memory for whoever is to look into what happened:
-//! the log itself may be out of reach.
+//! Keeps the last lines of this process's log in memory for troubleshooting, because the log itself may be out of
+//! reach.
 
 use std::collections::VecDeque;
 use std::io;

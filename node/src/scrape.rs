@@ -1,5 +1,4 @@
-//! Metrics that are read when they are asked for: a recorder would go on telling of subnets and pools
-//! that are gone.
+//! Metrics that are computed at each scrape. A recorder would keep reporting subnets and pools that were deleted.
 
 use std::cmp::Reverse;
 use std::fmt::Write as _;
@@ -9,7 +8,7 @@ use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Stream;
 
-/// Series of one name; what is fullest is shown, of more there is a count.
+/// Most series of one metric. The fullest are shown, and the rest are counted.
 const SERIES_MAX: usize = 2000;
 
 /// Name and meaning.
@@ -75,7 +74,7 @@ const FAMILIES: [Family; 11] = [
     SITE_CERTIFICATE,
 ];
 
-/// Tells the reference what each is.
+/// Describes the metrics, for the reference page.
 pub fn describe() {
     for (name, meaning) in FAMILIES {
         match name.rsplit('_').next() {
@@ -86,12 +85,12 @@ pub fn describe() {
     }
 }
 
-/// Names of what is read here.
+/// The names of these metrics.
 pub fn names() -> impl Iterator<Item = &'static str> {
     FAMILIES.into_iter().map(|(name, _)| name)
 }
 
-/// What a node tells of itself and of the state, in the text format of Prometheus.
+/// The metrics of the node and of the state, in the text format of Prometheus.
 pub fn read(cluster: &Cluster) -> String {
     let mut text = String::new();
     let version = env!("CARGO_PKG_VERSION");
@@ -145,7 +144,7 @@ fn of_state(text: &mut String, state: &State) {
     family(text, RETURNED, [([].as_slice(), returned)]);
 
     let mut pools: Vec<_> = state.pools().collect();
-    // In thousandths, which tell pools apart that are nearly full.
+    // In thousandths, to tell nearly full pools apart.
     hidden += fullest(&mut pools, |usage| {
         u64::from(usage.taken) * 1000 / u64::from(usage.pool.len()).max(1)
     });
@@ -165,7 +164,7 @@ fn of_state(text: &mut String, state: &State) {
     family(text, SERIES_HIDDEN, [([].as_slice(), hidden as u64)]);
 }
 
-/// Leaves at most [`SERIES_MAX`], those with the most; how many are left out.
+/// Keeps the [`SERIES_MAX`] items with the highest values. Returns how many were dropped.
 fn fullest<T>(all: &mut Vec<T>, most: impl Fn(&T) -> u64) -> usize {
     let hidden = all.len().saturating_sub(SERIES_MAX);
     if hidden > 0 {
@@ -195,7 +194,7 @@ fn family<'a, L: AsRef<[(&'a str, &'a str)]>>(
     }
 }
 
-/// A value as the format wants it between quotes.
+/// Escapes a label value.
 fn escaped(value: &str) -> String {
     value
         .replace('\\', "\\\\")

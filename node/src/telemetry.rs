@@ -19,7 +19,7 @@ const BUCKETS: &[f64] = &[
     0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0,
 ];
 
-/// Upper bounds of histograms that are not of that kind.
+/// Upper bounds of the histograms that need other buckets.
 const OTHER_BUCKETS: &[(&str, &[f64])] = &[
     ("muster_raft_forward_proposals", BATCHES),
     ("muster_raft_entry_proposals", BATCHES),
@@ -30,18 +30,18 @@ const OTHER_BUCKETS: &[(&str, &[f64])] = &[
 /// Counts of writes.
 const BATCHES: &[f64] = &[1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0];
 
-/// Seconds of what waits for nothing.
+/// Seconds, for work in memory.
 const IN_MEMORY: &[f64] = &[
     0.00001, 0.000025, 0.00005, 0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.01, 0.1, 1.0,
 ];
 
-/// Seconds of what grows with the state.
+/// Seconds, for work that grows with the state.
 const LONG: &[f64] = &[0.01, 0.05, 0.1, 0.5, 1.0, 5.0, 15.0, 60.0, 300.0];
 
 /// Lines of the log that may wait to be written.
 const LINES_WAITING: usize = 16_384;
 
-/// How often histograms are folded.
+/// How often the samples of histograms are aggregated.
 const UPKEEP: Duration = Duration::from_secs(5);
 
 /// Why logs or metrics cannot be set up.
@@ -55,12 +55,12 @@ pub enum Error {
     Metrics(#[from] BuildError),
 }
 
-/// Counts lines of the log that nobody took in time.
+/// Counts log lines that were dropped because the reader was too slow.
 const LINES_DROPPED: &str = "muster_log_lines_dropped_total";
 
 /// The log of this process.
 pub struct Log {
-    /// Writes what is left when it is dropped.
+    /// Flushes the remaining lines when it is dropped.
     _writer: WorkerGuard,
     /// Lines that were dropped.
     pub dropped: ErrorCounter,
@@ -68,12 +68,11 @@ pub struct Log {
     pub recent: RecentLog,
 }
 
-/// Logs to standard error from now on, until the log is dropped. A thread of its own writes: whoever
-/// reads the log may be slow, and the node is not; lines for which there is no room are counted.
+/// Logs to standard error until the result is dropped. A separate thread writes, so that a slow reader cannot block the
+/// node. Lines that do not fit the queue are dropped and counted.
 pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
     let filter: EnvFilter = match level {
-        // Raft tells each of its steps, and each heartbeat that a dead peer misses: that is for
-        // those who look for a fault in it.
+        // openraft logs each step, and each heartbeat that a dead peer misses. That is useful only for debugging it.
         "error" | "warn" | "info" | "debug" => format!("{level},openraft=error").parse()?,
         other => other.parse()?,
     };
@@ -86,7 +85,7 @@ pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
         .with_env_filter(filter)
         .with_ansi(std::io::stderr().is_terminal())
         .with_writer(lines.and(recent.clone()));
-    // An error means that somebody in this process logs already.
+    // An error means that this process already has a logger.
     let _ = match format {
         LogFormat::Text => builder.try_init(),
         LogFormat::Json => builder.json().flatten_event(true).try_init(),
@@ -98,7 +97,7 @@ pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
     })
 }
 
-/// Records metrics from now on; the handle gives them as text.
+/// Starts recording metrics. The handle renders them as text.
 pub fn metrics() -> Result<PrometheusHandle, Error> {
     let mut builder = PrometheusBuilder::new().set_buckets(BUCKETS)?;
     for (name, bounds) in OTHER_BUCKETS {
@@ -109,8 +108,7 @@ pub fn metrics() -> Result<PrometheusHandle, Error> {
     Ok(handle)
 }
 
-/// Folds what histograms have gathered, again and again: nobody may ever ask for it. Counts lines that
-/// the log dropped.
+/// Aggregates the samples of histograms periodically, because a scrape may never come. Also counts dropped log lines.
 pub async fn keep_up(handle: PrometheusHandle, dropped: ErrorCounter) {
     let mut ticks = tokio::time::interval(UPKEEP);
     loop {
@@ -120,12 +118,12 @@ pub async fn keep_up(handle: PrometheusHandle, dropped: ErrorCounter) {
     }
 }
 
-/// Looks how much this process uses.
+/// Updates the metrics of this process's resource use.
 pub fn read_process() {
     Collector::default().collect();
 }
 
-/// Says what this node's metrics mean, to whatever recorder there is.
+/// Describes all metrics of this node to the current recorder.
 pub fn describe() {
     muster_raft::describe_metrics();
     muster_api::rest::describe_metrics();

@@ -36,7 +36,7 @@ pub struct Options {
     pub advertise: IpAddr,
     /// Directory of first-stage loaders.
     pub loader_dir: PathBuf,
-    /// Where it is noted what machines fetch.
+    /// Records what machines fetch.
     pub recorder: boot::Recorder,
     /// The tables of ISOs, shared with the boot service.
     pub isos: boot::Isos,
@@ -52,10 +52,10 @@ pub enum Error {
         address: IpAddr,
         /// The port.
         port: u16,
-        /// What the system said.
+        /// The error from the kernel.
         source: io::Error,
     },
-    /// There is no thread to run it on.
+    /// A worker thread cannot be started.
     #[error("cannot start the thread that serves TFTP")]
     Thread(#[source] io::Error),
 }
@@ -83,7 +83,7 @@ const WINDOW_MAX: u16 = 64;
 /// How many bytes of requests may wait in the kernel: all machines of a rack may start at once.
 const RECEIVE_BUFFER: usize = 1 << 20;
 
-/// Serves until `stop` is cancelled and the transfers that run are done, or time is up.
+/// Serves until `stop` is cancelled. Then waits a limited time for running transfers.
 pub async fn serve(
     cluster: Cluster,
     options: Options,
@@ -135,8 +135,8 @@ struct Servers {
 }
 
 impl Servers {
-    /// Starts servers for addresses that came or whose server failed, and ends those of addresses
-    /// that are gone. `kept` is served whether it is seen or not.
+    /// Starts servers for new addresses, restarts failed ones, and stops those of addresses that are gone. `kept` is
+    /// served even if no interface has it.
     async fn follow_addresses(&mut self, kept: IpAddr) {
         let mut present = match own_addresses() {
             Ok(present) => present,

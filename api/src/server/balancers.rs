@@ -1,6 +1,6 @@
-//! The address of a client behind a load balancer. Only the `balancers` of the settings are believed.
+//! The address of a client behind a load balancer. Only the `balancers` of the settings are trusted.
 //!
-//! One that passes TCP on names the client by the PROXY protocol, and one that speaks HTTP by `X-Forwarded-For`.
+//! A TCP balancer names the client by the PROXY protocol, and an HTTP balancer by `X-Forwarded-For`.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -20,17 +20,17 @@ const LINE_MAX: usize = 107;
 /// How a header of version 2 begins.
 const SIGNATURE: [u8; 12] = *b"\r\n\r\n\0\r\nQUIT\n";
 
-/// Marks the requests of a client that a TCP balancer has not named. Their headers are not the balancer's.
+/// Marks requests for which a TCP balancer named no client. Their headers come from the client, and are not trusted.
 #[derive(Clone, Copy)]
 pub struct Unnamed;
 
-/// What a balancer says before the TLS handshake.
+/// What a balancer sends before the TLS handshake.
 pub enum Announced {
-    /// Nothing: it speaks HTTP itself.
+    /// Nothing: it is an HTTP balancer.
     Nothing,
     /// It names no client, for example in a health check.
     Nobody,
-    /// It passes on what this client sends.
+    /// It forwards the connection of this client.
     Client(SocketAddr),
 }
 
@@ -40,7 +40,7 @@ pub fn is_balancer(state: &State, address: IpAddr) -> bool {
         .is_some_and(|it| it.is_balancer(address))
 }
 
-/// The address of who sent a request. None on the socket.
+/// The address of the client that sent a request. None on the Unix socket.
 pub fn client_address(
     state: &State,
     headers: &HeaderMap,
@@ -48,7 +48,7 @@ pub fn client_address(
 ) -> Option<IpAddr> {
     let mut client = extensions.get::<ConnectInfo<SocketAddr>>()?.ip();
     if extensions.get::<Unnamed>().is_none() {
-        // Each balancer appends the address that it saw. What stands before the client's is the client's own word.
+        // Each balancer appends the address that it saw. Entries before the client's may be forged.
         let lines = headers.get_all("x-forwarded-for").into_iter().rev();
         let hops = lines.flat_map(|line| line.as_bytes().rsplit(|it| *it == b','));
         for before in hops.take(HOPS_MAX).map_while(hop) {

@@ -33,7 +33,7 @@ struct Choice {
 }
 
 impl Choice {
-    /// Of the certificates that the client can use now, the one that ends last.
+    /// Of the certificates that the client can use now, the one that expires last.
     fn of_company(&self, hello: &ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let name = hello
             .server_name()?

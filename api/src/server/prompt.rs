@@ -1,8 +1,6 @@
-//! Whoever begins to say what it wants finishes that soon; between two requests a client may be silent
-//! for longer.
+//! The header time-out for HTTP/1. It is shorter than the idle time-out between two requests.
 //!
-//! HTTP/1 has one limit for both in `hyper`, so this one stands below it: it counts from the first
-//! octet of a request's head.
+//! `hyper` has one limit for both, so this one wraps the stream below it. It starts at the first byte of a request.
 
 use std::io;
 use std::pin::Pin;
@@ -19,7 +17,7 @@ use tokio::time::{Sleep, sleep};
 
 use crate::problem::Problem;
 
-/// Requests of a connection.
+/// Counts the requests of a connection.
 #[derive(Debug, Default)]
 pub struct Requests {
     begun: AtomicU64,
@@ -27,19 +25,19 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// Counts a request whose head is here, until what is returned is dropped.
+    /// Counts a request whose headers have arrived. It is in flight until the guard is dropped.
     pub fn begin(self: &Arc<Self>) -> Served {
         self.begun.fetch_add(1, Ordering::Relaxed);
         Served(Arc::clone(self))
     }
 }
 
-/// A request that is being served.
+/// The guard of a request in flight.
 #[derive(Debug)]
 pub struct Served(Arc<Requests>);
 
 impl Served {
-    /// Serves it until the last octet of its answer.
+    /// Keeps the request in flight until the last byte of its response is sent.
     pub fn until_sent(self, response: Response) -> Response {
         response.map(|body| {
             Body::new(Sending {
@@ -81,20 +79,20 @@ impl HttpBody for Sending {
     }
 }
 
-/// A connection whose client is given so long for the head of a request.
+/// A stream that fails if the headers of a request take too long.
 #[derive(Debug)]
 pub struct Prompt<S> {
     stream: S,
     wait: Duration,
     requests: Arc<Requests>,
-    /// The requests that had begun when the clock was looked at last.
+    /// How many requests had begun at the last read.
     seen: u64,
-    /// Until when the head has to be here of which something has come.
+    /// The deadline for the headers that have begun to arrive.
     until: Option<Pin<Box<Sleep>>>,
 }
 
 impl<S> Prompt<S> {
-    /// With `at_once` the first request has to come in that time as well.
+    /// With `at_once`, the time-out of the first request starts now.
     pub fn new(stream: S, wait: Duration, at_once: bool, requests: Arc<Requests>) -> Self {
         Self {
             stream,
@@ -132,7 +130,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Prompt<S> {
                     return Poll::Pending;
                 };
                 ready!(until.as_mut().poll(context));
-                // As far as that goes at once: there may be nobody any more.
+                // Best effort, without waiting: the client may be gone.
                 let told = Pin::new(&mut this.stream).poll_write(context, too_slow().as_bytes());
                 if told.is_ready() {
                     let _ = Pin::new(&mut this.stream).poll_flush(context);

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// Connections turned away.
+/// Counts refused connections.
 pub(crate) const REFUSED: &str = "muster_connections_refused_total";
 
-/// Connections by address: so many for each that one client cannot keep all others out.
+/// Limits the connections of each address, so that one client cannot lock out all others.
 #[derive(Clone, Debug)]
 pub struct Shares {
     open: Arc<Mutex<HashMap<IpAddr, usize>>>,
@@ -18,7 +18,7 @@ pub struct Shares {
 }
 
 impl Shares {
-    /// Of the connections of a service each address has so many at most.
+    /// Allows each address at most `most` connections to a service.
     pub fn of(most: usize, service: &'static str) -> Self {
         Self {
             open: Arc::default(),
@@ -27,7 +27,7 @@ impl Shares {
         }
     }
 
-    /// One more connection from an address; none, and counted, when it has its share.
+    /// Admits a connection from an address. At the limit, it counts a refusal and returns none.
     pub fn take(&self, address: IpAddr) -> Option<Share> {
         let address = address.to_canonical();
         let mut open = self.open.lock();
@@ -41,14 +41,14 @@ impl Shares {
         Some(Share { shares, address })
     }
 
-    /// Counts a connection that is turned away.
+    /// Counts a refused connection.
     pub fn refuse(&self, address: IpAddr) {
         metrics::counter!(REFUSED, "service" => self.service).increment(1);
         tracing::debug!(%address, service = self.service, "too many connections");
     }
 }
 
-/// A connection that is counted for as long as this lives.
+/// A connection that counts against the limit until this is dropped.
 #[derive(Debug)]
 pub struct Share {
     shares: Shares,

@@ -13,8 +13,8 @@ use super::script::Build;
 /// How long a script waits for the write. With an attempt to open after it, this stays below iPXE's four seconds.
 const COMMIT: Duration = Duration::from_secs(1);
 
-/// Writes what [`State::arch_news`] gave, and waits until this node has applied it. If that fails, the machine says
-/// it again with its next request.
+/// Proposes the command from [`State::arch_news`], and waits until this node has applied it. If that fails, the
+/// machine's next request causes another try.
 pub async fn store(cluster: &Cluster, command: Command) {
     let proposal = Proposal {
         request: RequestId(Uuid::new_v4()),
@@ -33,8 +33,8 @@ pub async fn store(cluster: &Cluster, command: Command) {
     let _ = timeout(COMMIT, applied).await;
 }
 
-/// The medium of a system for a machine, or an unknown one, whose loader may have named its build. The error is for the
-/// screen of the machine.
+/// The medium of a system for a known or unknown machine, whose loader may have named its build. The error is shown on
+/// the machine's screen.
 pub(super) fn medium<'a>(
     state: &'a State,
     system: &str,

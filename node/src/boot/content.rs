@@ -1,4 +1,4 @@
-//! The octets of content: from memory, from this node's disk, or from a peer.
+//! Streams the bytes of a response from memory, from this node's disk, or from a peer.
 
 use std::fs::File;
 use std::io;
@@ -18,7 +18,7 @@ use super::send_file::{self, Outbox};
 use super::tree::{Content, Problem, Source};
 use super::{disk, metrics};
 
-/// Octets read from the disk at a time for TFTP, which has many slow transfers at a time.
+/// Size of a disk read for TFTP, which has many slow transfers at a time.
 const SMALL_CHUNK: usize = 32 * 1024;
 
 /// A client waits for this many bytes of an artifact that this node is still pulling.
@@ -34,14 +34,14 @@ type Chunks = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 /// How the bytes of files get to the client.
 #[derive(Clone)]
 enum Hand {
-    /// In chunks that contain them.
+    /// The chunks contain the bytes.
     Copy,
-    /// By an [`Outbox`]: the chunks only stand for them.
+    /// The chunks are placeholders, and an [`Outbox`] sends the bytes.
     Send(Outbox),
 }
 
 impl Content {
-    /// The octets of `range`, in chunks that the connection of this outbox fills.
+    /// The bytes of `range`, as placeholder chunks that the connection of this outbox fills.
     pub async fn chunks(
         self,
         cluster: &Cluster,
@@ -121,7 +121,7 @@ fn counted(chunks: Chunks, hand: &Hand) -> Chunks {
     }
 }
 
-/// A part of a file, as it arrives if it is still arriving.
+/// Streams a part of a file. If the node is still pulling the file, it waits for each chunk.
 fn of_file(file: Arc<File>, arriving: Option<Arriving>, range: Range<u64>, hand: Hand) -> Chunks {
     let most = match &hand {
         Hand::Copy => SMALL_CHUNK,

@@ -1,5 +1,5 @@
-//! Reading files without holding up the threads that serve: what the page cache has is taken at once,
-//! for the rest another thread waits.
+//! Reads files without blocking the serving threads. Data in the page cache is read at once, the rest on a blocking
+//! thread.
 
 use std::fs::File;
 use std::io::{self, IoSliceMut};
@@ -11,7 +11,7 @@ use bytes::Bytes;
 use rustix::io::{Errno, ReadWriteFlags, preadv2};
 use tokio::sync::Semaphore;
 
-/// Threads that wait for the disk at a time: more would only make it seek more.
+/// Most threads that may wait for the disk. More would only cause more seeks.
 const WAITING_MAX: usize = 16;
 
 static WAITING: Semaphore = Semaphore::const_new(WAITING_MAX);
@@ -21,7 +21,7 @@ pub async fn open(path: PathBuf) -> io::Result<Arc<File>> {
     on_thread(move || File::open(path)).await.map(Arc::new)
 }
 
-/// The octets from `at` on, `length` of them.
+/// Reads `length` bytes at offset `at`.
 pub async fn read(file: &Arc<File>, at: u64, length: usize) -> io::Result<Bytes> {
     let mut octets = vec![0; length];
     if without_waiting(file, &mut octets, at) == Some(length) {
@@ -31,7 +31,7 @@ pub async fn read(file: &Arc<File>, at: u64, length: usize) -> io::Result<Bytes>
     on_thread(move || file.read_exact_at(&mut octets, at).map(|()| octets.into())).await
 }
 
-/// Has the octets from `at` on, `length` of them, in the page cache, as far as the file goes.
+/// Loads `length` bytes at offset `at` into the page cache, or fewer at the end of the file.
 pub async fn warm(file: &Arc<File>, at: u64, length: usize) -> io::Result<()> {
     let last = at.saturating_add((length as u64).saturating_sub(1));
     if is_cached(file, at) && is_cached(file, last) {
@@ -55,11 +55,10 @@ pub async fn warm(file: &Arc<File>, at: u64, length: usize) -> io::Result<()> {
     .await
 }
 
-/// Octets read at a time for nothing but to have them in the page cache.
+/// Size of the reads that only fill the page cache.
 const SCRATCH: usize = 64 * 1024;
 
-/// Whether an octet can be had without waiting; so it is taken to be where that cannot be told, as
-/// in a file system that is all memory.
+/// Whether a byte can be read without blocking. True if the file system, such as tmpfs, cannot tell.
 fn is_cached(file: &File, at: u64) -> bool {
     let mut octet = [0];
     let read = preadv2(
@@ -71,7 +70,7 @@ fn is_cached(file: &File, at: u64) -> bool {
     read != Err(Errno::AGAIN)
 }
 
-/// How many octets could be had without waiting.
+/// Reads without blocking, and returns the number of bytes.
 fn without_waiting(file: &File, octets: &mut [u8], at: u64) -> Option<usize> {
     preadv2(
         file,

@@ -1,5 +1,4 @@
-//! Before a machine gets what can destroy its data, a quorum commits that an attempt is open
-//! (invariant 10).
+//! Before a machine gets a script that can destroy its data, a quorum commits that an attempt is open (invariant 10).
 
 use std::time::Duration;
 
@@ -9,7 +8,7 @@ use muster_storage::{Actor, Command, Effect, Proposal, RequestId};
 use tokio::time::timeout;
 use uuid::Uuid;
 
-/// How long a machine is kept waiting: iPXE turns to the next node after four seconds of silence.
+/// How long to wait for the commit. iPXE tries the next node after four seconds of silence.
 const COMMIT: Duration = Duration::from_millis(2500);
 
 /// Opens an attempt of this order, or goes on with the present one, and waits until this node has

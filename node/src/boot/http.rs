@@ -1,4 +1,4 @@
-//! The tree on plain HTTP/1: exact lengths, ranges, bounded connections. Only folders of media redirect.
+//! Serves the tree by HTTP/1, with exact lengths, ranges and bounded connections. Only folders of media redirect.
 
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
@@ -30,18 +30,18 @@ use super::tree::{Content, Problem, Requester, Tree};
 use super::{DRAIN, listing, metrics};
 use crate::spans::{Protocol, Visit};
 
-/// Open connections; more are closed at once, so that the client goes on to the next node.
+/// Most open connections. More are closed at once, so that the client tries the next node.
 const CONNECTIONS_MAX: usize = 4096;
 
-/// Open connections from one address; a whole rack may share one.
+/// Most open connections from one address. A whole rack may share one.
 const CONNECTIONS_PER_CLIENT_MAX: usize = CONNECTIONS_MAX / 16;
 
-/// How long a connection may be idle, or take to send the head of a request.
+/// How long a connection may be idle, or take to send the headers of a request.
 const IDLE: Duration = Duration::from_secs(75);
 
-/// What UEFI firmware calls itself.
+/// The user agent of UEFI firmware.
 const UEFI_HTTP_BOOT: &[u8] = b"UefiHttpBoot/";
-/// Of the state that a file was rendered from.
+/// The revision of the state from which a file was rendered.
 const REVISION: HeaderName = HeaderName::from_static("muster-revision");
 
 /// Which objects went into a file, each with its revision.
@@ -145,7 +145,7 @@ async fn accept(
         };
         match accepted {
             Ok((stream, peer)) => {
-                // Heads of answers must not wait for the client's delayed acknowledgements.
+                // Response headers must not wait for the client's delayed ACKs.
                 let _ = stream.set_nodelay(true);
                 return Some((stream, peer));
             }
@@ -271,7 +271,7 @@ pub(super) fn refusal(status: StatusCode, text: &str) -> Response {
     (status, format!("{text}\n")).into_response()
 }
 
-/// The part of the content that the request wants; without an outbox only its headers.
+/// The response with the requested part of the content. Without an outbox it has only headers.
 async fn content_response(
     tree: &Tree,
     mut content: Content,
@@ -335,7 +335,7 @@ async fn content_response(
 }
 
 fn set(headers: &mut HeaderMap, name: HeaderName, value: &str) {
-    // What is set here is printable: digits, digests, constants.
+    // All values are printable: digits, digests and constants.
     if let Ok(value) = HeaderValue::from_str(value) {
         headers.insert(name, value);
     }
@@ -350,7 +350,7 @@ fn matches(request: &HeaderMap, name: &HeaderName, etag: &str) -> bool {
     })
 }
 
-/// What a request wants of the content (RFC 9110 §14).
+/// The part of the content that a request wants (RFC 9110 §14).
 #[derive(Debug, PartialEq, Eq)]
 enum Wanted {
     All,

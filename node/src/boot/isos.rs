@@ -38,7 +38,7 @@ impl Blob {
         Some(Self { sha256, size })
     }
 
-    /// Where its bytes from `offset` on are now.
+    /// Where its bytes from `offset` on can be read now.
     pub async fn source(self, cluster: &Cluster, offset: u64) -> Source {
         let Self { sha256, size } = self;
         match self.file(cluster).await {
@@ -51,7 +51,7 @@ impl Blob {
         }
     }
 
-    /// Its file on this node. One that cannot be opened or has another length is as good as none.
+    /// Its file on this node. A file that cannot be opened or has the wrong length counts as missing.
     async fn file(self, cluster: &Cluster) -> Option<Arc<File>> {
         let blobs = cluster.blobs();
         let open = blobs.kept_open(&self.sha256);
@@ -71,14 +71,14 @@ pub struct Isos(Arc<Mutex<BTreeMap<Blob, Arc<Slot>>>>);
 
 #[derive(Debug)]
 struct Slot {
-    /// What the table is read from. None stands for the peers.
+    /// The file from which the table is read. None means from the peers.
     file: Option<Arc<File>>,
     /// The table, or what is wrong with the image. A failure of the disk or the network is not remembered.
     table: OnceCell<Result<Arc<Table>, String>>,
 }
 
 impl Isos {
-    /// The table of an ISO. All who ask for it at the same time wait for one reading.
+    /// The table of an ISO. Concurrent callers share one read.
     pub(super) async fn table(&self, cluster: &Cluster, iso: Blob) -> Result<Arc<Table>, Problem> {
         let slot = self.slot(iso, iso.file(cluster).await);
         let table = match slot.table.get() {
@@ -119,7 +119,7 @@ impl Isos {
             });
             self.0.lock().retain(|iso, _| needed.contains(iso));
             for iso in needed {
-                // Whoever asks for a file is told what is wrong.
+                // A request for a file reports the error.
                 let _ = self.table(cluster, iso).await;
             }
             tokio::time::sleep(LOOK).await;

@@ -1,4 +1,4 @@
-//! The page that lists a folder of a medium, for people and for `wget -r`. Names in it stay text.
+//! The page that lists a folder of a medium, for people and for `wget -r`. Names are escaped.
 
 use std::fmt::Write as _;
 

@@ -57,7 +57,7 @@ pub fn standard(platform: Platform) -> Standard {
     }
 }
 
-/// All names of the file with this name, which comes first.
+/// All names of a loader, starting with the given one.
 pub fn names(name: &str) -> impl Iterator<Item = &str> {
     let standard = STANDARD
         .into_iter()

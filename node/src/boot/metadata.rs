@@ -1,6 +1,6 @@
-//! What a machine is told about itself when its bootenv has no file of that name: cloud-init's
-//! NoCloud data source (`meta-data`, `user-data`, `vendor-data`, `network-config`), Ignition
-//! (`ignition.json`), and its params (`params.json`).
+//! The default metadata of a machine, used when its bootenv has no file of that name: cloud-init's NoCloud data source
+//! (`meta-data`, `user-data`, `vendor-data`, `network-config`), Ignition (`ignition.json`), and its params
+//! (`params.json`).
 
 use muster_api::options;
 use muster_storage::State;
@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 /// The file that has all params.
 pub const PARAMS: &str = "params.json";
 
-/// The files that there are.
+/// The names of all these files.
 pub const NAMES: [&str; 6] = [
     "meta-data",
     "user-data",
@@ -20,13 +20,13 @@ pub const NAMES: [&str; 6] = [
     PARAMS,
 ];
 
-/// Param with the SSH keys of whoever may log in: a list of texts, or a text of lines.
+/// The param with the authorized SSH keys: a list, or a text with one key on each line.
 const SSH_KEYS: &str = "ssh_authorized_keys";
 
-/// Where cloud-init finds them on a disk: who asks for them below it writes them there.
+/// Where cloud-init finds these files on a disk. A client that fetches them below this path writes them there.
 const ON_DISK: &str = "var/lib/cloud/seed/nocloud/";
 
-/// The text at a path; none where there is none. YAML is written as JSON, which it contains.
+/// The text at a path, if there is one. YAML files are written as JSON, which is valid YAML.
 pub fn text(
     state: &State,
     machine: &Machine,
@@ -69,8 +69,7 @@ fn document(value: &Value) -> String {
     format!("{value:#}\n")
 }
 
-/// The host's part of a machine's name, which may be its whole domain name; nothing if no host can be
-/// called that.
+/// The first label of a machine's name, which may be a full domain name. None if it is not a valid host name.
 fn host_name(machine: &Machine) -> Option<&str> {
     let is_host_name = options::is_host_name(&machine.name);
     is_host_name
@@ -78,7 +77,7 @@ fn host_name(machine: &Machine) -> Option<&str> {
         .flatten()
 }
 
-/// Of its own name, else of the network that it leases an address of.
+/// The domain from the machine's name, or else from the subnet of its lease.
 fn domain(state: &State, machine: &Machine) -> Option<String> {
     if let Some((_, domain)) = machine.name.split_once('.') {
         return Some(domain.to_owned());
@@ -87,12 +86,11 @@ fn domain(state: &State, machine: &Machine) -> Option<String> {
     leases.find_map(|lease| state.subnet(&lease.subnet)?.domain_name.clone())
 }
 
-/// DHCP on every card, which answers for addresses, routes and name servers.
+/// The network configuration: DHCP on every card, for addresses, routes and name servers.
 ///
-/// Cards keep their names: that by which this is fetched is busy. What is written to a disk is read before
-/// any is, and names that which the machine boots from, for cloud-init before 22.2, which writes files for
-/// cards by the names that it is told. The others are not named there either: it stops when one that it is to
-/// name is missing.
+/// Cards keep their names, because the card that fetches this file is busy and cannot be renamed. The copy on disk is
+/// read before any card is busy. It names the boot card, because cloud-init before 22.2 writes its files by the given
+/// names. It does not name the others: cloud-init stops if a card that it should name is missing.
 fn network(state: &State, machine: &Machine, on_disk: bool) -> Value {
     let leased = state.bound_leases(machine).find_map(|lease| lease.mac);
     let boots = leased.or(machine.macs.first().copied());
@@ -102,7 +100,7 @@ fn network(state: &State, machine: &Machine, on_disk: bool) -> Value {
             "match": {"macaddress": mac.to_string()},
             "dhcp4": true,
             "dhcp-identifier": "mac",
-            // Not all of them need a cable.
+            // The other cards may be unplugged.
             "optional": boots != Some(*mac),
         });
         if on_disk && boots == Some(*mac) {

@@ -1,4 +1,4 @@
-//! Metrics of the boot service, named and described here alone.
+//! The names and descriptions of the boot metrics.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -21,7 +21,7 @@ const TFTP_OCTETS: &str = "muster_tftp_sent_bytes_total";
 const STEPS: &str = "muster_boot_steps_total";
 const FACTS_DROPPED: &str = "muster_boot_facts_dropped_total";
 
-/// Tells the exporter what each is.
+/// Describes the metrics.
 pub fn describe() {
     describe_counter!(REQUESTS, "HTTP boot requests by kind of path and status");
     describe_histogram!(
@@ -53,7 +53,7 @@ pub fn describe() {
     describe_counter!(TFTP_OCTETS, Unit::Bytes, "Bytes handed to TFTP transfers");
 }
 
-/// An HTTP answer began.
+/// Counts an HTTP response that has begun.
 pub(crate) fn answered(kind: &'static str, status: u16, after: Duration) {
     /// Packages come by the thousand, so their series are looked up only once.
     static PACKAGES: OnceLock<(Counter, Histogram)> = OnceLock::new();
@@ -69,33 +69,33 @@ pub(crate) fn answered(kind: &'static str, status: u16, after: Duration) {
     seconds.record(after.as_secs_f64());
 }
 
-/// Part of a body was sent.
+/// Counts bytes of a body that were sent.
 pub(crate) fn sent(octets: u64) {
     counter!(OCTETS).increment(octets);
 }
 
-/// Connections are open.
+/// Sets the number of open connections.
 pub(crate) fn connections(open: usize) {
     gauge!(CONNECTIONS).set(count(open));
 }
 
-/// A TFTP transfer ended, or was refused before it began.
+/// Counts a TFTP transfer that ended or was refused.
 pub(crate) fn transferred(result: &'static str, octets: u64) {
     counter!(TFTP_TRANSFERS, "result" => result).increment(1);
     counter!(TFTP_OCTETS).increment(octets);
 }
 
-/// TFTP transfers run.
+/// Sets the number of running TFTP transfers.
 pub(crate) fn transfers(active: usize) {
     gauge!(TFTP_ACTIVE).set(count(active));
 }
 
-/// A machine came one step further.
+/// Counts a step of a boot.
 pub(crate) fn step(step: &Step) {
     counter!(STEPS, "step" => step.label()).increment(1);
 }
 
-/// Facts are not written, or perhaps not.
+/// Counts facts that were dropped, or that may not have been written.
 pub(crate) fn facts_dropped(count: usize) {
     counter!(FACTS_DROPPED).increment(count as u64);
 }

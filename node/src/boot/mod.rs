@@ -1,8 +1,7 @@
-//! Boot service: what firmware, iPXE, kernels and installers fetch, by HTTP and by TFTP.
+//! The boot service: the files that firmware, iPXE, kernels and installers fetch by HTTP and TFTP.
 //!
-//! [`Tree`] is the one answer to "what is at this path for this client"; [`serve`] puts it on HTTP
-//! and [`crate::tftp`] on TFTP. Nothing in the tree is a file that was made for a machine: scripts
-//! and files are rendered when they are asked for.
+//! [`Tree`] alone decides what is at a path for a client. [`serve`] offers it by HTTP, and [`crate::tftp`] by TFTP.
+//! Nothing is stored for a machine in advance: scripts and files are rendered on request.
 
 pub(crate) mod arch;
 mod content;
@@ -49,7 +48,7 @@ pub struct Options {
     pub advertise: IpAddr,
     /// Directory of first-stage loaders.
     pub loader_dir: PathBuf,
-    /// Where it is noted what machines fetch.
+    /// Records what machines fetch.
     pub recorder: Recorder,
     /// The tables of ISOs. This service keeps them up to date.
     pub isos: Isos,
@@ -63,15 +62,15 @@ pub enum Error {
     Listen {
         /// The port.
         port: u16,
-        /// What the system said.
+        /// The error from the kernel.
         source: io::Error,
     },
 }
 
-/// How long transfers that run may go on after the service was told to stop.
+/// How long running transfers may continue after the service was told to stop.
 pub(crate) const DRAIN: Duration = Duration::from_secs(5);
 
-/// Serves HTTP until `stop` is cancelled and what runs is done, or [`DRAIN`] is over.
+/// Serves HTTP until `stop` is cancelled. Then waits up to [`DRAIN`] for running requests.
 pub async fn serve(
     cluster: Cluster,
     options: Options,
@@ -83,7 +82,7 @@ pub async fn serve(
     Ok(())
 }
 
-/// As [`serve`], on a listener made before.
+/// Like [`serve`], on an existing listener.
 pub async fn serve_on(
     listener: TcpListener,
     cluster: Cluster,

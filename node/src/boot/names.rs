@@ -1,9 +1,9 @@
 //! The names under which loaders ask for their configuration.
 //!
-//! pxelinux asks for `pxelinux.cfg/` with the UUID of the firmware, `01-` and the MAC, its address in
-//! hexadecimal, shorter and shorter, and `default`; GRUB for `grub.cfg-` with the MAC and the address
-//! likewise, and `grub.cfg`. Both put before it the directory that they were loaded from, or one that
-//! they were built with. iPXE asks for `boot.ipxe-` and the MAC when a script tells it to.
+//! pxelinux tries `pxelinux.cfg/` with the firmware's UUID, then `01-` and the MAC, then ever shorter prefixes of its
+//! address in hexadecimal, then `default`. GRUB tries `grub.cfg-` with the MAC and the address in the same way, then
+//! `grub.cfg`. Both prepend the directory that they were loaded from, or a built-in one. iPXE asks for `boot.ipxe-` and
+//! the MAC when a script tells it to.
 
 use std::net::Ipv4Addr;
 
@@ -12,25 +12,25 @@ use uuid::Uuid;
 
 use super::script::Language;
 
-/// Whose configuration is asked for.
+/// The machine whose configuration is requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Who {
     /// The machine with this MAC.
     Mac(Mac),
     /// The machine with this UUID.
     Uuid(Uuid),
-    /// Who leases this address.
+    /// The machine that leases this address.
     Address(Ipv4Addr),
-    /// Who leases the address that the request comes from.
+    /// The machine that leases the request's source address.
     Sender,
 }
 
-/// A configuration that is asked for.
+/// A request for a configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// What the loader understands.
+    /// The language of the loader.
     pub language: Language,
-    /// Whom it is for.
+    /// The machine.
     pub who: Who,
     /// The directory that the loader asks in, with a slash at its end; empty at the top.
     pub directory: String,
@@ -41,11 +41,11 @@ pub struct Config {
 pub enum Named {
     /// A configuration.
     Config(Config),
-    /// None: part of an address is no machine's name.
+    /// Nothing: a prefix of an address names no machine.
     Nothing,
 }
 
-/// Reads a path without leading slashes; none when it is no such name.
+/// Parses a path without leading slashes. None if it is not such a name.
 pub fn parse(path: &str) -> Option<Named> {
     let (language, directory, name) = split(path)?;
     let who = match name {
@@ -62,7 +62,7 @@ pub fn parse(path: &str) -> Option<Named> {
     }))
 }
 
-/// Who reads it, the directory, and what is said of the machine, if anything.
+/// Splits a path into the language, the directory, and the part that names a machine, if any.
 fn split(path: &str) -> Option<(Language, &str, Option<&str>)> {
     let at = path.rfind('/').map_or(0, |slash| slash + 1);
     let (directory, name) = path.split_at_checked(at)?;
@@ -81,7 +81,7 @@ fn split(path: &str) -> Option<(Language, &str, Option<&str>)> {
     }
 }
 
-/// Whom a name means; in it none when it means no machine, and none at all when it is no name of one.
+/// The machine that a name means. `Some(None)` for a prefix of an address, and `None` for any other text.
 fn of_machine(name: &str) -> Option<Option<Who>> {
     // 1 is Ethernet (RFC 1700).
     if let Some(mac) = name.strip_prefix("01-") {
@@ -98,8 +98,8 @@ fn of_machine(name: &str) -> Option<Option<Who>> {
     Some((name.len() == 8).then_some(Who::Address(Ipv4Addr::from(address))))
 }
 
-/// The UUID with its first three fields in the other order of octets: pxelinux writes them as they
-/// come in option 97, little-endian, and operating systems show them big-endian.
+/// The UUID with the byte order of its first three fields swapped. pxelinux writes them little-endian, as in option 97,
+/// and operating systems show them big-endian.
 pub fn swapped(uuid: Uuid) -> Uuid {
     Uuid::from_bytes_le(uuid.into_bytes())
 }
@@ -139,7 +139,7 @@ mod tests {
                 "boot/bios/pxelinux.cfg/01-52-54-00-00-00-50",
                 config(Pxelinux, "boot/bios/", Who::Mac(MAC)),
             ),
-            // InfiniBand, and what is no name at all.
+            // InfiniBand, and invalid names.
             ("pxelinux.cfg/20-52-54-00-00-00-50", None),
             ("pxelinux.cfg/01-52-54-00-00-00", None),
             ("pxelinux.cfg/0a4d006e", None),

@@ -21,28 +21,28 @@ use uuid::Uuid;
 use super::{Requester, metrics};
 use crate::spans::{Span, Spans, TraceId, Visit};
 
-/// Facts that may wait to be taken; more are dropped and counted.
+/// Most facts in the queue. More are dropped and counted.
 const QUEUE_MAX: usize = 1024;
 
-/// Facts that wait to be written; the oldest are dropped and counted.
+/// Most facts that wait to be written. The oldest are dropped and counted.
 const WAITING_MAX: usize = 4096;
 
-/// Between two writes.
+/// Time between two writes.
 const EVERY: Duration = Duration::from_secs(1);
 
 /// If a machine repeats the same step, the step is written again only after this time, in milliseconds.
 const SAME_MILLIS: u64 = 30_000;
 
-/// How often it is noted that a machine reads from a medium, unless boots stall sooner than in three such times.
+/// How often a machine's reads from a medium are recorded, or a third of `boot_stall_secs` if that is less.
 const MEDIUM_EVERY: Duration = Duration::from_secs(60);
 
-/// For how many machines the last step is remembered, and for how many clients the machine.
+/// Most entries in each table of machines or clients.
 const KNOWN_MAX: usize = 4096;
 
 /// How long the last facts may take to be written when the node stops.
 const LAST: Duration = Duration::from_secs(1);
 
-/// Where facts are noted. Clones share it.
+/// Records facts. Clones share it.
 #[derive(Clone)]
 pub struct Recorder {
     queue: mpsc::Sender<Noted>,
@@ -53,11 +53,11 @@ pub struct Recorder {
     cluster: Cluster,
 }
 
-/// A step as it waits to be told and written.
+/// A step that waits to be logged and written.
 struct Noted {
     seen: Seen,
     span: Span,
-    /// Whether it is for this recorder to write.
+    /// Whether this recorder writes the step. Otherwise it only logs it.
     written: bool,
 }
 
@@ -68,7 +68,7 @@ impl fmt::Debug for Recorder {
 }
 
 impl Recorder {
-    /// Tells and writes what is noted until `stop` is cancelled.
+    /// Logs and writes the recorded facts until `stop` is cancelled.
     pub fn start(cluster: Cluster, spans: Spans, stop: CancellationToken) -> Self {
         let (queue, noted) = mpsc::channel(QUEUE_MAX);
         tokio::spawn(run(cluster.clone(), spans, noted, stop));
@@ -120,7 +120,7 @@ impl Recorder {
         true
     }
 
-    /// Tells of a step that is written with something else.
+    /// Logs a step that another command writes.
     pub fn tell(&self, machine: Uuid, step: Step, visit: Visit) {
         self.take(machine, step, visit, false);
     }
@@ -180,7 +180,7 @@ impl Recorder {
     }
 }
 
-/// A fact that comes true when all octets have been sent.
+/// A fact to record when all bytes of a file have been sent.
 #[derive(Clone, Debug)]
 pub struct OnceSent {
     recorder: Recorder,
@@ -190,7 +190,7 @@ pub struct OnceSent {
 }
 
 impl OnceSent {
-    /// `step` of this machine.
+    /// Prepares `step` for this machine.
     pub fn new(recorder: &Recorder, machine: Uuid, step: Step, visit: Visit) -> Self {
         Self {
             recorder: recorder.clone(),
@@ -200,7 +200,7 @@ impl OnceSent {
         }
     }
 
-    /// They have.
+    /// Records the fact.
     pub fn sent(self) {
         self.recorder.note(self.machine, self.step, self.visit);
     }
@@ -236,7 +236,7 @@ async fn run(
         waiting.write(&cluster).await;
     }
     waiting.take_all(&mut noted);
-    // Whether they are written or not, the node ends.
+    // The node stops even if this write fails.
     let _ = tokio::time::timeout(LAST, waiting.write(&cluster)).await;
 }
 
@@ -246,7 +246,7 @@ struct Waiting {
     facts: VecDeque<Seen>,
     /// What each machine did last, and when.
     last: HashMap<Uuid, (Step, Timestamp)>,
-    /// Where steps are told.
+    /// Where steps are logged and exported.
     spans: Spans,
 }
 
@@ -268,7 +268,7 @@ impl Waiting {
         }
     }
 
-    /// Takes note of what a machine did last.
+    /// Remembers the last step of a machine.
     fn remember(&mut self, seen: &Seen) {
         if self.last.len() >= KNOWN_MAX && !self.last.contains_key(&seen.machine) {
             self.last.clear();
@@ -284,7 +284,7 @@ impl Waiting {
         self.facts.push_back(seen);
     }
 
-    /// Whether the machine only waits, and asks the same every few seconds.
+    /// Whether the step is a recent repeat: a waiting machine asks the same every few seconds.
     fn is_told(&self, seen: &Seen) -> bool {
         let Some((last, at)) = self.last.get(&seen.machine) else {
             return false;

@@ -169,7 +169,7 @@ fn verdict(
     Ok(Some(Verdict { attempt, status }))
 }
 
-/// The query without its token, as it is stored: people can read reports who must not have the token.
+/// The query without its token, as it is stored. Readers of reports must not get the token.
 fn without_token(query: &str) -> Cow<'_, str> {
     let is_token = |pair: &&str| pair.split('=').next() == Some(TOKEN);
     match query.split('&').any(|pair| is_token(&pair)) {

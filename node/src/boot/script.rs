@@ -1,4 +1,4 @@
-//! Boot scripts: a pure function from what a machine is to boot to the text for its loader.
+//! Boot scripts: a pure function from a machine's task to the text for its loader.
 
 mod build;
 mod grub;
@@ -71,23 +71,23 @@ pub struct ChainedIpxe {
     pub places: Places,
 }
 
-/// What iPXE is to do.
+/// What the loader is to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Task {
-    /// Say which machine it is, and read its script.
+    /// Send its MAC, and read the machine's script.
     Identify,
     /// Boot the local disk.
     Local(LocalBoot),
     /// Show a text, wait, ask again.
     Hold {
-        /// What stands in the way and what to do.
+        /// The problem and its remedy.
         lines: Vec<String>,
         /// How long to wait.
         wait_secs: u32,
     },
     /// The same, but ask for an address first: the present one does not belong to the machine.
     Readdress {
-        /// What stands in the way.
+        /// The problem.
         lines: Vec<String>,
     },
     /// Boot a kernel.
@@ -109,7 +109,7 @@ pub struct File {
     pub path: String,
     /// Digest of the artifact that has the bytes.
     pub sha256: Sha256,
-    /// Where they are.
+    /// Which nodes have it.
     pub places: Places,
 }
 
@@ -140,7 +140,7 @@ pub struct Places {
 }
 
 impl Places {
-    /// As far as this node knows.
+    /// The places of a blob, as far as this node knows them.
     pub fn of(placement: &Placement, sha256: &Sha256) -> Self {
         let owned = |names: Vec<&str>| names.into_iter().map(str::to_owned).collect();
         Self {

@@ -27,20 +27,20 @@ use tokio::time::{Sleep, sleep};
 
 use super::metrics;
 
-/// How many bytes of a file one chunk stands for at most. The way of each chunk through hyper takes time.
+/// Most bytes of a file that one chunk stands for. Each chunk costs time in hyper.
 pub const CHUNK: usize = 8 << 20;
 
 /// The kernel sends a file of this size in one go, so two system calls for the cork would gain nothing.
 const UNCORKED_MAX: usize = 60 << 10;
 
-/// What chunks are parts of. It is never read nor written, so it takes no memory.
+/// The buffer of the placeholders. It is never read or written, so it takes no memory.
 static HOLE: LazyLock<Vec<u8>> = LazyLock::new(|| vec![0; CHUNK]);
 
 fn is_hole(slice: &[u8]) -> bool {
     HOLE.as_ptr_range().contains(&slice.as_ptr())
 }
 
-/// What is to be sent in the place of chunks, in their order. Clones share it.
+/// The parts of files to send in place of the chunks, in order. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub struct Outbox(Arc<Mutex<VecDeque<Piece>>>);
 
@@ -49,7 +49,7 @@ struct Piece {
     file: Arc<File>,
     at: u64,
     left: usize,
-    /// Whether nothing of the file comes after it.
+    /// Whether this is the last piece of the response.
     last: bool,
 }
 
@@ -58,8 +58,8 @@ impl Outbox {
         self.0.lock()
     }
 
-    /// A chunk in whose place the octets of a file from `part.start` on are sent: all of `part`, but
-    /// not more than `most` or [`CHUNK`].
+    /// Queues the start of `part` of a file, at most `most` or [`CHUNK`] bytes, and returns the placeholder chunk for
+    /// it.
     pub fn chunk(&self, file: Arc<File>, part: Range<u64>, most: usize) -> Bytes {
         let length = part.end.saturating_sub(part.start);
         let left = usize::try_from(length)
@@ -75,8 +75,7 @@ impl Outbox {
         Bytes::from_static(&HOLE[..left])
     }
 
-    /// Sends some of the next piece, at most `length` octets, if the socket takes any; and whether
-    /// that was the end of the file.
+    /// Sends up to `length` bytes of the next piece. Returns how many were sent, and whether the file is complete.
     fn send(&self, stream: &TcpStream, length: usize) -> io::Result<(usize, bool)> {
         let mut pieces = self.lock();
         let unfit = || io::Error::other("no part of a file is waiting for this chunk");
@@ -116,17 +115,17 @@ pub struct Connection {
 const SLOWEST: Duration = Duration::from_secs(300);
 const STRIDE: usize = 1 << 20;
 
-/// Whether a client takes what it is given.
+/// Detects a client that reads too slowly.
 #[derive(Debug, Default)]
 struct Pace {
-    /// When it must have taken all of it; none while nothing waits for it.
+    /// The deadline for this stride. None while no write is blocked.
     until: Option<Pin<Box<Sleep>>>,
-    /// How many bytes of this stride it has taken.
+    /// How many bytes of this stride the client has read.
     taken: usize,
 }
 
 impl Pace {
-    /// Looks at what became of a write.
+    /// Checks the result of a write, and fails it after the deadline.
     fn check(
         &mut self,
         context: &mut Context<'_>,
@@ -149,7 +148,7 @@ impl Pace {
 }
 
 impl Connection {
-    /// Sends what `outbox` gets in its place.
+    /// Wraps a stream, and sends the files of `outbox` in place of their chunks.
     pub fn new(stream: TcpStream, outbox: Outbox) -> Self {
         Self {
             stream,
@@ -159,8 +158,8 @@ impl Connection {
         }
     }
 
-    /// Whether the kernel gathers octets into full segments, as it does until the end of a file:
-    /// without it each 64 KiB are pushed out by themselves.
+    /// Sets TCP_CORK, which stays on until the end of a file. Without it, the kernel pushes out each 64 KiB separately
+    /// instead of filling its segments.
     fn cork(&mut self, corked: bool) {
         if self.corked != corked {
             // An error does not matter: this only makes it faster.

@@ -22,7 +22,7 @@ pub enum Target {
         /// `?mac=`
         mac: Option<Mac>,
     },
-    /// What another loader than iPXE asks for by a name of its own, in any directory.
+    /// The configuration of a loader other than iPXE, under the loader's own name for it, in any directory.
     Config(Config),
     /// `/artifacts/PATH`
     Artifact {
@@ -49,23 +49,23 @@ pub enum Target {
     },
     /// `/machines/UUID/PATH`
     File {
-        /// Whose tree.
+        /// The machine.
         machine: Uuid,
         /// Path in it.
         path: String,
-        /// What proves that it is the machine that asks: `/machines/UUID/t/TOKEN/PATH`, for
-        /// clients that put names behind a base URL, or `?token=`.
+        /// The machine's token, from `?token=` or from `/machines/UUID/t/TOKEN/PATH`. The second form is for clients
+        /// that append names to a base URL.
         token: Option<String>,
     },
     /// `/machines/UUID/report`
     Report {
-        /// Who reports.
+        /// The machine.
         machine: Uuid,
-        /// As that of a file.
+        /// As for a file.
         token: Option<String>,
     },
-    /// Anything else: a first-stage loader or what it loads, from the loader directory when it is at
-    /// the top, or an artifact by its bare path.
+    /// Any other path: a loader, or a file that it loads. It is a file at the top of the loader directory, or an
+    /// artifact with this path.
     Loader {
         /// Name of the file.
         name: String,
@@ -73,10 +73,10 @@ pub enum Target {
 }
 
 impl Target {
-    /// Reads a path with its query. None for a path that nothing can be at.
+    /// Parses a path with its query. None for an invalid path.
     ///
-    /// TFTP clients write `\` for `/`, and begin with none, one or several. Firmware may read on behind the
-    /// name that it was given.
+    /// TFTP clients write `\` for `/`, and begin with any number of them. Firmware may read past the end of the name
+    /// that it was given.
     pub fn parse(path: &str, query: Option<&str>) -> Option<Self> {
         let path = plain(&name(path)?);
         if path.split('/').any(|segment| segment == "..") || path.contains(char::is_control) {
@@ -118,7 +118,7 @@ impl Target {
         }
     }
 
-    /// With a token that was shown elsewhere, if it takes one: that is the one that counts.
+    /// Sets the token from a header, if the target takes one. It wins over a token in the URL.
     #[must_use]
     pub fn with_token(mut self, shown: Option<String>) -> Self {
         if let Self::File { token, .. } | Self::Report { token, .. } = &mut self
@@ -161,7 +161,7 @@ impl Target {
         Self::of_loader(&path, None).filter(|_| !path.ends_with('/'))
     }
 
-    /// What loaders ask for by names that they were built with.
+    /// Parses the built-in names that loaders ask for.
     fn of_loader(path: &str, query: Option<&str>) -> Option<Self> {
         if is_autoexec(path) {
             return Some(Self::Autoexec { mac: mac(query) });
@@ -176,7 +176,7 @@ impl Target {
         }
     }
 
-    /// What kind of thing it is, for metrics.
+    /// The kind of target, for metrics.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Script { .. } | Self::Autoexec { .. } => "script",
@@ -194,19 +194,19 @@ fn is_autoexec(path: &str) -> bool {
     path.rsplit('/').next() == Some("autoexec.ipxe")
 }
 
-/// The MAC that a client says it has. One that cannot be read is as good as none: the script asks for it.
+/// The MAC in the query. An invalid one counts as missing, and the script then asks for it.
 fn mac(query: Option<&str>) -> Option<Mac> {
     parameter(query, "mac")?.parse().ok()
 }
 
-/// The parameter that shows a token, where no header can be sent.
+/// The query parameter for a token, for clients that cannot send a header.
 pub(super) const TOKEN: &str = "token";
 
-/// Below a machine, what a token follows.
+/// The path segment before a token.
 const SHOWN: &str = "t/";
 
-/// A path without what means nothing in it: a slash at the beginning or after another, and `.`. At the
-/// end they stay a slash: it names a directory, which is no file.
+/// Normalizes a path: removes leading and repeated slashes, and `.` segments. A trailing slash stays, because it names
+/// a directory.
 fn plain(path: &str) -> String {
     let mut plain = String::with_capacity(path.len());
     for segment in path.split(['/', '\\']) {
@@ -244,11 +244,11 @@ pub(super) fn parameter(query: Option<&str>, name: &str) -> Option<String> {
         .and_then(|(_, value)| decode(value))
 }
 
-/// The end of DHCP's options. No UTF-8 has it.
+/// DHCP's end option. This byte never occurs in UTF-8.
 const END: u8 = 255;
 
-/// The path that is meant by one that was read from a DHCP packet too far: to the end of the options, or with
-/// what a field is filled up with.
+/// Decodes a path, and removes what firmware appends when it reads too far in a DHCP packet: the end option, or
+/// padding.
 fn name(path: &str) -> Option<String> {
     let octets = octets(path)?;
     let name = octets.split(|octet| *octet == END).next()?;
@@ -419,7 +419,7 @@ mod tests {
             ("grub/x86_64-efi/command.lst", "grub/x86_64-efi/command.lst"),
             ("/etc/passwd", "etc/passwd"),
             ("/artifacts", "artifacts"),
-            // Read on behind the name.
+            // The firmware read past the end of the name.
             ("snponly.efi%FF", "snponly.efi"),
             ("snponly.efi%ff%00%e9", "snponly.efi"),
             ("/snponly.efi%00", "snponly.efi"),

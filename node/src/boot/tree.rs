@@ -37,7 +37,7 @@ const CONFIRM: Duration = Duration::from_millis(200);
 /// How long to wait for it if this node does not know what the client asks for.
 const CATCH_UP: Duration = Duration::from_millis(500);
 
-/// Who asks.
+/// The client of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Requester {
     /// Source address of the request.
@@ -48,27 +48,27 @@ pub struct Requester {
     pub visit: Visit,
 }
 
-/// What was asked for, ready to be read.
+/// The content of a response, ready to be read.
 #[derive(Clone, Debug)]
 pub struct Content {
-    /// Exact length in octets.
+    /// Exact length in bytes.
     pub length: u64,
-    /// Changes when the octets do.
+    /// Changes when the bytes change.
     pub etag: String,
     /// Media type.
     pub media: &'static str,
-    /// Where the octets are.
+    /// Where the bytes are.
     pub source: Source,
-    /// What is known of a machine once all octets are sent.
+    /// The fact to record when all bytes are sent.
     pub fact: Option<OnceSent>,
-    /// Of what it was made, if it was made for a machine.
+    /// The objects that it was rendered from, if it was rendered for a machine.
     pub provenance: Option<Provenance>,
 }
 
-/// Where octets are.
+/// Where the bytes of a response are.
 #[derive(Clone, Debug)]
 pub enum Source {
-    /// Here.
+    /// In memory.
     Text(Bytes),
     /// In a file on this node.
     File(PathBuf),
@@ -76,7 +76,7 @@ pub enum Source {
     Open {
         /// The file.
         file: Arc<File>,
-        /// Where in it they begin.
+        /// Their offset in the file.
         offset: u64,
     },
     /// In a blob on some other node.
@@ -85,12 +85,12 @@ pub enum Source {
         sha256: Sha256,
         /// Its length.
         size: u64,
-        /// Where in it they begin.
+        /// Their offset in the blob.
         offset: u64,
     },
 }
 
-/// Why there is nothing to give.
+/// Why a request cannot be served.
 #[derive(Debug, thiserror::Error)]
 pub enum Problem {
     /// There is no such thing.
@@ -99,24 +99,24 @@ pub enum Problem {
     /// There is a folder at this path.
     #[error("`{0}` is a folder")]
     Folder(String),
-    /// The ISO of a medium is none, or is damaged.
+    /// The ISO of a medium is invalid or damaged.
     #[error("the ISO of this medium cannot be read: {0}")]
     Iso(String),
-    /// This node does not know it, and could not ask the others.
+    /// This node does not know the target, and cannot reach a quorum.
     #[error(
         "this node cannot reach a quorum to check this request; try again, or ask another node"
     )]
     Unconfirmed,
-    /// It is for a machine alone, and no token was shown.
+    /// The file is private to a machine, and the request has no token.
     #[error(
         "only the machine itself can read this: send its token, as `Authorization: Bearer TOKEN` or in \
          the path, /machines/UUID/t/TOKEN/PATH"
     )]
     Private,
-    /// A token was shown that is not good.
+    /// The token is not valid.
     #[error("the token is not valid for this machine, or it has expired")]
     Token,
-    /// It must not travel in clear text.
+    /// The file must not be sent in clear text.
     #[error("this file is served only by HTTPS; fetch the same path from the API port of a node")]
     HttpsOnly,
     /// A secret was asked for from an address that the machine does not hold.
@@ -127,7 +127,7 @@ pub enum Problem {
     /// A template could not be rendered.
     #[error("the template cannot be rendered: {0}")]
     Render(template::Problem),
-    /// The octets are on other nodes, and none of them gave any.
+    /// The bytes are on other nodes, and none of them sent any.
     #[error("no node that has this file can be reached")]
     Peers,
     /// Rendering was cut off.
@@ -165,7 +165,7 @@ impl Tree {
         Self { isos, ..self }
     }
 
-    /// Where steps of boots are noted.
+    /// The recorder of boot steps.
     pub fn recorder(&self) -> &Recorder {
         &self.recorder
     }
@@ -175,7 +175,7 @@ impl Tree {
         &self.cluster
     }
 
-    /// What is at `target` for `client`. A report is nothing that can be read.
+    /// The content at `target` for `client`. Reports cannot be read.
     pub async fn find(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
         match self.known(target, client).await {
             Err(problem) if matches!(target, Target::Medium { .. } | Target::Media { .. }) => {
@@ -185,7 +185,7 @@ impl Tree {
         }
     }
 
-    /// What is at `target`, with the fact that it has been sent.
+    /// The content at `target`, with the fact to record when it is sent.
     async fn known(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
         let content = self.content(target, client).await?;
         let fact = self.fact(target, client);
@@ -218,7 +218,7 @@ impl Tree {
         }
     }
 
-    /// Whether what is read from now on is at least as new as anything committed before the call.
+    /// Catches up by read-index. Returns whether later reads see everything that was committed before the call.
     async fn confirm(&self, budget: Duration) -> bool {
         let read = self.cluster.read_linear(|_| ());
         matches!(timeout(budget, read).await, Ok(Ok(())))
@@ -302,7 +302,7 @@ impl Tree {
     }
 }
 
-/// The hardware address behind a leased address.
+/// The MAC of the client that leases an address.
 pub(super) fn leased_to(state: &State, address: IpAddr) -> Option<Mac> {
     let IpAddr::V4(address) = address.to_canonical() else {
         return None;

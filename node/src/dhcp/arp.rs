@@ -1,7 +1,7 @@
-//! ARP probes on one interface (RFC 5227 §2.1.1): whether somebody has an address.
+//! ARP probes on one interface (RFC 5227 §2.1.1), which find out whether an address is in use.
 //!
-//! A probe has no sender's address, so that no cache is touched, and an answer to it has no target's.
-//! That tells these answers from those to questions that the kernel asks.
+//! A probe has no sender address, so it changes no ARP cache, and its reply has no target address. This tells such
+//! replies from replies to the kernel's own requests.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -23,7 +23,7 @@ const ETHERNET_IPV4: [u8; 6] = [0, 1, 8, 0, 6, 4];
 const REPLY: u16 = 2;
 const EVERYBODY: Mac = Mac([0xff; 6]);
 
-/// A socket that sends probes and hears replies, and no other ARP: a link has plenty of it.
+/// A socket that sends probes and receives ARP replies. It filters out all other ARP traffic.
 #[derive(Debug)]
 pub struct ArpSocket {
     socket: AsyncFd<Socket>,
@@ -31,16 +31,16 @@ pub struct ArpSocket {
 }
 
 impl ArpSocket {
-    /// Opens one for the interface with this index.
+    /// Opens the socket on the interface with this index.
     ///
     /// # Errors
-    /// Without the right to send raw frames (`CAP_NET_RAW`), or when it is no Ethernet.
+    /// Without `CAP_NET_RAW`, or if the interface is not Ethernet.
     pub fn open(index: u32) -> io::Result<Self> {
-        // Protocol 0: nothing is received before the filter is there.
+        // With protocol 0, nothing is received until the filter is in place.
         let socket = Socket::new(Domain::PACKET, Type::DGRAM, None)?;
         socket.set_nonblocking(true)?;
         socket.attach_filter(&[
-            // The operation, two octets at the sixth; all of a reply, nothing of anything else.
+            // Load the operation (2 bytes at offset 6). Accept replies, drop the rest.
             SockFilter::new(0x28, 0, 0, 6),
             SockFilter::new(0x15, 0, 1, u32::from(REPLY)),
             SockFilter::new(0x06, 0, 0, u32::from(u16::MAX)),
@@ -48,21 +48,21 @@ impl ArpSocket {
         ])?;
         socket.bind(&link_address(index, libc::ETH_P_ARP, None)?)?;
         own_address(&socket)?;
-        // SAFETY: a socket is one open file, which stays open until it is dropped with this.
+        // SAFETY: the socket owns its file descriptor, which stays open until the `AsyncFd` is dropped.
         let socket = unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?;
         Ok(Self { socket, index })
     }
 
-    /// Asks who has an address, on behalf of nobody.
+    /// Sends a probe for an address.
     pub fn probe(&self, address: Ipv4Addr) -> io::Result<()> {
         let socket = self.socket.get_ref();
         let to = link_address(self.index, libc::ETH_P_ARP, Some(EVERYBODY))?;
-        // It may be another one since the last probe.
+        // The interface's MAC may have changed since the last probe.
         socket.send_to(&probe(own_address(socket)?, address), &to)?;
         Ok(())
     }
 
-    /// The next answer to a probe: who says that it has which address.
+    /// Waits for a reply to a probe. Returns the MAC and the address of its sender.
     pub async fn next(&self) -> io::Result<(Mac, Ipv4Addr)> {
         loop {
             let mut ready = self.socket.readable().await?;
@@ -93,13 +93,13 @@ fn probe(own: Mac, address: Ipv4Addr) -> Vec<u8> {
     packet.extend_from_slice(&ETHERNET_IPV4);
     packet.extend_from_slice(&[0, 1]);
     packet.extend_from_slice(&own.0);
-    // The sender's address, none (RFC 5227 §1.1), and the target's hardware address, which is asked for.
+    // The sender address is zero (RFC 5227 §1.1), and so is the unknown target MAC.
     packet.extend_from_slice(&[0; 10]);
     packet.extend_from_slice(&address.octets());
     packet
 }
 
-/// Who says in answer to a probe that it has which address.
+/// The MAC and the address of the sender, if the packet is a reply to a probe.
 fn holder(packet: &[u8]) -> Option<(Mac, Ipv4Addr)> {
     let rest = packet.strip_prefix(&ETHERNET_IPV4)?;
     let (operation, rest) = rest.split_first_chunk::<2>()?;

@@ -1,4 +1,4 @@
-//! Which addresses are probed, and which answers are believed. Pure: the sockets are in [`super::arp`]
+//! Decides which addresses are probed and which replies are trusted. It does no I/O: the sockets are in [`super::arp`]
 //! and [`super::icmp`].
 
 use std::collections::{BTreeSet, HashMap};
@@ -8,27 +8,26 @@ use std::time::{Duration, Instant};
 use muster_storage::Mac;
 use muster_storage::command::DhcpClient;
 
-/// How long an answer is waited for: hosts give one within milliseconds.
+/// How long to wait for a reply. Hosts reply within milliseconds.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// Probes in a second: a herd of clients is not to become a herd of broadcasts.
+/// Most probes per second, so that a burst of clients does not cause a broadcast storm.
 pub const PROBES_MAX: u32 = 200;
 
-/// One that answers for more addresses than these answers for a whole network (proxy ARP,
-/// RFC 1027), and is not believed.
+/// Most addresses for which one MAC is trusted. A host that replies for more is taken for proxy ARP (RFC 1027).
 const BELIEVED_MAX: usize = 3;
 
-/// As many behind one relay, where it is not known who answers.
+/// The same limit for all hosts behind one relay, where the sender of a reply is unknown.
 const BELIEVED_BEHIND_MAX: usize = 16;
 
-/// Answers that are believed in [`REMEMBERED`], whoever gave them: anybody can answer for anything,
-/// in anybody's name, and must not empty a pool by it.
+/// Most replies that are trusted within [`REMEMBERED`], from all senders together. Replies can be forged, and forged
+/// ones must not empty a pool.
 const BELIEVED_IN_ALL: usize = 64;
 
-/// How long it is remembered who answered.
+/// How long the sender of a reply is remembered.
 const REMEMBERED: Duration = Duration::from_secs(3600);
 
-/// How an address is reached to ask who has it.
+/// How an address is probed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Way {
     /// By ARP on the link of the interface with this index.
@@ -37,15 +36,15 @@ pub enum Way {
     Echo,
 }
 
-/// An address that is asked for.
+/// An address to probe, and how.
 pub type Place = (Way, Ipv4Addr);
 
-/// Who answered.
+/// The sender of a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Witness {
-    /// An answer to ARP names its sender's hardware.
+    /// An ARP reply has its sender's MAC.
     Hardware(Mac),
-    /// An echo names nobody: somebody behind this relay.
+    /// An ICMP reply has no MAC: only the relay is known.
     Behind(Option<Ipv4Addr>),
 }
 
@@ -58,7 +57,7 @@ impl Witness {
     }
 }
 
-/// An address that is in use by another than the client that it was offered to.
+/// An offered address that another host already uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Conflict {
     /// The client that it was offered to.
@@ -67,18 +66,18 @@ pub struct Conflict {
     pub subnet: String,
 }
 
-/// What an answer is worth.
+/// What a reply to a probe means.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// The address is in use.
     InUse(Box<Conflict>),
-    /// There have been too many of them, on this subnet for example.
+    /// It is ignored, because there were too many replies. Has the name of the subnet.
     Disbelieved(String),
-    /// It answers no probe, or is the client's own.
+    /// It matches no probe, or comes from the client itself.
     Nothing,
 }
 
-/// Probes that are under way, and who answered earlier ones.
+/// Pending probes, and the senders of earlier replies.
 #[derive(Debug, Default)]
 pub struct Probes {
     pending: HashMap<Place, (Instant, Conflict)>,
@@ -87,8 +86,8 @@ pub struct Probes {
 }
 
 impl Probes {
-    /// Whether a place, which was offered to a client just now, is to be probed. Without a hardware
-    /// address its own answer could not be told from another's.
+    /// Whether to probe an address that was just offered to a client. A client without a MAC causes no probe: its own
+    /// reply would look like a conflict.
     pub fn begin(&mut self, place: Place, client: &DhcpClient, subnet: &str, now: Instant) -> bool {
         let (since, sent) = match self.second {
             Some((since, sent))
@@ -117,7 +116,7 @@ impl Probes {
         true
     }
 
-    /// Somebody answered for a place, with this hardware address as far as the answer says.
+    /// Handles a reply for an address. `by` is the sender's MAC, if the reply has one.
     pub fn answered(&mut self, place: Place, by: Option<Mac>, now: Instant) -> Answer {
         let Some((until, conflict)) = self.pending.get(&place) else {
             return Answer::Nothing;
@@ -260,7 +259,7 @@ mod tests {
         assert!(ask(2, 1), "behind another");
     }
 
-    /// A router that answers for everything does not hide who has an address.
+    /// A router with proxy ARP does not hide the real holder of an address.
     #[test]
     fn the_second_answer_to_a_probe_counts() {
         let (mut probes, now) = (Probes::default(), Instant::now());

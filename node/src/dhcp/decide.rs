@@ -1,7 +1,7 @@
-//! What to do about a request: RFC 2131 §4.3 and its table 4, under the rules of a cluster.
+//! Decides what to do with a request: RFC 2131 §4.3 and its table 4, under the rules of a cluster.
 //!
-//! Pure: the shell gives the state, what it knows about its peers, and the time, and does what the
-//! [`Action`] says. Silence is the answer whenever another might be wrong.
+//! It does no I/O. The service passes in the state, its view of the peers and the time, and carries out the [`Action`].
+//! Whenever a reply could be wrong, the node stays silent.
 
 mod confirm;
 mod reason;
@@ -21,12 +21,12 @@ use super::request::Request;
 use confirm::Confirmable;
 pub use reason::Reason;
 
-/// What the shell knows beside the state.
+/// What the service knows in addition to the state.
 pub struct PeerView<'a> {
     /// This node.
     pub node: NodeId,
-    /// An address of this node on the client's link that it may put into option 54, because it
-    /// registered it by a committed entry.
+    /// This node's address on the client's link, for option 54. Only an address whose registration is committed may be
+    /// used.
     pub identifier: Option<Ipv4Addr>,
     /// Where clients of this link fetch boot files from this node.
     pub address: Ipv4Addr,
@@ -34,23 +34,23 @@ pub struct PeerView<'a> {
     pub boot_port: u16,
     /// Whether this node sees a leader that a quorum follows.
     pub quorum: bool,
-    /// Whether it has, since it started, caught up with a leader's commit once.
+    /// Whether this node has caught up with a leader at least once since it started.
     pub caught_up: bool,
-    /// Whether it has caught up by read-index since this packet came.
+    /// Whether this node has caught up by read-index since this packet arrived.
     pub confirmed: bool,
-    /// Whether a member is there.
+    /// Whether a member is live.
     pub live: &'a dyn Fn(NodeId) -> bool,
     /// Whether a member is known to hold the bytes of an artifact.
     pub holds: &'a dyn Fn(NodeId, &Sha256) -> bool,
     /// Whether this node's directory of loaders lacks a file.
     pub lacks: &'a dyn Fn(&str) -> bool,
-    /// Who else may be about to take an address.
+    /// Who else may be about to offer an address.
     pub claim: &'a dyn Fn(Ipv4Addr) -> Claim,
-    /// Whether this node gives what falls to others as well, because they have had their turn.
+    /// Whether this node may offer addresses from its peers' shares, because they had their turn.
     pub insist: bool,
-    /// Whether a copy of the packet came before it: its sender was not served at once.
+    /// Whether the packet is a retransmission, so its client was not served at once.
     pub again: bool,
-    /// What is on offer to this client already.
+    /// The address that is already on offer to this client.
     pub offered: Option<Ipv4Addr>,
     /// Renders an option's value that is a template.
     pub render: &'a dyn Fn(&str) -> Result<String, String>,
@@ -62,15 +62,15 @@ pub struct PeerView<'a> {
 pub enum Action {
     /// Send this.
     Reply(Box<Reply>),
-    /// Write this; [`conclude`] tells what to send when it is committed.
+    /// Propose this. After the commit, [`conclude`] says what to send.
     Propose(Command),
-    /// Catch up by read-index, then ask again with `confirmed`.
+    /// Catch up by read-index, then decide again with `confirmed`.
     Confirm,
     /// Send nothing.
     Silent(Reason),
 }
 
-/// In which state the client of a REQUEST is (RFC 2131 §4.3.2).
+/// The state of the client that sent a REQUEST (RFC 2131 §4.3.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Asking {
     /// It takes an offer.
@@ -126,10 +126,10 @@ pub fn decide(state: &State, request: &Request, view: &PeerView<'_>, now: Timest
     }
 }
 
-/// What to send when the command that [`decide`] proposed is committed.
+/// What to send after the command that [`decide`] proposed is committed.
 ///
-/// A refusal is a fact that a quorum agreed on, so it may become a NAK; in SELECTING only when the
-/// address is known to be another's, because silence about what was never ours is right.
+/// A quorum agreed on a rejection, so it may become a NAK. In SELECTING this happens only if the address is known to
+/// belong to another client: about an address that was never ours, the node stays silent.
 pub fn conclude(
     state: &State,
     request: &Request,
@@ -174,8 +174,8 @@ pub fn conclude(
     }
 }
 
-/// The subnet that serves a client: of several that share its link, the one that holds the address
-/// that it has, asks for, or is to be offered; else the first.
+/// The subnet that serves a client. If several share its link, it is the one with the address that the client has,
+/// requests or will be offered, or else the first.
 pub fn subnet_of<'a>(
     state: &'a State,
     request: &Request,
@@ -198,8 +198,8 @@ pub fn subnet_of<'a>(
         .or(Some(first))
 }
 
-/// The address to offer. One that was offered stays the client's choice while it is free, so that
-/// a copy of a DISCOVER, here or at a peer, does not put two addresses on offer to it.
+/// The address to offer. An earlier offer is repeated while its address is free, so that a retransmitted DISCOVER, here
+/// or at a peer, does not hold two addresses for one client.
 pub fn choice(
     state: &State,
     request: &Request,
@@ -218,27 +218,26 @@ pub fn choice(
     })
 }
 
-/// What option 54 of a reply says: what the relay wants (RFC 5107), else this node's address.
+/// Option 54 of a reply: the relay's override (RFC 5107), or else this node's address.
 fn own_identifier(request: &Request, view: &PeerView<'_>) -> Option<Ipv4Addr> {
     let relay = request.relay.as_ref().and_then(|relay| relay.server_id);
     relay.or(view.identifier)
 }
 
-/// Whether an identifier is this cluster's: that of a member, or of a removed one while leases
-/// live that it may have granted, or the one that the relay of this packet demands.
+/// Whether a server identifier belongs to this cluster: it is [`committed`], or it is the override that the relay of
+/// this packet sent.
 pub fn honoured(state: &State, request: &Request, identifier: Ipv4Addr, now: Timestamp) -> bool {
     let override_ = request.relay.as_ref().and_then(|relay| relay.server_id);
     committed(state, identifier, now) || override_ == Some(identifier)
 }
 
-/// Whether an identifier is that of a member, or of a removed one while leases live that it may have
-/// granted.
+/// Whether a server identifier belongs to a member, or to a removed member whose leases may still be valid.
 pub fn committed(state: &State, identifier: Ipv4Addr, now: Timestamp) -> bool {
     let known = state.identifier(identifier);
     known.is_some_and(|known| known.until.is_none_or(|until| until > now))
 }
 
-/// One request with all that its rules look at.
+/// One request, with everything that the rules need.
 struct Case<'a> {
     state: &'a State,
     request: &'a Request,
@@ -252,7 +251,7 @@ impl Case<'_> {
     /// RFC 2131 §4.3.1. Writes nothing: the address is decided when it is requested.
     fn discover(&self) -> Action {
         if self.view.quorum && !(self.view.caught_up || self.view.confirmed) {
-            // What it takes for free may be somebody's: the offer would be lost.
+            // This node's state may be stale: it could offer an address that is taken.
             return Action::Confirm;
         }
         let Some(offer) = choice(self.state, self.request, self.view, self.now) else {
@@ -271,13 +270,13 @@ impl Case<'_> {
             Claim::Peer | Claim::Offered if !self.view.insist => {
                 return Action::Silent(Reason::LeftToPeer);
             }
-            // Of two that are offered one address one loses, and its ROM may give up. Offers lapse,
-            // so who asks again gets one rather than none.
+            // If two clients are offered one address, one loses, and its ROM may give up. But offers expire, so a
+            // client that retransmits gets such an offer rather than none.
             Claim::Offered if !self.view.again => return Action::Silent(Reason::AllOffered),
             _ => {}
         }
         if !self.view.quorum {
-            // Only what can be confirmed without a write is worth offering.
+            // Offer only what this node can acknowledge without a write.
             return match self.confirmable(offer.address) {
                 Confirmable::Yes(_, secs) => self.send(self.offer(offer.address, secs)),
                 Confirmable::No => Action::Silent(Reason::NoQuorum),
@@ -290,7 +289,7 @@ impl Case<'_> {
         self.send(self.offer(offer.address, offer.lease_secs))
     }
 
-    /// RFC 4039 §3: the ACK, and the write that it needs, without an OFFER.
+    /// Rapid commit (RFC 4039 §3): an ACK, with the write that it needs, instead of an OFFER.
     fn commit_at_once(&self, address: Ipv4Addr) -> Action {
         match self.confirmable(address) {
             Confirmable::Yes(lease, secs) => self.send(self.ack(lease, secs)),
@@ -299,9 +298,8 @@ impl Case<'_> {
         }
     }
 
-    /// What the client of a REQUEST wants. One that has an address and names a server that is none of
-    /// ours extends what it has from it: some clients say more than they should, and the server may have
-    /// been replaced by this cluster.
+    /// What the client of a REQUEST wants. A client that has an address and names a foreign server is renewing: some
+    /// clients send more fields than they should, and this cluster may have replaced that server.
     fn asking(&self) -> Option<Asking> {
         let request = self.request;
         let has_address = !request.ciaddr.is_unspecified();
@@ -340,11 +338,11 @@ impl Case<'_> {
         }
     }
 
-    /// A client that believes it has `address`: bind it if it is right, say no if it is known to
-    /// be wrong, be silent if nothing is known (RFC 2131 §4.3.2).
+    /// Handles a client that believes it has `address` (RFC 2131 §4.3.2): binds the address if the client is right,
+    /// sends a NAK if it is known to be wrong, and stays silent if nothing is known.
     ///
-    /// One that is `using` it keeps it while that is free and the client has no other: it has it from
-    /// another server, or from before the cluster's state was lost.
+    /// A client that is `using` a free address keeps it, unless it has another one. It got the address from another
+    /// server, or before the cluster's state was lost.
     fn remembered(&self, address: Ipv4Addr, using: bool) -> Action {
         let Some(key) = self.state.client_key(&self.request.client, self.subnet) else {
             return Action::Silent(Reason::UnknownClient);
@@ -362,7 +360,7 @@ impl Case<'_> {
             .leases_of(&key)
             .map(|record| &record.object)
             .filter(|lease| self.on_link(&lease.subnet))
-            // One that was never its own, only offered and found in use, says nothing.
+            // Ignore addresses that were only offered to the client and found in use.
             .filter(|lease| lease.state != LeaseState::Declined || lease.address == address)
             .collect();
         let was_its_own = known
@@ -371,7 +369,7 @@ impl Case<'_> {
         if owed.is_none() && was_its_own {
             return self.bind(address);
         }
-        // What is left is a NAK or silence for want of knowledge: both only after catching up.
+        // What remains is a NAK, or silence for an unknown client. Both need an up-to-date state.
         if !self.view.confirmed {
             return Action::Confirm;
         }
@@ -397,9 +395,9 @@ impl Case<'_> {
         Action::Silent(Reason::UnknownClient)
     }
 
-    /// Whether an address that was offered to this client was found in use, went to another, or is kept
-    /// for another that gave it back. It is told so: firmware that took an offer waits a minute for its
-    /// answer, and does not discover anew without one.
+    /// Whether an address that was offered to this client was found in use, went to another client, or is held for one
+    /// that released it. The client then gets a NAK: without one, firmware waits a minute before it sends a new
+    /// DISCOVER.
     fn was_offered_in_vain(&self, address: Ipv4Addr) -> bool {
         let key = self.state.client_key(&self.request.client, self.subnet);
         self.state.lease(address).is_some_and(|record| {
@@ -479,7 +477,7 @@ impl Case<'_> {
         self.boot_only(kind)
     }
 
-    /// PXE 2.1 §2.2.2: boot data beside a foreign DHCP server, which makes the lease.
+    /// PXE 2.1 §2.2.2: only boot data. Another DHCP server grants the lease.
     fn proxy(&self) -> Action {
         match self.request.kind {
             MessageType::Discover => self.boot_only(MessageType::Offer),
@@ -511,7 +509,7 @@ impl Case<'_> {
     fn bind(&self, address: Ipv4Addr) -> Action {
         let mut client = self.request.client.clone();
         if !self.state.has_classes(&client.link) {
-            // Nothing looks at the rest, and the log is written for every new lease.
+            // Only classes use the other traits, and each new lease is written to the log.
             client.traits = Traits {
                 uuid: client.traits.uuid,
                 ..Traits::default()

@@ -1,4 +1,4 @@
-//! What firmware and loaders are told to boot, in the words that each of them understands.
+//! The boot data in a reply, in the form that each firmware and loader understands.
 
 use std::net::Ipv4Addr;
 
@@ -7,10 +7,10 @@ use muster_storage::model::{Loader, Platform};
 use super::request::{Firmware, Request};
 use crate::boot::loaders::standard;
 
-/// How the file of pxelinux is named, and of its variant with HTTP.
+/// How the file names of pxelinux and of its HTTP variant end.
 const PXELINUX: &str = "pxelinux.0";
 
-/// Long enough to read what it says.
+/// Long enough to read the error on the screen.
 const PXELINUX_REBOOT_SECS: u32 = 10;
 
 /// Boot data of one reply.
@@ -18,7 +18,7 @@ const PXELINUX_REBOOT_SECS: u32 = 10;
 pub struct Boot {
     /// `siaddr` and option 66: where the file is.
     pub server: Option<Ipv4Addr>,
-    /// Option 66 as the subnet wrote it, when it is no address.
+    /// Option 66 as the subnet sets it, if it is a name and not an address.
     pub server_name: Option<String>,
     /// `file` and option 67.
     pub file: String,
@@ -26,23 +26,23 @@ pub struct Boot {
     pub options: Vec<(u8, Vec<u8>)>,
 }
 
-/// What people say about boot data; it overrides our own choice.
+/// Boot data that the site has configured. It overrides the defaults.
 #[derive(Clone, Debug, Default)]
 pub struct Overrides {
     /// `next_server`.
     pub next_server: Option<Ipv4Addr>,
     /// Option 66.
     pub server_name: Option<String>,
-    /// Option 67, before `loader`.
+    /// Option 67. It wins over `loader`.
     pub file: Option<String>,
-    /// What the machine, its profiles or its subnet have its firmware load.
+    /// The loader that the machine, its profiles or its subnet name.
     pub loader: Option<Loader>,
     /// Option 43 for PXE ROMs.
     pub vendor_options: Option<Vec<u8>>,
 }
 
-/// Who asks, by protocol and architecture (RFC 4578 §2.1 and the IANA registry); none for an
-/// architecture that nothing can be served to.
+/// The platform for a protocol and an architecture (RFC 4578 §2.1 and the IANA registry). None for an unsupported
+/// architecture.
 pub fn platform(firmware: Firmware, architecture: u16) -> Option<Platform> {
     let of_family = match architecture {
         // PC BIOS, and its HTTP boot.
@@ -67,7 +67,7 @@ pub fn platform(firmware: Firmware, architecture: u16) -> Option<Platform> {
     })
 }
 
-/// Who sent the request. A PXE ROM that does not say is a PC's.
+/// The platform of the client. A PXE ROM that names no architecture is taken for a PC BIOS.
 pub fn platform_of(request: &Request) -> Option<Platform> {
     let firmware = request.firmware?;
     let architecture = match firmware {
@@ -77,7 +77,7 @@ pub fn platform_of(request: &Request) -> Option<Platform> {
     platform(firmware, architecture)
 }
 
-/// What is loaded on a platform: what was chosen, else that of the distribution's `ipxe` package.
+/// The loader for a platform: the configured one, or else that of the distribution's `ipxe` package.
 pub fn loader(platform: Platform, chosen: Option<&Loader>) -> &str {
     chosen.map_or(standard(platform).name, Loader::as_str)
 }
@@ -101,18 +101,18 @@ fn file(
                 false => Some(format!("http://{address}:{boot_port}/{file}")),
             }
         }
-        // It is chained from the script, where the second iPXE can be told from the first.
+        // Another iPXE is chained from the script, which can tell the two apart.
         Firmware::Ipxe if request.ipxe_fetches_by_http => match chosen {
             Some(loader) if !loader.restarts_ipxe() => Some(loader.as_str().to_owned()),
             _ => Some(script_url(request, address, boot_port)),
         },
-        // It could not fetch the script.
+        // Without HTTP, this iPXE could not fetch the script.
         Firmware::Ipxe => platform.map(loader),
     }
 }
 
-/// Boot data for the client that sent `request`, from the node at `address`. None for clients
-/// that did not ask: an operating system takes a boot file name for something else.
+/// Boot data from the node at `address` for the client of `request`. None for clients that did not ask for it: an
+/// operating system would misread a boot file name.
 pub fn boot(
     request: &Request,
     address: Ipv4Addr,
@@ -123,7 +123,7 @@ pub fn boot(
     let firmware = request.firmware?;
     let chosen = overrides.loader.as_ref();
     let ours = || file(request, firmware, address, boot_port, chosen);
-    // Who names iPXE for all clients does not mean iPXE itself, which would load itself for ever.
+    // If iPXE is configured for all clients, iPXE itself must not get it: it would load itself in a loop.
     let runs_scripts = firmware == Firmware::Ipxe && request.ipxe_fetches_by_http;
     let written = overrides.file.clone();
     let written = written.filter(|file| !(runs_scripts && Loader::is_ipxe(file)));
@@ -143,8 +143,8 @@ pub fn boot(
         options: Vec::new(),
     };
     match firmware {
-        // Saves three seconds in which iPXE waits for a proxyDHCP server; beside a foreign DHCP
-        // server that proxy is us, so it must wait, and knows us by the class.
+        // Option 175 saves the three seconds in which iPXE waits for a proxyDHCP server. In proxy mode this node is
+        // that server, so iPXE must wait, and recognises it by the vendor class.
         Firmware::Ipxe if proxy => boot.options.push((60, b"PXEClient".to_vec())),
         Firmware::Ipxe => boot.options.push((175, vec![176, 1, 1])),
         Firmware::Pxe => {
@@ -156,7 +156,7 @@ pub fn boot(
         }
         Firmware::Http => boot.options.push((60, b"HTTPClient".to_vec())),
     }
-    // RFC 5071 §6: seconds until it starts the machine anew when it got no further; else five minutes.
+    // RFC 5071 §6: seconds until pxelinux reboots after a failure. The default is five minutes.
     if boot.file.ends_with(PXELINUX) {
         boot.options
             .push((211, PXELINUX_REBOOT_SECS.to_be_bytes().to_vec()));

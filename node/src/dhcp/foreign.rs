@@ -1,7 +1,7 @@
-//! DHCP servers on our links that are none of ours.
+//! Detects DHCP servers on our links that are not nodes of this cluster.
 //!
-//! What they send goes to port 68, where a server does not listen. But a client says whose offer it
-//! takes to all servers (RFC 2131 §4.3.2, SELECTING): that is how they are seen.
+//! Their replies go to port 68, where a server does not listen. But a client broadcasts whose offer it accepts (RFC
+//! 2131 §4.3.2, SELECTING), and that reveals them.
 
 use std::collections::HashMap;
 use std::net::Ipv4Addr;
@@ -15,26 +15,26 @@ use serde::{Deserialize, Serialize};
 use super::decide::{committed, honoured};
 use super::request::Request;
 
-/// How long no second alert is raised about the same address.
+/// Least time between two alerts about the same address.
 const QUIET: Duration = Duration::from_secs(3600);
 
-/// How long one that was seen is remembered for whoever asks.
+/// How long a foreign server is remembered.
 const REMEMBERED: Duration = Duration::from_secs(24 * 3600);
 
-/// About how many servers alerts are raised in that time. Any client can name any server.
+/// Most servers that are tracked and alerted about in that time. Any client can name any server.
 const SERVERS_MAX: usize = 64;
 
-/// The server that a client took and that should not be there, and the subnet of the client.
+/// The unexpected server that a client selected, and the client's subnet.
 ///
-/// Beside a server that makes the leases (`proxy`), or where nobody is served (`off`), every server
-/// may be there; elsewhere those that the subnet names as `foreign_servers`.
+/// In the modes `proxy` and `off`, any server is expected. In other modes, only those in the subnet's `foreign_servers`
+/// are.
 pub fn intruder<'a>(
     state: &'a State,
     request: &Request,
     now: Timestamp,
 ) -> Option<(&'a Subnet, Ipv4Addr)> {
     let named = request.server_id?;
-    // One that has an address may name the server that it had it from, which may be gone for long.
+    // A client with an address may name the server that granted it, which may be long gone.
     let selecting = request.kind == MessageType::Request
         && request.client.requested.is_some()
         && request.ciaddr.is_unspecified();
@@ -45,7 +45,7 @@ pub fn intruder<'a>(
     Some((subnet, named))
 }
 
-/// The subnet of a link on which this server should not be.
+/// The subnet of a link, if this server is not expected there.
 pub fn intruded<'a>(
     state: &'a State,
     link: &[Ipv4Addr],
@@ -53,7 +53,7 @@ pub fn intruded<'a>(
     now: Timestamp,
 ) -> Option<&'a Subnet> {
     let nobody = server.is_unspecified() || server.is_broadcast() || server.is_multicast();
-    // A node that has just begun has not registered its addresses yet.
+    // A node that has just started has not registered its addresses yet.
     let ours = || state.members().any(|member| member.address == server);
     if nobody || committed(state, server, now) || ours() {
         return None;
@@ -66,30 +66,30 @@ pub fn intruded<'a>(
     subnets().next().filter(|_| !expected)
 }
 
-/// A server that should not be there.
+/// An unexpected DHCP server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Intruder {
-    /// What it calls itself (option 54).
+    /// Its server identifier (option 54).
     pub server: Ipv4Addr,
     /// Name of the subnet.
     pub subnet: String,
-    /// When it was seen last.
+    /// Seconds since it was last seen.
     pub secs_ago: u64,
 }
 
-/// Servers that were seen lately and should not be there.
+/// Unexpected servers that were seen recently.
 #[derive(Debug, Default)]
 pub struct Intruders(HashMap<Ipv4Addr, (String, Instant)>);
 
 impl Intruders {
-    /// One was seen.
+    /// Records that a server was seen.
     pub fn note(&mut self, server: Ipv4Addr, subnet: &str, now: Instant) {
         if self.0.len() < SERVERS_MAX || self.0.contains_key(&server) {
             self.0.insert(server, (subnet.to_owned(), now));
         }
     }
 
-    /// Those of the last hours.
+    /// The servers that were seen within [`REMEMBERED`].
     pub fn seen(&mut self, now: Instant) -> Vec<Intruder> {
         let secs = |at: Instant| now.saturating_duration_since(at).as_secs();
         self.0.retain(|_, (_, at)| secs(*at) < REMEMBERED.as_secs());
@@ -104,8 +104,7 @@ impl Intruders {
     }
 }
 
-/// Keeps alerts about the same address from being raised again and again. It has the addresses about which
-/// there was an alert lately.
+/// Limits repeated alerts about one address. It holds the addresses of recent alerts.
 #[derive(Debug, Default)]
 pub struct AlertLimiter(HashMap<Ipv4Addr, Instant>);
 

@@ -16,7 +16,7 @@ pub struct FrameSocket {
 }
 
 impl FrameSocket {
-    /// Opens one for the interface with this index.
+    /// Opens the socket for the interface with this index.
     pub fn open(index: u32) -> io::Result<Self> {
         // Protocol 0: nothing is received. The kernel writes the Ethernet header.
         let socket = Socket::new(Domain::PACKET, Type::DGRAM, None)?;
@@ -40,7 +40,7 @@ impl FrameSocket {
     }
 }
 
-/// An interface, a protocol, and somebody on its link.
+/// The link-layer address for an interface, a protocol and an optional destination MAC.
 pub fn link_address(index: u32, protocol: libc::c_int, mac: Option<Mac>) -> io::Result<SockAddr> {
     let mut storage = SockAddrStorage::zeroed();
     let index = i32::try_from(index).map_err(io::Error::other)?;
@@ -61,7 +61,7 @@ pub fn link_address(index: u32, protocol: libc::c_int, mac: Option<Mac>) -> io::
     Ok(unsafe { SockAddr::new(storage, length) })
 }
 
-/// The hardware address in a link address; none when it is not Ethernet's.
+/// The MAC in a link-layer address. None if it is not Ethernet.
 pub fn interface_address(address: &SockAddr) -> Option<Mac> {
     // getsockname(2) leaves out the octets that the hardware address does not need.
     let long_enough =
@@ -69,7 +69,7 @@ pub fn interface_address(address: &SockAddr) -> Option<Mac> {
     if i32::from(address.family()) != libc::AF_PACKET || !long_enough {
         return None;
     }
-    // SAFETY: of this family it is a `sockaddr_ll`, in a storage that is large enough for each kind.
+    // SAFETY: an address of this family is a `sockaddr_ll`, and the storage is large enough for any family.
     let link = unsafe { &*address.as_ptr().cast::<libc::sockaddr_ll>() };
     let [a, b, c, d, e, f, ..] = link.sll_addr;
     let ethernet = link.sll_hatype == libc::ARPHRD_ETHER && link.sll_halen == 6;

@@ -1,4 +1,4 @@
-//! ICMP echo (RFC 792): whether somebody has an address behind a relay, where ARP does not reach.
+//! ICMP echo (RFC 792), which finds out whether an address is in use behind a relay, where ARP does not reach.
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -16,22 +16,21 @@ const LENGTH: usize = 8;
 const ECHO: u8 = 8;
 const ECHO_REPLY: u8 = 0;
 
-/// A socket that sends echo requests and hears the replies to them, and no other ICMP.
+/// A socket that sends echo requests and receives their replies. It filters out all other ICMP traffic.
 #[derive(Debug)]
 pub struct EchoSocket {
     socket: AsyncFd<Socket>,
-    /// Tells replies to these requests from those to others of this host.
+    /// Tells our replies from those for other programs on this host.
     identifier: u16,
 }
 
 impl EchoSocket {
-    /// Opens one.
+    /// Opens the socket.
     pub fn open(identifier: u16) -> io::Result<Self> {
         let socket = Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::ICMPV4))?;
         socket.set_nonblocking(true)?;
         socket.attach_filter(&[
-            // Behind the IP header, however long it is: the type, the identifier; all of a reply to us,
-            // nothing of anything else.
+            // Skip the IP header, then load the type and the identifier. Accept replies to us, drop the rest.
             SockFilter::new(0xb1, 0, 0, 0),
             SockFilter::new(0x50, 0, 0, 0),
             SockFilter::new(0x15, 0, 3, u32::from(ECHO_REPLY)),
@@ -40,13 +39,12 @@ impl EchoSocket {
             SockFilter::new(0x06, 0, 0, u32::from(u16::MAX)),
             SockFilter::new(0x06, 0, 0, 0),
         ])?;
-        // SAFETY: a socket is one open file, which stays open until it is dropped with this.
+        // SAFETY: the socket owns its file descriptor, which stays open until the `AsyncFd` is dropped.
         let socket = unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?;
         Ok(Self { socket, identifier })
     }
 
-    /// Asks whether somebody has an address. That there is no way to it is an answer too: nobody that
-    /// matters.
+    /// Sends a probe for an address. A missing route is not an error: the address counts as free.
     pub fn probe(&self, address: Ipv4Addr) -> io::Result<()> {
         let to = SocketAddrV4::new(address, 0);
         let sent = self
@@ -59,7 +57,7 @@ impl EchoSocket {
         }
     }
 
-    /// The next address that answers.
+    /// Waits for a reply, and returns its sender.
     pub async fn next(&self) -> io::Result<Ipv4Addr> {
         loop {
             let mut ready = self.socket.readable().await?;
@@ -71,7 +69,7 @@ impl EchoSocket {
                         return Ok(*from.ip());
                     }
                 }
-                // What the kernel says of an earlier request is no answer to it.
+                // An error from an earlier request is not a reply.
                 Ok(Err(problem)) if is_of_one_request(&problem) => {}
                 Ok(Err(problem)) => return Err(problem),
                 Err(_would_block) => {}

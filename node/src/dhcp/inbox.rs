@@ -1,5 +1,4 @@
-//! Packets as the kernel hands them over: many by one system call, each with where it came in and
-//! when.
+//! Receives packets in batches, each with its interface and its time of arrival.
 
 use std::io::{self, IoSliceMut};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -15,34 +14,33 @@ use nix::sys::socket::{
 use super::request::Arrival;
 use super::socket::Port;
 
-/// Octets of the largest packet that is read; what is longer is cut, and then malformed.
+/// Largest packet that is read, in bytes. A longer one is truncated, and so malformed.
 const PACKET_MAX: usize = 4096;
 
-/// Packets that one system call hands over.
+/// Most packets that one system call returns.
 const AT_ONCE: usize = 32;
 
-/// Packets that are taken one by one before more are expected: to be ready for many costs more than
-/// the system calls of a few.
+/// How many packets are read one by one before a batch is read. Preparing a batch costs more than a few system calls.
 const FEW: usize = 2;
 
 /// A packet that came in.
 #[derive(Debug)]
 pub struct Packet {
-    /// Its octets.
+    /// Its bytes.
     pub bytes: Vec<u8>,
-    /// Where.
+    /// Where it arrived.
     pub arrival: Arrival,
-    /// When the kernel had it.
+    /// When the kernel received it.
     pub received: Instant,
     /// Index of the interface by which it came.
     pub interface: u32,
 }
 
-/// Room for packets to be handed over to.
+/// Receive buffers.
 #[derive(Debug)]
 pub struct Inbox {
     buffers: Vec<[u8; PACKET_MAX]>,
-    /// Less was there than there is room for: the next time there is nothing.
+    /// The last read did not fill the buffers, so the next one would find nothing.
     drained: bool,
 }
 
@@ -56,8 +54,8 @@ impl Default for Inbox {
 }
 
 impl Inbox {
-    /// Takes what is there from a socket whose interface has these addresses. One without an interface
-    /// has none: there a packet's link is the address that it was sent to.
+    /// Reads the waiting packets from a socket whose interface has these addresses. For a socket without an interface
+    /// the list is empty, and a packet's destination address stands for its link.
     pub fn take(
         &mut self,
         socket: RawFd,
@@ -90,7 +88,7 @@ impl Inbox {
     }
 }
 
-/// Both clocks at one time.
+/// Both clocks, read at the same moment.
 #[derive(Clone, Copy)]
 struct Clocks {
     wall: SystemTime,
@@ -118,7 +116,7 @@ fn packet(
         now.wall.duration_since(stamped).unwrap_or_default()
     });
     Some(Packet {
-        // It has one part.
+        // There is only one buffer.
         bytes: message.iovs().next().unwrap_or_default().to_vec(),
         arrival: Arrival {
             link: match addresses.is_empty() {
@@ -134,7 +132,7 @@ fn packet(
     })
 }
 
-/// What the kernel says of a packet.
+/// The metadata of a packet, from the kernel.
 struct Envelope {
     source: SocketAddrV4,
     destination: Ipv4Addr,
@@ -142,14 +140,14 @@ struct Envelope {
     stamped: Option<SystemTime>,
 }
 
-/// None when it is not from IPv4: nothing that could be answered.
+/// None if the packet is not IPv4, and so cannot be answered.
 fn envelope(message: &RecvMsg<'_, '_, SockaddrIn>) -> Option<Envelope> {
     let source = message.address?;
     let (mut destination, mut stamped) = (None, None);
     for control in message.cmsgs().ok()? {
         match control {
             ControlMessageOwned::Ipv4PacketInfo(info) => {
-                // The kernel says by which of our addresses it would answer: that of a packet to us.
+                // `ipi_spec_dst` is the local address for a reply. For unicast it equals the destination.
                 let unicast = info.ipi_addr.s_addr == info.ipi_spec_dst.s_addr;
                 let address = Ipv4Addr::from(info.ipi_addr.s_addr.to_ne_bytes());
                 let to = if unicast {

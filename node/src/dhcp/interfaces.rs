@@ -10,7 +10,7 @@ use nix::libc;
 use nix::net::if_::{InterfaceFlags, if_nametoindex};
 use nix::sys::socket::LinkAddr;
 
-/// Where the kernel shows what interfaces are.
+/// Where the kernel describes the interfaces.
 const INTERFACES: &str = "/sys/class/net";
 
 /// Which interfaces to serve.
@@ -29,34 +29,34 @@ pub enum Interfaces {
 pub struct Interface {
     /// Its name.
     pub name: String,
-    /// Its index; another one means another interface of the same name.
+    /// Its index. It changes if the interface is created again under the same name.
     pub index: u32,
     /// Its IPv4 addresses, in the kernel's order: the primary one first.
     pub addresses: Vec<Ipv4Addr>,
 }
 
-/// What is served beside the links of interfaces: where networks are routed to the hosts, a node's
-/// address is on its loopback or a dummy, and relays reach it by whichever interface.
+/// What is served in addition to the interfaces' links. In a network that is routed to the hosts, a node's address is
+/// on its loopback or a dummy interface, and relays reach it through any interface.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Routed {
     /// Addresses that are on no link.
     pub addresses: Vec<Ipv4Addr>,
-    /// Indices of the interfaces by which packets may come; all of them if absent.
+    /// Indices of the interfaces on which packets may arrive. None means all.
     pub only_by: Option<BTreeSet<u32>>,
 }
 
-/// Whether an interface has no link, but addresses of the host itself: the loopback, and dummies.
+/// Whether an interface has no link and only holds host addresses: the loopback, or a dummy.
 fn has_no_link(flags: InterfaceFlags) -> bool {
     let silent = InterfaceFlags::IFF_BROADCAST | InterfaceFlags::IFF_NOARP;
     flags.contains(InterfaceFlags::IFF_LOOPBACK) || flags.contains(silent)
 }
 
-/// Whether an interface is a card, and not made by software: a bridge or a bond over it has the addresses.
+/// Whether an interface is a physical card. Its addresses may be on a bridge or a bond above it.
 fn is_card(name: &str) -> bool {
     Path::new(INTERFACES).join(name).join("device").exists()
 }
 
-/// What a card has by itself, where it goes by the address of its bond.
+/// The permanent MAC of a card that uses the MAC of its bond.
 fn permanent(name: &str) -> Option<Mac> {
     let path = Path::new(INTERFACES)
         .join(name)
@@ -64,8 +64,8 @@ fn permanent(name: &str) -> Option<Mac> {
     std::fs::read_to_string(path).ok()?.trim().parse().ok()
 }
 
-/// Hardware addresses of the interfaces that have an IPv4 address, and of all cards; nothing while none has
-/// `own`, for then the node is only about to get its addresses.
+/// The MACs of all physical cards and of all interfaces with an IPv4 address. None while no interface has the address
+/// `own`, because the host's network is not configured yet.
 pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
     let (mut addressed, mut cards) = (BTreeSet::new(), Vec::new());
     let mut is_there = false;
@@ -96,7 +96,7 @@ pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
 }
 
 impl Interfaces {
-    /// What is to be served by routes now.
+    /// The addresses and interfaces that are now served through routes.
     pub fn routed(&self) -> nix::Result<Routed> {
         let (mut addresses, mut wanted) = (Vec::new(), BTreeSet::new());
         let mut by_any = *self == Self::All;

@@ -22,7 +22,7 @@ pub struct Links {
     pub absent: Vec<String>,
     /// Relays that have forwarded packets to it since it started.
     pub relays: Vec<Seen>,
-    /// Servers that should not be there.
+    /// Unexpected DHCP servers.
     pub intruders: Vec<Intruder>,
     /// Whether this node has just looked for other servers. Otherwise it knows only those that clients chose.
     pub probed: bool,

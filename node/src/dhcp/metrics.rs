@@ -1,4 +1,4 @@
-//! Metrics of the DHCP service, named and described here alone.
+//! The names and descriptions of the DHCP metrics.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ const SECONDS: &str = "muster_dhcp_answer_seconds";
 const FOREIGN: &str = "muster_dhcp_foreign_servers_total";
 const CONFLICTS: &str = "muster_dhcp_conflicts_total";
 
-/// Tells the exporter what each is.
+/// Describes the metrics.
 pub fn describe() {
     describe_counter!(RECEIVED, "Well-formed DHCP requests by type");
     describe_counter!(
@@ -45,14 +45,14 @@ pub fn describe() {
     );
 }
 
-/// Requests came in.
+/// Counts received requests.
 pub(super) fn received(kinds: impl Iterator<Item = MessageType>) {
     for (kind, count) in tally(kinds) {
         counter!(RECEIVED, "type" => label(kind)).increment(count);
     }
 }
 
-/// How many there are of each: to find a counter costs more than to count.
+/// Counts by type first, because looking up a counter costs more than counting.
 fn tally(kinds: impl Iterator<Item = MessageType>) -> Vec<(MessageType, u64)> {
     let mut counts: Vec<(MessageType, u64)> = Vec::new();
     for kind in kinds {
@@ -73,7 +73,7 @@ pub(super) enum Commit {
     Waited,
 }
 
-/// A reply went out, so long after its request came.
+/// Counts a reply, and records the time since its request arrived.
 pub(super) fn answered(request: MessageType, reply: &Reply, commit: Commit, after: Duration) {
     let reason = reply.nak.map_or("", |nak| nak.label());
     outcome(request, label(reply.kind), reason);
@@ -85,12 +85,12 @@ pub(super) fn answered(request: MessageType, reply: &Reply, commit: Commit, afte
         .record(after.as_secs_f64());
 }
 
-/// A DECLINE or RELEASE was carried out: it takes no reply.
+/// Counts a DECLINE or RELEASE that was carried out. These get no reply.
 pub(super) fn done(request: MessageType) {
     outcome(request, "done", "");
 }
 
-/// Requests got no answer, for one reason.
+/// Counts requests that got no reply.
 pub(super) fn silent(requests: impl Iterator<Item = MessageType>, reason: &'static str) {
     for (request, count) in tally(requests) {
         outcomes(request, "silence", reason, count);
@@ -106,22 +106,22 @@ fn outcomes(request: MessageType, outcome: &'static str, reason: &'static str, c
         .increment(count);
 }
 
-/// A packet is no request.
+/// Counts a packet that is not a request.
 pub(super) fn dropped(reason: &'static str) {
     counter!(DROPPED, "reason" => reason).increment(1);
 }
 
-/// A write for a client was refused.
+/// Counts a rejected write for a client.
 pub(super) fn rejected(rejection: &Rejection) {
     counter!(REJECTED, "code" => rejection.code()).increment(1);
 }
 
-/// A client took the offer of a server that should not be there.
+/// Counts a client that accepted the offer of an unexpected server.
 pub(super) fn foreign(subnet: &str) {
     counter!(FOREIGN, "subnet" => subnet.to_owned()).increment(1);
 }
 
-/// What became of an address that was offered and is in use.
+/// What happened to an offered address that is in use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Conflict {
     /// Nobody gets it for a while.
@@ -134,7 +134,7 @@ pub(super) enum Conflict {
     NotWritten,
 }
 
-/// An address that was offered is in use.
+/// Counts an offered address that is in use.
 pub(super) fn conflict(subnet: &str, outcome: Conflict) {
     let outcome = match outcome {
         Conflict::Quarantined => "quarantined",

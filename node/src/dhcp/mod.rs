@@ -1,7 +1,7 @@
 //! DHCPv4 (RFC 2131): any node answers, and any node finishes what another began.
 //!
-//! [`request`] types a packet, [`decide`] says what to do about it, [`reply`] writes the answer:
-//! all three are pure. `service` is the shell around them, [`serve`] its life.
+//! [`request`] parses a packet, [`decide`] chooses an action, and [`reply`] encodes the answer. These three are pure.
+//! `service` does the I/O around them, and [`serve`] runs it.
 
 mod arp;
 mod conflict;
@@ -52,30 +52,30 @@ use routes::Routes;
 use service::Service;
 use socket::{Link, Port};
 
-/// How often interfaces and their addresses are looked at.
+/// How often interfaces and their addresses are read again.
 const RESCAN: Duration = Duration::from_secs(2);
 
-/// How often the first registration is tried, so that service starts soon after the node.
+/// The same until the addresses are registered, so that DHCP starts soon after the node.
 const RESCAN_UNREGISTERED: Duration = Duration::from_millis(200);
 
-/// How to serve.
+/// Options of the DHCP service.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Where.
+    /// The interfaces to serve.
     pub interfaces: Interfaces,
-    /// 67.
+    /// Usually 67.
     pub dhcp_port: u16,
-    /// 4011.
+    /// Usually 4011.
     pub proxy_port: u16,
     /// Port of the HTTP boot service, for boot URLs.
     pub boot_port: u16,
-    /// 69. Firmware has no way to be told another.
+    /// Usually 69. Firmware cannot be told another port.
     pub tftp_port: u16,
     /// Address at which machines behind relays reach this node.
     pub advertise: IpAddr,
     /// Directory of first-stage loaders.
     pub loader_dir: PathBuf,
-    /// Where it is noted which machines boot.
+    /// Records the steps of booting machines.
     pub recorder: Recorder,
 }
 
@@ -97,12 +97,12 @@ pub enum Error {
         port: u16,
         /// The PXE boot server port.
         proxy_port: u16,
-        /// What the kernel said.
+        /// The error from the kernel.
         problem: io::Error,
     },
 }
 
-/// The DHCP service of a node. It can answer questions before it serves.
+/// The DHCP service of a node. It can answer queries from the API before it serves packets.
 #[derive(Clone)]
 pub struct Server {
     cluster: Cluster,
@@ -111,7 +111,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// One that does not serve yet.
+    /// Creates the service without starting it.
     pub fn new(cluster: Cluster, options: Options) -> Self {
         Self {
             service: Service::new(cluster.clone(), options.clone()),
@@ -120,7 +120,7 @@ impl Server {
         }
     }
 
-    /// Where it serves.
+    /// The interfaces to serve.
     pub fn interfaces(&self) -> &Interfaces {
         &self.options.interfaces
     }
@@ -130,7 +130,7 @@ impl Server {
         run(self.cluster, self.options, self.service, shutdown).await
     }
 
-    /// How this node would answer each of `clients` now, and what nodes refused lately.
+    /// How this node would answer each of `clients` now, and which requests the nodes refused recently.
     pub async fn explain(&self, about: About, clients: &[DhcpClient]) -> Value {
         let now = clients.iter().map(|it| self.service.would_answer(it));
         let now: Vec<Value> = now.collect();
@@ -170,7 +170,7 @@ async fn run(
     shutdown: CancellationToken,
 ) -> Result<(), Error> {
     if options.interfaces == Interfaces::None {
-        // Addresses from earlier would make others think that this node answers DHCP.
+        // Clear earlier addresses, or peers would think that this node answers DHCP.
         loop {
             let pause = pause_after(register(&cluster, Vec::new()).await);
             tokio::select! {
@@ -287,7 +287,7 @@ async fn run(
 
 /// Feeds the packets of one port to the service until told to stop or the socket breaks.
 async fn pump(service: Arc<Service>, link: Arc<Link>, port: Port, stop: CancellationToken) {
-    // However this ends, the next scan sees it and opens the link again.
+    // When this task ends, the next scan notices it and opens the link again.
     let _ended = stop.clone().drop_guard();
     let mut inbox = Inbox::default();
     loop {
@@ -322,7 +322,7 @@ async fn listen_to_peers(cluster: Cluster, service: Arc<Service>) {
     }
 }
 
-/// How long to wait until interfaces are looked at again.
+/// How long to wait until the next scan of the interfaces.
 fn pause_after(registered: bool) -> Duration {
     match registered {
         true => RESCAN,
@@ -347,7 +347,7 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
         identifiers: addresses,
         ..known.clone()
     };
-    // Older nodes do not know of them.
+    // Older nodes do not know the field `macs`.
     if schema >= 3
         && let Ok(Some(cards)) = interfaces::cards(known.address)
     {

@@ -1,5 +1,5 @@
-//! What was said lately, by this node and by its peers: offers (never written, see the invariants)
-//! and which packets have an answer. Bounded and forgotten within a minute.
+//! Recent offers and answered packets, of this node and of its peers. Offers are never written (invariant 6). The
+//! tables are bounded, and entries expire within a minute.
 
 use std::collections::VecDeque;
 use std::collections::hash_map::Entry;
@@ -12,33 +12,32 @@ use muster_storage::model::ClientKey;
 
 use super::rank::hash;
 
-/// How long an address on offer is kept from others (RFC 2131 §3.1: reuse only when time is up).
+/// How long an offered address is withheld from other clients (RFC 2131 §3.1).
 const OFFER_KEPT: Duration = Duration::from_secs(60);
 
-/// How long an answer is remembered: longer, by half already, than any rank waits and than a client
-/// waits until it repeats itself.
+/// How long an answer is remembered. Even half of it exceeds the delay of any rank, and a client's retransmission
+/// interval.
 const ANSWER_KEPT: Duration = Duration::from_secs(20);
 
-/// What is said about a packet is said within this time of its arrival at any node; clients wait
-/// longer before they send a copy.
+/// Notices within this time of a packet's arrival are about that packet. Clients wait longer before they retransmit.
 pub const SAME_COPY: Duration = Duration::from_millis(500);
 
-/// How long what was learnt about a relay is believed.
+/// How long it is remembered that a relay sends only to this node.
 const RELAY_KEPT: Duration = Duration::from_secs(30);
 
-/// Entries in each table; the oldest are forgotten first.
+/// Most entries in each table. The oldest are dropped first.
 const ENTRIES_MAX: usize = 65_536;
 
-/// First octet of a message to peers, so that other services may gossip too.
+/// First byte of a message to peers. It tells DHCP notices from other gossip.
 const TAG: u8 = 0xd4;
 
-/// Names a client in the tables.
+/// Identifies a client in the tables.
 pub type ClientHash = u64;
 
-/// Names one exchange of one client: transaction, sender, kind of message.
+/// Identifies one exchange by transaction id, sender and message type.
 pub type ExchangeHash = u64;
 
-/// Hash of what a client is known by.
+/// The hash of a client's key.
 pub fn client_hash(key: &ClientKey) -> ClientHash {
     match key {
         ClientKey::Mac(mac) => hash(&mac.0),
@@ -46,7 +45,7 @@ pub fn client_hash(key: &ClientKey) -> ClientHash {
     }
 }
 
-/// How far an exchange has come, here or at a peer.
+/// The progress of an exchange, on this node or on a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Progress {
     /// A node has proposed the write that the answer needs.
@@ -60,12 +59,12 @@ pub enum Progress {
 pub enum Notice {
     /// An address is on offer to a client.
     Offered(Ipv4Addr, ClientHash),
-    /// An exchange goes on.
+    /// An exchange has made progress.
     Exchange(ExchangeHash, Progress),
 }
 
 impl Notice {
-    /// Writes notices.
+    /// Encodes notices.
     pub fn encode(notices: &[Self]) -> Bytes {
         let mut bytes = BytesMut::with_capacity(notices.len() * 13 + 1);
         bytes.put_u8(TAG);
@@ -89,7 +88,7 @@ impl Notice {
         bytes.freeze()
     }
 
-    /// Reads notices, up to the first that this version does not know.
+    /// Decodes notices, up to the first one that this version does not know.
     pub fn decode(bytes: &[u8]) -> Vec<Self> {
         let mut notices = Vec::new();
         let mut rest = match bytes {
@@ -128,21 +127,21 @@ impl Notice {
     }
 }
 
-/// Addresses on offer to one client, the latest first: more than one where several nodes answered.
+/// The addresses on offer to one client, newest first. There are several if several nodes answered.
 type Offers = [Option<Ipv4Addr>; 4];
 
 /// What is known of an exchange.
 #[derive(Clone, Copy, Debug, Default)]
 struct Known {
-    /// Its packet came here, once at least.
+    /// Its packet has arrived on this node.
     came: bool,
-    /// And a copy of it.
+    /// A retransmission has arrived too.
     again: bool,
-    /// How far it has come, and when that was noted.
+    /// Its progress, and when that was recorded.
     progress: Option<(Progress, Instant)>,
 }
 
-/// The tables.
+/// Recent offers and exchanges.
 #[derive(Debug, Default)]
 pub struct Recent {
     offers: Table<Ipv4Addr, ClientHash>,
@@ -152,11 +151,11 @@ pub struct Recent {
 }
 
 impl Recent {
-    /// Takes note of what was said, here or by a peer.
+    /// Records a notice of this node or of a peer.
     pub fn note(&mut self, notice: Notice, now: Instant) {
         match notice {
             Notice::Offered(address, client) => {
-                // Whoever was offered it first may hold that offer.
+                // The first client that was offered the address keeps it.
                 if !self.offered_to_other(address, client, now) {
                     self.offers.insert(address, client, now, OFFER_KEPT);
                 }
@@ -187,13 +186,13 @@ impl Recent {
             .is_some_and(|holder| *holder != client)
     }
 
-    /// What was put on offer to `client` last.
+    /// The latest offer to `client`.
     pub fn offered_to(&self, client: ClientHash, now: Instant) -> Option<Ipv4Addr> {
         let [latest, ..] = self.offered_to.get(&client, now)?;
         *latest
     }
 
-    /// The client asks for `address`: what else was on offer to it is free.
+    /// Records that the client requests `address`, and frees its other offers.
     pub fn chose(&mut self, client: ClientHash, address: Ipv4Addr, now: Instant) {
         self.forget_offers(client);
         self.offers.insert(address, client, now, OFFER_KEPT);
@@ -201,7 +200,7 @@ impl Recent {
         self.offered_to.insert(client, offers, now, OFFER_KEPT);
     }
 
-    /// The client took another server's offer: what was on offer to it is free.
+    /// Frees the offers to a client that accepted another server's offer.
     pub fn forget_offers(&mut self, client: ClientHash) {
         let offers = self.offered_to.entries.remove(&client);
         for address in offers.into_iter().flat_map(|(_, offers)| offers).flatten() {
@@ -211,8 +210,8 @@ impl Recent {
         }
     }
 
-    /// How far an exchange has come, by what was noted `since` then: what was said about an earlier
-    /// copy of a packet says nothing about a later one, whose sender did not hear it.
+    /// The progress of an exchange that was recorded after `since`. An answer to an earlier copy of a packet does not
+    /// count for a retransmission, because the client did not get it.
     pub fn progress(
         &self,
         exchange: ExchangeHash,
@@ -222,17 +221,17 @@ impl Recent {
         self.exchanges.get(&exchange, now)?.since(since)
     }
 
-    /// A relay's packet waited for peers in vain: they do not get what this relay sends.
+    /// Records that a relay sends only to this node: no peer answered its packet.
     pub fn only_here(&mut self, relay: Ipv4Addr, now: Instant) {
         self.only_here.insert(relay, (), now, RELAY_KEPT);
     }
 
-    /// Whether this node alone gets a relay's packets, as far as was seen lately.
+    /// Whether a relay has recently sent only to this node.
     pub fn is_only_here(&self, relay: Ipv4Addr, now: Instant) -> bool {
         self.only_here.get(&relay, now).is_some()
     }
 
-    /// Notes that a packet came; says whether it is a copy of one that came before.
+    /// Records the arrival of a packet, and returns whether it is a retransmission.
     pub fn is_copy(&mut self, exchange: ExchangeHash, now: Instant) -> bool {
         let known = self.exchanges.entry(exchange, now, ANSWER_KEPT);
         known.again |= known.came;
@@ -240,7 +239,7 @@ impl Recent {
         known.again
     }
 
-    /// Whether a packet and a copy of it came: its sender was not served at once.
+    /// Whether a packet was retransmitted, so its client was not served at once.
     pub fn came_again(&self, exchange: ExchangeHash, now: Instant) -> bool {
         self.exchanges
             .get(&exchange, now)
@@ -249,18 +248,18 @@ impl Recent {
 }
 
 impl Known {
-    /// How far it has come, by what was noted since then.
+    /// The progress, if it was recorded after `since`.
     fn since(&self, since: Instant) -> Option<Progress> {
         let (progress, noted) = self.progress?;
         (noted >= since).then_some(progress)
     }
 }
 
-/// A map whose entries end, with a bound.
+/// A bounded map whose entries expire.
 #[derive(Debug)]
 struct Table<K, V> {
     entries: HashMap<K, (Instant, V)>,
-    /// Ends in order of insertion; an entry that was renewed is here more than once.
+    /// Expiry times in order of insertion. A renewed entry is here more than once.
     order: VecDeque<(Instant, K)>,
 }
 
@@ -304,8 +303,7 @@ impl<K: Copy + Eq + std::hash::Hash, V> Table<K, V> {
 }
 
 impl<K: Copy + Eq + std::hash::Hash, V: Default> Table<K, V> {
-    /// What is there, or a new entry, to be changed. One that is there is kept for half of the time
-    /// still at least.
+    /// The entry for a key, created if needed. It then stays for at least half of `kept`.
     fn entry(&mut self, key: K, now: Instant, kept: Duration) -> &mut V {
         self.make_room(now);
         let (end, value) = self.entries.entry(key).or_insert((now, V::default()));
@@ -350,7 +348,7 @@ mod tests {
         recent.note(Notice::Offered(b, 2), now);
         recent.chose(1, b, now);
         assert!(!recent.offered_to_other(A, 2, now));
-        // Whichever of them it takes, the others are free.
+        // Whichever offer the client accepts, the others become free.
         let mut recent = Recent::default();
         recent.note(Notice::Offered(A, 1), now);
         recent.note(Notice::Offered(b, 1), now);

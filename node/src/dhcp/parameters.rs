@@ -1,4 +1,4 @@
-//! What a subnet tells its clients: network parameters, and boot data for those that ask.
+//! The options that a subnet gives its clients: network parameters, and boot data for clients that ask for it.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -18,7 +18,7 @@ const HOST_NAME: u8 = 12;
 const VENDOR_OPTIONS: u8 = 43;
 const BOOT_SERVER_NAME: u8 = 66;
 const BOOT_FILE: u8 = 67;
-/// Classless static routes, and the same for clients that ask for them by another number.
+/// Classless static routes, under both option codes that clients use.
 const ROUTES: [u8; 2] = [121, 249];
 
 /// Boot data, with what the subnet, the client's classes and its machine override; only for clients
@@ -37,7 +37,7 @@ pub fn boot(
         let (_, value) = state.options_of(client, subnet).filter(is(code)).last()?;
         rendered(code, value, view).ok()
     };
-    // What a subnet says to all is for other devices than PXE ROMs.
+    // Option 43 of the subnet itself is meant for other devices, not for PXE ROMs.
     let vendor_options = || {
         let special = state.special_options_of(client, subnet);
         let (key, value) = special.filter(is(VENDOR_OPTIONS)).last()?;
@@ -98,7 +98,7 @@ fn giver(
     let is_here = match artifact {
         _ if is_file && names(loader).any(|name| !(view.lacks)(name)) => true,
         Some(sha256) => (view.holds)(view.node, sha256),
-        // A URL, or what is not uploaded yet: nobody has it.
+        // A URL, or a file that is not uploaded yet: no node has it.
         None => !is_file,
     };
     if is_here {
@@ -119,7 +119,7 @@ fn giver(
         .unwrap_or(own)
 }
 
-/// Where a client reaches another node: in its own network, or through a relay where the node says.
+/// The address at which a client reaches another node: in its own network, or behind a relay the advertised one.
 fn address_for(request: &Request, subnet: &Subnet, member: &Member) -> Option<Ipv4Addr> {
     let advertised = match member.address {
         IpAddr::V4(address) if request.relayed() => Some(address),

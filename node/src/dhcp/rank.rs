@@ -1,14 +1,14 @@
-//! Which node answers a client first: rendezvous hashing, so that all nodes agree without a word
-//! and a node's death moves only its own clients.
+//! Which node answers a client first. With rendezvous hashing all nodes agree without messages, and a node's failure
+//! moves only its own clients.
 
 use std::time::Duration;
 
 use muster_storage::NodeId;
 
-/// How long each rank leaves to the one before it.
+/// How much longer each rank waits than the one before it.
 pub const STEP: Duration = Duration::from_millis(100);
 
-/// Ranks further back wait no longer than this one.
+/// Higher ranks wait no longer than this one.
 const RANK_MAX: u32 = 9;
 
 /// How many of `nodes` come before `own` for this client; none when `own` is not among them.
@@ -26,13 +26,13 @@ pub fn rank(sender: &[u8], named: Option<NodeId>, nodes: &[NodeId], own: NodeId)
     Some(u32::try_from(before).unwrap_or(u32::MAX))
 }
 
-/// The rank of whoever leaves a client to all others of `nodes`.
+/// The rank of a node that lets all other `nodes` answer first.
 pub fn last(nodes: &[NodeId]) -> u32 {
     u32::try_from(nodes.len().saturating_sub(1)).unwrap_or(u32::MAX)
 }
 
-/// The node that comes before all others, for a client or for an address: each node first gives
-/// the addresses that fall to it, so that nodes that answer at the same time do not give the same.
+/// The first node for a client or for an address. Each node offers its own share of the addresses first, so that nodes
+/// that answer at the same time offer different ones.
 pub fn first(octets: &[u8], named: Option<NodeId>, nodes: &[NodeId]) -> Option<NodeId> {
     let nodes = nodes.iter().copied();
     nodes.max_by_key(|node| place(octets, named, *node))
@@ -52,13 +52,13 @@ pub fn delay(rank: u32, relayed: bool) -> Duration {
     }
 }
 
-/// How long a node waits that leaves a packet to all its `peers`.
+/// How long a node waits if it lets all its `peers` answer first.
 pub fn delay_of_all(peers: usize) -> Duration {
     let peers = u32::try_from(peers).unwrap_or(u32::MAX);
     STEP * peers.saturating_add(1).min(RANK_MAX)
 }
 
-/// A hash of octets that is the same on every node and version: FNV-1a, finished by a mixer.
+/// A hash that is the same on every node and in every version: FNV-1a, followed by [`mix`].
 pub fn hash(octets: &[u8]) -> u64 {
     let folded = octets
         .iter()
@@ -72,7 +72,7 @@ fn weight(sender: &[u8], node: NodeId) -> u64 {
     mix(hash(sender) ^ mix(node.0.wrapping_add(0x9e37_79b9_7f4a_7c15)))
 }
 
-/// The finisher of SplitMix64.
+/// The finalizer of SplitMix64.
 pub fn mix(mut value: u64) -> u64 {
     value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

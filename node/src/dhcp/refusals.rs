@@ -1,4 +1,4 @@
-//! What this node refused lately, and why, for those who ask: in memory, and bounded.
+//! The requests that this node refused recently, with the reasons. The list is bounded and only in memory.
 
 use std::collections::{HashMap, VecDeque};
 use std::net::Ipv4Addr;
@@ -14,10 +14,10 @@ use super::metrics::label;
 use super::reply::Nak;
 use super::request::Request;
 
-/// Refusals that are remembered; the oldest are forgotten first.
+/// Most refusals that are kept. The oldest are dropped first.
 const REFUSALS_MAX: usize = 4096;
 
-/// Refusals that are told of at a time, the latest.
+/// Most refusals that one query returns, newest first.
 const TOLD_MAX: usize = 16;
 
 /// How a request was refused.
@@ -29,7 +29,7 @@ pub enum Refused {
     Silent(Reason),
 }
 
-/// A refusal, as it is told.
+/// A refusal, as the API reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
     /// Type of the request.
@@ -39,7 +39,7 @@ pub struct Refusal {
     pub outcome: String,
     /// As in the metrics.
     pub reason: String,
-    /// The same for people.
+    /// The reason in words.
     pub why: String,
     /// MAC of the client, if it has one.
     pub mac: Option<Mac>,
@@ -51,8 +51,8 @@ pub struct Refusal {
     pub secs_ago: u64,
 }
 
-/// One client's requests of one type that are refused for one reason are one entry: a client that
-/// never gives up does not push out all others.
+/// A client's refusals of one type and reason share an entry, so that a client that retries for ever does not evict all
+/// others.
 type Key = (u64, u8, Refused);
 
 #[derive(Clone, Debug)]
@@ -63,16 +63,16 @@ struct Entry {
     last: Instant,
 }
 
-/// The memory.
+/// Recent refusals.
 #[derive(Debug, Default)]
 pub struct Refusals {
     entries: HashMap<Key, Entry>,
-    /// Keys as they came.
+    /// Keys in order of insertion.
     order: VecDeque<Key>,
 }
 
 impl Refusals {
-    /// Takes note of a refusal.
+    /// Records a refusal.
     pub fn note(&mut self, request: &Request, refused: Refused, now: Instant) {
         let client = super::rank::hash(request.sender());
         let key = (client, u8::from(request.kind), refused);
@@ -103,7 +103,7 @@ impl Refusals {
         );
     }
 
-    /// What is remembered about a client or an address, the latest first.
+    /// The refusals for a client or an address, newest first.
     pub fn about(&self, about: About, now: Instant) -> Vec<Refusal> {
         let wanted = |entry: &Entry| match about {
             About::Mac(mac) => entry.mac == Some(mac),

@@ -1,4 +1,4 @@
-//! Relays that forwarded something lately: who sees none where one should be knows what to look into.
+//! The relays that recently forwarded packets. The list shows an operator which relay is missing.
 
 use std::collections::HashMap;
 use std::net::Ipv4Addr;
@@ -6,19 +6,19 @@ use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 
-/// Relays that are remembered: anybody can claim to be any relay.
+/// Most relays that are kept. Any sender can claim to be any relay.
 const RELAYS_MAX: usize = 256;
 
 /// A relay that forwarded packets to this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seen {
-    /// What it calls itself (giaddr).
+    /// Its address (giaddr).
     pub giaddr: Ipv4Addr,
     /// The subnet of its clients; none when no subnet has their link.
     pub subnet: Option<String>,
     /// Packets that it forwarded since the node was started.
     pub packets: u64,
-    /// When the last one came.
+    /// Seconds since the last packet.
     pub secs_ago: u64,
 }
 
@@ -29,12 +29,12 @@ struct Note {
     last: Instant,
 }
 
-/// The relays that were heard last.
+/// The most recently seen relays.
 #[derive(Debug, Default)]
 pub struct Relays(HashMap<Ipv4Addr, Note>);
 
 impl Relays {
-    /// A relay forwarded a packet of a client on this subnet, if it is one's link at all.
+    /// Records a packet from a relay, with the client's subnet if there is one.
     pub fn note(&mut self, giaddr: Ipv4Addr, subnet: Option<&str>, now: Instant) {
         if !self.0.contains_key(&giaddr) && self.0.len() >= RELAYS_MAX {
             let oldest = self.0.iter().min_by_key(|(_, note)| note.last);

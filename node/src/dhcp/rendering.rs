@@ -1,5 +1,5 @@
-//! Options whose values are templates, rendered away from the state's lock, so that a slow
-//! template delays only the clients of its subnet.
+//! Renders options whose values are templates. This happens outside the state's lock, so that a slow template delays
+//! only the clients of its subnet.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -11,7 +11,7 @@ use muster_storage::State;
 
 use super::request::Request;
 
-/// Texts with what they became.
+/// The result of each template, by its text.
 pub type Rendered = BTreeMap<String, Result<String, String>>;
 
 /// Whether the client has options to render on a subnet of its link.
@@ -31,7 +31,7 @@ pub async fn render(cluster: &Cluster, request: &Request) -> Rendered {
                 .and_then(|mac| state.machine_with_mac(mac)),
             node,
             nodes,
-            // It is for what the machine fetches: packets are for all to see.
+            // No machine token: anybody can read DHCP packets.
             token: None,
         };
         templates(state, request)

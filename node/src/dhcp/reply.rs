@@ -1,4 +1,4 @@
-//! A reply as octets, and where they go. Pure.
+//! Encodes a reply and chooses its destination. It does no I/O.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -10,13 +10,13 @@ use muster_storage::Mac;
 use super::firmware::Boot;
 use super::request::{Firmware, Request};
 
-/// Octets of the smallest reply: old ROMs drop less (RFC 951 §3, RFC 1542 §2.1).
+/// Smallest reply, in bytes. Old ROMs drop shorter ones (RFC 951 §3, RFC 1542 §2.1).
 const MESSAGE_MIN: usize = 300;
 
-/// The IP datagram that every client takes (RFC 2131 §2).
+/// The size of IP datagram that every client must accept (RFC 2131 §2).
 const DATAGRAM_MIN: u16 = 576;
 
-/// The largest IP datagram that is sent: what Ethernet carries in one piece.
+/// The largest IP datagram that is sent: the MTU of Ethernet.
 const DATAGRAM_MAX: u16 = 1500;
 
 /// IP and UDP headers, which option 57 counts.
@@ -44,10 +44,10 @@ const IPV6_ONLY: u8 = 108;
 const SUBNET_SELECTION: u8 = 118;
 const END: u8 = 255;
 
-/// Octets of what every client must be told.
+/// Bytes that are reserved for the essential options.
 const ESSENTIAL_ROOM: usize = 100;
 
-/// What never falls out of a reply that is too small for everything.
+/// The options that are kept when a reply is too small for all.
 const ESSENTIAL: [u8; 11] = [
     SUBNET_MASK,
     LEASE_TIME,
@@ -62,13 +62,13 @@ const ESSENTIAL: [u8; 11] = [
     SUBNET_SELECTION,
 ];
 
-/// What pxelinux reads out of the ROM's reply, although the ROM does not ask for it (RFC 5071 §2).
+/// The options that pxelinux reads from the ROM's reply, although the ROM does not ask for them (RFC 5071 §2).
 const PXELINUX: std::ops::RangeInclusive<u8> = 208..=211;
 
 /// Options that must stand before the router (RFC 2132 §3.3; RFC 3442 for 121 and its twin 249).
 const BEFORE_ROUTER: [u8; 3] = [SUBNET_MASK, 121, 249];
 
-/// What is said to a client, without how.
+/// The content of a reply, before it is encoded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
     /// OFFER, ACK or NAK.
@@ -77,20 +77,20 @@ pub struct Reply {
     pub server_id: Ipv4Addr,
     /// The client's address; zero in NAK, in the ACK of an INFORM and from a proxyDHCP server.
     pub yiaddr: Ipv4Addr,
-    /// Option 51, and by it 58 and 59; none where the reply grants no lease.
+    /// Option 51, from which 58 and 59 are derived. None if the reply grants no lease.
     pub lease_secs: Option<u32>,
     /// Boot data.
     pub boot: Option<Boot>,
     /// Network parameters that the subnet offers, by code.
     pub parameters: BTreeMap<u8, Vec<u8>>,
-    /// Why not, in a NAK.
+    /// The reason of a NAK.
     pub nak: Option<Nak>,
 }
 
-/// Why a client may not have the address that it believes to have.
+/// Why a client may not have the address that it requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Nak {
-    /// It is another client's, or another address is this client's.
+    /// The address belongs to another client, or this client has another one.
     NotForClient,
     /// It belongs to another network.
     NotForNetwork,
@@ -124,7 +124,7 @@ pub enum Destination {
 }
 
 impl Destination {
-    /// Whether everybody on the link hears it.
+    /// Whether it is a broadcast.
     pub fn is_broadcast(self) -> bool {
         matches!(self, Self::Udp(to) if to.ip().is_broadcast())
     }
@@ -198,7 +198,7 @@ impl Reply {
             .set_opcode(Opcode::BootReply)
             .set_htype(request.htype.into())
             .set_flags(flags);
-        // The field ends with a NUL; what is longer goes into option 67 alone.
+        // The field must end with a NUL. A longer name goes only into option 67.
         let file = boot
             .map(|boot| boot.file.as_bytes())
             .filter(|file| file.len() < 128);
@@ -206,7 +206,7 @@ impl Reply {
             message.set_fname(file);
         }
         let mut bytes = Vec::with_capacity(DATAGRAM_MIN.into());
-        // Writing fixed fields to memory does not fail; if it did, the empty reply is not sent.
+        // Encoding fixed fields into memory cannot fail. If it did, the empty reply would not be sent.
         if message.encode(&mut Encoder::new(&mut bytes)).is_err() {
             return Vec::new();
         }
@@ -225,7 +225,7 @@ impl Reply {
             .as_ref()
             .map(|relay| wire(82, &relay.option))
             .unwrap_or_default();
-        // The relay takes its option out again, so it need not leave less than the essential.
+        // The relay removes its option again, so that option need not displace essential ones.
         let least = HEADER + 1 + relay.len() + ESSENTIAL_ROOM;
         let limit = usize::from(limit).max(least);
         let options = self.options(request);
@@ -234,7 +234,7 @@ impl Reply {
         bytes
     }
 
-    /// Options but the relay's, in the order in which they are sent.
+    /// All options except the relay's, in the order in which they are sent.
     fn options(&self, request: &Request) -> Vec<(u8, Vec<u8>)> {
         let mut first = vec![
             (MESSAGE_TYPE, vec![self.kind.into()]),
@@ -266,8 +266,8 @@ impl Reply {
                 needed.extend(pxelinux.map(|(code, value)| (*code, value.clone())));
             }
             needed.extend(boot.options.iter().cloned());
-            // UEFI HTTP boot reads the URL here whether it asked or not; so does whoever gets a
-            // name that the field has no room for.
+            // UEFI HTTP boot reads the URL from this option even if it did not ask for it. A name that is too long for
+            // the `file` field is sent here too.
             if boot.file.contains("://") || boot.file.len() >= 128 {
                 needed.push((BOOT_FILE, boot.file.as_bytes().to_vec()));
             }
@@ -279,7 +279,7 @@ impl Reply {
         if let Some(id) = &request.client.client_id {
             needed.push((CLIENT_IDENTIFIER, id.0.clone()));
         }
-        // RFC 4039 §3: or else the client takes it for no answer to its DISCOVER.
+        // RFC 4039 §3: without this option the client ignores an ACK to its DISCOVER.
         if self.kind == MessageType::Ack && request.kind == MessageType::Discover {
             needed.push((RAPID_COMMIT, Vec::new()));
         }
@@ -342,15 +342,15 @@ fn wire(code: u8, value: &[u8]) -> Vec<u8> {
         bytes.push(u8::try_from(part.len()).unwrap_or(u8::MAX));
         bytes.extend_from_slice(part);
     }
-    // Old ROMs read these as texts that a 0 octet ends, whatever their length says.
+    // Old ROMs ignore the length of these options, and read up to a NUL.
     if matches!(code, SERVER_NAME | BOOT_FILE) {
         bytes.push(PAD);
     }
     bytes
 }
 
-/// Appends options to the header in `bytes`, the relay's last (RFC 3046 §2.2). What does not fit
-/// goes into `file` and `sname` (RFC 2132 §9.3), and what does not fit there is left out.
+/// Appends the options to the header in `bytes`, the relay's last (RFC 3046 §2.2). Options that do not fit overflow
+/// into `file` and `sname` (RFC 2132 §9.3). Those that do not fit there either are left out.
 fn place(
     bytes: &mut Vec<u8>,
     options: &[(u8, Vec<u8>)],

@@ -1,8 +1,7 @@
-//! A packet from a client or relay, typed: everything that a decision needs, and nothing unchecked.
+//! Parses and validates a packet from a client or a relay.
 //!
-//! The fixed header is read by dhcproto. Options are walked here as raw octets, because a typed
-//! decoder stops silently at the first option it dislikes, while a server must drop the packet and
-//! say why, and must echo some options exactly as they came.
+//! dhcproto reads the fixed header. The options are read here as raw bytes, because its decoder stops silently at the
+//! first bad option. A server must drop such a packet and say why, and must echo some options unchanged.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -21,11 +20,11 @@ const HEADER: usize = 240;
 /// Where a packet came in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Arrival {
-    /// Addresses of the receiving interface, which tell the link of a client without a relay.
+    /// Addresses of the receiving interface. They identify the link of a client without a relay.
     pub link: Arc<[Ipv4Addr]>,
-    /// Who sent it.
+    /// The source address.
     pub source: SocketAddrV4,
-    /// To which address: one of ours, or 255.255.255.255 for a broadcast of any kind.
+    /// The destination: one of our addresses, or 255.255.255.255 for any broadcast.
     pub destination: Ipv4Addr,
     /// Whether it came to the boot server port, 4011 (PXE 2.1 §2.2.3), and not to port 67.
     pub boot_server: bool,
@@ -38,7 +37,7 @@ impl Arrival {
     }
 }
 
-/// Why a packet is not a request. Counted by reason, answered by nothing.
+/// Why a packet is not a request. Such packets are counted by reason, and not answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
     /// Fewer octets than the header and the magic cookie.
@@ -94,14 +93,14 @@ pub enum Firmware {
     Http,
 }
 
-/// What came with the packet from the relay, option 82 (RFC 3046).
+/// Relay agent information, option 82 (RFC 3046).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Relay {
     /// The whole option, echoed as it came.
     pub option: Vec<u8>,
     /// Sub-option 5: the client's link (RFC 3527).
     pub link: Option<Ipv4Addr>,
-    /// Sub-option 11: what option 54 must be (RFC 5107).
+    /// Sub-option 11: the server identifier override (RFC 5107).
     pub server_id: Option<Ipv4Addr>,
     /// Sub-option 19: answer to the port that the relay sent from (RFC 8357).
     pub source_port: bool,
@@ -132,9 +131,9 @@ pub struct Request {
     pub parameters: Vec<u8>,
     /// Option 57, not below the 576 octets that every client must take.
     pub max_size: Option<u16>,
-    /// Who sends boot data requests, if anyone.
+    /// The firmware or loader that sent the packet, if any.
     pub firmware: Option<Firmware>,
-    /// Whether its iPXE, if it is one, was built with HTTP, as far as it says: option 175.
+    /// False if the client is an iPXE that was built without HTTP, according to option 175.
     pub ipxe_fetches_by_http: bool,
     /// The first architecture of option 93, or what option 60 says (RFC 4578 §2.1).
     pub architecture: Option<u16>,
@@ -192,7 +191,7 @@ impl Request {
             .transpose()?;
         let subnet_selection = options.address(OptionCode::SubnetSelection)?;
         let using = match header.ciaddr() {
-            // Some that have an address say so by their packet alone.
+            // Some clients leave `ciaddr` empty, and show their address only as the packet's source.
             address if address.is_unspecified() && kind == MessageType::Inform => {
                 *arrival.source.ip()
             }
@@ -253,13 +252,13 @@ impl Request {
         self.parameters.contains(&code)
     }
 
-    /// Whether the client can only hear broadcasts (RFC 2131 §4.1).
+    /// Whether the client can receive only broadcasts (RFC 2131 §4.1).
     pub fn broadcast(&self) -> bool {
         self.flags & 0x8000 != 0
     }
 
-    /// What tells packets of one client apart from those of others, before any rule about
-    /// identity: the same on every node that hears the client.
+    /// The bytes that identify the sender, before a subnet's rules for identity apply. They are the same on every node
+    /// that gets the packet.
     pub fn sender(&self) -> &[u8] {
         match (&self.client.mac, &self.client.client_id) {
             (Some(mac), _) => &mac.0,
@@ -269,9 +268,9 @@ impl Request {
     }
 }
 
-/// The link that the client sits on: what its relay says (RFC 3527), else what it says itself
-/// (RFC 3011), else the relay's own address, else the address that it is `using` when it sends by
-/// unicast, perhaps through routers, else the interface.
+/// The client's link, from the first of: the relay's link selection (RFC 3527), the client's subnet selection (RFC
+/// 3011), the relay's address, the address that the client is `using` if it sends by unicast (perhaps through routers),
+/// and the interface.
 fn link(
     header: &borrowed::Message<'_>,
     using: Ipv4Addr,
@@ -292,7 +291,7 @@ fn link(
     arrival.link.to_vec()
 }
 
-/// An Ethernet address; none for other hardware (RFC 4390) and for the address of nobody.
+/// An Ethernet address. None for other hardware (RFC 4390) and for all zeros.
 fn hardware_address(htype: u8, chaddr: &[u8]) -> Result<Option<Mac>, Malformed> {
     let Ok(mac) = <[u8; 6]>::try_from(chaddr) else {
         return Ok(None);
@@ -323,7 +322,7 @@ fn traits(options: &Fields<'_>, giaddr: Ipv4Addr) -> Traits {
     }
 }
 
-/// RFC 3004 §4 wants a length before each class; iPXE and others send one bare.
+/// RFC 3004 §4 puts a length before each class, but iPXE and others send one class without it.
 fn user_classes(value: &[u8]) -> Vec<&[u8]> {
     let mut classes = Vec::new();
     let mut rest = value;
@@ -340,7 +339,7 @@ fn user_classes(value: &[u8]) -> Vec<&[u8]> {
     }
 }
 
-/// RFC 3925 §3 and §4: enterprise number, length, data, again and again.
+/// RFC 3925 §3 and §4: a sequence of enterprise number, length and data.
 fn enterprises(options: &Fields<'_>) -> Vec<u32> {
     let mut found = Vec::new();
     for code in [124, 125] {
@@ -354,11 +353,11 @@ fn enterprises(options: &Fields<'_>) -> Vec<u32> {
     found
 }
 
-/// RFC 4578 §2.3: a type octet, 0, and a UUID as SMBIOS has it: its first three fields little-endian.
+/// RFC 4578 §2.3: the type 0, then a UUID in SMBIOS order, with its first three fields little-endian.
 fn firmware_uuid(value: &[u8]) -> Option<Uuid> {
     let (kind, octets) = value.split_first()?;
     let uuid = Uuid::from_bytes_le(octets.try_into().ok()?);
-    // What firmware sends that has none.
+    // Firmware without a UUID sends all zeros or all ones.
     (*kind == 0 && !uuid.is_nil() && !uuid.is_max()).then_some(uuid)
 }
 
@@ -376,8 +375,7 @@ fn firmware(options: &Fields<'_>, traits: &Traits) -> Option<Firmware> {
     }
 }
 
-/// Whether the list of features in iPXE's option 175 has HTTP (19), or is none: one that is has TFTP
-/// (21).
+/// Whether iPXE's option 175 lists the feature HTTP (19), or lists no features. A real list always has TFTP (21).
 fn fetches_by_http(encapsulated: Option<&[u8]>) -> bool {
     let mut rest = encapsulated.unwrap_or_default();
     let (mut http, mut tftp) = (false, false);
@@ -406,7 +404,7 @@ fn architectures(options: &Fields<'_>) -> Vec<u16> {
     in_class().into_iter().collect()
 }
 
-/// A host name as people may read it; nothing when no character of it is fit to be read.
+/// A name without its unprintable characters. None if nothing is left.
 fn printable(name: &[u8]) -> Option<String> {
     let name: String = String::from_utf8_lossy(name)
         .chars()
@@ -417,7 +415,7 @@ fn printable(name: &[u8]) -> Option<String> {
 
 impl Relay {
     pub(super) fn read(option: &[u8]) -> Result<Self, Malformed> {
-        // RFC 3046 §2.0: its length is one octet; and a reply has to have room for it.
+        // RFC 3046 §2.0: its length is one byte. It also has to fit into the reply.
         if option.len() > 255 {
             return Err(Malformed::OptionLength);
         }
@@ -442,7 +440,7 @@ impl Relay {
     }
 }
 
-/// Options by code; what is repeated is joined (RFC 3396 §7).
+/// Options by code. Repeated options are concatenated (RFC 3396 §7).
 #[derive(Debug, Default)]
 struct Fields<'a>(BTreeMap<u8, Cow<'a, [u8]>>);
 

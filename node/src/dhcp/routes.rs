@@ -14,7 +14,7 @@ use super::{Options, pump};
 #[derive(Default)]
 pub struct Routes {
     open: Option<(Arc<Link>, CancellationToken)>,
-    /// Whether the log says already that they cannot be opened.
+    /// Whether the failure to open them was already logged.
     told: bool,
 }
 

@@ -1,8 +1,7 @@
-//! Looking for DHCP servers on a link by asking as a client would: what other servers send is heard by
-//! clients alone.
+//! Finds the DHCP servers on a link by acting as a client, because only clients receive their replies.
 //!
-//! Only a DISCOVER is sent, from a MAC that no machine has. Nobody binds an address by it, and what is
-//! put on offer is free again within a minute.
+//! It sends only a DISCOVER, from a MAC that no machine has. No address is bound, and the offered ones are free again
+//! within a minute.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -22,22 +21,22 @@ use tokio::io::unix::AsyncFd;
 use super::frame::link_address;
 use super::interfaces::Interface;
 
-/// The MAC of the client that Muster itself plays: locally administered, and no machine's.
+/// The MAC of Muster's own test client. It is locally administered, and no machine has it.
 pub const SYNTHETIC: Mac = Mac([0x02, 0x4d, 0x55, 0x53, 0x54, 0x52]);
 
-/// How long answers are waited for: servers may look first whether an address is in use.
+/// How long to wait for offers. Servers may first check whether an address is in use.
 const LISTENING: Duration = Duration::from_millis(1500);
 
-/// Octets of the largest answer that is read.
+/// Largest reply that is read, in bytes.
 const PACKET_MAX: usize = 2048;
 
-/// Octets of the header of UDP.
+/// Length of the UDP header.
 const UDP: usize = 8;
 
-/// The servers on a link that offer an address, as they call themselves (option 54).
+/// The identifiers (option 54) of the servers on a link that offer an address.
 ///
 /// # Errors
-/// Without the right to listen to packets (`CAP_NET_RAW`), or when the link is down.
+/// Without `CAP_NET_RAW`, or if the link is down.
 pub async fn servers(interface: &Interface) -> io::Result<BTreeSet<Ipv4Addr>> {
     let xid = rand::random();
     let socket = listen_socket(interface.index)?;
@@ -66,8 +65,7 @@ fn listen_socket(index: u32) -> io::Result<AsyncFd<Socket>> {
     let socket = Socket::new(Domain::PACKET, Type::DGRAM, None)?;
     socket.set_nonblocking(true)?;
     socket.attach_filter(&[
-        // The protocol; behind the IP header, however long it is, the port: all of such a packet,
-        // nothing of anything else.
+        // Load the protocol, skip the IP header, and load the port. Accept UDP to port 68, drop the rest.
         SockFilter::new(0x30, 0, 0, 9),
         SockFilter::new(0x15, 0, 4, 17),
         SockFilter::new(0xb1, 0, 0, 0),
@@ -77,7 +75,7 @@ fn listen_socket(index: u32) -> io::Result<AsyncFd<Socket>> {
         SockFilter::new(0x06, 0, 0, 0),
     ])?;
     socket.bind(&link_address(index, libc::ETH_P_IP, None)?)?;
-    // SAFETY: a socket is one open file, which stays open until it is dropped with this.
+    // SAFETY: the socket owns its file descriptor, which stays open until the `AsyncFd` is dropped.
     Ok(unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?)
 }
 
@@ -102,7 +100,7 @@ fn ask(interface: &Interface, xid: u32) -> io::Result<()> {
     socket.send_to(&bytes, &everyone.into()).map(drop)
 }
 
-/// The server that a packet of IPv4 is an offer of, to our question.
+/// The server identifier in an IPv4 packet, if the packet answers our DISCOVER.
 fn server_in(packet: &[u8], xid: u32) -> Option<Ipv4Addr> {
     let header = usize::from(packet.first()? & 0x0f) * 4;
     let message = Message::from_bytes(packet.get(header + UDP..)?).ok()?;
@@ -132,7 +130,7 @@ mod tests {
         assert_eq!(server_in(&packet, 7), Some(server));
         assert_eq!(server_in(&packet, 8), None, "another's");
         for length in 0..packet.len() {
-            // Cut short it may or may not be one, but does no harm.
+            // A truncated packet may or may not parse, but must not panic.
             let _ = server_in(&packet[..length], 7);
         }
     }

@@ -1,5 +1,5 @@
-//! The shell: batches of packets become decisions under one read of the state, decisions become
-//! replies and proposals.
+//! The I/O around the pure rules. It decides each batch of packets under one read of the state, then sends the replies
+//! and proposals.
 
 mod deferred;
 mod explain;
@@ -43,20 +43,20 @@ use packet_view::PacketView;
 use probe::Prober;
 use triage::{Decision, Path, Stage, Verdict};
 
-/// Requests that wait for a commit, a read-index or a peer, at most; more are dropped.
+/// Most requests that may wait for a commit, a read-index or a peer. More are dropped.
 const WAITING_MAX: usize = 4096;
 
-/// With fewer free places than this, only clients that have chosen an address get one.
+/// With fewer free slots than this, DISCOVERs get none: clients that have chosen an address come first.
 const DISCOVER_PLACES: usize = WAITING_MAX / 4;
 
-/// How long a commit may take until its client has certainly asked again.
+/// How long to wait for a commit. By then the client has certainly retransmitted.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a node catches up before it stays silent (DESIGN invariant 4).
+/// How long a node tries to catch up before it stays silent (invariant 5).
 const CONFIRM_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How long a packet is kept while the cluster elects a leader: clients send a copy after 4 s
-/// (RFC 2131 §4.1, PXE 2.1 §2.2.5), and that one starts anew.
+/// How long a packet is kept during an election. Clients retransmit after 4 s (RFC 2131 §4.1, PXE 2.1 §2.2.5), and the
+/// wait then starts again.
 const PATIENCE: Duration = Duration::from_millis(3500);
 
 /// How much longer to wait for a peer that has proposed the write.
@@ -84,16 +84,16 @@ pub struct Service {
     relays: Mutex<Relays>,
     prober: Prober,
     loaders: Loaders,
-    /// Peers that are there.
+    /// The live peers.
     live: watch::Receiver<Vec<u64>>,
     waiting: Arc<Semaphore>,
     outbox: Outbox,
     deferred: Deferred,
-    /// Sockets of no interface: what they send goes by the host's routes.
+    /// Sockets that are bound to no interface, and send by the host's routes.
     routes: RwLock<Option<Arc<Link>>>,
 }
 
-/// A request on its way.
+/// A request that is being handled.
 #[derive(Clone)]
 struct Exchange {
     request: Arc<Request>,
@@ -103,7 +103,7 @@ struct Exchange {
     rendered: Arc<Rendered>,
 }
 
-/// What is asked, without how it came.
+/// A request without its link and its time of arrival.
 #[derive(Clone, Copy)]
 struct Asked<'a> {
     request: &'a Request,
@@ -157,7 +157,7 @@ impl Service {
         self.refusals.lock()
     }
 
-    /// Takes note of what a peer said.
+    /// Records the notices of a peer.
     pub fn heard(&self, bytes: &[u8]) {
         let notices = Notice::decode(bytes);
         let now = Instant::now();
@@ -248,7 +248,7 @@ impl Service {
         stale
     }
 
-    /// Room for a packet that has to wait, if there is any.
+    /// A slot for a packet that has to wait, if one is free.
     fn place(&self, exchange: &Exchange) -> Option<OwnedSemaphorePermit> {
         let scarce = self.waiting.available_permits() < DISCOVER_PLACES;
         let first_to_go = exchange.request.kind == MessageType::Discover;
@@ -261,7 +261,7 @@ impl Service {
         }
     }
 
-    /// Runs what has to wait, if there is room for it.
+    /// Spawns work that has to wait, if a slot is free.
     fn wait<F, W>(self: &Arc<Self>, exchange: &Exchange, work: F)
     where
         F: FnOnce(Arc<Self>) -> W + Send + 'static,
@@ -284,8 +284,8 @@ impl Service {
         });
     }
 
-    /// Decides one packet by itself. `unheard` says that it came by a relay and that the nodes that
-    /// come first said nothing of it.
+    /// Decides a single packet. `unheard` means that it came from a relay, and that the nodes with a lower rank sent no
+    /// notice about it.
     async fn evaluate_and_finish(self: Arc<Self>, mut exchange: Exchange, unheard: bool) {
         if self
             .cluster
@@ -296,7 +296,7 @@ impl Service {
         }
         let decision = self.evaluate(&exchange, Stage::InTurn);
         if unheard && matches!(decision.action, Action::Reply(_) | Action::Propose(_)) {
-            // They would have answered too: the relay does not send to them.
+            // Those nodes would have answered, so the relay does not send to them.
             let relay = exchange.request.giaddr;
             self.recent().only_here(relay, Instant::now());
         }
@@ -364,9 +364,8 @@ impl Service {
         )
     }
 
-    /// Keeps a packet that came while there was no leader until there is one, and then until the
-    /// nodes that answer before this one have had their time. Fails with the reason why the packet
-    /// is not answered.
+    /// Holds a packet until a leader is elected, and then for the delay of this node's rank. Fails with the reason why
+    /// the packet is not answered.
     async fn outlast_election(&self, exchange: &Exchange) -> Result<(), Reason> {
         if exchange.received.elapsed() >= PATIENCE {
             return Err(Reason::NotCaughtUp);
@@ -391,7 +390,7 @@ impl Service {
         }
     }
 
-    /// Commit before promise: what is not committed in time is not answered.
+    /// Commit before promise: if the write is not committed in time, there is no reply.
     async fn propose(
         &self,
         exchange: &Exchange,
@@ -474,7 +473,7 @@ impl Service {
         }
     }
 
-    /// Notes for the timeline of a machine that boots that it has an address.
+    /// Records an offer or a lease in the timeline of a booting machine.
     fn note_boot(&self, request: &Request, reply: &Reply, received: Instant) {
         let (Some(mac), Some(step)) = (request.client.mac, boot_step(request, reply)) else {
             return;
@@ -507,7 +506,7 @@ impl Service {
         };
         let bytes = reply.encode(request);
         let destination = match reply.destination(request) {
-            // A client behind a router does not hear broadcasts of this network.
+            // A client behind a router does not receive broadcasts of this network.
             everyone
                 if everyone.is_broadcast() && path.leaves && !request.ciaddr.is_unspecified() =>
             {

@@ -25,7 +25,7 @@ use super::reply::Destination;
 /// Packets that are decided together.
 const BATCH_MAX: usize = 128;
 
-/// Receive buffer: a burst of some thousand packets waits here while a batch is decided.
+/// Size of the receive buffer. It holds a burst of a few thousand packets while a batch is decided.
 const RECEIVE_BUFFER: usize = 4 << 20;
 
 /// Which of the two ports of a link.
@@ -37,7 +37,7 @@ pub enum Port {
     BootServer,
 }
 
-/// An interface that is served; or all others, by whichever packets to this node come.
+/// The sockets of one served interface, or those for packets that arrive on any other interface.
 #[derive(Debug)]
 pub struct Link {
     /// Its name.
@@ -51,9 +51,9 @@ pub struct Link {
     /// For replies to clients without an address. Absent if the process may not send raw frames:
     /// then these replies are broadcast.
     frames: Option<FrameSocket>,
-    /// By which interfaces packets may come; all of them if absent.
+    /// The interfaces on which packets may arrive. None means all.
     only_by: RwLock<Option<BTreeSet<u32>>>,
-    /// Whether routes of its own apply to the interface (VRF), and not those of the host.
+    /// Whether the interface has its own routing table (VRF).
     own_routes: bool,
 }
 
@@ -104,7 +104,7 @@ impl Link {
         !self.own_routes
     }
 
-    /// Takes note of the interfaces by which packets may come.
+    /// Sets the interfaces on which packets may arrive.
     pub fn set_routed(&self, routed: &Routed) {
         let mut only_by = self.only_by.write();
         only_by.clone_from(&routed.only_by);
@@ -121,7 +121,7 @@ impl Link {
         Arc::clone(&self.addresses.read())
     }
 
-    /// Takes note of its addresses.
+    /// Sets its addresses.
     pub fn set_addresses(&self, addresses: &[Ipv4Addr]) {
         if *self.addresses() != *addresses {
             let mut current = self.addresses.write();
@@ -136,7 +136,7 @@ impl Link {
         }
     }
 
-    /// Waits for packets and takes what is there, up to [`BATCH_MAX`].
+    /// Waits for packets, and reads up to [`BATCH_MAX`] of them.
     pub async fn receive(&self, port: Port, inbox: &mut Inbox) -> io::Result<Vec<Packet>> {
         let socket = self.socket(port);
         loop {
@@ -151,7 +151,7 @@ impl Link {
                     Ok(()) => {}
                     Err(problem) => match problem.kind() {
                         io::ErrorKind::WouldBlock => break,
-                        // Nothing, or what a former reply left on the socket: an ICMP message.
+                        // An interrupt, or an ICMP error that an earlier reply caused.
                         io::ErrorKind::Interrupted
                         | io::ErrorKind::ConnectionRefused
                         | io::ErrorKind::HostUnreachable => {}
@@ -211,20 +211,19 @@ impl Link {
     }
 }
 
-/// Whether the interface belongs to another: that is so of those in a VRF, and of ports of a bridge, which
-/// have no address.
+/// Whether the interface has a master. This is true in a VRF, and for bridge ports, which have no address.
 fn has_own_routes(interface: &str) -> bool {
     let master = Path::new("/sys/class/net").join(interface).join("master");
     master.exists()
 }
 
-/// Where the kernel tells a socket filter to whom a frame was sent, and what it says of one to this host
-/// (linux/filter.h, linux/if_packet.h).
+/// The offset at which a socket filter reads the packet type, and the type of a frame to this host (linux/filter.h,
+/// linux/if_packet.h).
 const PACKET_TYPE: u32 = 0xffff_f004;
 const TO_HOST: u32 = 0;
 
-/// A UDP socket on all addresses of one interface. Bound to the device, so that broadcasts of
-/// different links are told apart and leave where they should. One of no interface hears no broadcast.
+/// A UDP socket on all addresses of one interface. It is bound to the device, so that broadcasts arrive and leave on
+/// the right link. Without an interface, the socket receives no broadcasts.
 fn bind(interface: Option<&str>, port: u16) -> io::Result<UdpSocket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     // One socket for each interface shares the port.
@@ -239,7 +238,7 @@ fn bind(interface: Option<&str>, port: u16) -> io::Result<UdpSocket> {
             SockFilter::new(0x06, 0, 0, 0),
         ])?,
     }
-    // Without CAP_NET_ADMIN it is bounded by net.core.rmem_max; a smaller buffer is no failure.
+    // Without CAP_NET_ADMIN, net.core.rmem_max limits the size. A smaller buffer is not an error.
     if setsockopt(&socket, sockopt::RcvBufForce, &RECEIVE_BUFFER).is_err() {
         let _ = socket.set_recv_buffer_size(RECEIVE_BUFFER);
     }

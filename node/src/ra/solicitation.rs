@@ -1,4 +1,4 @@
-//! What a router solicitation is, and who is answered when. Pure.
+//! Validates router solicitations, and limits the rate of answers. It does no I/O.
 
 use std::net::Ipv6Addr;
 use std::time::{Duration, Instant};
@@ -6,19 +6,19 @@ use std::time::{Duration, Instant};
 /// The group that solicitations are sent to (RFC 4291 §2.7.1).
 pub(super) const ALL_ROUTERS: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 2);
 
-/// The group that everybody listens to.
+/// The group of all hosts on the link.
 const ALL_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
 
-/// Least time between two advertisements to all (MIN_DELAY_BETWEEN_RAS, RFC 4861 §10).
+/// Least time between two multicast advertisements (MIN_DELAY_BETWEEN_RAS, RFC 4861 §10).
 const BETWEEN_ALL: Duration = Duration::from_secs(3);
 
-/// Advertisements to single machines within [`BETWEEN_ALL`]: a hall that is switched on at once.
+/// Most unicast advertisements within [`BETWEEN_ALL`]: enough for a hall that is switched on at once.
 const SINGLE_MAX: u32 = 512;
 
 const SOURCE_LINK_LAYER_ADDRESS: u8 = 1;
 
-/// Whether a packet, of which the kernel has checked the checksum and the hop limit, is a valid
-/// solicitation (RFC 4861 §6.1.1).
+/// Whether a packet is a valid solicitation (RFC 4861 §6.1.1). The kernel has already checked the checksum and the hop
+/// limit.
 pub(super) fn is_solicitation(packet: &[u8], from: Ipv6Addr) -> bool {
     let [133, 0, _, _, _, _, _, _, options @ ..] = packet else {
         return false;
@@ -38,18 +38,18 @@ pub(super) fn is_solicitation(packet: &[u8], from: Ipv6Addr) -> bool {
     rest.is_empty()
 }
 
-/// How often is answered, so that a flood of solicitations does not become one of advertisements.
+/// Limits the rate of answers, so that a flood of solicitations causes no flood of advertisements.
 #[derive(Debug, Default)]
 pub(super) struct Pace {
-    /// When all were answered last.
+    /// The time of the last multicast answer.
     all: Option<Instant>,
-    /// Since when single answers are counted, and how many there were.
+    /// The start of the current period, and the number of unicast answers in it.
     singles: Option<(Instant, u32)>,
 }
 
 impl Pace {
-    /// Where the answer to a solicitation goes, if it is answered: to its sender alone, or to all when
-    /// it has no address of this link.
+    /// The destination of the answer, or none if the rate is exceeded. A sender with a link-local address gets a
+    /// unicast, any other a multicast.
     pub(super) fn destination(&mut self, from: Ipv6Addr, now: Instant) -> Option<Ipv6Addr> {
         let within = |since: Instant| now.saturating_duration_since(since) < BETWEEN_ALL;
         if !from.is_unicast_link_local() {

@@ -1,5 +1,5 @@
-//! The leader's housekeeping: writes that are due because time has passed or because all members
-//! have caught up, and not because somebody has asked for them.
+//! The leader's housekeeping: the writes that nobody requests, but that become due with time or when all members have
+//! caught up.
 
 use std::time::Duration;
 
@@ -7,27 +7,27 @@ use muster_raft::{Cluster, VouchedByAll};
 use muster_storage::{Actor, Command, NodeId, Proposal, RequestId, State, Timestamp};
 use tokio_util::sync::CancellationToken;
 
-/// Between two looks.
+/// Time between two checks.
 const TICK: Duration = Duration::from_secs(1);
 
 /// Stalled boots that are reported at a time: an outage may have stalled a whole hall.
 const STALLED_MAX: usize = 64;
 
-/// What the leader sees beside the state.
+/// What the leader knows in addition to the state.
 #[derive(Clone, Debug)]
 pub struct Signs {
     /// The cluster's time.
     pub now: Timestamp,
-    /// What it should be, when the members' clocks agree that it is behind.
+    /// The correct time, if the members' clocks agree that the cluster's time is behind.
     pub behind: Option<Timestamp>,
-    /// What every member, learners included, knows of addresses that clients gave back.
+    /// What all members, learners included, have confirmed about released addresses.
     pub vouched_by_all: VouchedByAll,
-    /// Whether it is certain which binaries the members have.
+    /// Whether the versions of all members are known for certain.
     pub binaries_sure: bool,
 }
 
 impl Signs {
-    /// That it is so late, and nothing else.
+    /// Only the time, and nothing about the members.
     pub fn at(now: Timestamp) -> Self {
         Self {
             now,
@@ -38,7 +38,7 @@ impl Signs {
     }
 }
 
-/// What is to be written now; `leader` is the node that asks.
+/// The commands that are due now. `leader` is this node.
 pub fn plan(state: &State, leader: NodeId, signs: Signs) -> Vec<Command> {
     let now = signs.now;
     let correct = signs.behind.map(|to| Command::CorrectTime { to });
@@ -59,7 +59,7 @@ pub fn plan(state: &State, leader: NodeId, signs: Signs) -> Vec<Command> {
     leases.chain(stalled).chain(raise).collect()
 }
 
-/// Writes what [`plan`] says, each second, while this node leads.
+/// Proposes the commands of [`plan`] every second, while this node leads.
 pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -88,7 +88,7 @@ pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
                 command,
             };
             if let Err(problem) = cluster.propose(proposal).await {
-                // Another leader does it, or this one in a second.
+                // The leader tries again in a second.
                 tracing::debug!(error = %problem, "housekeeping is delayed");
             }
         }

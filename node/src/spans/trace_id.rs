@@ -169,7 +169,7 @@ mod tests {
         TraceId::of(CLUSTER, MACHINE, Some(&timeline), step, now)
     }
 
-    /// Boots in a row, each as (second, step).
+    /// Checks consecutive boots, each a list of (second, step).
     fn boots(each: &[&[(u64, Step)]]) {
         let mut before: Vec<(u64, Step)> = Vec::new();
         let mut names: Vec<TraceId> = Vec::new();
@@ -179,8 +179,7 @@ mod tests {
             names.push(first);
             for known in 0..boot.len() {
                 for (place, (at, step)) in boot.iter().enumerate().skip(known) {
-                    // A node knows a beginning of what was seen of this boot; who is at its end knows
-                    // that it has begun.
+                    // A node knows a prefix of this boot's facts. At the end of a boot, it knows at least one.
                     if known == 0 && place > 0 && part(step) != Part::Begin {
                         continue;
                     }

@@ -1,4 +1,4 @@
-//! Opening what a request names, and reading it block by block.
+//! Opens the file that a request names, and reads it block by block.
 
 use std::collections::HashMap;
 use std::future::Future;
@@ -26,10 +26,10 @@ use crate::boot::script::Language;
 use crate::boot::{Problem, Reader, Requester, Target, Tree, metrics, without_token};
 use crate::spans::{Protocol, Visit};
 
-/// Transfers at a time; each has a socket and a buffer.
+/// Most concurrent transfers. Each has a socket and a buffer.
 const ACTIVE_MAX: usize = 1024;
 
-/// Transfers at a time to one address: firmware runs one, but transfers that it gave up still run.
+/// Most concurrent transfers to one address. Firmware uses one, but those that it abandoned still run.
 const ACTIVE_PER_CLIENT_MAX: usize = 32;
 
 /// How long one request may delay the next ones. If it takes longer, it goes on in the background.
@@ -39,16 +39,16 @@ const PATIENCE: Duration = Duration::from_millis(30);
 /// Firmware and GRUB take a file of unknown size for a missing one.
 const PATIENCE_SIZE: Duration = Duration::from_millis(250);
 
-/// Opens what is asked for.
+/// Opens requested files.
 pub(super) struct Handler {
     tree: Tree,
     active: Active,
-    /// Where requests are opened and rendered: not on the thread that sends.
+    /// The runtime that opens and renders files, so that the sending thread does not.
     opener: Handle,
 }
 
 impl Handler {
-    /// Opens requests on the runtime that this is called in.
+    /// Creates a handler that opens files on the current runtime.
     pub(super) fn new(tree: Tree, active: Active) -> Self {
         Self {
             tree,
@@ -123,7 +123,7 @@ impl async_tftp::server::Handler for Handler {
     }
 }
 
-/// What is read, how long it is, and what is known once it was read.
+/// The reader, the length, and the fact to record when all is read.
 type Opened = (Compat<Reader>, u64, Option<OnceSent>);
 
 fn target(path: &str) -> Option<Target> {
@@ -143,7 +143,7 @@ fn patience_for_size(path: &str) -> Duration {
     }
 }
 
-/// Opens what is at a path; its length is `told` as soon as it is known.
+/// Opens the file at a path. Sends its length to `told` as soon as it is known.
 async fn open(
     tree: Tree,
     client: Requester,
@@ -159,7 +159,7 @@ async fn open(
     let opened = match found {
         Ok(content) => {
             let (length, fact) = (content.length, content.fact.clone());
-            // Nobody waits for it any more when all is opened in time.
+            // The receiver is gone if the file was opened in time.
             let _ = told.send(length);
             let reader = content.reader(tree.cluster()).await;
             reader.map(|reader| (reader.compat(), length, fact))
@@ -172,7 +172,7 @@ async fn open(
         Ok((_, length, _)) => {
             tracing::debug!(address = %client, path, bytes = length, "TFTP request")
         }
-        // Firmware asks for files that may not be there: nothing to worry about.
+        // Firmware tries names that may not exist, so this is no warning.
         Err(problem @ Problem::NotFound(_)) => {
             tracing::debug!(address = %client, path, error = %problem, "TFTP request");
             metrics::transferred("not_found", 0);
@@ -185,7 +185,7 @@ async fn open(
     opened
 }
 
-/// What became of opening, as an error that TFTP has a code for.
+/// Maps the result of opening to an error for which TFTP has a code.
 fn settle(opened: Result<Result<Opened, Problem>, tokio::task::JoinError>) -> io::Result<Opened> {
     match opened {
         Ok(Ok(opened)) => Ok(opened),
@@ -202,9 +202,9 @@ fn refusal(error: &io::Error) -> packet::Error {
     }
 }
 
-/// What is sent to one client.
+/// One transfer to a client.
 pub(super) struct Transfer {
-    /// Where it was opened: what reading begins, as a connection to a peer, is to outlive this thread.
+    /// The runtime that opened the file. What a read starts, such as a connection to a peer, must outlive this thread.
     opener: Handle,
     state: State,
     octets: u64,
@@ -263,16 +263,16 @@ impl Drop for Transfer {
     }
 }
 
-/// The transfers that run, by client. Clones share it.
+/// The running transfers, by client. Clones share it.
 #[derive(Clone, Default)]
 pub(super) struct Active {
     clients: Arc<Mutex<HashMap<IpAddr, usize>>>,
-    /// Told how many there are.
+    /// Gets the number of running transfers.
     transfers: Transfers,
 }
 
 impl Active {
-    /// None yet; tells `transfers` how many there are.
+    /// Starts without transfers, and reports their number to `transfers`.
     pub(super) fn told_to(transfers: Transfers) -> Self {
         Self {
             transfers,
@@ -285,7 +285,7 @@ impl Active {
         self.transfers.set_tftp(running);
     }
 
-    /// A place for one more transfer, if there is room.
+    /// A slot for one more transfer, if one is free.
     fn enter(&self, client: IpAddr) -> Option<Place> {
         let mut clients = self.lock();
         let total: usize = clients.values().sum();
@@ -304,7 +304,7 @@ impl Active {
         })
     }
 
-    /// How many run.
+    /// The number of running transfers.
     pub(super) fn count(&self) -> usize {
         self.lock().values().sum()
     }
@@ -314,7 +314,7 @@ impl Active {
     }
 }
 
-/// One running transfer; given back when dropped.
+/// The slot of a running transfer. Dropping it frees the slot.
 struct Place {
     active: Active,
     client: IpAddr,

@@ -1,5 +1,5 @@
-//! The threads that all TFTP runs on: a block waits for nothing else that the node does, and the thread
-//! that is woken for an acknowledgement is the one that sends the next block.
+//! The threads that run TFTP. A block waits for no other work of the node, and the thread that wakes up for an ACK also
+//! sends the next block.
 
 use std::future::Future;
 use std::io;
@@ -11,10 +11,10 @@ use tokio::runtime::{self, Handle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::AbortOnDropHandle;
 
-/// Most threads: more than these send than a node's links carry.
+/// Most threads. These can already saturate a node's links.
 const THREADS_MAX: usize = 4;
 
-/// A running thread; it ends soon after this was dropped, and what it runs with it.
+/// A running thread. It ends with its tasks soon after this is dropped.
 pub(super) struct Worker {
     runtime: Handle,
     _stop: DropGuard,
@@ -32,7 +32,7 @@ impl Worker {
         let stop = CancellationToken::new();
         let stopped = stop.clone();
         let (tell, told) = mpsc::channel();
-        // Made on its thread, the runtime also ends there, where that may take its time.
+        // The runtime is created on its own thread, so it is also dropped there, where that may block.
         let run = move || match runtime::Builder::new_current_thread().enable_all().build() {
             Ok(runtime) => {
                 let _ = tell.send(Ok(runtime.handle().clone()));
@@ -49,13 +49,13 @@ impl Worker {
         })
     }
 
-    /// Does something in the thread's runtime, as making what is waited for there.
+    /// Calls `make` in the context of the thread's runtime, for example to register a socket there.
     pub(super) fn within<T>(&self, make: impl FnOnce() -> T) -> T {
         let _entered = self.runtime.enter();
         make()
     }
 
-    /// Runs a future on the thread until what is returned is dropped.
+    /// Runs a future on the thread until the returned handle is dropped.
     pub(super) fn spawn<T: Send + 'static>(
         &self,
         future: impl Future<Output = T> + Send + 'static,

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 
 use super::REMOVED;
 
-/// Between two looks: no longer than this, and a part of the grace.
+/// The time between two scans is a fraction of the grace period, within these bounds.
 const LOOK_MAX: Duration = Duration::from_secs(60);
 const LOOK_MIN: Duration = Duration::from_millis(500);
 const LOOKS_IN_GRACE: u32 = 4;
@@ -21,12 +21,12 @@ const LOOKS_IN_GRACE: u32 = 4;
 /// How long damaged files are kept, so that people can look into them.
 const ASIDE: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// Since when files are seen that nothing names.
+/// Since when each file has been unreferenced.
 #[derive(Debug, Default)]
 struct Unnamed(BTreeMap<Sha256, Instant>);
 
 impl Unnamed {
-    /// Those of the files that are held to be removed: unnamed at each look for as long as the grace.
+    /// The files to remove: those that were unreferenced at every scan of the grace period.
     fn due(
         &mut self,
         held: &BTreeSet<Sha256>,
@@ -43,7 +43,7 @@ impl Unnamed {
     }
 }
 
-/// Removes garbage for ever.
+/// Removes unused files periodically. Never ends.
 pub(super) async fn run(cluster: Cluster) {
     let mut unnamed = Unnamed::default();
     loop {
@@ -103,13 +103,13 @@ mod tests {
         let begin = Instant::now();
         let grace = Duration::from_secs(60);
         let mut unnamed = Unnamed::default();
-        // Seconds since the beginning, what is named, and what is due.
+        // Seconds since the start, the referenced files, and the files that are due.
         let looks: [(u64, &[u8], &[u8]); 9] = [
             (0, &[1, 2], &[]),
             (10, &[1], &[]),
             (69, &[1], &[]),
             (70, &[1], &[2]),
-            // Not removed, for some reason: due until it is.
+            // A file that was not removed stays due.
             (71, &[1], &[2]),
             (80, &[1, 2], &[]),
             (90, &[], &[]),

@@ -11,7 +11,7 @@ const REMOVED: &str = "muster_artifacts_removed_total";
 const VERIFIED: &str = "muster_artifacts_verified_bytes_total";
 const DAMAGED: &str = "muster_artifacts_damaged_total";
 
-/// Tells the exporter what each is.
+/// Describes the metrics.
 pub fn describe() {
     describe_counter!(
         REMOVED,
@@ -30,7 +30,7 @@ pub fn describe() {
     counter!(DAMAGED).increment(0);
 }
 
-/// Looks after this node's artifacts for ever.
+/// Removes and verifies this node's artifacts. Never ends.
 pub async fn run(cluster: Cluster) {
     tokio::join!(garbage::run(cluster.clone()), verify::run(cluster));
 }

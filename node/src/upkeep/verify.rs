@@ -17,16 +17,16 @@ use tokio::time::{Instant, sleep};
 use super::{DAMAGED, VERIFIED};
 use crate::alert;
 
-/// Bytes read in a second at most, so that machines that boot do not notice.
+/// Most bytes read per second, so that booting machines are not slowed down.
 const RATE: u32 = 16 << 20;
 /// Octets read at a time.
 const CHUNK: usize = 1 << 20;
 /// How long to wait after a start: machines may be waiting for this node then.
 const FIRST: Duration = Duration::from_secs(600);
-/// How often it is looked whether the interval was changed.
+/// How often the setting for the interval is read again.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// Verifies for ever.
+/// Verifies all files periodically. Never ends.
 pub(super) async fn run(cluster: Cluster) {
     let mut began = Instant::now();
     let mut first = true;

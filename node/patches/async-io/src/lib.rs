@@ -1,9 +1,8 @@
-//! What async-tftp waits with, on tokio: the part of the `async-io` crate's interface that it uses.
+//! The part of the `async-io` interface that async-tftp uses, implemented on tokio.
 //!
-//! A TFTP block is a round trip, and waiting is most of what a server does for it. The crate whose place
-//! this takes asks the kernel for each packet and each time-out anew, and wakes itself for them; tokio's
-//! reactor is told of a socket once and keeps time-outs to itself. So async-tftp runs on tokio as
-//! everything else does: `docs/adr/0014-tftp-runs-on-threads-of-its-own.md`.
+//! Each TFTP block is a round trip, so a server mostly waits. The real async-io makes system calls for each packet and
+//! each time-out, and wakes itself for them. tokio registers a socket once and keeps its timers in the process. So
+//! async-tftp runs on tokio like everything else: see `docs/adr/0014-tftp-runs-on-threads-of-its-own.md`.
 
 mod request;
 
@@ -16,16 +15,15 @@ use std::time::{Duration, Instant};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-/// How long to wait when the kernel has no room for another packet: a gigabit drains what it holds for a
-/// socket in little more.
+/// How long to wait when the send buffer is full. A gigabit link drains it in little more than this.
 const FULL: Duration = Duration::from_millis(1);
 
-/// A socket that is waited for by the tokio runtime in which it was made.
+/// A socket that is registered with the tokio runtime in which it was created.
 #[derive(Debug)]
 pub struct Async<T: AsRawFd> {
-    /// Waited for to be read only: that it can be written to again is news after each packet.
+    /// Registered only for reading, because each sent packet would cause a writable event.
     socket: AsyncFd<T>,
-    /// Whom it is connected to, if it is for one peer only.
+    /// The connected peer, if the socket is for one peer only.
     peer: Option<OnceLock<SocketAddr>>,
 }
 
@@ -43,20 +41,19 @@ impl<T: AsRawFd> AsRef<T> for Async<T> {
 }
 
 impl Async<UdpSocket> {
-    /// Takes a socket, which does not block from then on.
+    /// Takes a socket and makes it non-blocking.
     ///
     /// # Panics
     /// Outside of a tokio runtime.
     pub fn new(socket: UdpSocket) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
-        // SAFETY: the socket owns its descriptor, which is open for as long as the socket is there.
+        // SAFETY: the socket owns its file descriptor, which stays open until the `AsyncFd` is dropped.
         let socket = unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?;
         Ok(Self { socket, peer: None })
     }
 
-    /// A socket at this address for one peer, as one transfer is: whom it sends to first. The kernel
-    /// then looks for the way once and not for each packet, drops what others send, and says when the
-    /// peer's port is closed.
+    /// Binds a socket for one transfer. It connects to the first peer that it sends to. The kernel then looks up the
+    /// route only once, drops packets from others, and reports when the peer's port is closed.
     ///
     /// # Panics
     /// Outside of a tokio runtime.
@@ -68,15 +65,14 @@ impl Async<UdpSocket> {
         })
     }
 
-    /// Waits for a packet: its length, and who sent it. What `buffer` is too short for is lost. Of requests,
-    /// which come to a socket for everybody, also those are readable that async-tftp would not answer.
+    /// Waits for a packet, and returns its length and its sender. A packet longer than `buffer` is truncated. On a
+    /// listening socket, requests that async-tftp cannot parse are repaired first.
     ///
     /// # Errors
-    /// What the system says of the socket; of one for one peer, `ConnectionRefused` alone, when the
-    /// peer's port is closed.
+    /// Any error of the socket. A socket for one peer reports only `ConnectionRefused`, when the peer's port is closed.
     pub async fn recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
         loop {
-            // That a port is closed is an error and nothing to read.
+            // A closed port signals an error, not readable data.
             let got = self
                 .socket
                 .async_io(Interest::READABLE | Interest::ERROR, |socket| {
@@ -92,11 +88,11 @@ impl Async<UdpSocket> {
         }
     }
 
-    /// Sends a packet, waiting for room.
+    /// Sends a packet, and waits if the send buffer is full.
     ///
     /// # Errors
-    /// When the system does not take it; `ConnectionRefused` when the peer's port is closed;
-    /// `InvalidInput` for another than the one peer.
+    /// Any error of the socket: `ConnectionRefused` if the peer's port is closed, `InvalidInput` if `to` is not the
+    /// connected peer.
     pub async fn send_to(&self, packet: &[u8], to: impl Into<SocketAddr>) -> io::Result<usize> {
         let to = to.into();
         let is_connected = self.connect(to)?;
@@ -110,21 +106,20 @@ impl Async<UdpSocket> {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                     tokio::time::sleep(FULL).await;
                 }
-                // It may be of an earlier packet, and is told once.
+                // The error may belong to an earlier packet, and is reported only once.
                 Err(error) if !is_told && self.is_passing(&error) => is_told = true,
                 sent => return sent,
             }
         }
     }
 
-    /// Whether an error is one that routers told on the way to the one peer. TFTP would not hear of it
-    /// without being connected, and what is sent again may arrive: in parts, where it was too long for
-    /// a link, or by a router that has come back.
+    /// Whether an error is a transient ICMP error from a router on the way to the peer. An unconnected socket would not
+    /// see it. A retransmission may still arrive: in fragments, or through a router that is back.
     fn is_passing(&self, error: &io::Error) -> bool {
         self.peer.is_some() && error.kind() != io::ErrorKind::ConnectionRefused
     }
 
-    /// Connects a socket that is for one peer to its first; whether it is connected.
+    /// Connects a socket for one peer on its first use. Returns whether the socket is connected.
     fn connect(&self, to: SocketAddr) -> io::Result<bool> {
         let Some(peer) = &self.peer else {
             return Ok(false);
@@ -144,10 +139,10 @@ impl Async<UdpSocket> {
 pub struct Timer;
 
 impl Timer {
-    /// Waits for so long; gives the time after it.
+    /// Waits for `duration`, and returns the time after it.
     ///
     /// # Panics
-    /// Outside of a tokio runtime that keeps time.
+    /// Outside of a tokio runtime with timers.
     pub async fn after(duration: Duration) -> Instant {
         tokio::time::sleep(duration).await;
         Instant::now()
@@ -228,7 +223,7 @@ mod tests {
             client.recv_from(&mut buffer).await.unwrap();
             client.recv_from(&mut buffer).await.unwrap_err()
         };
-        // The second wait has begun when this goes on.
+        // After these yields, the client waits for its second packet.
         let leave = async {
             echo(&server, 1).await;
             for _ in 0..10 {

@@ -1,26 +1,24 @@
-//! Requests that async-tftp cannot read, made such that it answers: it drops them without a word, and the client
-//! waits.
+//! Repairs requests that async-tftp cannot parse. It would drop them silently, and the client would wait.
 //!
-//! Some old PXE ROMs take the name of their loader from a DHCP option up to the next 0 octet, and so ask
-//! for it with the end of all options, 255, behind it. Others write names in an encoding of their own, or fill
-//! their packets up.
+//! Some old PXE ROMs read the name of their loader from a DHCP option up to the next NUL, so the name ends with the end
+//! option, 255. Others use their own encoding for names, or pad their packets.
 
-/// What no file is called: it is told that it is not there.
+/// A name that no file has, so the client gets "file not found".
 const NOTHING: &[u8] = b"\x01";
 
-/// The end of DHCP's options. No UTF-8 has it.
+/// DHCP's end option. This byte never occurs in UTF-8.
 const END: u8 = 255;
 
 const OCTET: &[u8] = b"octet";
 
-/// Rewrites the packet of this length, if it is a request; its new length.
+/// Repairs the packet in place, if it is a request. Returns its new length.
 pub fn mend(buffer: &mut [u8], length: usize) -> usize {
     let packet = buffer.get(..length).unwrap_or_default();
-    // To read and to write (RFC 1350 §5).
+    // A read or write request (RFC 1350 §5).
     let (Some(kind @ [0, 1 | 2]), Some(fields)) = (packet.get(..2), packet.get(2..)) else {
         return length;
     };
-    // That a name has no end is a packet of which a part is missing.
+    // If the name is not terminated, the packet is truncated.
     if !fields.contains(&0) {
         return length;
     }
@@ -37,7 +35,7 @@ pub fn mend(buffer: &mut [u8], length: usize) -> usize {
         _ => (NOTHING, OCTET),
     };
     let mut mended = [kind, name, &[0], mode, &[0]].concat();
-    // Options are names with values (RFC 2347); what else there is fills the packet up.
+    // Options are pairs of name and value (RFC 2347). Anything else is padding.
     while let (Some(option), Some(value)) = (fields.next(), fields.next()) {
         let field = [option, &[0], value, &[0]].concat();
         let fits = mended.len() + field.len() <= buffer.len();
@@ -72,7 +70,7 @@ mod tests {
             &b"\0\x01snponly.efi\0octet\0"[..],
             b"\0\x01caf\xc3\xa9\0OCTET\0blksize\x001468\0tsize\x000\0",
             b"\0\x02a\0netascii\0",
-            // No requests.
+            // These are not requests.
             b"\0\x03\0\x01\xff\0\xff",
             b"\0\x04\0\x01",
             b"\0\x01a",

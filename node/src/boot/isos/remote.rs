@@ -12,10 +12,10 @@ use tokio::sync::{mpsc, oneshot};
 use super::Blob;
 use crate::media::{IsoError, ReadAt, Table};
 
-/// The bytes that are fetched at a time. Folders are close to each other.
+/// How many bytes are fetched at a time. The folders of an ISO are close to each other.
 const BLOCK: u64 = 128 << 10;
 
-/// The blocks that are kept while the table is read.
+/// Most blocks that are cached while the table is read.
 const BLOCKS_MAX: usize = 256;
 
 /// Runs the reader on a thread that may block, and fetches what it asks for.

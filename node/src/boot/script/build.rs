@@ -10,7 +10,7 @@ use super::Language;
 /// The directory below which loaders name their build.
 pub const FOR: &str = "for/";
 
-/// A kind of machine, as far as its kernel depends on it.
+/// A kind of machine, as far as it matters for the choice of kernel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Build {
     /// x86 with BIOS.
@@ -19,7 +19,7 @@ pub enum Build {
     Uefi,
     /// 64-bit ARM with UEFI.
     Arm64,
-    /// One for which there are no media.
+    /// A build for which there are no media.
     Other,
 }
 
@@ -61,7 +61,7 @@ impl Build {
         }
     }
 
-    /// What loaders call it.
+    /// The names that loaders use for this build.
     pub(super) fn names(self, language: Language) -> &'static [&'static str] {
         match (self, language) {
             (Self::Bios, Language::Ipxe) => &["i386-pcbios", "x86_64-pcbios"],

@@ -1,11 +1,10 @@
-//! The same scripts for GRUB 2.
+//! The scripts for GRUB 2.
 //!
-//! GRUB fetches files by TFTP, from the server in their name, `(tftp,10.77.0.11)/path`. For a medium it
-//! tries HTTP first, which is faster; a GRUB that has no HTTP fails at once.
+//! GRUB fetches files by TFTP, from the server in their name, `(tftp,10.77.0.11)/path`. For a medium it tries HTTP
+//! first, which is faster; a GRUB that has no HTTP fails at once.
 //!
-//! A failed command does not end a script, so every path
-//! through a script ends in `boot`, or in a loop that reads the script again from all nodes. A
-//! script that was read by that loop does not start another loop.
+//! A failed command does not end a script, so every path through a script ends in `boot`, or in a loop that reads the
+//! script again from all nodes. A script that was read by that loop does not start another loop.
 
 use std::fmt::Write as _;
 use std::net::{IpAddr, SocketAddr};

@@ -1,8 +1,7 @@
-//! The same for pxelinux (Syslinux 5 and 6): a configuration with one entry.
+//! The scripts for pxelinux (Syslinux 5 and 6): a configuration with one entry.
 //!
-//! pxelinux fetches files by TFTP, from the server in their name, `10.77.0.11::/path`, or from the
-//! one that it was loaded from. If it cannot get a file it runs ONERROR, which here reads the
-//! configuration again from the next node.
+//! pxelinux fetches files by TFTP, from the server in their name, `10.77.0.11::/path`, or from the one that it was
+//! loaded from. If it cannot get a file it runs ONERROR, which here reads the configuration again from the next node.
 
 use std::fmt::Write as _;
 
@@ -79,7 +78,7 @@ fn hold(
     again(config, heading, nodes, wait_secs);
 }
 
-/// Reads the configuration again after a time without a key, from each node in turn.
+/// Reads the configuration again, from each node in turn, if no key is pressed in time.
 fn again(config: &mut String, heading: &Heading, nodes: &[NodeView], wait_secs: u32) {
     // In tenths of a second.
     let _ = writeln!(config, "TIMEOUT {}", u64::from(wait_secs) * 10);

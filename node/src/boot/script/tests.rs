@@ -104,7 +104,7 @@ fn other_loaders_are_not_sent_to_a_node_that_lacks_a_file() {
         let named = names.map(|name| if name.contains("10.77.0.1") { "a" } else { "b" });
         named.collect::<String>()
     };
-    // The kernel, then the initrd, of each node in turn; of kernel and initrd for pxelinux.
+    // GRUB tries each node for the kernel, then for the initrd. pxelinux names one node for each.
     assert_eq!(script(Language::Grub, &[]), "abab");
     assert_eq!(script(Language::Grub, &["a"]), "bab");
     assert_eq!(script(Language::Grub, &["b"]), "aab");
@@ -318,7 +318,7 @@ fn arguments_over_several_lines_become_one() {
     );
 }
 
-/// What each loader hands to the kernel, by its own rules, of what it adds itself nothing.
+/// Compares what each loader passes to the kernel, without the words that it adds itself.
 #[test]
 fn one_line_reaches_the_kernel_by_every_loader() {
     let handed = |language: Language, args: &str| {
@@ -593,7 +593,7 @@ fn texts_of_people_are_commands_in_no_language() {
     };
     for task in [hold, kernel] {
         let grub = render(Language::Grub, &heading, &task, &nodes());
-        // Outside of single quotes there is nothing of it.
+        // None of the text appears outside of single quotes.
         let outside: String = grub
             .lines()
             .filter(|line| !line.starts_with('#'))

@@ -1,17 +1,16 @@
-//! Whether what is sent to an address is sent to a machine.
+//! Decides whether an address belongs to a machine.
 //!
-//! A boot script is asked for by hardware address, which anybody can guess, over plain HTTP. What it
-//! has in it that is for the machine alone it has only for an address that the machine holds.
+//! A boot script is requested over plain HTTP, by a MAC that anybody can guess. So it contains the machine's private
+//! parts only if the request comes from an address of that machine.
 
 use std::net::{IpAddr, Ipv4Addr};
 
 use muster_storage::State;
 use muster_storage::model::{Lease, LeaseState, Machine, Subnet, SubnetMode};
 
-/// Whether an address is the machine's, as far as this cluster gives out addresses: it is leased
-/// to the machine, or was until the machine got no other, or is kept for it. Of an address in a network
-/// where others give them out, they have to know; so has nobody of a machine that has an address of
-/// this cluster.
+/// Whether an address belongs to the machine: it is leased to it or reserved for it, or it was leased to it and the
+/// machine has no other lease. In a network of another DHCP server, any address counts, unless the machine has a lease
+/// from this cluster.
 pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
     let IpAddr::V4(address) = address.to_canonical() else {
         let others = !is_link_local(address) && are_given_by_others(state, None);
@@ -24,7 +23,7 @@ pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
         Some((LeaseState::Released | LeaseState::Expired, true)) => {
             return !is_addressed(state, machine);
         }
-        // A declined one is somebody else's, whoever declined it.
+        // A declined address is used by another host, whoever declined it.
         Some((LeaseState::Declined | LeaseState::Released | LeaseState::Expired, _)) | None => {}
     }
     if state.is_reserved(address) {
@@ -35,8 +34,7 @@ pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
         && !is_kept_another(state, machine, address)
 }
 
-/// Whether another address is kept for the machine in the subnet of this one, which is given to nobody
-/// else.
+/// Whether the address is in a `reserved-only` subnet in which the machine has a reservation.
 fn is_kept_another(state: &State, machine: &Machine, address: Ipv4Addr) -> bool {
     let subnet = state.subnet_with(&[address], address);
     let subnet = subnet.filter(|subnet| subnet.mode == SubnetMode::ReservedOnly);
@@ -46,7 +44,7 @@ fn is_kept_another(state: &State, machine: &Machine, address: Ipv4Addr) -> bool 
     })
 }
 
-/// Such addresses everybody takes by himself (RFC 4291 §2.5.6).
+/// Any host can give itself such an address (RFC 4291 §2.5.6).
 fn is_link_local(address: IpAddr) -> bool {
     matches!(address, IpAddr::V6(address) if address.is_unicast_link_local())
 }
@@ -55,14 +53,13 @@ fn is_held(lease: &Lease, machine: &Machine) -> bool {
     lease.machine == Some(machine.uuid) || lease.mac.is_some_and(|mac| machine.macs.contains(&mac))
 }
 
-/// Whether the machine has an address of this cluster.
+/// Whether the machine has a lease from this cluster.
 fn is_addressed(state: &State, machine: &Machine) -> bool {
     state.bound_leases(machine).next().is_some()
 }
 
-/// Whether others give out the addresses of the network that this one is in. A subnet of this cluster
-/// says so, in which it has none to give or some for few. Of a network without a subnet it is so where
-/// this cluster gives out none anywhere; else nobody is to come from there.
+/// Whether another DHCP server manages the network of this address. With a subnet, this is so unless its mode is
+/// `full`. Without one, it is so only if no subnet has that mode. Otherwise no machine is expected in that network.
 fn are_given_by_others(state: &State, address: Option<Ipv4Addr>) -> bool {
     let is_ours = |subnet: &Subnet| subnet.mode == SubnetMode::Full;
     match address.and_then(|address| state.subnet_with(&[address], address)) {

@@ -1,4 +1,4 @@
-//! Which step of a machine's boot it is when a file has been sent.
+//! Maps a file that was sent to a step of a machine's boot.
 
 use muster_api::kernel::in_medium;
 use muster_storage::State;
@@ -9,7 +9,7 @@ use crate::boot::recorder::OnceSent;
 use crate::boot::target::Target;
 
 impl Tree {
-    /// What is known of the client's machine once it has all that is at `target`.
+    /// The fact to record when the client has received all of `target`.
     pub(super) fn fact(&self, target: &Target, client: Requester) -> Option<OnceSent> {
         let of = |machine, step: &dyn Fn(&State, &Machine) -> Option<Step>| {
             let step = self

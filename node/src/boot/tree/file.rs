@@ -17,16 +17,16 @@ use crate::spans::Protocol;
 
 /// What there is at a path.
 enum Found {
-    /// A file of the bootenv, as everybody may see it, and as the machine may.
+    /// A file of the bootenv: its public rendering, and the one with secrets.
     File { open: Job, whole: Job },
-    /// What every machine is told.
+    /// The default metadata.
     Told(String),
     /// Something that this client does not get, whatever its token.
     Refused(Problem),
 }
 
 impl Tree {
-    /// The text at a path of a machine; with its token, also one that has secrets.
+    /// The text at a path of a machine. With the machine's token, it may contain secrets.
     pub(super) async fn file(
         &self,
         machine: Uuid,
@@ -43,7 +43,7 @@ impl Tree {
         let (node, nodes) = template::nodes_for(&self.cluster, Some(client.address));
         let found_now = || self.found(machine, path, (client, token), &keyring, (&node, &nodes));
         let mut found = found_now();
-        // This node may not know yet what others know.
+        // This node may be behind.
         if !confirmed && (found.is_none() || !token.is_none_or(is_good)) {
             if !self.confirm(CATCH_UP.saturating_sub(CONFIRM)).await {
                 return Err(Problem::Unconfirmed);

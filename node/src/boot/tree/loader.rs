@@ -1,4 +1,4 @@
-//! What loaders and firmware fetch by names that they were built with.
+//! Serves the files that loaders and firmware fetch by built-in names.
 
 use std::io;
 use std::net::IpAddr;
@@ -17,15 +17,15 @@ use super::{CONFIRM, Content, Problem, Requester, Source, Tree, leased_to, text_
 use crate::boot::script::{self, ChainedIpxe, Heading, Language, Places, Task};
 use crate::spans::Protocol;
 
-/// Media types by which UEFI tells what it loads (UEFI 2.10 §24.7.3.1); without one that it knows, it
-/// takes only names that end in `.efi`, `.iso` or `.img`.
+/// The media types by which UEFI recognises a file (UEFI 2.10 §24.7.3.1). Without one of them, it accepts only names
+/// that end in `.efi`, `.iso` or `.img`.
 const EFI: &str = "application/efi";
 const EFI_CD: &str = "application/vnd.efi-iso";
 const EFI_DISK: &str = "application/vnd.efi-img";
 const OCTETS: &str = "application/octet-stream";
 
 pub(super) fn media_type(path: &str) -> &'static str {
-    // Debian names what is signed so.
+    // Debian adds this suffix to signed files.
     let path = path.strip_suffix(".signed").unwrap_or(path);
     match path.rsplit_once('.') {
         Some((_, "efi" | "EFI")) => EFI,
@@ -124,8 +124,8 @@ impl Tree {
         }
         let mut problem = Problem::NotFound(format!("there is no loader `{name}`"));
         let mut content = None;
-        // If iPXE is to load a build with fewer drivers and gets another one, that one does not
-        // take itself for the right build, and loads it again for ever.
+        // If iPXE chains a build with fewer drivers and gets a different one, that one does not recognise itself, and
+        // chains again in a loop.
         let is_ipxe = client.visit.protocol == Protocol::Http && !client.uefi_http;
         let has_more_drivers = |other: &&str| *other != name && other.starts_with("ipxe");
         for name in loaders::names(name).filter(|other| !(is_ipxe && has_more_drivers(other))) {
@@ -211,7 +211,7 @@ const IPXE: [Platform; 4] = [
     Platform::IpxeArm64,
 ];
 
-/// Whether somebody chose something else than Muster's script for iPXE of this machine or its subnet.
+/// Whether the machine or its subnet tells iPXE to load something other than Muster's script.
 fn sends_ipxe_elsewhere(state: &State, mac: Option<Mac>, address: IpAddr) -> bool {
     let IpAddr::V4(address) = address.to_canonical() else {
         return false;

@@ -1,7 +1,7 @@
-//! What is below `/media/`.
+//! Serves the paths below `/media/`.
 //!
-//! An install asks for thousands of files here. For a medium that this node knows, each answer comes from memory and
-//! needs no quorum, also if it is that there is no such file.
+//! An install asks for thousands of files here. For a medium that this node knows, each lookup is done in memory and
+//! needs no quorum, even if the file does not exist.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::boot::{disk, listing};
 use crate::media::{Entry, Extent};
 use crate::spans::Protocol;
 
-/// What has the bytes at a path of a medium.
+/// Where the bytes at a path of a medium are.
 enum Holder {
     /// The artifact with this path.
     Artifact(String),
@@ -27,8 +27,8 @@ enum Holder {
 }
 
 impl Tree {
-    /// What is at a target below `/media/` at which this node knows no file of a medium. A loader can be there, as in
-    /// any directory.
+    /// The fallback for a path below `/media/` at which this node knows no file of a medium. A loader can be there, as
+    /// in any directory.
     pub(super) async fn not_in_media(
         &self,
         target: &Target,
@@ -46,7 +46,7 @@ impl Tree {
         }
         let found = self.or_after_catching_up(Err(problem), self.known(target, client));
         match (found.await, client.visit.protocol) {
-            // TFTP has no word for either, and loaders go on only if a file is not found.
+            // TFTP has no error code for either, and loaders go on only after "file not found".
             (Err(problem @ (Problem::Folder(_) | Problem::Unconfirmed)), Protocol::Tftp) => {
                 Err(Problem::NotFound(problem.to_string()))
             }

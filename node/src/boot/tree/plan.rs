@@ -17,7 +17,7 @@ use crate::boot::provenance::Provenance;
 use crate::boot::script::{self, Build, File, Heading, Language, Places, Task};
 use crate::boot::{arch, fence};
 
-/// How often a node starts again if what a machine is to do changes while the node finds out.
+/// How often planning restarts if the machine's order changes meanwhile.
 const ROUNDS: usize = 4;
 
 /// Takes the place of the rule when the client does not send its MAC, and no lease has its address.
@@ -72,7 +72,7 @@ impl Tree {
                 self.task_of(of, client, &mut nodes, &mut heading).await
             }
             None if confirmed => Task::Identify,
-            // Others may know the client: this node is asked last.
+            // Other nodes may know the client, so the script asks this node last.
             mac => {
                 if nodes.len() > 1 {
                     nodes.rotate_left(1);
@@ -92,8 +92,8 @@ impl Tree {
         text_content(script::render(language, &heading, &task, &nodes))
     }
 
-    /// What the machine with this MAC is to do now. It gets what can destroy its data only if a
-    /// quorum has committed that an attempt is open.
+    /// The task of the machine with this MAC. It gets one that can destroy its data only after a quorum has committed
+    /// that an attempt is open.
     async fn task_of(
         &self,
         (mac, build, placement): (Mac, Option<Build>, &Placement),
@@ -198,7 +198,7 @@ impl Tree {
     }
 }
 
-/// What is to be done, as far as the state says.
+/// A task as far as the state determines it, before rendering.
 enum Work {
     Ready(Task),
     Kernel {
@@ -219,7 +219,7 @@ enum Work {
 struct Unopened(Box<Install>);
 
 impl Work {
-    /// The fact that it is served.
+    /// The timeline step for serving this script.
     fn step(&self, revision: Revision) -> Step {
         let boots = match self {
             Self::Ready(Task::Local(_)) => LOCAL.to_owned(),
@@ -234,8 +234,8 @@ impl Work {
     }
 }
 
-/// What the machine with this MAC is to do, for each of the nodes, `attempt` to install it being
-/// open; completes the heading.
+/// Plans the task of the machine with this MAC for each of the nodes, and completes the heading. `attempt` is the open
+/// install attempt, if any.
 fn plan(
     (now, placement): (Timestamp, &Placement),
     state: &State,
@@ -292,7 +292,7 @@ fn plan(
         places: Places::of(placement, &sha256),
     });
     let Some(kernel) = files.next() else {
-        // `boot_plan` gives no such bootenv; if it did, saying so is better than silence.
+        // `boot_plan` never returns such a bootenv. If it did, a message is better than silence.
         let reason = format!("an artifact of bootenv {} is missing", bootenv.name);
         return Ok(hold(&reason));
     };

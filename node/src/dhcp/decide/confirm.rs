@@ -1,4 +1,4 @@
-//! What may be said without a write.
+//! Which leases can be confirmed without a write.
 
 use std::net::Ipv4Addr;
 
@@ -9,7 +9,7 @@ use super::{Action, Case, Reason};
 
 /// Whether a lease may be confirmed without a write.
 pub(super) enum Confirmable<'a> {
-    /// Yes, and for so many seconds.
+    /// Yes, for this many seconds.
     Yes(&'a Lease, u32),
     /// It would need a write.
     No,
@@ -18,8 +18,8 @@ pub(super) enum Confirmable<'a> {
 }
 
 impl Case<'_> {
-    /// What may be confirmed now without a write: with a quorum the full promise, without one
-    /// whatever the committed lease still allows.
+    /// Whether the lease can be confirmed now without a write: with a quorum for the full lease time, without one for
+    /// what remains of the committed lease.
     pub(super) fn confirmable(&self, address: Ipv4Addr) -> Confirmable<'_> {
         let client = &self.request.client;
         let found = if self.view.quorum {
@@ -44,7 +44,7 @@ impl Case<'_> {
         }
     }
 
-    /// What a node does that has not caught up since it started, before it confirms anything.
+    /// What to do before confirming a lease, if this node has not caught up since it started.
     pub(super) fn check(&self) -> Action {
         if self.view.quorum {
             Action::Confirm
@@ -53,8 +53,8 @@ impl Case<'_> {
         }
     }
 
-    /// Seconds that may be promised on a committed lease: to its end less the margin, which
-    /// covers what nodes' ideas of the time differ by.
+    /// Seconds that may be promised on a committed lease: until its end, minus the margin for clock differences between
+    /// nodes.
     fn left(&self, lease: &Lease) -> u32 {
         let margin = u64::from(self.state.settings().lease_margin_secs);
         let left = lease.expires_at.secs_since(self.now).saturating_sub(margin);

@@ -78,7 +78,7 @@ impl Reason {
         }
     }
 
-    /// The same for people, with what to do where there is something to do.
+    /// The reason in words, with the remedy if there is one.
     pub fn explain(self) -> &'static str {
         match self {
             Self::UnknownSubnet => {
@@ -123,7 +123,7 @@ impl Reason {
         }
     }
 
-    /// Whether it says something about the client, and not only which node answers.
+    /// Whether the reason is about the client, and not only about which node answers.
     pub fn concerns_client(self) -> bool {
         !matches!(self, Self::Answered | Self::LeftToPeer)
     }

@@ -19,12 +19,12 @@ impl Case<'_> {
         self.reply(MessageType::Offer, address, Some(secs))
     }
 
-    /// Carries the identifier that the client named: it takes no other (RFC 2131 §4.4.1). One that
-    /// names none keeps the one that it has its address from, while that node is there.
+    /// The ACK has the server identifier that the client named, because it accepts no other (RFC 2131 §4.4.1). If it
+    /// named none, it gets that of the node that granted its lease, while that node is live.
     pub(super) fn ack(&self, lease: &Lease, secs: u32) -> Reply {
         let mut ack = self.reply(MessageType::Ack, lease.address, Some(secs));
         let demanded = self.request.relay.as_ref().and_then(|it| it.server_id);
-        // A DISCOVER chooses nobody, whatever it says.
+        // A DISCOVER selects no server, even if it has option 54.
         let named = self.named_of_ours();
         ack.server_id = named
             .filter(|_| self.request.kind == MessageType::Request)
@@ -40,7 +40,7 @@ impl Case<'_> {
         named.filter(|_| !self.names_foreign_server())
     }
 
-    /// What a peer that is there calls itself on this link.
+    /// The server identifier of a live peer on this link.
     fn identifier_of(&self, node: NodeId) -> Option<Ipv4Addr> {
         // A client that renews by unicast has chosen this node.
         let chosen = self.request.arrival.destination == self.own;

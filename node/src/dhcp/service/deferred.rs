@@ -16,7 +16,7 @@ use crate::dhcp::decide::Reason;
 use crate::dhcp::offers::Progress;
 use crate::dhcp::{metrics, rank};
 
-/// How exactly the delays are kept: much shorter than the delay of one rank.
+/// The resolution of the delays. It is much shorter than the delay of one rank.
 const TICK: Duration = Duration::from_millis(10);
 
 /// A packet, and the time from which this node may answer it.
@@ -48,7 +48,7 @@ impl Ord for Turn {
     }
 }
 
-/// All deferred packets. Their number is limited, because each holds a place of [`Service::waiting`].
+/// All deferred packets. Their number is limited, because each holds a slot of [`Service::waiting`].
 #[derive(Default)]
 pub(super) struct Deferred {
     turns: Mutex<BinaryHeap<Reverse<Turn>>>,

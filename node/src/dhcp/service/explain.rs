@@ -1,5 +1,5 @@
-//! Why a client gets an address or none: how this node would answer it now, and what this node and
-//! its peers refused it lately.
+//! Explains why a client gets an address or none: how this node would answer it now, and which of its requests the
+//! nodes refused recently.
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -23,12 +23,12 @@ use crate::dhcp::refusals::{Refusal, Refused};
 use crate::dhcp::rendering::Rendered;
 use crate::dhcp::request::{Arrival, Relay, Request};
 
-/// First octet of a message to peers, as other services gossip too.
+/// First byte of a message to peers. It tells these messages from other gossip.
 const TAG: u8 = 0xd6;
 const QUESTION: u8 = 1;
 const ANSWER: u8 = 2;
 
-/// How long peers are waited for.
+/// How long to wait for the peers.
 const PATIENCE: Duration = Duration::from_millis(500);
 
 /// A question to all peers about what they refused, or an answer to one.
@@ -37,7 +37,7 @@ fn message(kind: u8, number: u64, body: &impl serde::Serialize) -> Bytes {
     bytes.put_u8(TAG);
     bytes.put_u8(kind);
     bytes.put_u64(number);
-    // These types have nothing that JSON cannot say.
+    // These types always serialize to JSON.
     bytes.put_slice(&serde_json::to_vec(body).unwrap_or_default());
     bytes.freeze()
 }
@@ -56,7 +56,7 @@ impl Service {
         refusals.note(&exchange.request, refused, Instant::now());
     }
 
-    /// Answers a peer that asks what was refused. Says whether the message was about that.
+    /// Answers a peer's query for refusals. Returns false if the message is about something else.
     pub fn answer_peer(&self, bytes: &[u8]) -> bool {
         let Some((kind, number, body)) = read(bytes) else {
             return false;
@@ -70,7 +70,7 @@ impl Service {
         true
     }
 
-    /// What this node and its live peers remember, and which of these peers did not answer.
+    /// The refusals that this node and its live peers remember, and the peers that did not answer.
     pub async fn refused(&self, about: About) -> (Vec<(NodeId, Refusal)>, Vec<NodeId>) {
         let own = self.refusals().about(about, Instant::now());
         let mut found: Vec<_> = own.into_iter().map(|it| (self.node, it)).collect();
@@ -179,8 +179,8 @@ impl Service {
     }
 }
 
-/// A DISCOVER of a client as the state knows it, as if it came in at a node with these addresses now:
-/// on their link, or else through a relay. None when the client has no link.
+/// A made-up DISCOVER of a client, as it would arrive at a node with these addresses: on their link, or else through a
+/// relay. None if the client has no link.
 fn imagined(client: DhcpClient, own: &[Ipv4Addr], on_link: bool) -> Option<Request> {
     let link = *client.link.first()?;
     let mut chaddr = [0; 16];

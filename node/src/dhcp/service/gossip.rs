@@ -1,5 +1,4 @@
-//! What this node tells its peers, gathered: one message for all that is said within some
-//! milliseconds, whatever the number of clients.
+//! Batches the notices for the peers: one message every few milliseconds, however many clients there are.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,16 +9,16 @@ use tokio::sync::Notify;
 use super::Service;
 use crate::dhcp::offers::Notice;
 
-/// Between two messages. Short beside what a rank waits for those before it.
+/// Time between two messages. It is short compared with the delay of one rank.
 const PACE: Duration = Duration::from_millis(20);
 
-/// Notices in one message, by the bound on its octets; more follow in the next.
+/// Most notices in one message, whose size is limited. The rest go into the next one.
 const NOTICES_MAX: usize = 1024;
 
-/// Notices that wait, at most; peers do without the rest, which costs a double answer.
+/// Most notices that may wait. More are dropped, so a client may get two answers.
 const WAITING_MAX: usize = 65_536;
 
-/// What is to be said next.
+/// The notices that wait to be sent.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     notices: Mutex<Vec<Notice>>,
@@ -47,7 +46,7 @@ impl Outbox {
 }
 
 impl Service {
-    /// Remembers, and tells the peers soon.
+    /// Records notices, and queues them for the peers.
     pub(super) fn tell(&self, notices: &[Notice]) {
         if notices.is_empty() {
             return;
@@ -64,7 +63,7 @@ impl Service {
         self.outbox.push(notices);
     }
 
-    /// Tells the peers what there is to be told, for ever.
+    /// Sends the queued notices to the peers. Never ends.
     pub async fn spread(self: Arc<Self>) {
         loop {
             for notices in self.outbox.take().await.chunks(NOTICES_MAX) {

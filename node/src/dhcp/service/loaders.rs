@@ -1,4 +1,4 @@
-//! Which files the loader directory has, as of a few seconds ago: no answer waits for a disk.
+//! Caches the file names of the loader directory for a few seconds, so that no reply waits for the disk.
 
 use std::collections::HashSet;
 use std::ffi::{OsStr, OsString};
@@ -18,7 +18,7 @@ const EVERY: Duration = Duration::from_secs(5);
 pub struct Loaders(RwLock<Option<HashSet<OsString>>>);
 
 impl Loaders {
-    /// Whether a file is known not to be there.
+    /// Whether a file is known to be missing.
     pub fn lack(&self, name: &str) -> bool {
         let names = self.0.read();
         let names = names.as_ref();
@@ -34,7 +34,7 @@ impl Loaders {
 }
 
 impl Service {
-    /// Reads the directory again and again.
+    /// Reads the directory periodically. Never ends.
     pub async fn watch_loaders(self: Arc<Self>) {
         loop {
             let service = Arc::clone(&self);

@@ -59,7 +59,7 @@ impl Service {
         relays.seen(Instant::now())
     }
 
-    /// Servers that clients chose and that should not be there.
+    /// Unexpected servers that clients have selected.
     pub fn intruders(&self) -> Vec<Intruder> {
         let mut seen = self.intruders.lock();
         seen.seen(Instant::now())

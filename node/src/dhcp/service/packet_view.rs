@@ -66,8 +66,8 @@ impl<'a> PacketView<'a> {
         }
     }
 
-    /// The hash of what identifies the client. It is that of the first subnet on the client's link, so that
-    /// all nodes get the same.
+    /// The hash of the client's key. It uses the first subnet of the client's link, so that all nodes get the same
+    /// hash.
     pub fn client(&self) -> Option<ClientHash> {
         *self.client.get_or_init(|| {
             let client = &self.asked.request.client;

@@ -27,10 +27,9 @@ use crate::dhcp::metrics;
 use crate::dhcp::reply::Reply;
 use crate::dhcp::request::Firmware;
 
-/// How old an offer may be when its address is probed. A client that has accepted the address
-/// probes it as well, and would take this node's probe for a conflict (RFC 5227 §2.1.1). No client
-/// is that fast. If it has accepted the same address from another node before, the address is bound
-/// and not probed.
+/// How old an offer may be when its address is probed. A client that has accepted the address probes it too, and would
+/// take our probe for a conflict (RFC 5227 §2.1.1). No client is that fast. If the client accepted the same address
+/// from another node earlier, the address is bound and not probed.
 const PROMPT: Duration = Duration::from_millis(200);
 
 /// How long to wait after a socket has failed.
@@ -39,7 +38,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// An address to be probed, and when it was offered.
 type Due = (Instant, Ipv4Addr);
 
-/// What is probed, and where.
+/// The pending probes, and a queue for each socket.
 #[derive(Debug, Default)]
 pub(super) struct Prober {
     probes: Mutex<Probes>,
@@ -62,7 +61,7 @@ impl Prober {
     }
 }
 
-/// A socket that probes addresses in one way.
+/// A socket that sends ARP or ICMP probes.
 enum Asker {
     Arp(ArpSocket),
     Echo(EchoSocket),
@@ -83,7 +82,7 @@ impl Asker {
         }
     }
 
-    /// The next answer, and from which hardware if it says so.
+    /// The next reply, with the sender's MAC if it is known.
     async fn next(&self) -> io::Result<(Option<Mac>, Ipv4Addr)> {
         match self {
             Self::Arp(socket) => socket.next().await.map(|(by, it)| (Some(by), it)),
@@ -93,8 +92,8 @@ impl Asker {
 }
 
 impl Service {
-    /// Has an address probed that is offered to a client that does not have it: by ARP on the
-    /// node's own link, by ICMP behind a relay.
+    /// Queues a probe for an offered address that the client does not have yet: by ARP on the node's own link, by ICMP
+    /// behind a relay.
     pub(super) fn probe(&self, state: &State, exchange: &Exchange, reply: &Reply) {
         let request = &*exchange.request;
         let address = reply.yiaddr;
@@ -137,7 +136,7 @@ impl Service {
         }
     }
 
-    /// Sends the probes of one way and hears the answers, until told to stop.
+    /// Sends the probes of one socket and handles the replies, until `stop`.
     pub async fn detect_conflicts(self: Arc<Self>, way: Way, stop: CancellationToken) {
         loop {
             let problem = tokio::select! {
@@ -159,7 +158,7 @@ impl Service {
         }
     }
 
-    /// The same until the socket breaks.
+    /// The same, until the socket fails.
     async fn detect(self: &Arc<Self>, way: Way) -> io::Result<()> {
         let asker = Asker::open(way)?;
         let (sender, mut waiting) = mpsc::channel(PROBES_MAX as usize);

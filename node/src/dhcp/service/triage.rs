@@ -104,8 +104,8 @@ impl Service {
         if rank == Some(0) {
             self.tell_of_intruder(state, cluster_view, exchange);
         }
-        // If a client asks again, nobody heard it or its answer was lost. Then every node answers
-        // that can. All nodes choose the same address, so several answers do no harm.
+        // A retransmission means that the request or its answer was lost. Then every node that can answer does. All
+        // nodes choose the same address, so several answers do no harm.
         let again = copy && matches!(request.kind, MessageType::Request | MessageType::Discover);
         let alone = again || self.only_here(exchange);
         match rank {
@@ -138,8 +138,7 @@ impl Service {
         }
     }
 
-    /// Notes that a client has returned an address: promises from before are over. Another node may
-    /// write that.
+    /// Records that a client has returned an address, which ends earlier promises. Another node may do the write.
     fn note_given_back(&self, state: &State, exchange: &Exchange) {
         let request = &*exchange.request;
         let address = match request.kind {
