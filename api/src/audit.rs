@@ -11,11 +11,10 @@ use std::time::Duration;
 use axum::http::Method;
 use muster_raft::Cluster;
 use muster_storage::journal::{Act, Ending, Proof};
-use muster_storage::{Actor, Command, Outcome, Proposal, Remember, RequestId, State};
+use muster_storage::{Command, Outcome, Proposal, Remember, State};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::{Instant, timeout};
-use uuid::Uuid;
 
 use crate::App;
 use crate::access::Sender;
@@ -133,7 +132,7 @@ async fn write_due(app: &App) {
         let acts = gathered
             .tallies
             .lock()
-            .take_due(Instant::now(), now, &actor(cluster));
+            .take_due(Instant::now(), now, &cluster.actor());
         (!acts.is_empty()).then(|| proposal(cluster, Command::Note(acts)))
     };
     while cluster.has_quorum() {
@@ -160,19 +159,11 @@ pub async fn propose(cluster: &Cluster, command: Command) -> Result<Outcome, Pro
     commit(cluster, proposal(cluster, command), WRITE_WAIT).await
 }
 
-fn actor(cluster: &Cluster) -> Actor {
-    Actor(format!("node:{}", cluster.node_name()))
-}
-
 fn proposal(cluster: &Cluster, command: Command) -> Proposal {
     let since = cluster.read(State::revision);
     Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: actor(cluster),
-        origin: None,
-        if_match: None,
         remember: Some(Remember::Retry { since }),
-        command,
+        ..cluster.own_proposal(command)
     }
 }
 

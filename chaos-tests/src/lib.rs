@@ -23,7 +23,6 @@ pub mod fault;
 pub mod fleet;
 pub mod invariant;
 pub mod lab;
-pub mod linear;
 pub mod load;
 pub mod localdisk;
 pub mod machine;

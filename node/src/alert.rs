@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use muster_raft::{Cluster, Error};
+use muster_storage::Command;
 use muster_storage::model::{Alert, Trouble};
-use muster_storage::{Actor, Command, Proposal, RequestId};
 
 /// How often the write is tried. After that, the alert is only in the log.
 const ATTEMPTS: u32 = 10;
@@ -20,14 +20,7 @@ pub async fn raise(cluster: Cluster, trouble: Trouble) {
         trouble,
     }));
     for _ in 0..ATTEMPTS {
-        let proposal = Proposal {
-            request: RequestId(uuid::Uuid::new_v4()),
-            actor: Actor(format!("node:{}", cluster.node_name())),
-            origin: None,
-            if_match: None,
-            remember: None,
-            command: command.clone(),
-        };
+        let proposal = cluster.own_proposal(command.clone());
         match cluster.propose(proposal).await {
             // After a time-out the event may be written. A missing event is better than a duplicate.
             Ok(_) | Err(Error::Timeout) => return,

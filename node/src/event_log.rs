@@ -38,7 +38,7 @@ pub fn describe() {
 
 /// Follows all changes. Never ends.
 pub async fn run(cluster: Cluster) {
-    let own = format!("node:{}", cluster.node_name());
+    let own = cluster.actor().0;
     let mut follow = cluster.follow(cluster.read(State::revision));
     loop {
         match follow.next().await {

@@ -12,7 +12,9 @@ use muster_storage::backup::Header;
 use muster_storage::blobs::Blobs;
 use muster_storage::journal::JournalFile;
 use muster_storage::model::{Lease, Sha256};
-use muster_storage::{Command, NodeId, Outcome, Proposal, Revision, State, Timestamp};
+use muster_storage::{
+    Actor, Command, NodeId, Outcome, Proposal, RequestId, Revision, State, Timestamp,
+};
 use tokio::sync::{OnceCell, broadcast, watch};
 use uuid::Uuid;
 
@@ -34,7 +36,7 @@ use crate::reads::Reads;
 use crate::secrets::Secrets;
 use crate::status::{self, Peer, Status};
 use crate::upgrade::{self, Schemas, Upgrade};
-use crate::wire::proto::{self, manage_request::Order};
+use crate::wire::proto::{self, manage_request::Change};
 use crate::{Error, backup, cluster_time, tls};
 
 /// The parts of a node. Each has its own subject, and knows only the parts that it needs.
@@ -84,6 +86,23 @@ impl Cluster {
     /// [`Error::Timeout`] leaves open whether the write was made; after all others it was not.
     pub async fn propose(&self, proposal: Proposal) -> Result<Outcome, Error> {
         self.parts.proposals.propose(proposal).await
+    }
+
+    /// A proposal in the name of this node itself, with no condition.
+    pub fn own_proposal(&self, command: Command) -> Proposal {
+        Proposal {
+            request: RequestId(Uuid::new_v4()),
+            actor: self.actor(),
+            origin: None,
+            if_match: None,
+            remember: None,
+            command,
+        }
+    }
+
+    /// The author of what this node writes by itself.
+    pub fn actor(&self) -> Actor {
+        self.parts.node.actor()
     }
 
     /// Resolves when this node has applied a revision.
@@ -195,9 +214,9 @@ impl Cluster {
 
     /// Hands leadership to a node, or to the one that has most of the log.
     pub async fn transfer(&self, to: Option<NodeId>) -> Result<(), Error> {
-        let order = Order::TransferTo(to.map_or(0, |id| id.0));
+        let change = Change::TransferTo(to.map_or(0, |id| id.0));
         let author = self.parts.node.actor().into();
-        self.parts.membership.order(order, author).await
+        self.parts.membership.request(change, author).await
     }
 
     /// The state of the cluster as this node sees it.
@@ -244,13 +263,13 @@ impl Cluster {
     /// Removes a node, by name or number, for good.
     pub async fn remove(&self, node: &str, author: impl Into<Author>) -> Result<(), Error> {
         let id = self.find(node)?;
-        let order = Order::Remove(id.0);
-        self.parts.membership.order(order, author.into()).await
+        let change = Change::Remove(id.0);
+        self.parts.membership.request(change, author.into()).await
     }
 
     /// Puts a node that has joined in the place of one that does not answer any more: waits until
     /// the new one votes, then removes the dead one for good. Nodes are given by name or number. The
-    /// same order again goes on from where the last one ended, and does nothing when all is done.
+    /// same request again goes on from where the last one ended, and does nothing when all is done.
     ///
     /// # Errors
     /// [`Error::NotYet`] while the new node is catching up; nothing was removed then. Refused when
@@ -271,8 +290,8 @@ impl Cluster {
                 .ok_or(unknown)?,
         };
         let (dead, new) = (dead.0, new.0);
-        let order = Order::Replace(proto::Replace { dead, new });
-        self.parts.membership.order(order, author.into()).await
+        let change = Change::Replace(proto::Replace { dead, new });
+        self.parts.membership.request(change, author.into()).await
     }
 
     /// The transfers that run on this node, which its services count.
@@ -283,7 +302,7 @@ impl Cluster {
     /// Makes a node, this one or another, ready to be stopped: it hands leadership over if it has
     /// it, and is draining from then on, until it is started again.
     pub async fn drain(&self, node: NodeId) -> Result<(), Error> {
-        self.parts.drain.order(node).await
+        self.parts.drain.request(node).await
     }
 
     /// Whether this node is about to stop, and wants no new work.
@@ -374,8 +393,8 @@ impl Cluster {
     /// new key but the others are yet to take note of it, which they will.
     pub async fn renew_certificates(&self, node: Option<NodeId>) -> Result<(), Error> {
         match node {
-            Some(node) => self.parts.credentials.order(node).await,
-            None => self.parts.credentials.order_all().await,
+            Some(node) => self.parts.credentials.request(node).await,
+            None => self.parts.credentials.request_all().await,
         }
     }
 

@@ -1,7 +1,7 @@
 //! Preparing a node for a stop: it hands leadership over, and tells the others that it is about to
 //! stop.
 //!
-//! The order can go to any node, and be about any node. The node that is to be drained carries it
+//! The request can go to any node, and be about any node. The node that is to be drained carries it
 //! out itself, so this works without a leader.
 
 use std::sync::Arc;
@@ -15,8 +15,8 @@ use tonic::Code;
 use crate::Error;
 use crate::leadership::Leadership;
 use crate::node::{Node, View};
-use crate::orders::{self, Excuses};
 use crate::peer::PeerClient;
+use crate::requests::{self, Hints};
 use crate::wire::proto;
 
 /// How many running transfers would be lost if the node stopped. Clones share it.
@@ -54,7 +54,7 @@ const ASKING: Duration = Duration::from_secs(1);
 /// How long it takes at most, after a node may fail, until its peers see that it is gone.
 const FAILING: Duration = Duration::from_secs(2);
 
-const EXCUSES: Excuses = Excuses {
+const HINTS: Hints = Hints {
     not_live: ", so there is nothing to drain",
     old_version: "cannot be drained through another node; ask it directly with --endpoint",
 };
@@ -82,14 +82,14 @@ impl Drain {
     }
 
     /// Drains a node, this one or another.
-    pub async fn order(&self, to: NodeId) -> Result<(), Error> {
+    pub async fn request(&self, to: NodeId) -> Result<(), Error> {
         let ask = |mut peer: PeerClient| async move { peer.drain(proto::DrainRequest {}).await };
-        orders::order(&self.node, to, &EXCUSES, self.carry_out(), ask).await
+        requests::send(&self.node, to, &HINTS, self.carry_out(), ask).await
     }
 
     /// Answers a peer that wants this node drained.
-    pub async fn serve(&self) -> proto::OrderReply {
-        orders::reply(self.carry_out()).await
+    pub async fn serve(&self) -> proto::ActionReply {
+        requests::reply(self.carry_out()).await
     }
 
     /// Whether this node is draining, or being drained.
@@ -142,7 +142,7 @@ impl Drain {
         }
     }
 
-    /// Says that this node is about to stop, and hands leadership over if it leads. Unlike an order to
+    /// Says that this node is about to stop, and hands leadership over if it leads. Unlike a request to
     /// drain, this never refuses.
     pub async fn prepare_to_stop(&self) {
         self.node.draining.send_replace(true);

@@ -67,10 +67,10 @@ pub enum Error {
     /// There is no such node.
     #[error("there is no node `{0}`; see `muster cluster status`")]
     NoSuchNode(String),
-    /// The order would harm the cluster, or makes no sense now.
+    /// The request would harm the cluster, or makes no sense now.
     #[error("{0}")]
     Refused(String),
-    /// The order needs more time. If it is given again, it goes on from there.
+    /// The request needs more time. If it is sent again, it goes on from there.
     #[error("{0}")]
     NotYet(String),
     /// No peer has the artifact.

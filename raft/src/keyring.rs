@@ -108,11 +108,6 @@ impl Keyring {
         key.ok_or_else(|| Error::Corrupt("a key is missing".into()))
     }
 
-    /// Number of the key that seals.
-    pub fn newest_key(&self) -> Result<u32, Error> {
-        Ok(self.newest()?.0)
-    }
-
     /// Seals a secret for one place. The same place has to be named to open it.
     pub fn seal(&self, purpose: Purpose, secret: &[u8], place: &str) -> Result<Sealed, Error> {
         let (id, key) = self.newest()?;

@@ -39,7 +39,6 @@ mod trim;
 // Keys, certificates and secrets.
 mod credentials;
 mod keyring;
-mod orders;
 mod secrets;
 
 // Who belongs to the cluster, and who leads it.
@@ -55,6 +54,7 @@ mod digests;
 mod lease_promises;
 mod pulse;
 mod questions;
+mod requests;
 
 // Backups, and new clusters that are made of the data of old ones.
 mod backup;

@@ -10,11 +10,11 @@ use parking_lot::Mutex;
 
 use crate::Error;
 use crate::node::Node;
-use crate::orders::{Excuses, reach};
 use crate::peer::Link;
+use crate::requests::{Hints, reach};
 use crate::wire::proto::{AskReply, AskRequest};
 
-const EXCUSES: Excuses = Excuses {
+const HINTS: Hints = Hints {
     not_live: "; see `muster cluster status`",
     old_version: "cannot answer this; upgrade it",
 };
@@ -50,7 +50,7 @@ impl Questions {
             return self.answer(question).await.map_err(Error::Refused);
         }
         let ask = |mut link: Link| async move { link.bulk.ask(AskRequest { question }).await };
-        let (name, AskReply { answer, problem }) = reach(&self.node, to, &EXCUSES, ask).await?;
+        let (name, AskReply { answer, problem }) = reach(&self.node, to, &HINTS, ask).await?;
         match problem.is_empty() {
             true => Ok(answer),
             false => Err(Error::Refused(format!("node `{name}` refused: {problem}"))),

@@ -4,7 +4,7 @@
 use std::net::Ipv4Addr;
 use std::time::Instant;
 
-use crate::linear::{Action, Told};
+use muster_linear::{Action, Told};
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 

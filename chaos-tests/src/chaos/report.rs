@@ -7,8 +7,8 @@ use std::io::{BufWriter, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
-use crate::linear::{Action, Told};
 use anyhow::{Context, Result};
+use muster_linear::{Action, Told};
 use serde::Serialize;
 
 use super::check::{Parts, Violation};
@@ -142,7 +142,7 @@ fn seconds(micros: u64) -> f64 {
 }
 
 fn name(call: &Call) -> &'static str {
-    use crate::linear::Condition;
+    use muster_linear::Condition;
     match call.action {
         Action::Read(_) => "API: get",
         Action::Write(Condition::Absent, _) => "API: create",

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use muster_raft::Cluster;
 use muster_storage::model::{Machine, Medium};
-use muster_storage::{Actor, Command, Proposal, RequestId, State};
+use muster_storage::{Command, State};
 use tokio::time::timeout;
-use uuid::Uuid;
 
 use super::script::Build;
 
@@ -16,14 +15,7 @@ const COMMIT: Duration = Duration::from_secs(1);
 /// Proposes the command from [`State::arch_news`], and waits until this node has applied it. If that fails, the
 /// machine's next request causes another try.
 pub async fn store(cluster: &Cluster, command: Command) {
-    let proposal = Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor(format!("node:{}", cluster.node_name())),
-        origin: None,
-        if_match: None,
-        remember: None,
-        command,
-    };
+    let proposal = cluster.own_proposal(command);
     let applied = async {
         match cluster.propose(proposal).await {
             Ok(outcome) => cluster.applied(outcome.revision).await,

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use muster_raft::{Cluster, Error};
 use muster_storage::model::{Seen, Step};
-use muster_storage::{Actor, Command, Proposal, RequestId, State, Timestamp};
+use muster_storage::{Command, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -300,17 +300,10 @@ impl Waiting {
     async fn write(&mut self, cluster: &Cluster) {
         while !self.facts.is_empty() {
             let count = self.facts.len().min(Command::SEEN_MAX);
-            let proposal = Proposal {
-                request: RequestId(Uuid::new_v4()),
-                actor: Actor(format!("node:{}", cluster.node_name())),
-                origin: None,
-                if_match: None,
-                remember: None,
-                command: Command::Saw {
-                    node: cluster.node_id(),
-                    seen: self.facts.iter().take(count).cloned().collect(),
-                },
-            };
+            let proposal = cluster.own_proposal(Command::Saw {
+                node: cluster.node_id(),
+                seen: self.facts.iter().take(count).cloned().collect(),
+            });
             match cluster.propose(proposal).await {
                 Ok(_) => drop(self.facts.drain(..count)),
                 // They may be written already. A fact that is missing is better than one that is

@@ -36,9 +36,9 @@ use std::time::Duration;
 
 use muster_api::node::About;
 use muster_raft::Cluster;
+use muster_storage::Command;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::{Member, NodeId};
-use muster_storage::{Actor, Command, Proposal, RequestId};
 use serde_json::{Value, json};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::JoinSet;
@@ -356,14 +356,7 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
     if member == known {
         return true;
     }
-    let proposal = Proposal {
-        request: RequestId(uuid::Uuid::new_v4()),
-        actor: Actor(format!("node:{}", cluster.node_name())),
-        origin: None,
-        if_match: None,
-        remember: None,
-        command: Command::UpdateMember(Box::new(member)),
-    };
+    let proposal = cluster.own_proposal(Command::UpdateMember(Box::new(member)));
     match tokio::time::timeout(RESCAN, cluster.propose(proposal)).await {
         Ok(Ok(outcome)) => outcome.result.is_ok(),
         _ => false,

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use dhcproto::v4::{CLIENT_PORT, MessageType};
 use muster_raft::Cluster;
 use muster_storage::model::{NodeId, Step};
-use muster_storage::{Actor, Command, Outcome, Proposal, RequestId, State, Timestamp};
+use muster_storage::{Command, Outcome, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
@@ -75,7 +75,6 @@ fn fresh_for(kind: MessageType) -> Duration {
 pub struct Service {
     cluster: Cluster,
     node: NodeId,
-    actor: Actor,
     options: Options,
     recent: Mutex<Recent>,
     refusals: Mutex<Refusals>,
@@ -125,7 +124,6 @@ impl Service {
     pub fn new(cluster: Cluster, options: Options) -> Arc<Self> {
         Arc::new(Self {
             node: cluster.node_id(),
-            actor: Actor(format!("node:{}", cluster.node_name())),
             live: cluster.serving(),
             cluster,
             options,
@@ -401,14 +399,9 @@ impl Service {
         if self.progress(exchange).is_none() {
             self.tell(&[Notice::Exchange(exchange.hash, Progress::Proposed)]);
         }
-        let proposal = Proposal {
-            request: RequestId(uuid::Uuid::new_v4()),
-            actor: self.actor.clone(),
-            origin: None,
-            if_match: None,
-            remember: None,
-            command: self.dated(command, exchange.received),
-        };
+        let proposal = self
+            .cluster
+            .own_proposal(self.dated(command, exchange.received));
         let commit = self.cluster.propose(proposal);
         let outcome: Outcome = match tokio::time::timeout(COMMIT_TIMEOUT, commit).await {
             Ok(Ok(outcome)) => outcome,

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use muster_raft::{Cluster, VouchedByAll};
-use muster_storage::{Actor, Command, NodeId, Proposal, RequestId, State, Timestamp};
+use muster_storage::{Command, NodeId, State, Timestamp};
 use tokio_util::sync::CancellationToken;
 
 /// Time between two checks.
@@ -79,14 +79,7 @@ pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
         };
         let commands = cluster.read(|state| plan(state, cluster.node_id(), signs));
         for command in commands {
-            let proposal = Proposal {
-                request: RequestId(uuid::Uuid::new_v4()),
-                actor: Actor(format!("node:{}", cluster.node_name())),
-                origin: None,
-                if_match: None,
-                remember: None,
-                command,
-            };
+            let proposal = cluster.own_proposal(command);
             if let Err(problem) = cluster.propose(proposal).await {
                 // The leader tries again in a second.
                 tracing::debug!(error = %problem, "housekeeping is delayed");

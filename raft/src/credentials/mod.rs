@@ -1,7 +1,7 @@
 //! A node's key and certificate, and how they are renewed.
 //!
 //! Every member can decrypt the key of the certificate authority, so a node makes its own
-//! certificates: at each start, and long before one expires. On order it makes a new key as well.
+//! certificates: at each start, and long before one expires. On request it makes a new key as well.
 //! The old key signs for the new one, so all peers accept the new key at once, even before they
 //! have applied the member record with it. See ADR 10.
 
@@ -22,8 +22,8 @@ use tokio::sync::{Mutex, watch};
 use crate::Error;
 use crate::identity::Files;
 use crate::node::Node;
-use crate::orders::{self, Excuses};
 use crate::peer::PeerClient;
+use crate::requests::{self, Hints};
 use crate::secrets::Secrets;
 use crate::tls::{
     Certificate, CertificateHolder, Credential, KeySuccession, LIFE, Names, NodeKey, api_server,
@@ -38,7 +38,7 @@ const NOTED: Duration = Duration::from_secs(8);
 /// Between two looks whether the certificate ends soon.
 const LOOK: Duration = Duration::from_secs(10);
 
-const EXCUSES: Excuses = Excuses {
+const HINTS: Hints = Hints {
     not_live: "; try again when it is back",
     old_version: "cannot take a new key; upgrade it first",
 };
@@ -192,13 +192,13 @@ impl Credentials {
     }
 
     /// Has a node, this one or another, take a new key.
-    pub async fn order(&self, to: NodeId) -> Result<(), Error> {
+    pub async fn request(&self, to: NodeId) -> Result<(), Error> {
         let ask = |mut peer: PeerClient| async move { peer.renew(proto::RenewRequest {}).await };
-        orders::order(&self.node, to, &EXCUSES, self.carry_out(), ask).await
+        requests::send(&self.node, to, &HINTS, self.carry_out(), ask).await
     }
 
     /// Has all nodes take new keys, one after the other.
-    pub async fn order_all(&self) -> Result<(), Error> {
+    pub async fn request_all(&self) -> Result<(), Error> {
         let node = &self.node;
         let members: Vec<(NodeId, String)> = node.memory.read(|state| {
             let members = state.members();
@@ -214,14 +214,14 @@ impl Credentials {
             )));
         }
         for (id, _) in members {
-            self.order(id).await?;
+            self.request(id).await?;
         }
         Ok(())
     }
 
     /// Answers a peer that wants this node to take a new key.
-    pub async fn serve(&self) -> proto::OrderReply {
-        orders::reply(self.carry_out()).await
+    pub async fn serve(&self) -> proto::ActionReply {
+        requests::reply(self.carry_out()).await
     }
 
     /// Takes a new key, and waits until the record of this node has it.

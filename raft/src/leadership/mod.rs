@@ -46,7 +46,7 @@ impl Leadership {
     ///
     /// # Errors
     /// [`Error::NoLeader`] when a certain node is asked for and this one does not lead, or another one
-    /// was elected: the order is then for the present leader.
+    /// was elected: the request is then for the present leader.
     pub async fn transfer(&self, to: Option<u64>) -> Result<(), Error> {
         let node = &self.node;
         if to == Some(node.id.0) {

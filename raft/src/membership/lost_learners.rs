@@ -2,7 +2,7 @@
 //!
 //! A node that joined and was never heard of again has no vote, but is counted wherever all members
 //! count: for the early reuse of released addresses, and for a new schema. The leader removes it by
-//! itself once it has been silent for long enough. Voters are never removed without an order.
+//! itself once it has been silent for long enough. Voters are never removed without a request.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

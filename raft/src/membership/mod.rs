@@ -25,10 +25,10 @@ use crate::leadership::Leadership;
 use crate::node::Node;
 use crate::proposals::{Author, Proposals};
 use crate::secrets::Secrets;
-use crate::wire::proto::{self, manage_request::Order};
-use crate::{Error, orders};
+use crate::wire::proto::{self, manage_request::Change};
+use crate::{Error, requests};
 
-/// For an order to the leader, and for its effect.
+/// How long to wait for the leader to carry out a request.
 const DEADLINE: Duration = Duration::from_secs(10);
 
 /// The members of the cluster, as this node changes them.
@@ -58,13 +58,13 @@ impl Membership {
         })
     }
 
-    /// Gives an order to the leader, which may be this node.
-    pub async fn order(&self, order: Order, author: Author) -> Result<(), Error> {
+    /// Sends a request to the leader, which may be this node.
+    pub async fn request(&self, change: Change, author: Author) -> Result<(), Error> {
         let deadline = Instant::now() + DEADLINE;
         let author =
             serde_json::to_vec(&author).map_err(|error| Error::Refused(error.to_string()))?;
         let request = proto::ManageRequest {
-            order: Some(order),
+            change: Some(change),
             author: author.into(),
         };
         loop {
@@ -83,7 +83,7 @@ impl Membership {
                 None => not_leader(),
             };
             if !reply.not_leader {
-                return orders::decode(reply.cause, reply.problem);
+                return requests::decode(reply.cause, reply.problem);
             }
             if Instant::now() >= deadline {
                 return Err(Error::NoLeader);
@@ -97,7 +97,7 @@ impl Membership {
         match self.carry_out(request).await {
             Err(Error::NoLeader) => not_leader(),
             result => {
-                let (cause, problem) = orders::encode(result);
+                let (cause, problem) = requests::encode(result);
                 proto::ManageReply {
                     problem,
                     not_leader: false,
@@ -107,7 +107,7 @@ impl Membership {
         }
     }
 
-    /// Carries out an order as leader.
+    /// Carries out a request as leader.
     async fn carry_out(&self, request: proto::ManageRequest) -> Result<(), Error> {
         if !self.node.view().leading {
             return Err(Error::NoLeader);
@@ -115,21 +115,21 @@ impl Membership {
         // An older node names nobody.
         let author: Author =
             serde_json::from_slice(&request.author).unwrap_or_else(|_| self.node.actor().into());
-        match request.order {
+        match request.change {
             // A leader does not remove itself. It hands leadership over, and the next leader removes it.
-            Some(Order::Remove(node)) if node == self.node.id.0 => {
+            Some(Change::Remove(node)) if node == self.node.id.0 => {
                 self.check_removable(node)?;
                 self.leadership.transfer(None).await?;
                 Err(Error::NoLeader)
             }
-            Some(Order::Remove(node)) => self.remove(node, author).await,
-            Some(Order::Replace(proto::Replace { dead, new })) => {
+            Some(Change::Remove(node)) => self.remove(node, author).await,
+            Some(Change::Replace(proto::Replace { dead, new })) => {
                 self.replace(dead, new, author).await
             }
-            Some(Order::TransferTo(node)) => {
+            Some(Change::TransferTo(node)) => {
                 self.leadership.transfer((node != 0).then_some(node)).await
             }
-            None => Err(Error::Refused("the order is empty".into())),
+            None => Err(Error::Refused("the request is empty".into())),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Replacing a dead node by a new one, by one order to the leader.
+//! Replacing a dead node by a new one, by one request to the leader.
 //!
 //! The new node becomes a voter by itself. Only then is the dead one removed. So there are never
 //! fewer copies of the data than before, and a majority never needs fewer nodes. Each step depends
@@ -15,7 +15,7 @@ use super::voters::confirm;
 use crate::Error;
 use crate::proposals::Author;
 
-/// How long one order waits for the new node. This is less than the time for which the caller waits
+/// How long one request waits for the new node. This is less than the time for which the caller waits
 /// for the leader.
 const WAIT: Duration = Duration::from_secs(8);
 const LOOK: Duration = Duration::from_millis(50);

@@ -340,12 +340,12 @@ impl proto::peer_server::Peer for Service {
         Ok(Response::new(self.parts.membership.serve(request).await))
     }
 
-    async fn drain(&self, request: Request<proto::DrainRequest>) -> Reply<proto::OrderReply> {
+    async fn drain(&self, request: Request<proto::DrainRequest>) -> Reply<proto::ActionReply> {
         self.guard(request)?;
         Ok(Response::new(self.parts.drain.serve().await))
     }
 
-    async fn renew(&self, request: Request<proto::RenewRequest>) -> Reply<proto::OrderReply> {
+    async fn renew(&self, request: Request<proto::RenewRequest>) -> Reply<proto::ActionReply> {
         self.guard(request)?;
         Ok(Response::new(self.parts.credentials.serve().await))
     }

@@ -4,7 +4,7 @@ use muster_storage::Actor;
 use muster_storage::journal::Origin;
 use serde::{Deserialize, Serialize};
 
-/// Who gives an order.
+/// Who makes a request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Author {
     /// The user or node.

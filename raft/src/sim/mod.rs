@@ -13,8 +13,6 @@ mod chance;
 mod disk;
 mod faults;
 mod host;
-#[path = "../../../chaos-tests/src/linear.rs"]
-mod linear;
 mod mutant;
 mod net;
 mod oracle;

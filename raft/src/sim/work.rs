@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use super::linear::{self, Action, Condition, Operation, Told};
+use muster_linear::{Action, Condition, Operation, Told};
 use muster_storage::command::{Bind, DhcpClient, PutMode};
 use muster_storage::model::{Lease, Mac, Object, ObjectKind, Profile, Settings, Subnet};
 use muster_storage::state::Claim;
@@ -161,10 +161,9 @@ impl Work {
     /// Objects whose history cannot have happened.
     pub fn contradictions(&self) -> Vec<String> {
         let histories = self.histories();
-        let wrong = histories
-            .objects
-            .iter()
-            .filter_map(|(key, history)| Some((key, history, linear::contradiction(history)?)));
+        let wrong = histories.objects.iter().filter_map(|(key, history)| {
+            Some((key, history, muster_linear::contradiction(history)?))
+        });
         wrong
             .map(|(key, history, last)| {
                 format!(

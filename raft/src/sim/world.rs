@@ -430,12 +430,12 @@ impl World {
         let leader = self.leader().ok_or(Error::NoLeader)?;
         let life = self.life(leader).ok_or(Error::NoLeader)?;
         self.oracle.note(format!("node {id} is to be removed"));
-        let order = crate::wire::proto::manage_request::Order::Remove(id);
+        let change = crate::wire::proto::manage_request::Change::Remove(id);
         let author = life.cluster.parts.node.actor().into();
         tokio::select! {
             biased;
             () = life.dead.cancelled() => return Err(Error::Timeout),
-            done = life.cluster.parts.membership.order(order, author) => done?,
+            done = life.cluster.parts.membership.request(change, author) => done?,
         }
         self.forget(id);
         Ok(())

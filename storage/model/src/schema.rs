@@ -16,7 +16,7 @@ mod needs;
 pub use needs::needs;
 
 /// The newest schema that this binary supports.
-pub const CURRENT: u16 = 4;
+pub const CURRENT: u16 = 5;
 
 /// The oldest schema that this binary supports. Clusters with an older one have to be upgraded in several steps.
 pub const OLDEST: u16 = 1;
@@ -41,8 +41,9 @@ pub const HISTORY: &[(u16, &str, &str)] = &[
     (
         4,
         "2026-12-25",
-        "not released yet; roles, named tokens, providers, certificates, webhooks and the journal",
+        "roles, named tokens, providers, certificates, webhooks and the journal",
     ),
+    (5, "2026-12-26", "not released yet"),
 ];
 
 /// An entry or a row that cannot be decoded. The node stops there, because it would have

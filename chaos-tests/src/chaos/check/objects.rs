@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::linear::{self, Action, Operation, Told};
+use muster_linear::{Action, Operation, Told};
 
 use super::{Parts, Rule, Violation};
 use crate::chaos::history::{Call, Record};
@@ -22,7 +22,7 @@ pub fn linearizable(calls: &[Call]) -> Vec<Violation> {
     }
     let wrong = histories.into_iter().filter_map(|(key, history)| {
         let operations: Vec<Operation> = history.iter().map(|call| operation(call)).collect();
-        let last = linear::contradiction(&operations)?;
+        let last = muster_linear::contradiction(&operations)?;
         let part: Vec<&&Call> = history
             .iter()
             .filter(|call| call.start <= last.end)

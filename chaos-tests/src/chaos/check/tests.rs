@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::linear::{Action, Condition, Told};
+use muster_linear::{Action, Condition, Told};
 
 use super::*;
 

@@ -12,7 +12,7 @@ use dhcproto::v4::MessageType;
 use muster_storage::command::Command;
 use muster_storage::model::{ConflictDetection, LeaseState, Trouble};
 use muster_storage::state::State;
-use muster_storage::{Mac, Proposal, Rejection, RequestId};
+use muster_storage::{Mac, Rejection};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -199,18 +199,11 @@ impl Service {
     async fn quarantine(&self, address: Ipv4Addr, by: Option<Mac>, conflict: Box<Conflict>) {
         let Conflict { client, subnet } = *conflict;
         let hardware = by.map(tracing::field::display);
-        let proposal = Proposal {
-            request: RequestId(uuid::Uuid::new_v4()),
-            actor: self.actor.clone(),
-            origin: None,
-            if_match: None,
-            remember: None,
-            command: Command::Quarantine {
-                client: Box::new(client),
-                address,
-                node: self.node,
-            },
-        };
+        let proposal = self.cluster.own_proposal(Command::Quarantine {
+            client: Box::new(client),
+            address,
+            node: self.node,
+        });
         let result = match self.cluster.propose(proposal).await {
             Ok(outcome) => outcome.result,
             Err(problem) => {

@@ -15,10 +15,11 @@ use used::{Used, used_in};
 use walk::{Names, names_in};
 
 /// As in `src/schema/names`: a type or a variant, and what is in it.
-const RELEASED: [&str; 3] = [
+const RELEASED: [&str; 4] = [
     include_str!("../../src/schema/names/1.txt"),
     include_str!("../../src/schema/names/2.txt"),
     include_str!("../../src/schema/names/3.txt"),
+    include_str!("../../src/schema/names/4.txt"),
 ];
 
 /// Everything that an entry or a row can hold.

@@ -1,4 +1,4 @@
-//! Orders and questions from one node to another. If an order fails, the answer says why: by a number for
+//! Requests and questions from one node to another. If a request fails, the answer says why: by a number for
 //! the node, and in words for people.
 
 use std::time::Duration;
@@ -9,25 +9,25 @@ use tonic::{Code, Response, Status};
 use crate::Error;
 use crate::node::Node;
 use crate::peer::{Link, PeerClient, root_cause};
-use crate::wire::proto::{Cause, OrderReply};
+use crate::wire::proto::{ActionReply, Cause};
 
 /// How long to wait for the answer. This has to be longer than it takes to hand leadership over, to
 /// commit a write, or to look at a disk and listen on links.
 const DEADLINE: Duration = Duration::from_secs(10);
 
 /// The ends of the messages for a node that cannot answer.
-pub struct Excuses {
+pub struct Hints {
     /// After "is not live".
     pub not_live: &'static str,
     /// After "runs a version that".
     pub old_version: &'static str,
 }
 
-/// Has a node carry out an order about itself: this node does it, another node is asked to.
-pub async fn order<F: Future<Output = Result<Response<OrderReply>, Status>>>(
+/// Has a node carry out a request about itself: this node does it, another node is asked to.
+pub async fn send<F: Future<Output = Result<Response<ActionReply>, Status>>>(
     node: &Node,
     to: NodeId,
-    excuses: &Excuses,
+    hints: &Hints,
     carry_out: impl Future<Output = Result<(), Error>>,
     ask: impl FnOnce(PeerClient) -> F,
 ) -> Result<(), Error> {
@@ -35,8 +35,7 @@ pub async fn order<F: Future<Output = Result<Response<OrderReply>, Status>>>(
     if to == node.id {
         return carry_out.await;
     }
-    let (_, OrderReply { problem, cause }) =
-        reach(node, to, excuses, |link| ask(link.fast)).await?;
+    let (_, ActionReply { problem, cause }) = reach(node, to, hints, |link| ask(link.fast)).await?;
     decode(cause, problem)
 }
 
@@ -44,7 +43,7 @@ pub async fn order<F: Future<Output = Result<Response<OrderReply>, Status>>>(
 pub async fn reach<T, F: Future<Output = Result<Response<T>, Status>>>(
     node: &Node,
     to: NodeId,
-    excuses: &Excuses,
+    hints: &Hints,
     ask: impl FnOnce(Link) -> F,
 ) -> Result<(String, T), Error> {
     let name = node
@@ -54,33 +53,33 @@ pub async fn reach<T, F: Future<Output = Result<Response<T>, Status>>>(
     if !node.peers.is_live(to.0) {
         return Err(Error::Refused(format!(
             "node `{name}` is not live{}",
-            excuses.not_live
+            hints.not_live
         )));
     }
     let asked = ask(node.links.to(to.0)?);
     match tokio::time::timeout(DEADLINE, asked).await {
         Ok(Ok(answer)) => Ok((name, answer.into_inner())),
-        Ok(Err(status)) => Err(Error::Refused(no_answer(&name, excuses, &status))),
+        Ok(Err(status)) => Err(Error::Refused(no_answer(&name, hints, &status))),
         Err(_) => Err(Error::Timeout),
     }
 }
 
-fn no_answer(name: &str, excuses: &Excuses, status: &Status) -> String {
+fn no_answer(name: &str, hints: &Hints, status: &Status) -> String {
     match status.code() {
         Code::Unimplemented => {
-            format!("node `{name}` runs a version that {}", excuses.old_version)
+            format!("node `{name}` runs a version that {}", hints.old_version)
         }
         _ => format!("node `{name}` did not answer: {}", root_cause(status)),
     }
 }
 
-/// The answer to a peer that gave this node an order.
-pub async fn reply(carry_out: impl Future<Output = Result<(), Error>>) -> OrderReply {
+/// The answer to a peer that sent this node a request.
+pub async fn reply(carry_out: impl Future<Output = Result<(), Error>>) -> ActionReply {
     let (cause, problem) = encode(carry_out.await);
-    OrderReply { problem, cause }
+    ActionReply { problem, cause }
 }
 
-/// The cause and the words; no words when the order was carried out.
+/// The cause and the words; no words when the request was carried out.
 pub fn encode(result: Result<(), Error>) -> (i32, String) {
     let Err(error) = result else {
         return (Cause::Refused.into(), String::new());
@@ -115,14 +114,14 @@ mod tests {
 
     #[test]
     fn a_node_of_an_older_version_is_told_apart_from_one_that_is_gone() {
-        let excuses = Excuses {
+        let hints = Hints {
             not_live: "",
             old_version: "cannot do it; ask it with --endpoint",
         };
-        let old = no_answer("a", &excuses, &Status::unimplemented(""));
+        let old = no_answer("a", &hints, &Status::unimplemented(""));
         assert!(old.contains("--endpoint"), "{old}");
         let gone = Status::unavailable("tcp connect error");
-        let gone = no_answer("a", &excuses, &gone);
+        let gone = no_answer("a", &hints, &gone);
         assert!(gone.contains("tcp connect error"), "{gone}");
     }
 
