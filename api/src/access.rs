@@ -14,8 +14,7 @@ use muster_storage::access::{Denied, Rights, Scope, Target, Verb};
 use muster_storage::journal::{Act, Origin};
 use muster_storage::model::Sha256;
 use muster_storage::{Actor, State, Timestamp};
-
-use crate::problem::Problem;
+use muster_types::Problem;
 
 /// What somebody needs to send a request at all. Its handler asks for more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,13 +12,14 @@ use axum::http::Method;
 use muster_raft::Cluster;
 use muster_storage::journal::{Act, Ending, Proof};
 use muster_storage::{Command, Outcome, Proposal, Remember, State};
+use muster_types::Problem;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::{Instant, timeout};
 
 use crate::App;
 use crate::access::Sender;
-use crate::problem::Problem;
+use crate::cluster_error::OrProblem as _;
 use tallies::{Budget, Tallies};
 
 /// The actor of a request that names no user. No user can have this name.
@@ -180,7 +181,8 @@ pub(crate) async fn commit(
     };
     let outcome = timeout(wait, applied)
         .await
-        .unwrap_or(Err(muster_raft::Error::Timeout))?;
+        .unwrap_or(Err(muster_raft::Error::Timeout))
+        .or_problem()?;
     match &outcome.result {
         Ok(_) => Ok(outcome),
         Err(rejection) => Err(rejection.clone().into()),

@@ -11,17 +11,15 @@ pub use hashing::hash_password;
 pub(crate) use hashing::is_password;
 pub(crate) use informed::{catches_up, confirm, informed_for, is_informed};
 pub(crate) use passwords::check_password;
-pub(crate) use socket::LOGIN_HEADER;
 pub use socket::Peer;
-pub use tokens::{TOKEN_PREFIX, new_token, random_secret, token_id};
 pub(crate) use tokens::{by_token, run, unknown_token};
 
 use axum::http::HeaderValue;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_storage::model::Sha256;
-
-use crate::problem::Problem;
+use muster_types::Problem;
+use muster_types::bearer::{self, TOKEN_PREFIX};
 
 /// What a node remembers of recent requests. A restart loses it, and lets nobody else in or out.
 #[derive(Default)]
@@ -65,7 +63,7 @@ impl Claim {
             .ok_or_else(|| refused("the Authorization header is malformed; use Basic or Bearer"))?;
         match scheme.to_ascii_lowercase().as_str() {
             "bearer" if value.trim().starts_with(TOKEN_PREFIX) => {
-                Ok(Self::Token(tokens::hash(value)))
+                Ok(Self::Token(bearer::hash(value)))
             }
             "bearer" => Err(unknown_token()),
             "basic" => Self::basic(value.trim()).ok_or_else(passwords::wrong),

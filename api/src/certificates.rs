@@ -7,10 +7,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use muster_raft::{Cluster, is_peer_name, site_names};
 use muster_storage::model::{Certificate, HIDDEN, Object, Settings};
 use muster_storage::{State, Timestamp};
+use muster_types::Problem;
 use rustls::pki_types::ServerName;
 use serde_json::Value;
 
-use crate::problem::Problem;
 use chain::Chain;
 
 /// The most certificates of a cluster. A handshake for a name of the site looks at each.

@@ -17,15 +17,15 @@ pub(crate) use events::kinds as event_kinds;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use muster_client::outbound;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Receiver;
 use muster_storage::model::{Object, Webhook};
+use muster_types::Problem;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::outbound;
-use crate::problem::Problem;
 pub use courier::describe_metrics;
 
 /// Between two looks at the state. An event waits at most so long.

@@ -8,32 +8,22 @@ pub mod access;
 pub mod audit;
 pub mod auth;
 pub mod certificates;
-pub mod client;
+mod cluster_error;
 pub mod delivery;
-pub mod input;
 pub mod journal;
-pub mod kernel;
-pub mod machine_token;
-pub mod nearest;
 pub mod node;
 pub mod oidc;
-pub mod options;
-pub mod outbound;
 pub mod param_schemas;
-pub mod problem;
+pub mod prepare;
 pub mod query;
-pub mod read;
 pub mod rest;
 pub mod server;
-pub mod template;
 pub mod view;
-pub mod yaml;
-
-pub use problem::Problem;
 
 use std::sync::Arc;
 
 use muster_raft::Cluster;
+use muster_types::Problem;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
@@ -95,7 +85,7 @@ impl App {
             Error::Refused(detail) if !self.cluster.has_quorum() => {
                 Problem::new("unavailable", detail)
             }
-            error => error.into(),
+            error => cluster_error::problem(error),
         }
     }
 }

@@ -3,14 +3,11 @@
 //! The client talks to the provider, and hands the ID token to any node. The node checks it with keys from the state, and
 //! begins a session. So nodes keep nothing between the steps, and a node needs no way to the provider.
 
-mod claims;
 mod keys;
 mod offer;
-pub mod remote;
 mod sessions;
 mod signature;
 
-pub use claims::{Claims, quoted};
 pub use keys::{Memory, run};
-pub use offer::{Offer, check, redirect_address};
+pub use offer::{Offer, check};
 pub use sessions::{Granted, sign_off, sign_on};

@@ -11,10 +11,9 @@ use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Listed as _, Object, ObjectKind, Param, Record};
 use muster_storage::state::{Kept, Owner, value_in};
+use muster_types::Problem;
 use parking_lot::Mutex;
 use serde_json::Value;
-
-use crate::problem::Problem;
 
 /// How many values are checked when a schema changes, and how many objects are named if some do not fit.
 const LOOKED_AT_MAX: usize = 20_000;

@@ -12,45 +12,18 @@ pub use placed::{placed, placement};
 use std::sync::Arc;
 
 use muster_raft::Cluster;
+use muster_render::template::{Compiled, Sources};
 use muster_storage::event::{Change, Subject};
 use muster_storage::model::{
     Alert, Artifact, Fact, Install, Lease, Lock, Member, NodeId, Object, ObjectKind, Record,
     Sha256, Trouble,
 };
 use muster_storage::{Revision, State, Timestamp};
+use muster_types::fields::{INSTALL, LOCKED, OWNED_BY};
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use crate::param_schemas::{Declared, Schemas};
-use crate::template::{Compiled, Sources};
-
-/// Members that the cluster adds; ignored when they are sent back.
-pub const ADDED: &[&str] = &[
-    "revision",
-    "created_at",
-    "updated_at",
-    "available",
-    "problems",
-    "holders",
-    "missing",
-    "total_bytes",
-    "uploaded_at",
-    "robot",
-    "valid_for",
-    "valid_until",
-    OWNED_BY,
-    TRIAL,
-    WARNINGS,
-];
-
-/// The content that a read-only object belongs to.
-pub const OWNED_BY: &str = "owned_by";
-
-/// What people should know of what was written, in the answer to it.
-pub const WARNINGS: &str = "warnings";
-
-/// What came of trying out a write, in the answer to it.
-pub const TRIAL: &str = "trial";
 
 /// Adds what else is wrong with an object.
 pub fn add_problems(object: &mut Value, problems: Vec<String>) {
@@ -156,12 +129,6 @@ pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value 
     }
     shown
 }
-
-/// What is added to a machine that was ordered to be installed.
-pub const INSTALL: &str = "install";
-
-/// What is added to a machine that is locked.
-pub const LOCKED: &str = "locked";
 
 /// An order to install a machine.
 pub fn install(state: &State, install: &Install) -> Value {

@@ -98,7 +98,7 @@ pub fn main(data_dir: &Path, options: &ServeOptions) -> u8 {
         .and_then(|log| {
             open_more_files();
             // This path works even if a newer version has replaced the binary since.
-            muster_api::template::isolate(Path::new("/proc/self/exe"));
+            muster_render::template::isolate(Path::new("/proc/self/exe"));
             let runtime = tokio::runtime::Builder::new_multi_thread()
                 .worker_threads(workers())
                 .enable_all()

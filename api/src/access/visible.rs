@@ -11,10 +11,9 @@ use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::journal::Tenure;
 use muster_storage::model::{Lease, Mac, Object, ObjectKind};
+use muster_types::fields::{INSTALL, OWNED_BY};
 use serde_json::Value;
 use uuid::Uuid;
-
-use crate::view::{INSTALL, OWNED_BY};
 
 /// Stands for a reason that may name what the reader may not read.
 pub const HIDDEN_REASON: &str =

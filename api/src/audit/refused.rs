@@ -4,10 +4,10 @@ use axum::http::Method;
 use muster_storage::State;
 use muster_storage::access::Scope;
 use muster_storage::journal::{Act, Ending};
+use muster_types::Problem;
 use serde_json::Value;
 
 use crate::access::Sender;
-use crate::problem::Problem;
 
 pub fn act(state: &State, sender: &Sender, problem: &Problem, method: &Method, path: &str) -> Act {
     // A missing right names its verb, kind and key.

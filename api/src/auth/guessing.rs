@@ -10,12 +10,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use muster_types::Problem;
 use parking_lot::Mutex;
 use tokio::sync::{Mutex as Queue, OwnedMutexGuard};
 use tokio::time::Instant;
 
 use crate::audit::network;
-use crate::problem::Problem;
 
 /// So many wrong passwords may be typing errors.
 const FREE: u32 = 5;

@@ -5,9 +5,8 @@ use std::sync::{Arc, LazyLock};
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use argon2::{Algorithm, Argon2, Params, Version};
+use muster_types::Problem;
 use tokio::sync::Semaphore;
-
-use crate::problem::Problem;
 
 /// How many passwords are checked at the same time. Each check takes 19 MiB and about 30 ms of a core,
 /// and somebody who guesses passwords must not slow down the node.

@@ -4,11 +4,11 @@
 
 use std::time::{Duration, Instant};
 
+use muster_types::Problem;
 use parking_lot::Mutex;
 
 use crate::App;
 use crate::access::{Credential, Sender};
-use crate::problem::Problem;
 
 /// How long a linear read counts, from its beginning. The rest of the second is for the request itself.
 const COUNTS_FOR: Duration = Duration::from_millis(900);

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use muster_storage::State;
+use muster_types::Problem;
 use parking_lot::Mutex;
 use ring::hmac;
 
@@ -12,7 +13,6 @@ use super::Memory;
 use super::hashing::is_password;
 use super::informed::confirm;
 use crate::App;
-use crate::problem::Problem;
 
 /// How many verified credentials are remembered.
 const VERIFIED_MAX: usize = 1024;

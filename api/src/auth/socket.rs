@@ -5,11 +5,9 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use axum::http::HeaderMap;
+use muster_types::headers::LOGIN_HEADER;
 use nix::unistd::{Uid, User};
 use parking_lot::Mutex;
-
-/// In this header the command line sends `SUDO_USER`.
-pub const LOGIN_HEADER: &str = "muster-login";
 
 /// The longest login name in that header, in bytes.
 const LOGIN_MAX: usize = 128;

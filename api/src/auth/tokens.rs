@@ -3,22 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use muster_storage::access::Rights;
 use muster_storage::journal::{Origin, Proof};
 use muster_storage::model::{Sha256, Token};
 use muster_storage::{Actor, Command, State, Timestamp};
+use muster_types::Problem;
 use parking_lot::Mutex;
-use rand::TryRng as _;
-use sha2::Digest as _;
 
 use crate::access::{Credential, Sender};
-use crate::problem::Problem;
 use crate::{App, audit};
-
-/// Starts each of our tokens, so that scanners find leaked ones.
-pub const TOKEN_PREFIX: &str = "mst_";
 
 /// How old the stored last use of a token may be. So reading causes next to no writes.
 const STORED_AGE_SECS: u64 = 3600;
@@ -28,40 +21,6 @@ const ROUND: Duration = Duration::from_secs(2);
 
 /// The most uses in one write.
 const BATCH_MAX: usize = 1000;
-
-/// 256 random bits as text: a password or the secret part of a token.
-pub fn random_secret() -> Result<String, Problem> {
-    let mut bytes = [0; 32];
-    rand::rngs::SysRng
-        .try_fill_bytes(&mut bytes)
-        .map_err(|error| {
-            Problem::new(
-                "internal",
-                format!("the system gives no random numbers: {error}"),
-            )
-        })?;
-    Ok(URL_SAFE_NO_PAD.encode(bytes))
-}
-
-/// A new bearer token and the hash under which the cluster knows it.
-pub fn new_token() -> Result<(String, Sha256), Problem> {
-    let token = format!("{TOKEN_PREFIX}{}", random_secret()?);
-    let hash = hash(&token);
-    Ok((token, hash))
-}
-
-/// The id by which a token is listed and revoked.
-pub fn token_id(token: &str) -> String {
-    Token {
-        hash: hash(token),
-        ..Token::default()
-    }
-    .id()
-}
-
-pub fn hash(token: &str) -> Sha256 {
-    Sha256(sha2::Sha256::digest(token.trim()).into())
-}
 
 /// The sender of a request with this token, while the token is valid.
 pub fn by_token(app: &App, hash: Sha256, origin: &Origin) -> Option<Sender> {

@@ -4,10 +4,10 @@ use std::ops::RangeInclusive;
 
 use muster_raft::Cluster;
 use muster_storage::journal::Stream;
+use muster_types::Problem;
 use serde_json::{Value, json};
 
 use crate::journal::{Found, Reader};
-use crate::problem::Problem;
 
 /// The next thing to send.
 pub enum Item {

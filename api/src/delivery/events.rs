@@ -2,8 +2,7 @@
 
 use muster_storage::journal::{Body, Ending, Stream};
 use muster_storage::model::{ObjectKind, Trouble};
-
-use crate::nearest::advice;
+use muster_types::nearest::advice;
 
 /// The most items in `events`. Each entry of the journal is compared with them.
 const PATTERNS_MAX: usize = 100;

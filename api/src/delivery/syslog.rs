@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt as _;
+use muster_client::outbound;
 use muster_raft::Cluster;
 use muster_storage::model::Syslog;
 use nix::sys::socket::{setsockopt, sockopt};
@@ -17,7 +18,6 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::target::Event;
-use crate::outbound;
 
 /// RFC 5425 §4.1.
 const PORT: u16 = 6514;

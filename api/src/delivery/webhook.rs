@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
+use muster_client::outbound;
 use muster_raft::Cluster;
 use muster_storage::model::{Object, Webhook};
 use reqwest::{Client, Url, header, redirect};
@@ -12,7 +13,7 @@ use serde_json::json;
 
 use super::guard::{self, Guarded};
 use super::target::Event;
-use crate::{input, outbound};
+use crate::prepare;
 
 /// How long a receiver has for its answer.
 const ANSWER_WAIT: Duration = Duration::from_secs(15);
@@ -45,7 +46,7 @@ pub struct Link {
 impl Link {
     pub async fn open(cluster: &Cluster, webhook: &Webhook) -> Result<Self, String> {
         let url = guard::url(&webhook.url)?;
-        let secret = input::open_secret(cluster, &Object::Webhook(webhook.clone()))
+        let secret = prepare::open_secret(cluster, &Object::Webhook(webhook.clone()))
             .map_err(|it| it.detail)?;
         let tls = match url.scheme() {
             "https" => outbound::load_tls(webhook.ca.clone()).await?,

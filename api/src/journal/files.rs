@@ -6,9 +6,8 @@ use muster_raft::Cluster;
 use muster_storage::journal::JournalFile;
 use muster_storage::journal_file::{self, OnDisk, describe};
 use muster_storage::model::Sha256;
+use muster_types::Problem;
 use tokio::sync::Semaphore;
-
-use crate::problem::Problem;
 
 /// How many threads work for readers at a time. However many people search, DHCP keeps its share of the processors.
 static READING: Semaphore = Semaphore::const_new(2);

@@ -11,10 +11,10 @@ use muster_raft::Cluster;
 use muster_storage::journal::{Act, Body, JournalEntry, JournalFile, Stream, TailEntry, digest};
 use muster_storage::model::Sha256;
 use muster_storage::{State, Timestamp, journal_file};
+use muster_types::Problem;
 use regex::bytes::Regex;
 
 use super::files::{self, in_turn};
-use crate::problem::Problem;
 
 /// How many entries are taken from the tail, or decoded, at a time.
 const STEP: usize = 256;

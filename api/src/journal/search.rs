@@ -3,11 +3,11 @@
 use muster_raft::Cluster;
 use muster_storage::journal::{Act, Ending, Stream};
 use muster_storage::{Revision, Timestamp};
+use muster_types::Problem;
 use serde::Deserialize;
 
 use super::RECORD;
 use super::reader::{Found, Reader};
-use crate::problem::Problem;
 
 /// Which entries come first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]

@@ -8,11 +8,11 @@ use muster_storage::Command;
 use muster_storage::journal::{Body, JournalEntry, JournalFile, Stream, TailEntry, digest};
 use muster_storage::journal_file::{self, OnDisk, describe};
 use muster_storage::model::{Alert, Sha256, Trouble};
+use muster_types::Problem;
 use serde_json::{Value, json};
 
 use super::files::{self, in_turn};
 use crate::audit;
-use crate::problem::Problem;
 
 /// How many problems of one stream are reported. More would tell nothing new.
 const PROBLEMS_MAX: usize = 100;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use muster_client::oidc::remote::Remote;
 use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::model::{Provider, ProviderKeys};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::remote::Remote;
 use super::signature;
 use crate::{App, audit};
 

@@ -1,16 +1,14 @@
 //! What clients are told about a provider, and which providers can be stored.
 
-use std::net::SocketAddr;
-
+use muster_client::oidc::remote::{WELL_KNOWN, loopback, redirect_address};
+use muster_client::outbound;
 use muster_storage::model::{Object, Provider};
+use muster_types::Problem;
 use reqwest::Url;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::remote::{WELL_KNOWN, loopback};
 use super::signature;
-use crate::outbound;
-use crate::problem::Problem;
 
 /// What a client needs to get an ID token from a provider. Everybody may read it.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -98,13 +96,4 @@ fn check_issuer(issuer: &str) -> Result<(), String> {
         return Err("must not have a user, a query, a fragment or spaces".to_owned());
     }
     Ok(())
-}
-
-/// Where a client listens for the browser (RFC 8252 §7.3). The port is 0 if the URL has none.
-pub fn redirect_address(url: &str) -> Result<(Url, SocketAddr), &'static str> {
-    let found = Url::parse(url).ok().and_then(|url| {
-        let address = SocketAddr::new(loopback(&url)?, url.port().unwrap_or(0));
-        Some((url, address))
-    });
-    found.ok_or("write a URL on loopback, such as http://localhost:8250/callback")
 }

@@ -2,16 +2,17 @@
 
 use std::time::UNIX_EPOCH;
 
+use muster_client::oidc::claims::{Claims, Purpose, quoted};
 use muster_storage::journal::{Act, Ending, Origin, Proof, digest};
 use muster_storage::model::{Identity, Provider, Session, Sha256, Token, User};
 use muster_storage::{Actor, Command, Proposal, Remember, RequestId, State};
+use muster_types::{Problem, bearer};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::claims::{Claims, Purpose, quoted};
 use super::{keys, signature};
-use crate::problem::Problem;
-use crate::{App, audit, auth};
+use crate::cluster_error::OrProblem as _;
+use crate::{App, audit};
 
 /// A new session.
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -80,7 +81,7 @@ pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<Grante
     let failed = |actor: &str, origin: &Origin, problem: &Problem| {
         gather(app, actor, origin, "sign_on", problem)
     };
-    app.cluster.read_linear(|_| ()).await?;
+    app.cluster.read_linear(|_| ()).await.or_problem()?;
     let verified = verify(app, &origin, id_token, Purpose::SignOn).await;
     let verified = verified.inspect_err(|problem| failed(audit::ANONYMOUS, &origin, problem))?;
     let groups = verified.claims.groups(&verified.provider);
@@ -216,7 +217,7 @@ async fn begin(
             format!("user `{user}` is disabled; ask an administrator"),
         ));
     }
-    let (secret, hash) = auth::new_token()?;
+    let (secret, hash) = bearer::new_token()?;
     let secs = verified
         .provider
         .session_secs

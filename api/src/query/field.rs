@@ -1,85 +1,11 @@
 //! What can be searched, and the names of its fields.
 
-use muster_storage::access::Scope;
-use muster_storage::model::ObjectKind;
-use serde_json::Value;
+use muster_input::{Form, shapes};
+use muster_types::nearest::advice;
+use muster_types::resource::Resource;
 
 use super::records::searchable;
 use super::types::Type;
-use crate::input::{Form, shapes};
-use crate::nearest::advice;
-
-/// Fields of a machine that follow from its leases, its install and its timeline. Answers have them only on request,
-/// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 3] = [
-    (
-        "address",
-        "The address of its latest lease, or else the one that is reserved for it",
-    ),
-    ("phase", "The phase of its latest install"),
-    (
-        "last_seen",
-        "When it last booted, reported or was given a lease",
-    ),
-];
-
-/// What a list has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Resource {
-    /// The objects of a kind.
-    Objects(ObjectKind),
-    /// The leases.
-    Leases,
-    /// The nodes.
-    Nodes,
-}
-
-impl Resource {
-    /// The machines.
-    pub const MACHINES: Self = Self::Objects(ObjectKind::Machine);
-
-    /// Every resource.
-    pub fn all() -> impl Iterator<Item = Self> {
-        let objects = ObjectKind::ALL.into_iter().map(Self::Objects);
-        objects.chain([Self::Leases, Self::Nodes])
-    }
-
-    /// What rules call it.
-    pub fn scope(self) -> Scope {
-        match self {
-            Self::Objects(kind) => kind.into(),
-            Self::Leases => Scope::Leases,
-            Self::Nodes => Scope::Cluster,
-        }
-    }
-
-    /// The word for one item.
-    pub fn singular(self) -> &'static str {
-        match self {
-            Self::Objects(kind) => kind.singular(),
-            Self::Leases => "lease",
-            Self::Nodes => "node",
-        }
-    }
-
-    /// The field that has the key of an item.
-    pub fn key_field(self) -> &'static str {
-        match self {
-            Self::Objects(kind) => kind.key_field(),
-            Self::Leases => "address",
-            Self::Nodes => "name",
-        }
-    }
-
-    /// The word in paths and commands.
-    pub fn plural(self) -> &'static str {
-        match self {
-            Self::Objects(kind) => kind.plural(),
-            Self::Leases => "leases",
-            Self::Nodes => "nodes",
-        }
-    }
-}
 
 /// A field that a resource has, such as `bootenv`, `labels.rack` or `install.phase`.
 #[derive(Clone, Debug)]
@@ -207,33 +133,4 @@ fn enter_added(holds: Type, name: &str) -> Result<Type, Vec<&'static str>> {
     found
         .map(|(_, inner, _)| *inner)
         .ok_or_else(|| record.members().map(|(known, ..)| *known).collect())
-}
-
-/// The value at a path, or null. A path through a list gives a list, unless it has the number of one item.
-pub fn lookup(value: &Value, path: &str) -> Value {
-    match value {
-        _ if path.is_empty() => value.clone(),
-        Value::Object(fields) => splits(path)
-            .find_map(|(name, rest)| Some(lookup(fields.get(name)?, rest)))
-            .unwrap_or_default(),
-        Value::Array(items) => {
-            let (first, rest) = path.split_once('.').unwrap_or((path, ""));
-            match first.parse::<usize>() {
-                Ok(index) => items.get(index).map_or(Value::Null, |it| lookup(it, rest)),
-                Err(_) => items
-                    .iter()
-                    .map(|it| lookup(it, path))
-                    .filter(|it| !it.is_null())
-                    .collect(),
-            }
-        }
-        _ => Value::Null,
-    }
-}
-
-/// The ways to read a path as a name and a rest, with the longest name first.
-pub(super) fn splits(path: &str) -> impl Iterator<Item = (&str, &str)> {
-    let dots = path.rmatch_indices('.');
-    let shorter = dots.filter_map(|(at, _)| path.get(..at).zip(path.get(at + 1..)));
-    std::iter::once((path, "")).chain(shorter)
 }

@@ -13,9 +13,8 @@ mod scan;
 pub(crate) mod types;
 
 pub use condition::Condition;
-pub use field::{DERIVED, Field, Resource, lookup};
+pub use field::Field;
 pub use order::{Order, Rank};
-pub use parse::{label_condition, quoted};
 pub use rights::require;
 pub use row::{Item, Reader};
 pub use scan::Scan;

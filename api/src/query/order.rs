@@ -5,11 +5,12 @@ use std::net::Ipv4Addr;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use muster_types::resource::Resource;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::condition::number;
-use super::field::{Field, Resource};
+use super::field::Field;
 
 /// The most fields to sort by, and how many characters of each one count. A position has to fit into a URL.
 const FIELDS_MAX: usize = 8;

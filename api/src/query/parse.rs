@@ -4,12 +4,14 @@ use std::cmp::Ordering;
 use std::net::Ipv4Addr;
 
 use muster_storage::model::Mac;
+use muster_types::Problem;
+use muster_types::nearest::advice;
+use muster_types::resource::Resource;
+use muster_types::selector::label_condition;
 use regex::RegexBuilder;
 
 use super::condition::{Bound, Condition, Test, number, time};
-use super::field::{Field, Holds, Resource};
-use crate::nearest::advice;
-use crate::problem::Problem;
+use super::field::{Field, Holds};
 
 /// The longest condition, in bytes. There is room for a list of a thousand names.
 const LENGTH_MAX: usize = 16 << 10;
@@ -20,23 +22,6 @@ const DEPTH_MAX: usize = 32;
 /// The most patterns in a condition, and the most memory of each one, in bytes.
 const PATTERNS_MAX: usize = 32;
 const PATTERN_BYTES_MAX: usize = 1 << 20;
-
-/// A text as a value in a condition.
-pub fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
-}
-
-/// The condition for `NAME`, `NAME=VALUE` or `NAME!=VALUE`.
-pub fn label_condition(label: &str) -> String {
-    let field = |name: &str| quoted(&format!("labels.{}", name.trim()));
-    match label.split_once('=') {
-        None => field(label),
-        Some((name, value)) => match name.strip_suffix('!') {
-            Some(name) => format!("{}!={}", field(name), quoted(value)),
-            None => format!("{}={}", field(name), quoted(value)),
-        },
-    }
-}
 
 impl Condition {
     /// Reads a condition. An empty text is refused: it may come from a variable that was not set.

@@ -2,10 +2,11 @@
 //! searches and `muster explain` all take them from here.
 
 use muster_storage::model::ObjectKind;
+use muster_types::fields::DERIVED;
+use muster_types::resource::Resource;
 
 use super::types::Type::{self, Flag, List, Number, Of, Optional, OrNull, Text, Time, Word};
 use super::types::{Member, Record};
-use super::{DERIVED, Resource};
 
 pub const ADDRESS: Type = Text("10.77.0.50");
 pub const MAC: Type = Text("52:54:00:00:00:50");

@@ -1,10 +1,12 @@
 //! Which fields somebody may select and sort by. A hidden field must not count as absent, or `!=` would select all.
 
 use muster_storage::access::{Denied, Rights, Target, Verb};
+use muster_types::Problem;
+use muster_types::fields::splits;
+use muster_types::resource::Resource;
 
-use super::field::{Field, Resource, splits};
+use super::field::Field;
 use crate::access::visible;
-use crate::problem::Problem;
 
 /// Checks the fields of a condition or an order.
 pub fn require<'a>(

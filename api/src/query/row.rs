@@ -9,10 +9,12 @@ use muster_raft::{Cluster, Placement};
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, Record};
+use muster_types::fields::{self, lookup, splits};
+use muster_types::resource::Resource;
 use serde_json::{Map, Value};
 
 use super::condition::Condition;
-use super::field::{Field, Resource, lookup, splits};
+use super::field::Field;
 use crate::access::visible;
 use crate::view::{self, Checks};
 
@@ -56,7 +58,7 @@ impl Field {
                 Resource::Objects(_),
                 "available"
                     | "problems"
-                    | view::OWNED_BY
+                    | fields::OWNED_BY
                     | "holders"
                     | "missing"
                     | "total_bytes"

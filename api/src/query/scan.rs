@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 
 use muster_raft::Cluster;
 use muster_storage::access::Rights;
+use muster_types::Problem;
+use muster_types::resource::Resource;
 use tokio::sync::{Mutex, oneshot};
 
 use super::row::Row;
-use super::{Condition, Item, Order, Rank, Reader, Resource, require};
-use crate::problem::Problem;
+use super::{Condition, Item, Order, Rank, Reader, require};
 use crate::view;
 
 /// How many records are taken at a time, and how many if some of their fields have to be read from the state.

@@ -11,16 +11,18 @@ use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::journal::{Act, Ending, Stream};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Revision, Timestamp};
+use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
+use muster_types::{Problem, nearest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::extract::Params;
-use super::search::{PAGE_DEFAULT, PAGE_MAX, PAGE_OCTETS};
+use super::objects::search::PAGE_OCTETS;
+use super::request::extract::Params;
 use crate::access::Access;
+use crate::cluster_error::OrProblem as _;
 use crate::delivery::event_kinds;
 use crate::journal::{self, Filter, Head, Order, RECORD, Search};
-use crate::problem::Problem;
-use crate::{App, Shared, audit, auth, input, nearest};
+use crate::{App, Shared, audit, auth, prepare};
 
 /// The longest text in a filter. Filters go into the record.
 const TEXT_MAX: usize = 512;
@@ -213,12 +215,13 @@ async fn record_once(
         .map(|it| (&it.token, &it.login, it.address));
     let period = app.cluster.now().0 / RECORDED_MILLIS;
     let claim = json!([act.actor.0, from, act.detail, through.0, period]).to_string();
-    let keyring = app.cluster.keyring()?;
+    let keyring = app.cluster.keyring().or_problem()?;
     if !cursor.is_some_and(|it| keyring.verify(Purpose::AuditPages, claim.as_bytes(), &it.proof)) {
         audit::record(app, act).await?;
     }
     Ok(keyring
-        .sign(Purpose::AuditPages, claim.as_bytes())?
+        .sign(Purpose::AuditPages, claim.as_bytes())
+        .or_problem()?
         .to_vec())
 }
 
@@ -244,7 +247,7 @@ async fn list(
         .as_mut()
         .filter(|it| it.parse::<Ipv4Addr>().is_err())
     {
-        *key = super::objects::name(&access.rights, &app, ObjectKind::Machine, key);
+        *key = super::lookup::name(&access.rights, &app, ObjectKind::Machine, key);
     }
     let proof = record_once(&app, act, through, cursor.as_ref()).await?;
 
@@ -267,7 +270,7 @@ async fn list(
                 );
                 break;
             }
-            octets += input::weight(&item);
+            octets += prepare::weight(&item);
             items.push(item);
         }
         search.advance();

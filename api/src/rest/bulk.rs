@@ -12,26 +12,24 @@ use axum::extract::State;
 use axum::http::Method;
 use axum::routing::post;
 use futures::future::join_all;
-use muster_storage::Entry;
+use muster_input::read::Node;
+use muster_types::Problem;
+use muster_types::limits::PIECE_MAX;
+use muster_types::resource::Resource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::body::Document;
-use super::extract::{On, Params};
-use super::named;
+use super::lookup;
+use super::request::body::Document;
+use super::request::extract::Params;
 use super::routes::ROOT;
-use super::trial::Force;
-use super::write::{Caller, write};
-use crate::problem::Problem;
-use crate::query::{self, Condition, Item, Order, Reader, Resource, Scan};
-use crate::read::Node;
-use crate::{App, Shared, audit, input};
+use super::write::trial::Force;
+use super::write::{Caller, On, write};
+use crate::query::{self, Condition, Item, Order, Reader, Scan};
+use crate::{App, Shared, audit, prepare};
 use action::{Action, Plan};
 pub use action::{InstallAll, LabelAll, Verb};
-
-/// The most objects that one call changes. Their writes fit into one log entry.
-pub const PIECE_MAX: usize = Entry::PROPOSALS_MAX;
 
 /// After this time a call begins no further write, so that its answer comes before the client gives up.
 const WORK_TIME: Duration = Duration::from_secs(8);
@@ -83,7 +81,7 @@ async fn change(
     mut body: Node,
 ) -> Result<axum::Json<Value>, Problem> {
     let unselected = || Problem::invalid("select", "must have `where`, `label` or `keys`");
-    let selector: Selector = input::read_as(body.take("select").ok_or_else(unselected)?)?;
+    let selector: Selector = muster_input::read_as(body.take("select").ok_or_else(unselected)?)?;
     let condition = Condition::selector(
         resource,
         selector.r#where.as_deref(),
@@ -118,11 +116,11 @@ async fn change(
                 .into_iter()
                 .filter(|key| Some(key) > selector.after.as_ref())
             {
-                let item = match named::find(rights, &app, resource, &key) {
+                let item = match lookup::item(rights, &app, resource, &key) {
                     Some(item) if reader.matches(&app.cluster, &item, &condition) => Ok(Some(item)),
                     Some(_) => Err(Problem::new("conflict", "it does not match the selector")),
                     None if verb == Verb::Delete => Ok(None),
-                    None => Err(named::missing(rights, &app, resource, &key)),
+                    None => Err(lookup::missing(rights, &app, resource, &key)),
                 };
                 work.take(key, item).await;
             }
@@ -243,7 +241,7 @@ async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<Value, Prob
         details["trial"] = report.to_value();
     }
     if !plan.warnings.is_empty() {
-        details["warnings"] = input::told(&plan.warnings);
+        details["warnings"] = prepare::told(&plan.warnings);
     }
     if let Some(dry_run) = &caller.dry_run {
         details["changes"] = dry_run.differences(app, caller.rights(), &outcome).into();

@@ -1,5 +1,12 @@
 //! The cluster as a whole: status, joining, leadership.
 
+pub mod backup;
+pub mod diagnosis;
+pub mod health;
+pub mod keyring;
+pub mod nodes;
+pub mod orders;
+
 use std::time::Duration;
 
 use axum::Router;
@@ -8,16 +15,17 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use muster_storage::Command;
+use muster_types::Problem;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::body::Document;
-use super::extract::{On, Params, location};
-use super::write::write;
-use super::{DONE, backup, keyring, orders};
-use crate::problem::Problem;
-use crate::{Shared, audit, input, view};
+use super::DONE;
+use super::request::body::Document;
+use super::request::extract::{Params, location};
+use super::write::{On, write};
+use crate::cluster_error::OrProblem as _;
+use crate::{Shared, audit, view};
 
 /// Longest validity of a join token, in seconds: a year.
 const TTL_SECS_MAX: u64 = 365 * 24 * 3600;
@@ -72,7 +80,7 @@ async fn new_join_token(
     On(caller): On,
     Document(body): Document,
 ) -> Result<Response, Problem> {
-    let NewJoinToken { ttl_secs } = input::read_as(body)?;
+    let NewJoinToken { ttl_secs } = muster_input::read_as(body)?;
     if ttl_secs == 0 || ttl_secs > TTL_SECS_MAX {
         return Err(Problem::invalid(
             "ttl_secs",
@@ -83,7 +91,8 @@ async fn new_join_token(
     let token = app
         .cluster
         .join_token(Duration::from_secs(ttl_secs), author)
-        .await?;
+        .await
+        .or_problem()?;
     Ok((
         StatusCode::CREATED,
         location(&["cluster", "join-tokens"]),
@@ -115,8 +124,11 @@ async fn transfer(
     On(caller): On,
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
-    let Which { node } = input::read_as(body)?;
-    let node = node.map(|key| app.cluster.find(&key)).transpose()?;
+    let Which { node } = muster_input::read_as(body)?;
+    let node = node
+        .map(|key| app.cluster.find(&key))
+        .transpose()
+        .or_problem()?;
     orders::record(&app, &caller.access, node, "transfer leadership").await?;
     let handed_over = app.cluster.transfer(node).await;
     handed_over.map_err(|error| app.refusal(error))?;
@@ -139,7 +151,7 @@ async fn replace(
     On(caller): On,
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
-    let Replacement { dead, new } = input::read_as(body)?;
+    let Replacement { dead, new } = muster_input::read_as(body)?;
     let author = orders::authorize(&app, &caller.access)?;
     tracing::info!(
         node = new,
@@ -158,8 +170,11 @@ async fn renew_certificates(
     On(caller): On,
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
-    let Which { node } = input::read_as(body)?;
-    let node = node.map(|key| app.cluster.find(&key)).transpose()?;
+    let Which { node } = muster_input::read_as(body)?;
+    let node = node
+        .map(|key| app.cluster.find(&key))
+        .transpose()
+        .or_problem()?;
     orders::record(&app, &caller.access, node, "renew certificates").await?;
     tracing::info!(
         node = node.map(tracing::field::display),
@@ -177,9 +192,9 @@ async fn drain(
     On(caller): On,
     Document(body): Document,
 ) -> Result<StatusCode, Problem> {
-    let Which { node } = input::read_as(body)?;
+    let Which { node } = muster_input::read_as(body)?;
     let node = match node {
-        Some(key) => app.cluster.find(&key)?,
+        Some(key) => app.cluster.find(&key).or_problem()?,
         None => app.cluster.node_id(),
     };
     orders::record(&app, &caller.access, Some(node), "drain").await?;
@@ -219,7 +234,7 @@ async fn finalize(
     On(caller): On,
     Document(body): Document,
 ) -> Result<axum::Json<Value>, Problem> {
-    let Nothing {} = input::read_as(body)?;
+    let Nothing {} = muster_input::read_as(body)?;
     let author = orders::authorize(&app, &caller.access)?;
     let begins_record = author.origin.is_none();
     tracing::info!(

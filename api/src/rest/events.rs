@@ -1,6 +1,8 @@
 //! Changes, as a stream that can be resumed on any node, or as pages of history.
 
 mod listener;
+pub mod wait;
+pub mod watch;
 
 pub use listener::Listener;
 
@@ -14,18 +16,18 @@ use axum::response::{IntoResponse, Response};
 use futures::stream::{self, Stream, StreamExt as _};
 use muster_raft::Follow;
 use muster_storage::access::Rights;
-use muster_storage::event::Subject;
-use muster_storage::model::ObjectKind;
 use muster_storage::{Change, Revision};
+use muster_types::Problem;
+use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
+use muster_types::resource::event_kinds;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::extract::{Params, text};
-use super::search::{PAGE_DEFAULT, PAGE_MAX, PAGE_OCTETS};
+use super::objects::search::PAGE_OCTETS;
+use super::request::extract::{Params, text};
 use crate::access::{Access, visible};
-use crate::problem::Problem;
-use crate::{App, Shared, input};
+use crate::{App, Shared, prepare};
 
 /// How many streams a node serves at the same time.
 const STREAMS_MAX: usize = 1000;
@@ -64,14 +66,6 @@ impl Filter {
     }
 }
 
-/// The kinds of events.
-pub fn all_kinds() -> impl Iterator<Item = &'static str> {
-    ObjectKind::ALL
-        .into_iter()
-        .map(ObjectKind::singular)
-        .chain(Subject::OTHER_KINDS)
-}
-
 /// A stream of server-sent events; pages of history when the client accepts only JSON.
 pub async fn get(
     State(app): State<Shared>,
@@ -79,7 +73,7 @@ pub async fn get(
     Params(filter): Params<Filter>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let listener = Listener::new(access, all_kinds().filter(|kind| filter.wants_kind(kind)));
+    let listener = Listener::new(access, event_kinds().filter(|kind| filter.wants_kind(kind)));
     let rights = listener.rights(&app)?;
     let accepted = text(&headers, header::ACCEPT)?.unwrap_or_default();
     if accepted.contains("application/json") && !accepted.contains("text/event-stream") {
@@ -175,7 +169,7 @@ fn history(rights: &Rights, app: &App, filter: &Filter) -> Result<axum::Json<Val
                 let next = items.last().map(|(last, _)| last.clone());
                 return Ok(axum::Json(whole_page(items, next, state.revision())));
             }
-            octets += input::weight(&change);
+            octets += prepare::weight(&change);
             items.push((key, change));
         }
         Ok(axum::Json(whole_page(items, None, state.revision())))

@@ -13,13 +13,14 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{Object, ObjectKind};
+use muster_types::Problem;
+use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::extract::{Key, Params};
-use super::search::{PAGE_DEFAULT, PAGE_MAX, PAGE_OCTETS};
+use super::objects::search::PAGE_OCTETS;
+use super::request::extract::{Key, Params};
 use crate::access::{Access, visible};
-use crate::problem::Problem;
 use crate::{Shared, view};
 use versions::{Version, Versions};
 

@@ -1,5 +1,11 @@
 //! Layers around all routes: common headers, consistency of reads, and idempotency keys.
 
+pub mod admit;
+pub mod authenticate;
+pub mod cors;
+pub mod negotiate;
+pub mod pace;
+
 use std::time::{Duration, Instant};
 
 use axum::extract::{Extension, Query, Request, State};
@@ -9,16 +15,15 @@ use axum::middleware::Next;
 use axum::response::Response;
 use muster_storage::Revision;
 use muster_storage::model::Sha256;
+use muster_types::Problem;
+use negotiate::Wanted;
 use serde::Deserialize;
 use sha2::Digest as _;
 
-use super::body::whole;
-use super::cors;
-use super::extract::{Params, text};
-use super::negotiate::Wanted;
+use super::request::body::whole;
+use super::request::extract::{Params, text};
 use super::routes::ROOT;
 use super::write::IdempotencyKey;
-use crate::problem::Problem;
 use crate::{App, Shared, auth};
 
 /// How long a read waits for a revision to arrive at this node.

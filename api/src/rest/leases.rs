@@ -11,15 +11,15 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use muster_storage::Command;
+use muster_types::Problem;
+use muster_types::resource::Resource;
 
 use super::DONE;
-use super::conditions::{Conditions, etag};
-use super::extract::{Key, On};
-use super::search;
-use super::write::write;
+use super::objects::search;
+use super::request::extract::Key;
+use super::write::conditions::{Conditions, etag};
+use super::write::{On, write};
 use crate::access::{Access, visible};
-use crate::problem::Problem;
-use crate::query::Resource;
 use crate::{Shared, view};
 
 pub fn router() -> Router<Shared> {

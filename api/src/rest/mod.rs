@@ -1,73 +1,45 @@
-//! The routes. One generic file serves all kinds of objects. Everything else has a file of its own.
+//! The routes, by subject. The subjects stand on `request`, `lookup` and `write`; `layers` is around them all.
 
-mod admit;
-mod announced;
-mod artifacts;
+mod accounts;
+mod apply;
 mod audit;
-mod authenticate;
-mod backup;
-mod body;
-mod boot;
 mod bulk;
-mod bundle;
 mod cluster;
-mod conditions;
-mod content;
-mod cors;
-mod diagnosis;
-mod dry_run;
 mod events;
-mod extract;
-mod health;
+mod files;
 mod history;
-mod incoming;
-mod installs;
-mod keyring;
 mod layers;
 mod leases;
-mod merged;
-mod named;
-mod negotiate;
-mod nodes;
+mod lookup;
+mod machines;
 mod objects;
 pub(crate) mod openapi;
-mod orders;
-mod pace;
 mod page;
-mod patch;
-mod problems;
+mod request;
 mod routes;
-mod search;
-mod secrets;
-mod sets;
-mod sign_on;
-mod tokens;
-mod trial;
-mod uploads;
-mod users;
-mod wait;
-mod watch;
-mod whoami;
 mod write;
 
 use axum::Router;
-use axum::http::{Method, StatusCode, Uri};
+use axum::http::StatusCode;
 use axum::middleware;
-use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use muster_storage::model::ObjectKind;
+use muster_types::Problem;
+use muster_types::resource::Resource;
 
 use crate::Shared;
-use crate::problem::Problem;
-use crate::query::Resource;
+use accounts::{sign_on, tokens, users, whoami};
+use apply::{bundle, content, sets};
+use cluster::{diagnosis, health, nodes};
+use events::{wait, watch};
+use files::{artifacts, uploads};
+use layers::{admit, authenticate, pace};
+use machines::{boot, installs, secrets};
+use objects::search;
+use write::{conditions, dry_run};
 
-pub(crate) use backup::BACKUPS_MAX;
-pub use body::{BODY_MAX, JSON_PATCH};
-pub use bulk::PIECE_MAX;
-pub use bundle::DELETIONS_DEFAULT;
+pub(crate) use cluster::backup::BACKUPS_MAX;
 pub use openapi::{document as openapi_document, resource_schema, routes};
-pub use search::{PAGE_DEFAULT, PAGE_MAX};
-pub use watch::event_kind;
 
 /// The routes that write one thing, with the reads that share their paths.
 fn single_writes() -> Router<Shared> {
@@ -138,8 +110,8 @@ pub fn router(app: Shared) -> Router {
     let guarded = Router::new()
         .nest(routes::ROOT, v1)
         .route("/metrics", get(health::metrics))
-        .fallback(no_such_path)
-        .method_not_allowed_fallback(no_such_method)
+        .fallback(admit::no_such_path)
+        .method_not_allowed_fallback(admit::no_such_method)
         .layer(middleware::from_fn(admit::admit))
         .layer(middleware::from_fn_with_state(
             app.clone(),
@@ -183,20 +155,6 @@ pub fn out_of_service(app: Shared, why: String) -> Router {
         .merge(guarded)
         .fallback(not_ready)
         .with_state(app)
-}
-
-async fn no_such_path(uri: Uri) -> Problem {
-    Problem::new(
-        "not_found",
-        format!("the path {} does not exist", uri.path()),
-    )
-}
-
-async fn no_such_method(method: Method, uri: Uri) -> impl IntoResponse {
-    Problem::new(
-        "method_not_allowed",
-        format!("{} does not support {method}", uri.path()),
-    )
 }
 
 /// An answer without a body.

@@ -1,36 +1,36 @@
 //! The routes that all kinds of objects have in common.
 
-pub mod settle;
+pub mod patch;
+pub mod search;
 
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
-use muster_storage::access::{Rights, Target};
+use muster_input::Draft;
+use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
-use muster_storage::model::{Object, ObjectKind, Record};
+use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Command, Effect, Revision};
+use muster_types::resource::Resource;
+use muster_types::{Problem, fields};
 use serde_json::Value;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use super::body::Document;
-use super::conditions::{Conditions, etag};
-use super::extract::{Key, On, Params, created, location};
-use super::trial::{self, Force, Report};
-use super::write::{Caller, permit, write};
-use super::{DONE, named, patch, search};
+use super::DONE;
+use super::lookup::{self, name, there};
+use super::request::body::Document;
+use super::request::extract::{Key, Params, created, location};
+use super::write::conditions::{Conditions, etag};
+use super::write::settle::{Settled, admitted, settle};
+use super::write::trial::{self, Force, Report};
+use super::write::{ATTEMPTS, Caller, On, busy, permit, write};
 use crate::access::{Access, visible};
-use crate::input::{self, Draft, Warning, warnings_for};
-use crate::problem::Problem;
-use crate::query::Resource;
+use crate::prepare::{self, Warning, warnings_for};
 use crate::view::Checks;
 use crate::{App, Shared, view};
-use settle::{Settled, admitted, settle};
-
-/// How often a write is tried that depends on the stored object, while others change that object.
-pub const ATTEMPTS: usize = 8;
 
 /// List, create, get, put, patch, delete. `key` is `/{*key}` if keys may contain slashes. With `/{key}` the path
 /// may continue after the key.
@@ -43,41 +43,6 @@ pub fn router(kind: ObjectKind, key: &str) -> Router<Shared> {
         )
 }
 
-/// An object by its key, unless it is hidden.
-pub fn stored<'a>(
-    rights: &Rights,
-    state: &'a muster_storage::State,
-    kind: ObjectKind,
-    key: &str,
-) -> Option<&'a Arc<Record<Object>>> {
-    state
-        .object(kind, key)
-        .filter(|record| rights.sees(&Target::object(state, &record.object)))
-}
-
-/// As [`stored`]. Finds a machine also by UUID, MAC or address.
-pub fn find<'a>(
-    rights: &Rights,
-    state: &'a muster_storage::State,
-    kind: ObjectKind,
-    key: &str,
-) -> Option<&'a Arc<Record<Object>>> {
-    match kind {
-        ObjectKind::Machine => named::record(rights, state, key),
-        _ => stored(rights, state, kind, key),
-    }
-}
-
-/// As [`find`], but a missing object is a problem.
-pub fn there<'a>(
-    rights: &Rights,
-    state: &'a muster_storage::State,
-    kind: ObjectKind,
-    key: &str,
-) -> Result<&'a Arc<Record<Object>>, Problem> {
-    find(rights, state, kind, key).ok_or_else(|| named::not_found(rights, state, kind, key))
-}
-
 /// What the answer to a write contains besides the object.
 #[derive(Default)]
 pub struct Told {
@@ -88,10 +53,10 @@ pub struct Told {
 impl Told {
     fn add_to(&self, body: &mut Value) {
         if let Some(report) = &self.report {
-            body[view::TRIAL] = report.to_value();
+            body[fields::TRIAL] = report.to_value();
         }
         if !self.warnings.is_empty() {
-            body[view::WARNINGS] = input::told(&self.warnings);
+            body[fields::WARNINGS] = prepare::told(&self.warnings);
         }
     }
 }
@@ -126,7 +91,7 @@ pub async fn show(
         let [said, body] =
             [said, body].map(|it| visible::object(rights, state, &record.object, it));
         said.zip(body)
-            .ok_or_else(|| named::not_found(rights, state, kind, key))
+            .ok_or_else(|| lookup::not_found(rights, state, kind, key))
     })?;
     let headers = [(header::ETAG, etag(app, record.revision, &said, &body))];
     told.add_to(&mut body);
@@ -273,14 +238,6 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
     Err(busy())
 }
 
-/// After [`ATTEMPTS`].
-pub fn busy() -> Problem {
-    Problem::new(
-        "conflict",
-        "other writes keep changing this object; try again",
-    )
-}
-
 /// Answers DELETE of one object.
 pub async fn delete(
     State(app): State<Shared>,
@@ -303,15 +260,6 @@ pub async fn delete(
     }
     write(&app, caller, conditions.revision, command).await?;
     Ok(DONE)
-}
-
-/// The name of a machine that is given by UUID, MAC or address. Other keys stay as they are.
-pub fn name(rights: &Rights, app: &App, kind: ObjectKind, key: &str) -> String {
-    if kind != ObjectKind::Machine {
-        return key.to_owned();
-    }
-    let found = |state: &_| named::record(rights, state, key).map(|record| record.object.key());
-    app.cluster.read(found).unwrap_or_else(|| key.to_owned())
 }
 
 /// An object that was written.

@@ -12,10 +12,10 @@ use std::sync::LazyLock;
 use muster_storage::access::Scope::{self, Audit, Backups, Cluster, Leases, Metrics};
 use muster_storage::access::Verb::{Admin, Delete, Install, Read, Render, Secrets, Write};
 use muster_storage::model::ObjectKind;
+use muster_types::resource::Resource;
 
 use super::bulk::Verb;
 use crate::access::Needs::{self, Account, Anywhere, Owner, Right};
-use crate::query::Resource;
 use parameters::*;
 
 /// The path prefix of the API.

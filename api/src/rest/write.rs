@@ -1,22 +1,30 @@
 //! Proposes a write, and waits until this node has applied it.
 
+pub mod conditions;
+pub mod dry_run;
+pub mod passwords;
 pub mod permit;
 pub mod rejected;
+pub mod settle;
+pub mod trial;
 pub mod unreadable;
 
 use std::time::Duration;
 
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use dry_run::DryRun;
 use muster_storage::access::Rights;
 use muster_storage::model::Sha256;
 use muster_storage::{Command, Outcome, Proposal, Remember, RequestId, Revision};
+use muster_types::Problem;
 use sha2::Digest as _;
+use trial::Report;
 use uuid::{Builder, Uuid};
 
-use super::dry_run::DryRun;
-use super::trial::Report;
 use crate::App;
 use crate::access::Access;
-use crate::problem::Problem;
+use crate::cluster_error::OrProblem as _;
 
 /// How long a write may take: a little longer than two elections.
 const WRITE_WAIT: Duration = Duration::from_secs(10);
@@ -128,7 +136,7 @@ pub async fn write(
         if let Some(dry_run) = &caller.dry_run {
             return dry_run.apply(app, proposal);
         }
-        let outcome = app.cluster.propose(proposal).await?;
+        let outcome = app.cluster.propose(proposal).await.or_problem()?;
         app.cluster.applied(outcome.revision).await;
         Ok::<_, Problem>(outcome)
     };
@@ -143,5 +151,36 @@ pub async fn write(
         Err(rejection) => Err(app
             .cluster
             .read(|state| rejected::problem(&rights, state, rejection))),
+    }
+}
+
+/// How often a write is tried that depends on the stored object, while others change that object.
+pub const ATTEMPTS: usize = 8;
+
+/// After [`ATTEMPTS`].
+pub fn busy() -> Problem {
+    Problem::new(
+        "conflict",
+        "other writes keep changing this object; try again",
+    )
+}
+
+/// The user of the request, as [`crate::auth`] found it, and its idempotency key.
+pub struct On(pub Caller);
+
+impl<S: Send + Sync> FromRequestParts<S> for On {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let access = Access::from_request_parts(parts, state).await?;
+        let key = parts.extensions.get::<IdempotencyKey>().cloned();
+        let dry_run = parts.extensions.get::<DryRun>().cloned();
+        // A dry run neither uses up a key nor gets the answer of an earlier write.
+        let key = key.filter(|_| dry_run.is_none());
+        Ok(Self(Caller {
+            access,
+            key,
+            dry_run,
+        }))
     }
 }

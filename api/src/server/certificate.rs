@@ -12,7 +12,7 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
 use crate::certificates::chain::Chain;
-use crate::input::open_secret;
+use crate::prepare::open_secret;
 
 /// TLS for the API. Clients get a certificate of the cluster, unless the company has one for the name that they ask for.
 pub fn tls(cluster: &Cluster) -> Arc<ServerConfig> {

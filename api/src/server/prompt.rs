@@ -12,10 +12,9 @@ use std::time::Duration;
 use axum::body::{Body, Bytes, HttpBody};
 use axum::response::Response;
 use hyper::body::{Frame, SizeHint};
+use muster_types::Problem;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
-
-use crate::problem::Problem;
 
 /// Counts the requests of a connection.
 #[derive(Debug, Default)]

@@ -149,7 +149,7 @@ async fn gzip_goes_in_and_out_within_the_limit() {
         .await
         .text
     );
-    for (spaces, status) in [(0, 200), (muster_api::rest::BODY_MAX, 413)] {
+    for (spaces, status) in [(0, 200), (muster_types::limits::BODY_MAX, 413)] {
         let mut body = flate2::write::GzEncoder::new(Vec::new(), Compression::fast());
         body.write_all((" ".repeat(spaces) + "{}").as_bytes())
             .unwrap();

@@ -185,7 +185,7 @@ proptest! {
     fn any_text_is_a_template_or_a_problem(
         text in prop_oneof!["\\PC{0,60}", "[{}%#a-z0-9\"'|.,:~=<>! ()\\[\\]\n-]{0,80}"],
     ) {
-        if let Err(problem) = muster_api::template::compile("t", &text) {
+        if let Err(problem) = muster_render::template::compile("t", &text) {
             prop_assert!(!problem.message.is_empty());
             prop_assert!(!problem.message.contains("engine crashed"), "{text:?}: {problem}");
         }

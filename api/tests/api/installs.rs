@@ -2,7 +2,7 @@
 
 use crate::common::Api;
 use axum::http::StatusCode;
-use muster_api::machine_token::{self, Grant};
+use muster_render::machine_token::{self, Grant};
 use muster_storage::model::{Attempt, Seen, Step};
 use muster_storage::{Command, Revision, State, Timestamp};
 use serde_json::{Value, json};

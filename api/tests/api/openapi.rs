@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use muster_api::query::Resource;
 use muster_api::rest::{openapi_document, resource_schema, routes};
 use muster_storage::Command;
 use muster_storage::command::Bind;
 use muster_storage::model::ObjectKind;
+use muster_types::resource::Resource;
 use serde_json::{Value, json};
 
 use crate::common::{Api, client};

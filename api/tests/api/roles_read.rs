@@ -3,7 +3,7 @@
 mod rendering;
 mod streams;
 
-use muster_api::machine_token::{self, Grant};
+use muster_render::machine_token::{self, Grant};
 use serde_json::{Value, json};
 
 use crate::common::rack::{column, mac};

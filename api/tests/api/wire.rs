@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use crate::common::Api;
 use axum::Router;
-use muster_api::client::{Call, Client, Credentials, Error, Payload, Target, Upload};
 use muster_api::rest;
 use muster_api::server::{self, Serving};
+use muster_client::{Call, Client, Credentials, Error, Payload, Target, Upload};
 use reqwest::Method;
 use serde_json::json;
 use sha2::Digest as _;

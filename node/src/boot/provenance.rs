@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use muster_api::template::Sources;
+use muster_render::template::Sources;
 use muster_storage::State;
 use muster_storage::model::{Machine, ObjectKind, Revision, Template};
 use muster_storage::state::{BootPlan, BootTarget, GLOBAL};

@@ -8,7 +8,7 @@ use axum::body::{Body, Bytes};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use muster_api::machine_token::{self, Grant};
+use muster_render::machine_token::{self, Grant};
 use muster_storage::command::TokenUse;
 use muster_storage::model::{Status, Step, Verdict};
 use muster_storage::{Actor, Command, Effect, Proposal, Rejection, RequestId};

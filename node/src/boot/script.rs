@@ -7,17 +7,18 @@ mod pxelinux;
 
 use std::net::IpAddr;
 
-use muster_api::kernel::Line;
-use muster_api::template::NodeView;
 use muster_raft::Placement;
+use muster_render::kernel::Line;
+use muster_render::template::NodeView;
 use muster_storage::model::{Loader, LocalBoot, Mac, Platform, Revision, Sha256};
 use sha2::Digest as _;
 
 use super::provenance::Provenance;
 use build::FOR;
 
+pub use muster_render::kernel::Language;
+
 pub use build::Build;
-pub use muster_api::kernel::Language;
 
 /// How long a machine that has nothing to boot waits before it asks again, in seconds.
 pub const HOLD_SECS: u32 = 10;

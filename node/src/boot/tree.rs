@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use muster_api::template;
 use muster_raft::Cluster;
+use muster_render::template;
 use muster_storage::State;
 use muster_storage::model::{LeaseState, Mac, Sha256};
 use sha2::Digest as _;

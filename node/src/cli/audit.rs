@@ -6,9 +6,9 @@ mod table;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_api::client::Call;
 use muster_api::journal::Head;
-use muster_api::rest::PAGE_DEFAULT;
+use muster_client::Call;
+use muster_types::limits::PAGE_DEFAULT;
 use reqwest::Method;
 use serde_json::Value;
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
-use muster_api::client::Call;
+use muster_client::Call;
 use muster_raft::Backup;
 use muster_storage::command::PutMode;
 use muster_storage::journal::JournalFile;

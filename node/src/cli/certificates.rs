@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use muster_api::client::{Call, Error as ClientError, Payload};
+use muster_client::{Call, Error as ClientError, Payload};
 use muster_storage::model::ObjectKind;
 use reqwest::Method;
 use serde_json::json;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use muster_api::client::{Call, Payload};
+use muster_client::{Call, Payload};
 use reqwest::Method;
 use serde_json::{Value, json};
 

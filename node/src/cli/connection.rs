@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches as _};
-use muster_api::client::{Client, Credentials, Error as ClientError, Target};
+use muster_client::{Client, Credentials, Error as ClientError, Target};
 
 use super::Error;
 use super::contexts::choice::Chosen;

@@ -9,9 +9,9 @@ mod show;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use muster_api::client::Call;
-use muster_api::nearest::advice;
+use muster_client::Call;
 use muster_storage::model::Content;
+use muster_types::nearest::advice;
 use reqwest::Method;
 
 use super::resource::{Mode, forced, stored};

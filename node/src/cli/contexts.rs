@@ -4,8 +4,8 @@ pub mod choice;
 pub mod store;
 
 use clap::Subcommand;
-use muster_api::auth::token_id;
-use muster_api::client::Error as ClientError;
+use muster_client::Error as ClientError;
+use muster_types::bearer::token_id;
 use serde_json::json;
 
 use super::login::authority::Authority;

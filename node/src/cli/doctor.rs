@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
-use muster_api::client::{Call, Error as ClientError};
+use muster_client::{Call, Error as ClientError};
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use muster_api::nearest::advice;
-use muster_api::query::Resource;
 use muster_api::rest::resource_schema;
-use muster_api::yaml::yaml;
+use muster_input::yaml::yaml;
+use muster_types::nearest::advice;
+use muster_types::resource::Resource;
 use serde_json::Value;
 
 use super::Error;

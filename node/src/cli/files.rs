@@ -8,9 +8,9 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use muster_api::client::Error as ClientError;
-use muster_api::input::{self, Empty, fit_object};
-use muster_api::read::{self, Content, Field, Node};
+use muster_client::Error as ClientError;
+use muster_input::read::{self, Content, Field, Node};
+use muster_input::{Empty, fit_object};
 use muster_storage::model::ObjectKind;
 use serde_json::Value;
 
@@ -204,7 +204,7 @@ impl Written {
     fn repeated(&self) -> Vec<String> {
         let fields = self.objects.iter().zip(&self.places);
         let fields = fields.map(|(object, place)| Some((place.kind?, object.as_object()?, ())));
-        let told = input::repeated(fields)
+        let told = muster_input::repeated(fields)
             .differ
             .into_iter()
             .filter_map(|(first, second)| {

@@ -4,9 +4,9 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_api::client::{Call, Payload};
-use muster_api::nearest::advice;
+use muster_client::{Call, Payload};
 use muster_storage::model::ObjectKind;
+use muster_types::nearest::advice;
 use reqwest::Method;
 use serde_json::{Value, json};
 

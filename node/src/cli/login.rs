@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::parser::ValueSource;
-use muster_api::client::{Call, Client, Credentials, Payload};
+use muster_client::{Call, Client, Credentials, Payload};
 use reqwest::{Method, Url};
 use serde::Deserialize;
 use serde_json::json;
@@ -156,7 +156,7 @@ async fn end_session(contact: &Contact, authority: Option<&Authority>, last: &Si
         && let Ok(client) = contact.client(authority, Some(Credentials::Token(new.token.clone())))
     {
         let _ = client
-            .send(super::tokens::revocation(&muster_api::auth::token_id(&last.token)).once())
+            .send(super::tokens::revocation(&muster_types::bearer::token_id(&last.token)).once())
             .await;
     }
 }

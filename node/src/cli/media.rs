@@ -23,7 +23,7 @@ mod unpack;
 use std::path::Path;
 
 use clap::Subcommand;
-use muster_api::client::{Call, Error as ClientError};
+use muster_client::{Call, Error as ClientError};
 use reqwest::Method;
 
 use super::resource::{ListOptions, Mode};

@@ -33,7 +33,7 @@ mod whoami;
 
 use std::io;
 
-use muster_api::client::{Call, Client, Error as ClientError};
+use muster_client::{Call, Client, Error as ClientError};
 use muster_storage::Mac;
 use reqwest::Method;
 
@@ -179,7 +179,7 @@ fn execute(connection: &mut Connection, command: Command) -> Result<(), Error> {
                 millis(length),
             )?);
         }
-        Command::RenderWorker => return Ok(muster_api::template::work()?),
+        Command::RenderWorker => return Ok(muster_render::template::work()?),
         Command::Reference { dir } => return Ok(reference::write(&dir)?),
         Command::Manual { dir } => return Ok(manual::write(&dir)?),
         Command::Completion(options) => return completion::run(printer, &options),

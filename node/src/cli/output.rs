@@ -2,13 +2,14 @@
 
 pub mod style;
 
+pub use muster_input::yaml::yaml;
+
 use std::io::{self, Write};
 
 use clap::ValueEnum;
 use serde_json::Value;
 
 use super::Error;
-pub use muster_api::yaml::yaml;
 
 /// Widest cell of a table, in characters.
 const CELL_MAX: usize = 48;

@@ -12,7 +12,7 @@ use metrics::{
     Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit,
     with_local_recorder,
 };
-use muster_api::problem::CODES;
+use muster_types::problem::CODES;
 use parking_lot::Mutex;
 
 use super::Cli;

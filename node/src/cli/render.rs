@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use muster_api::client::{Call, Payload};
+use muster_client::{Call, Payload};
 use reqwest::Method;
 use serde_json::json;
 use similar::{Algorithm, TextDiff};

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_api::auth::{TOKEN_PREFIX, token_id};
-use muster_api::client::{Call, Payload};
+use muster_client::{Call, Payload};
+use muster_types::bearer::{TOKEN_PREFIX, token_id};
 use reqwest::Method;
 use serde_json::{Value, json};
 

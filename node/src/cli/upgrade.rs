@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_api::client::{Call, Error as ClientError, Payload};
+use muster_client::{Call, Error as ClientError, Payload};
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::time::Instant;

@@ -1,6 +1,6 @@
 //! `muster whoami`.
 
-use muster_api::client::Call;
+use muster_client::Call;
 use reqwest::Method;
 use serde_json::Value;
 

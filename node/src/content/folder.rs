@@ -1,7 +1,7 @@
 //! Turns the files of one folder into content. `docs/operate/content.md` describes them.
 
-use muster_api::input::Draft;
-use muster_api::read::{self, Fault, Node};
+use muster_input::Draft;
+use muster_input::read::{self, Fault, Node};
 use muster_storage::model::{Content, Object, ObjectKind, Template};
 
 use super::{Error, MANIFEST};

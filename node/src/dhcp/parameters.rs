@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use muster_api::options::{self, BadOption, is_template};
+use muster_render::options::{self, BadOption, is_template};
 use muster_storage::State;
 use muster_storage::model::{Member, Sha256, Subnet};
 use muster_storage::state::{SignedLoader, UsualLoader};

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use muster_api::options::is_template;
-use muster_api::template::{self, Job, RenderContext};
 use muster_raft::Cluster;
+use muster_render::options::is_template;
+use muster_render::template::{self, Job, RenderContext};
 use muster_storage::State;
 
 use super::request::Request;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use muster_api::node::Question;
-use muster_api::{input, view};
+use muster_api::{prepare, view};
 use muster_raft::{Cluster, Role, VouchedByAll};
 use muster_storage::event::Subject;
 use muster_storage::model::{Lease, NodeId, Object, ObjectKind, Record, SubnetMode};
@@ -287,7 +287,7 @@ fn faulty(cluster: &Cluster) -> (Vec<Unavailable>, Vec<Unavailable>) {
                 problems,
             };
             let problems = state.problems(object);
-            let warnings = input::warnings(state, [object]).into_iter();
+            let warnings = prepare::warnings(state, [object]).into_iter();
             let told = |text: &String| problems.iter().any(|problem| text.starts_with(problem));
             let others = warnings.map(|it| it.text).filter(|text| !told(text));
             let others: Vec<String> = others.collect();

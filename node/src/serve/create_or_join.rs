@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use muster_api::auth;
 use muster_raft::{Cluster, Limits, Options, Start, Timing, belongs_to_cluster};
+use muster_types::bearer;
 
 use super::files::write_file;
 use super::settings::{Settings, peers, token_file};
@@ -134,7 +135,7 @@ fn timing(options: &ServeOptions) -> Timing {
 /// The hash of the first password of `admin`: the one in the file, or a random one that is left in
 /// the data directory.
 async fn first_password(data_dir: &Path, options: &ServeOptions) -> Result<String, Error> {
-    let failed = |problem: muster_api::Problem| Error::Service(problem.detail);
+    let failed = |problem: muster_types::Problem| Error::Service(problem.detail);
     let password = match &options.admin_password_file {
         Some(path) => {
             let text = std::fs::read_to_string(path)
@@ -142,7 +143,7 @@ async fn first_password(data_dir: &Path, options: &ServeOptions) -> Result<Strin
             text.trim_end_matches(['\r', '\n']).to_owned()
         }
         None => {
-            let password = auth::random_secret().map_err(failed)?;
+            let password = bearer::random_secret().map_err(failed)?;
             let path = data_dir.join("admin-password");
             write_file(&path, format!("{password}\n").as_bytes(), 0o600)?;
             tracing::info!(

@@ -70,7 +70,7 @@ pub fn start(
     recorder: Recorder,
     stop: &CancellationToken,
 ) -> Services {
-    let failed = |error: &dyn std::error::Error| Error::Service(muster_api::client::chain(error));
+    let failed = |error: &dyn std::error::Error| Error::Service(muster_client::chain(error));
     let cluster = &app.cluster;
     let mut services = JoinSet::new();
 

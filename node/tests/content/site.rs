@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use muster_api::client::{Call, Client, Payload, Target};
+use muster_client::{Call, Client, Payload, Target};
 use muster_storage::model::Medium;
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -75,7 +75,7 @@ fn tables_are_for_people() {
         .shows(" armed ");
     user.check("TZ=IST-5:30 users list", 0, "+05:30");
     user.check("TZ=IST-5:30 users list -o json", 0, "Z\"");
-    for resource in muster_api::query::Resource::all() {
+    for resource in muster_types::resource::Resource::all() {
         user.done(&format!("{} list", resource.plural()));
     }
 }

@@ -5,10 +5,11 @@ use muster_storage::event::Subject;
 use muster_storage::journal::Act;
 use muster_storage::model::{Object, ObjectKind, Trouble};
 use muster_storage::{Change, State};
+use muster_types::fields::{INSTALL, LOCKED};
 use serde_json::Value;
 
 use super::{all, field, lease, machine, object, readable_fields, site};
-use crate::view::{self, INSTALL, LOCKED};
+use crate::view;
 
 /// The field in rules that stands for the steps of a machine's boots.
 const TIMELINE: &str = "timeline";

@@ -1,21 +1,23 @@
 //! What a bulk request does to each object.
 
+use muster_input::Draft;
+use muster_input::read::Node;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{InstallPhase, LeaseState, Machine, Object, Record};
 use muster_storage::{Command, Revision};
+use muster_types::Problem;
+use muster_types::resource::Resource;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::super::installs::{LabelChanges, labelling};
-use super::super::patch::Patch;
-use super::super::trial::{self, Force, Report};
 use super::super::write::permit;
 use crate::App;
-use crate::input::{self, Draft, Warning};
-use crate::problem::Problem;
-use crate::query::{Item, Resource};
-use crate::read::Node;
+use crate::prepare::{self, Warning};
+use crate::query::Item;
+use crate::rest::machines::installs::{LabelChanges, labelling};
+use crate::rest::objects::patch::Patch;
+use crate::rest::write::trial::{self, Force, Report};
 
 /// The last part of the path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,8 +96,8 @@ impl Action {
     /// Reads a request without its selector.
     pub fn read(resource: Resource, verb: Verb, mut body: Node) -> Result<Self, Problem> {
         let action = match (verb, resource) {
-            (Verb::Install, _) => return input::read_as(body).map(Self::Install),
-            (Verb::Label, _) => return input::read_as(body).map(Self::Label),
+            (Verb::Install, _) => return muster_input::read_as(body).map(Self::Install),
+            (Verb::Label, _) => return muster_input::read_as(body).map(Self::Label),
             (Verb::Delete, _) => Self::Delete,
             (Verb::Patch, Resource::Objects(kind)) => {
                 let changes = body
@@ -112,7 +114,7 @@ impl Action {
             }
             (Verb::Patch, _) => return Err(Problem::new("invalid", "only objects can be patched")),
         };
-        input::parse(body.into()).map(|NothingElse {}| action)
+        muster_input::parse(body.into()).map(|NothingElse {}| action)
     }
 
     /// `None` if the item is already as it should be.
@@ -167,7 +169,7 @@ impl Action {
                 report = trial::before_write(app, rights, settled.objects(), &[], force).await?;
                 warnings = app
                     .cluster
-                    .read(|state| input::warnings_for(rights, state, settled.objects()));
+                    .read(|state| prepare::warnings_for(rights, state, settled.objects()));
                 commands.extend(settled.before);
                 commands.push(Command::Put {
                     object: settled.object,

@@ -1,12 +1,12 @@
 //! Turns an earlier version of an object into what is written now. Secrets and installs do not go back in time.
 
+use muster_input::PASSWORD_HASH;
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, LOCAL, Listed as _, Machine, Object, Param};
+use muster_types::Problem;
 use serde_json::Value;
 
 use super::versions::Version;
-use crate::input::PASSWORD_HASH;
-use crate::problem::Problem;
 
 /// An object as a user would send it.
 pub struct Adapted {

@@ -8,14 +8,14 @@ use muster_storage::access::{ADMIN, Scope, Target};
 use muster_storage::journal::{Body, Stream, Tenure};
 use muster_storage::model::{LeaseState, ObjectKind};
 use muster_storage::{State, Timestamp};
+use muster_types::Problem;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::super::extract::{Key, Params};
 use super::versions::require_record;
 use crate::access::{Access, visible};
 use crate::journal::{self, Reader};
-use crate::problem::Problem;
+use crate::rest::request::extract::{Key, Params};
 use crate::{Shared, view};
 
 /// How far the clock of a client may be ahead of the cluster's when it asks for the present.

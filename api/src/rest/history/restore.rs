@@ -8,20 +8,22 @@ use muster_storage::Revision;
 use muster_storage::access::{Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
+use muster_types::{Problem, fields};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::super::body::Document;
-use super::super::conditions::Conditions;
-use super::super::extract::{Key, On, Params};
-use super::super::objects::{ATTEMPTS, busy, put_document};
-use super::super::trial::Force;
+use super::super::objects::put_document;
 use super::super::write::Caller;
 use super::adapt::{Adapted, adapt};
 use super::versions::{DELETED, Version, Versions};
-use crate::problem::Problem;
-use crate::{App, Shared, input, view};
+use crate::cluster_error::OrProblem as _;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::{Key, Params};
+use crate::rest::write::conditions::Conditions;
+use crate::rest::write::trial::Force;
+use crate::rest::write::{ATTEMPTS, On, busy};
+use crate::{App, Shared};
 
 /// Which version to write again.
 #[derive(Deserialize, JsonSchema)]
@@ -52,7 +54,7 @@ pub async fn revert(
     conditions: Conditions,
     Document(body): Document,
 ) -> Result<Response, Problem> {
-    let Revert { to, secret } = input::read_as(body)?;
+    let Revert { to, secret } = muster_input::read_as(body)?;
     let (cluster, rights) = (&app.cluster, &caller.access.rights);
     let (newest, mut versions) = Versions::of(cluster, rights, kind, &key).await?;
     let key = newest.object.key();
@@ -107,7 +109,7 @@ pub async fn undelete(
     Params(force): Params<Force>,
     Document(body): Document,
 ) -> Result<Response, Problem> {
-    let Undelete { secret } = input::read_as(body)?;
+    let Undelete { secret } = muster_input::read_as(body)?;
     let (newest, versions) = Versions::of(&app.cluster, &caller.access.rights, kind, &key).await?;
     let key = newest.object.key();
     if let Some(lost) = versions.lost().first().filter(|_| !force.force) {
@@ -202,7 +204,10 @@ impl Restore<'_> {
             return Err(Problem::new("conflict", why));
         }
         if self.caller.dry_run.is_none() {
-            cluster.spread(artifact.sha256, artifact.size).await?;
+            cluster
+                .spread(artifact.sha256, artifact.size)
+                .await
+                .or_problem()?;
         }
         Ok(Some(kept))
     }
@@ -220,7 +225,7 @@ async fn with_warnings(answer: Response, warnings: Vec<String>) -> Result<Respon
     let mut object: Map<String, Value> = serde_json::from_slice(&bytes)
         .map_err(|error| Problem::new("internal", error.to_string()))?;
     if let Value::Array(known) = object
-        .entry(view::WARNINGS)
+        .entry(fields::WARNINGS)
         .or_insert(Value::Array(Vec::new()))
     {
         known.extend(warnings.into_iter().map(Value::from));

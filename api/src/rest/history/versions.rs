@@ -8,11 +8,11 @@ use muster_storage::event::Subject;
 use muster_storage::journal::{Act, Body, JournalEntry, Stream};
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Mac, Revision, State, Timestamp};
+use muster_types::Problem;
 use uuid::Uuid;
 
-use super::super::{named, objects};
 use crate::journal::Reader;
-use crate::problem::Problem;
+use crate::rest::lookup;
 
 pub const DELETED: &str = "deleted";
 
@@ -125,7 +125,7 @@ impl<'a> Versions<'a> {
         match newest.filter(|it| it.is_visible(cluster, rights)) {
             Some(newest) => Ok((newest, versions)),
             None => {
-                let missing = cluster.read(|state| named::not_found(rights, state, kind, asked));
+                let missing = cluster.read(|state| lookup::not_found(rights, state, kind, asked));
                 Err(missing.inside("no history was found"))
             }
         }
@@ -196,7 +196,7 @@ async fn key_of(
     asked: &str,
 ) -> Result<String, Problem> {
     let present =
-        cluster.read(|state| Some(objects::find(rights, state, kind, asked)?.object.key()));
+        cluster.read(|state| Some(lookup::find(rights, state, kind, asked)?.object.key()));
     let (mac, uuid) = (asked.parse::<Mac>().ok(), asked.parse::<Uuid>().ok());
     if present.is_some() || kind != ObjectKind::Machine || (mac, uuid) == (None, None) {
         return Ok(present.unwrap_or_else(|| asked.to_owned()));

@@ -11,13 +11,13 @@ use muster_storage::event::Subject;
 use muster_storage::model::{
     ClientKey, Lease, Mac, Object, ObjectKind, Record, Subnet, SubnetMode,
 };
+use muster_types::Problem;
 use serde_json::{Map, Value};
 
 use crate::access::{Access, visible};
 use crate::node::About;
-use crate::problem::Problem;
-use crate::rest::extract::Key;
-use crate::rest::named;
+use crate::rest::lookup;
+use crate::rest::request::extract::Key;
 use crate::{App, Shared, view};
 
 /// How many changes are shown, starting with the latest.
@@ -39,7 +39,7 @@ pub(super) async fn get(
         (Ok(address), _) => About::Address(address),
         (_, Ok(mac)) => About::Mac(mac),
         _ => {
-            let card = app.cluster.read(|state| named::card(rights, state, &key));
+            let card = app.cluster.read(|state| lookup::card(rights, state, &key));
             About::Mac(card.map_err(|problem| {
                 if problem.code == "forbidden" {
                     return problem;

@@ -4,11 +4,11 @@ mod access;
 mod site;
 
 use muster_storage::model::schema_of;
+use muster_types::problem::CODES;
 use serde_json::{Value, json};
 
 use super::components::{Components, named};
 use crate::oidc;
-use crate::problem::CODES;
 use crate::query::records::{CHECK_WARNINGS, MACHINE, REVISION};
 use crate::query::types::Type::{
     self, Any, Either, Flag, List, Map, Named, Number, Of, Optional, OrNull, Text, Time, Word,

@@ -1,19 +1,19 @@
 //! The schemas of each kind: as it is read, written, patched and applied. All follow from the type of the kind.
 
 use muster_storage::model::{ObjectKind, schema_of};
+use muster_types::resource::Resource;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::answers::{OF_ONE_LEASE, OF_SEARCHES, OF_WRITES, page};
 use super::components::{Components, named, plain};
-use crate::query::Resource;
 use crate::query::records::{self, REVISION};
 use crate::query::types::Nesting::{ByReference, Inline};
 use crate::query::types::{
     Member, Type, add_members, add_required, capitalized, inner_schemas, object, or_null, property,
     require,
 };
-use crate::rest::bundle::Expectation;
+use crate::rest::apply::bundle::Expectation;
 
 const READ_AT: Member = (
     "revision",

@@ -1,17 +1,19 @@
 //! What each route is called, what it takes and what it answers. A test fails for a route that is missing here.
 
+use muster_types::resource::Resource;
 use serde_json::json;
 
 use super::kinds::name;
 use super::requests::Body;
 use super::responses::Content;
 use crate::node::Failure;
-use crate::query::Resource;
+use crate::rest::accounts::{sign_on, tokens, users};
+use crate::rest::apply::content;
 use crate::rest::bulk::Verb;
+use crate::rest::files::{announced, uploads};
+use crate::rest::machines::{boot, installs};
 use crate::rest::routes::DRY_RUN;
-use crate::rest::{
-    announced, boot, cluster, content, history, installs, sign_on, tokens, uploads, users,
-};
+use crate::rest::{cluster, history};
 
 const PLAIN: Content = Content::Text("text/plain");
 const UPLOAD_PROGRESS: &[&str] = &["Tus-Resumable", "Upload-Offset", "Upload-Expires"];

@@ -1,16 +1,16 @@
 //! The parameters of paths and queries, and the headers of requests and answers.
 
+use muster_types::resource::Resource;
 use serde_json::{Value, json};
 
 use super::components::Components;
 use super::kinds::example_key;
 use super::operations::{Operation, resource};
-use crate::query::Resource;
 use crate::query::types::Type::{Flag, Number, Optional, Text, Word};
 use crate::query::types::{Member, Nesting, property};
+use crate::rest::events::wait::TIMEOUT_SECS_MAX;
+use crate::rest::files::uploads;
 use crate::rest::routes::{Form, Parameter, Route};
-use crate::rest::uploads;
-use crate::rest::wait::TIMEOUT_SECS_MAX;
 
 #[rustfmt::skip]
 const HEADERS: &[Member] = &[

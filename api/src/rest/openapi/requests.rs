@@ -1,16 +1,16 @@
 //! The bodies of requests. Their schemas come from the types that the handlers read.
 
 use muster_storage::model::{ObjectKind, schema_of};
+use muster_types::headers::JSON_PATCH;
+use muster_types::resource::Resource;
 use schemars::JsonSchema;
 use serde_json::{Value, json};
 
 use super::components::{Components, named};
 use super::kinds::{self, name};
-use crate::query::Resource;
 use crate::query::types::{add_required, capitalized, list};
-use crate::rest::JSON_PATCH;
+use crate::rest::accounts::sign_on::Logout;
 use crate::rest::bulk::{InstallAll, LabelAll, Selector, Verb};
-use crate::rest::sign_on::Logout;
 
 const JSON: &str = "application/json";
 

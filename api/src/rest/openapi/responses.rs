@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use muster_types::problem::CODES;
 use serde_json::{Value, json};
 
 use super::components::{Components, named};
 use super::operations::Operation;
 use super::parameters::header;
 use super::requests::{Body, file};
-use crate::problem::CODES;
 use crate::rest::routes::Route;
 
 /// The headers of all answers.

@@ -1,17 +1,16 @@
 //! Asks for rights before a request costs or tells anything. [`super::write`] asks again, and has the last word.
 
+use muster_input::{Draft, PASSWORD};
 use muster_storage::access::{Denied, Labels, Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, Settings};
 use muster_storage::{Command, State};
+use muster_types::Problem;
 use serde_json::Value;
 
-use super::super::named;
-use super::super::objects::stored;
 use super::unreadable;
 use crate::App;
-use crate::input::{Draft, PASSWORD};
-use crate::problem::Problem;
+use crate::rest::lookup::{self, stored};
 
 /// Refuses a command that may not be written.
 pub fn command(app: &App, rights: &Rights, command: &Command) -> Result<(), Problem> {
@@ -28,7 +27,7 @@ pub(super) fn check(rights: &Rights, state: &State, command: &Command) -> Result
 
 pub(super) fn missing(rights: &Rights, state: &State, kind: &str, key: &str) -> Problem {
     match kind.parse() {
-        Ok(kind) => named::not_found(rights, state, kind, key),
+        Ok(kind) => lookup::not_found(rights, state, kind, key),
         Err(_) => Problem::not_found(kind, key),
     }
 }
@@ -79,7 +78,7 @@ pub fn draft(
             return unreadable::refuse(rights, &target, draft);
         }
         if mode == PutMode::Replace {
-            return Err(named::not_found(rights, state, kind, key));
+            return Err(lookup::not_found(rights, state, kind, key));
         }
         // The name of a hidden object is refused like a free one that is not allowed.
         let is_hidden = known.is_none() && state.object(kind, key).is_some();

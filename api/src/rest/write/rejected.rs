@@ -4,10 +4,10 @@
 
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::{Rejection, State};
+use muster_types::Problem;
+use muster_types::fields::LOCKED;
 
 use super::permit::missing;
-use crate::problem::Problem;
-use crate::view::LOCKED;
 
 /// The answer to a write that the cluster has rejected.
 pub fn problem(rights: &Rights, state: &State, mut rejection: Rejection) -> Problem {

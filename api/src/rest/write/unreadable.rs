@@ -1,14 +1,15 @@
 //! Fields that a writer may not read. A write cannot name them, and leaves them as they are.
 
+use muster_input::Draft;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Revision, State};
+use muster_types::Problem;
 use serde_json::{Map, Value};
 
-use super::super::objects::stored;
 use crate::access::visible;
-use crate::input::{Draft, editable};
-use crate::problem::Problem;
+use crate::prepare::editable;
+use crate::rest::lookup::stored;
 
 type Fields = Map<String, Value>;
 

@@ -11,7 +11,7 @@ fn secret(api: &Api) -> String {
     let record = api
         .cluster
         .read(|state| state.object(ObjectKind::Webhook, "hook").cloned());
-    muster_api::input::open_secret(&api.cluster, &record.unwrap().object).unwrap()
+    muster_api::prepare::open_secret(&api.cluster, &record.unwrap().object).unwrap()
 }
 
 fn hook(path: &str, secret: Option<&str>) -> Value {

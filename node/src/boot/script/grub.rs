@@ -9,8 +9,8 @@
 use std::fmt::Write as _;
 use std::net::{IpAddr, SocketAddr};
 
-use muster_api::kernel::{Line, pinned};
-use muster_api::template::NodeView;
+use muster_render::kernel::{Line, pinned};
+use muster_render::template::NodeView;
 use muster_storage::model::LocalBoot;
 
 use super::{

@@ -7,8 +7,8 @@
 
 use std::fmt::Write as _;
 
-use muster_api::kernel::{KEPT_AFTER, Line, pinned};
-use muster_api::template::NodeView;
+use muster_render::kernel::{KEPT_AFTER, Line, pinned};
+use muster_render::template::NodeView;
 use muster_storage::model::{LocalBoot, Platform};
 
 use super::{

@@ -5,8 +5,8 @@
 
 use std::fmt::Write as _;
 
-use muster_api::kernel::{KEPT_AFTER, Line, PXELINUX_NAME_MAX};
-use muster_api::template::NodeView;
+use muster_render::kernel::{KEPT_AFTER, Line, PXELINUX_NAME_MAX};
+use muster_render::template::NodeView;
 use muster_storage::model::LocalBoot;
 
 use super::{

@@ -1,6 +1,6 @@
 //! Maps a file that was sent to a step of a machine's boot.
 
-use muster_api::kernel::in_medium;
+use muster_render::kernel::in_medium;
 use muster_storage::State;
 use muster_storage::model::{Machine, Medium, Step};
 

@@ -1,9 +1,9 @@
 //! What is below `/machines/UUID/`: the rendered files of the machine's bootenv, and data about the
 //! machine. Files with secrets need the machine's token. By HTTPS every file needs it, and an address of the machine.
 
-use muster_api::machine_token;
-use muster_api::template::{self, Job, NodeView, RenderContext};
 use muster_raft::Keyring;
+use muster_render::machine_token;
+use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::State;
 use muster_storage::model::{self, Machine, ObjectKind, RenderedFile};
 use muster_storage::state::Kept;

@@ -4,8 +4,8 @@ use std::io;
 use std::net::IpAddr;
 use std::time::UNIX_EPOCH;
 
-use muster_api::{options, template};
 use muster_raft::Placement;
+use muster_render::{options, template};
 use muster_storage::State;
 use muster_storage::model::{LocalBoot, Mac, Platform};
 use muster_storage::state::{BootClient, BootTarget};

@@ -1,10 +1,10 @@
 //! Decides what the script of a machine tells its loader to do.
 
-use muster_api::kernel::{Line, loaded};
-use muster_api::machine_token;
-use muster_api::template::trial::{self, Case, Overlay};
-use muster_api::template::{self, Job, NodeView, RenderContext};
 use muster_raft::{Keyring, Placement};
+use muster_render::kernel::{Line, loaded};
+use muster_render::machine_token;
+use muster_render::template::trial::{self, Case, Overlay};
+use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, Step};
 use muster_storage::state::{BootClient, BootTarget};
 use muster_storage::{Revision, State, Timestamp};

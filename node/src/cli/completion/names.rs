@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use futures::future::select_ok;
-use muster_api::client::{Call, Client, Error as ClientError};
-use muster_api::query::{Resource, quoted};
+use muster_client::{Call, Client, Error as ClientError};
+use muster_types::resource::Resource;
+use muster_types::selector::quoted;
 use reqwest::Method;
 use serde_json::Value;
 

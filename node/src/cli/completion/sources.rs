@@ -5,8 +5,8 @@ use std::ffi::OsStr;
 
 use clap::Command;
 use clap_complete::{ArgValueCompleter, CompletionCandidate};
-use muster_api::query::Resource;
 use muster_storage::model::ObjectKind;
+use muster_types::resource::Resource;
 
 use super::names;
 use crate::cli::Connection;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_api::client::{Call, Error as ClientError, Payload};
+use muster_client::{Call, Error as ClientError, Payload};
 use muster_storage::model::Content;
 use muster_storage::state::INSTALL_RUNS;
 use reqwest::Method;

@@ -2,7 +2,7 @@
 //! under its own authority.
 
 use clap::parser::ValueSource::{CommandLine, EnvVariable};
-use muster_api::client::Error as ClientError;
+use muster_client::Error as ClientError;
 
 use super::store::{LOCAL, Site, Store};
 use crate::cli::login::trust;

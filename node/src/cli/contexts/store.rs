@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
-use muster_api::nearest::advice;
+use muster_types::nearest::advice;
 use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize};
 

@@ -10,8 +10,8 @@ mod stored_reports;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use clap::{Args, Subcommand};
-use muster_api::client::{Call, Error as ClientError, Payload};
 use muster_api::node::Failure;
+use muster_client::{Call, Error as ClientError, Payload};
 use muster_storage::Timestamp;
 use reqwest::Method;
 use serde_json::json;

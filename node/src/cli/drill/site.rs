@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 
 use ipnet::Ipv4Net;
-use muster_api::client::Call;
+use muster_client::Call;
 use reqwest::Method;
 use serde_json::Value;
 

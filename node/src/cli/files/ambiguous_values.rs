@@ -1,7 +1,7 @@
 //! Finds values without quotes that people may have meant differently. They are accepted, with a
 //! warning.
 
-use muster_api::read::{Content, Node};
+use muster_input::read::{Content, Node};
 use serde_json::Value;
 
 /// Words that are text here, and what people may mean by them: they mean something else in older

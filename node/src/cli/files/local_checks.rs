@@ -1,10 +1,10 @@
 //! Finds errors of an object without asking the cluster. So if one file cannot be read, people
 //! still see at once what else they have to correct.
 
-use muster_api::Problem;
-use muster_api::input::Draft;
+use muster_input::Draft;
 use muster_storage::State;
 use muster_storage::model::ObjectKind;
+use muster_types::Problem;
 use serde_json::Value;
 
 /// The errors that the cluster would find in an object, except those that depend on other objects.

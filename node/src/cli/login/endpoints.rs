@@ -2,7 +2,7 @@
 
 use std::net::{Ipv6Addr, SocketAddr};
 
-use muster_api::client::{Call, Client, Error as ClientError};
+use muster_client::{Call, Client, Error as ClientError};
 use reqwest::{Method, Url};
 use serde_json::Value;
 

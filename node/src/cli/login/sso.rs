@@ -4,9 +4,9 @@ mod browser;
 mod device;
 mod flow;
 
-use muster_api::client::{Call, Client, Error as ClientError, Payload};
-use muster_api::nearest::advice;
 use muster_api::oidc::{Granted, Offer};
+use muster_client::{Call, Client, Error as ClientError, Payload};
+use muster_types::nearest::advice;
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use muster_api::client::{Call, Client, Credentials, Error as ClientError, Target};
+use muster_client::{Call, Client, Credentials, Error as ClientError, Target};
 use reqwest::Method;
 
 use super::authority::{Authority, Fingerprint};

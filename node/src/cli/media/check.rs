@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::future::join_all;
-use muster_api::client::{Call, Error as ClientError, Payload};
-use muster_api::input::outdated_advice;
+use muster_client::{Call, Error as ClientError, Payload};
+use muster_input::outdated_advice;
 use muster_storage::model::Medium;
 use reqwest::Method;
 use serde_json::json;

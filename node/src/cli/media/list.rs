@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use indicatif::{HumanBytes, HumanDuration};
 use jiff::Timestamp;
-use muster_api::client::Call;
+use muster_client::Call;
 use reqwest::Method;
 use serde_json::Value;
 

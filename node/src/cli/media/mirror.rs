@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use muster_api::client::chain;
+use muster_client::chain;
 use muster_storage::model::Sha256;
 use reqwest::{Client, Proxy, Response, StatusCode, Url, header};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_api::client::{Call, Error as ClientError, Payload};
+use muster_client::{Call, Error as ClientError, Payload};
 use muster_storage::model::{Bootenv, Medium};
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use muster_api::client::{Call, Error as ClientError, Payload, Upload};
+use muster_client::{Call, Error as ClientError, Payload, Upload};
 use muster_storage::model::{Arch, Artifact, Medium, Sha256};
 use reqwest::Method;
 use serde_json::json;

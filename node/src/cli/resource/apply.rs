@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use muster_api::client::{Call, Error as ClientError, Payload};
-use muster_api::rest::DELETIONS_DEFAULT;
+use muster_client::{Call, Error as ClientError, Payload};
 use muster_storage::Command;
 use muster_storage::model::SetName;
+use muster_types::limits::DELETIONS_DEFAULT;
 use reqwest::Method;
 use serde_json::Value;
 

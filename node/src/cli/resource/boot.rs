@@ -1,6 +1,6 @@
 //! Gives a machine a bootenv, which may be one of the built-in content.
 
-use muster_api::client::{Call, Error as ClientError, Payload};
+use muster_client::{Call, Error as ClientError, Payload};
 use muster_storage::model::{Bootenv, ObjectKind};
 use reqwest::Method;
 use serde_json::json;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_api::client::{Call, Payload};
-use muster_api::rest::PIECE_MAX;
+use muster_client::{Call, Payload};
 use muster_storage::model::ObjectKind;
+use muster_types::limits::PIECE_MAX;
 use reqwest::Method;
 use serde_json::{Value, json};
 

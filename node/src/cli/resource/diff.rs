@@ -1,7 +1,7 @@
 //! Prints what a write would change, line by line.
 
 use clap::builder::styling::Style;
-use muster_api::query::lookup;
+use muster_types::fields::lookup;
 use serde_json::Value;
 use similar::TextDiff;
 

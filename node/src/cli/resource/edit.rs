@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::Args;
-use muster_api::client::{Call, Error as ClientError, Payload};
-use muster_api::input::changed_fields;
+use muster_client::{Call, Error as ClientError, Payload};
+use muster_input::merge::changed_fields;
 use muster_storage::model::ObjectKind;
 use reqwest::Method;
 use serde_json::{Map, Value};
@@ -168,7 +168,7 @@ impl Session<'_> {
         let fields = self.shown.iter().map(|(field, theirs)| {
             let (theirs, ours) = (
                 theirs.as_ref().unwrap_or(&Value::Null),
-                muster_api::query::lookup(edited, field),
+                muster_types::fields::lookup(edited, field),
             );
             format!("\n  {field}: they wrote {theirs}, you wrote {ours}")
         });

@@ -5,10 +5,10 @@ use std::fs;
 use std::io::{self, Read as _};
 use std::path::Path;
 
-use muster_api::client::Error as ClientError;
-use muster_api::view::{ADDED, INSTALL, LOCKED, OWNED_BY};
+use muster_client::Error as ClientError;
 use muster_storage::Command;
 use muster_storage::model::{LOCAL, ObjectKind, Role, User};
+use muster_types::fields::{ADDED, INSTALL, LOCKED, OWNED_BY};
 use serde_json::{Map, Value, json};
 
 use super::super::output::yaml;

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use clap::Subcommand;
-use muster_api::client::{Call, Error as ClientError};
+use muster_client::{Call, Error as ClientError};
 use reqwest::Method;
 use serde_json::Value;
 

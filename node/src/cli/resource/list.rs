@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_api::client::{Call, Error as ClientError};
-use muster_api::rest::PAGE_MAX;
+use muster_client::{Call, Error as ClientError};
+use muster_types::limits::PAGE_MAX;
 use reqwest::Method;
 use serde_json::Value;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{IsTerminal as _, stdout};
 
 use clap::Subcommand;
-use muster_api::client::{Call, Payload};
+use muster_client::{Call, Payload};
 use muster_storage::model::ObjectKind;
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -26,9 +26,9 @@ mod write;
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use muster_api::client::Call;
-use muster_api::rest::event_kind;
+use muster_client::Call;
 use muster_storage::model::{ObjectKind, Sha256};
+use muster_types::resource::event_kind;
 use reqwest::Method;
 
 use super::files::FileArgument;

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use muster_api::client::{Call, Error as ClientError, Payload};
-use muster_api::nearest::nearest;
-use muster_api::read;
-use muster_api::rest::JSON_PATCH;
+use muster_client::{Call, Error as ClientError, Payload};
+use muster_input::read;
 use muster_storage::model::ObjectKind;
 use muster_storage::state::GLOBAL;
+use muster_types::headers::JSON_PATCH;
+use muster_types::nearest::nearest;
 use reqwest::Method;
 use serde_json::{Value, json};
 use sha_crypt::{PasswordHasher as _, ShaCrypt};

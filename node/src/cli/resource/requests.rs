@@ -1,9 +1,8 @@
 //! What the commands for resources share: pages, warnings and columns.
 
-use muster_api::client::Call;
-use muster_api::query::DERIVED;
-use muster_api::view::{TRIAL, WARNINGS};
+use muster_client::Call;
 use muster_storage::model::ObjectKind;
+use muster_types::fields::{DERIVED, TRIAL, WARNINGS};
 use reqwest::Method;
 use serde_json::Value;
 

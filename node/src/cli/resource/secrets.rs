@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use muster_api::client::Error as ClientError;
-use muster_api::input::secret_field;
+use muster_client::Error as ClientError;
+use muster_input::secret_field;
 use muster_storage::model::{HIDDEN, ObjectKind, Sha256};
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! The flags that choose objects by their labels and fields.
 
 use clap::Args;
-use muster_api::query::label_condition;
+use muster_types::selector::label_condition;
 
 /// Which objects a command is about. All conditions must hold.
 #[derive(Clone, Debug, Default, Args)]

@@ -1,7 +1,7 @@
 //! `muster sets`: which objects each apply is responsible for.
 
 use clap::Subcommand;
-use muster_api::client::Call;
+use muster_client::Call;
 use muster_storage::model::SetName;
 use reqwest::Method;
 

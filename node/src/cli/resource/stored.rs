@@ -1,6 +1,6 @@
 //! Reads stored objects for commands that work with them, rather than print them.
 
-use muster_api::client::{Call, Error as ClientError};
+use muster_client::{Call, Error as ClientError};
 use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

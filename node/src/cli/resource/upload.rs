@@ -6,7 +6,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use muster_api::client::{Call, Error as ClientError, Upload};
+use muster_client::{Call, Error as ClientError, Upload};
 use muster_storage::model::Sha256;
 use reqwest::Method;
 use sha2::Digest as _;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_api::client::{Call, Payload};
+use muster_client::{Call, Payload};
 use muster_storage::model::ObjectKind;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -170,7 +170,9 @@ async fn tell_of_tokens(context: &Context, user: &str) {
 fn new_password(file: Option<&Path>) -> Result<String, Error> {
     match file {
         Some(path) => files::secret(path),
-        None => muster_api::auth::random_secret().map_err(|problem| Error::Failed(problem.detail)),
+        None => {
+            muster_types::bearer::random_secret().map_err(|problem| Error::Failed(problem.detail))
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
-use muster_api::client::{Call, Error as ClientError};
+use muster_client::{Call, Error as ClientError};
 use reqwest::Method;
 
 use super::super::{Context, Error};

@@ -1,8 +1,8 @@
 //! `muster RESOURCE watch` and `muster events watch`: print changes as they happen.
 
 use clap::Args;
-use muster_api::client::Error as ClientError;
-use muster_api::rest::event_kind;
+use muster_client::Error as ClientError;
+use muster_types::resource::event_kind;
 use serde_json::Value;
 
 use super::super::{Context, Error};

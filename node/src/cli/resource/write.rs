@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use muster_api::client::{Call, Payload};
-use muster_api::read;
-use muster_api::rest::JSON_PATCH;
+use muster_client::{Call, Payload};
+use muster_input::read;
+use muster_types::headers::JSON_PATCH;
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{Args, Subcommand};
-use muster_api::client::Call;
+use muster_client::Call;
 use muster_storage::Timestamp;
 use muster_storage::model::ObjectKind;
 use reqwest::Method;

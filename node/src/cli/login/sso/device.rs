@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use muster_api::oidc::quoted;
+use muster_client::oidc::claims::quoted;
 use reqwest::Url;
 
 use super::flow::{Flow, PERSON_WAIT, TOO_LATE, field};

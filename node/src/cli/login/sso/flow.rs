@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use muster_api::oidc::remote::Remote;
-use muster_api::oidc::{Offer, quoted};
+use muster_api::oidc::Offer;
+use muster_client::oidc::claims::quoted;
+use muster_client::oidc::remote::Remote;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 

@@ -1,0 +1,491 @@
+//! A client of the API, over the Unix socket or HTTPS. It uses any node that answers.
+
+mod call;
+mod cause;
+pub mod oidc;
+pub mod outbound;
+mod stream;
+mod upload;
+
+pub use call::{Call, Part, Payload};
+pub use cause::Advice;
+pub use stream::{Event, Events};
+pub use upload::Upload;
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use reqwest::{Response, StatusCode, Url, header};
+use serde_json::Value;
+
+use cause::{OTHER_PORT, Way, advice};
+
+/// Pause before all endpoints are tried again.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// How long a node may take to accept a connection.
+const CONNECT_WAIT: Duration = Duration::from_secs(2);
+
+/// TCP keep-alive: a host is gone when it stays silent for this long, this many times in a row.
+const SILENCE: Duration = Duration::from_secs(5);
+const SILENCES: u32 = 3;
+
+/// How long a node may take to answer when another node could answer too.
+const ANSWER_WAIT: Duration = Duration::from_secs(3);
+
+/// How long a node may take to answer a write. The node itself gives up earlier.
+const WRITE_WAIT: Duration = Duration::from_secs(15);
+
+/// How long an idle connection is kept. Nodes keep it for longer.
+const POOLED: Duration = Duration::from_secs(60);
+
+/// How a client proves who it is.
+#[derive(Clone)]
+pub enum Credentials {
+    /// A bearer token.
+    Token(String),
+    /// HTTP Basic.
+    Password {
+        /// User.
+        username: String,
+        /// Password.
+        password: String,
+    },
+}
+
+/// Where nodes are reached.
+#[derive(Clone, Debug)]
+pub enum Target {
+    /// The Unix socket of a node on this machine.
+    Socket(PathBuf),
+    /// Base URLs, `https://HOST:8092`, and the certificate of the cluster's authority, PEM.
+    Https {
+        /// Tried in this order, starting with the one that answered last.
+        endpoints: Vec<String>,
+        /// The certificate authority to trust. Default: those of the system.
+        ca_pem: Option<Vec<u8>>,
+    },
+}
+
+/// Why a request failed.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The server refused or failed, and said why.
+    #[error("{detail}")]
+    Problem {
+        /// HTTP status.
+        status: u16,
+        /// Stable code.
+        code: String,
+        /// What happened and what to do.
+        detail: String,
+        /// The whole answer.
+        body: Value,
+    },
+    /// No node could be reached.
+    #[error("cannot reach {target}: {problem}; {}", .advice.text)]
+    Unreachable {
+        /// Where.
+        target: String,
+        /// Why.
+        problem: String,
+        /// What helps.
+        advice: Advice,
+    },
+    /// The connection broke after the request was sent.
+    #[error(
+        "{target} did not answer ({problem}), so the write may or may not have been applied; check before you retry"
+    )]
+    Unknown {
+        /// Where.
+        target: String,
+        /// Why.
+        problem: String,
+    },
+    /// No node knows the path of the request.
+    #[error(
+        "{0} runs an older version of Muster, which cannot do this; nothing was done. Use an upgraded node"
+    )]
+    OlderNode(String),
+    /// The client cannot be set up.
+    #[error("{0}")]
+    Setup(String),
+    /// A file cannot be read.
+    #[error("cannot read {path}: {source}")]
+    File {
+        /// Which.
+        path: String,
+        /// Why.
+        source: std::io::Error,
+    },
+}
+
+/// A client. Remembers which node answered last.
+pub struct Client {
+    http: reqwest::Client,
+    endpoints: Vec<String>,
+    /// For messages: what a person gave.
+    names: Vec<String>,
+    way: Way,
+    credentials: Option<Credentials>,
+    timeout: Duration,
+    preferred: AtomicUsize,
+    stale: AtomicBool,
+}
+
+impl Client {
+    /// A client that tries for `timeout` before it gives up.
+    pub fn new(
+        target: Target,
+        credentials: Option<Credentials>,
+        timeout: Duration,
+    ) -> Result<Self, Error> {
+        let way = Way::of(&target);
+        let setup = |error: reqwest::Error| Error::Setup(chain(&error));
+        let builder = reqwest::Client::builder()
+            .connect_timeout(CONNECT_WAIT)
+            .pool_idle_timeout(POOLED)
+            .tcp_keepalive(SILENCE)
+            .tcp_keepalive_interval(SILENCE)
+            .tcp_keepalive_retries(SILENCES)
+            .tcp_user_timeout(SILENCE * SILENCES);
+        let (builder, endpoints, names) = match target {
+            Target::Socket(path) => {
+                let name = path.display().to_string();
+                // This host may have no authorities, and needs none: nothing is encrypted.
+                let nobody: [reqwest::Certificate; 0] = [];
+                (
+                    builder
+                        .unix_socket(path)
+                        .default_headers(sudo_user())
+                        .tls_certs_only(nobody),
+                    vec!["http://localhost".to_owned()],
+                    vec![name],
+                )
+            }
+            Target::Https { endpoints, ca_pem } => {
+                let builder = match ca_pem {
+                    None => builder,
+                    Some(pem) => {
+                        let trusted = reqwest::Certificate::from_pem_bundle(&pem).map_err(setup)?;
+                        if trusted.is_empty() {
+                            let detail = "the file given with --ca-file contains no certificate";
+                            return Err(Error::Setup(detail.to_owned()));
+                        }
+                        builder.tls_certs_only(trusted)
+                    }
+                };
+                (builder.https_only(true), endpoints.clone(), endpoints)
+            }
+        };
+        if endpoints.is_empty() {
+            return Err(no_endpoint());
+        }
+        if way != Way::Socket {
+            endpoints.iter().try_for_each(|endpoint| check(endpoint))?;
+        }
+        let http = builder.build().map_err(|error| match way {
+            // This host has no authorities at all.
+            Way::TrustingSystem => Error::Setup(format!(
+                "{}; pass the CA certificate of the cluster with --ca-file",
+                chain(&error)
+            )),
+            _ => setup(error),
+        })?;
+        Ok(Self {
+            http,
+            endpoints,
+            names,
+            way,
+            credentials,
+            timeout,
+            stale: AtomicBool::new(false),
+            preferred: AtomicUsize::new(0),
+        })
+    }
+
+    /// Whether it signs on with a password.
+    pub fn has_password(&self) -> bool {
+        matches!(self.credentials, Some(Credentials::Password { .. }))
+    }
+
+    /// Whether the last answer came from a node without a quorum, and so may be out of date.
+    pub fn was_stale(&self) -> bool {
+        self.stale.load(Ordering::Relaxed)
+    }
+
+    /// One client for each endpoint. The endpoint that answered last comes first.
+    pub fn each(&self) -> Vec<Self> {
+        let first = self.preferred.load(Ordering::Relaxed);
+        let all = self.endpoints.iter().zip(&self.names);
+        let mut each: Vec<Self> = all
+            .map(|(endpoint, name)| Self {
+                http: self.http.clone(),
+                endpoints: vec![endpoint.clone()],
+                names: vec![name.clone()],
+                way: self.way,
+                credentials: self.credentials.clone(),
+                timeout: self.timeout,
+                stale: AtomicBool::new(false),
+                preferred: AtomicUsize::new(0),
+            })
+            .collect();
+        let count = each.len().max(1);
+        each.rotate_left(first % count);
+        each
+    }
+
+    /// Sends a request to the first node that can take it. Returns only a successful answer.
+    pub async fn send(&self, call: Call) -> Result<Response, Error> {
+        let mut call = call.keyed();
+        let deadline = Instant::now() + self.timeout;
+        loop {
+            let mut failures = Vec::new();
+            let first = self.preferred.load(Ordering::Relaxed);
+            for turn in 0..self.endpoints.len() {
+                let index = (first + turn) % self.endpoints.len();
+                match self.attempt(index, &call, deadline).await {
+                    Attempt::Answer(response) => {
+                        self.preferred.store(index, Ordering::Relaxed);
+                        self.stale.store(
+                            response.headers().contains_key("muster-stale"),
+                            Ordering::Relaxed,
+                        );
+                        return succeeded(response).await;
+                    }
+                    Attempt::Next(error) => {
+                        if matches!(&error, Error::Problem { code, .. } if code == "keys_full") {
+                            call = call.without_key();
+                        }
+                        failures.push(error);
+                    }
+                    Attempt::Final(error) => return Err(error),
+                }
+            }
+            // During an upgrade the only newer node may be down for a while.
+            let is_older = |it: &Error| matches!(it, Error::OlderNode(_));
+            let only_older = failures.iter().any(is_older)
+                && !failures
+                    .iter()
+                    .any(|it| matches!(it, Error::Problem { .. }));
+            if call.once
+                || only_older
+                || failures.iter().all(is_lasting)
+                || Instant::now() + PAUSE >= deadline
+            {
+                return Err(most_telling(failures));
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    /// As [`Client::send`], reading the answer as JSON.
+    pub async fn json(&self, call: Call) -> Result<Value, Error> {
+        let response = self.send(call).await?;
+        if response.status() == StatusCode::NO_CONTENT {
+            return Ok(Value::Null);
+        }
+        let target = response.url().origin().ascii_serialization();
+        response.json().await.map_err(|error| Error::Unreachable {
+            target,
+            problem: cause::told(&error),
+            advice: advice(&error, self.way),
+        })
+    }
+
+    async fn attempt(&self, index: usize, call: &Call, deadline: Instant) -> Attempt {
+        let (Some(base), Some(name)) = (self.endpoints.get(index), self.names.get(index)) else {
+            return Attempt::Final(no_endpoint());
+        };
+        let request = match self.request(base, call, deadline).await {
+            Ok(request) => request,
+            Err(error) => return Attempt::Final(error),
+        };
+        match request.send().await {
+            Ok(response) if may_be_tried_again(&response, call) => {
+                match succeeded(response).await {
+                    Ok(response) => Attempt::Answer(response),
+                    Err(error) => Attempt::Next(error),
+                }
+            }
+            Ok(response) if call.is_new && is_unknown_path(&response) => {
+                Attempt::Next(Error::OlderNode(name.clone()))
+            }
+            Ok(response) => Attempt::Answer(response),
+            Err(error) if error.is_builder() => Attempt::Final(Error::Setup(format!(
+                "{}; check that the token (--token or MUSTER_TOKEN) was copied completely",
+                chain(&error)
+            ))),
+            Err(error) => {
+                let (target, problem) = (name.clone(), cause::told(&error));
+                if error.is_connect() || call.repeatable() {
+                    let advice = advice(&error, self.way);
+                    Attempt::Next(Error::Unreachable {
+                        target,
+                        problem,
+                        advice,
+                    })
+                } else {
+                    Attempt::Final(Error::Unknown { target, problem })
+                }
+            }
+        }
+    }
+
+    async fn request(
+        &self,
+        base: &str,
+        call: &Call,
+        deadline: Instant,
+    ) -> Result<reqwest::RequestBuilder, Error> {
+        let mut request = self.http.request(call.method.clone(), call.url(base)?);
+        for (name, value) in &call.headers {
+            request = request.header(*name, value);
+        }
+        request = match &self.credentials {
+            None => request,
+            // A token from a file may end with a line break.
+            Some(Credentials::Token(token)) => request.bearer_auth(token.trim()),
+            Some(Credentials::Password { username, password }) => {
+                request.basic_auth(username, Some(password))
+            }
+        };
+        let wait = match call.payload {
+            Payload::Part(_) => None,
+            _ if call.streamed => None,
+            _ if call.patience.is_some() => call.patience,
+            _ if call.has_key() || !call.repeatable() => Some(WRITE_WAIT),
+            _ if self.endpoints.len() > 1 => Some(ANSWER_WAIT),
+            _ => Some(
+                deadline
+                    .saturating_duration_since(Instant::now())
+                    .max(CONNECT_WAIT),
+            ),
+        };
+        if let Some(wait) = wait {
+            request = request.timeout(wait);
+        }
+        Ok(match &call.payload {
+            Payload::Nothing => request,
+            Payload::Json(value) => request.body(value.to_string()),
+            Payload::Part(part) => {
+                let (length, body) = part.body().await?;
+                request.header(header::CONTENT_LENGTH, length).body(body)
+            }
+        })
+    }
+}
+
+/// Tells the node on this host who is behind `sudo`, in case its kernel does not.
+fn sudo_user() -> header::HeaderMap {
+    let login = std::env::var("SUDO_USER")
+        .ok()
+        .and_then(|it| it.parse().ok());
+    let name = header::HeaderName::from_static(muster_types::headers::LOGIN_HEADER);
+    login.map(|login| (name, login)).into_iter().collect()
+}
+
+/// Whether another attempt may succeed, without applying the request twice.
+fn may_be_tried_again(response: &Response, call: &Call) -> bool {
+    match response.status() {
+        StatusCode::SERVICE_UNAVAILABLE => true,
+        StatusCode::GATEWAY_TIMEOUT => call.has_key(),
+        _ => false,
+    }
+}
+
+/// Whether a node of 0.2.0 says that it does not have a path. Later versions send their number.
+fn is_unknown_path(response: &Response) -> bool {
+    let has = |name| response.headers().contains_key(name);
+    matches!(response.status().as_u16(), 404 | 405) && has("muster-node") && !has("muster-version")
+}
+
+enum Attempt {
+    Answer(Response),
+    Next(Error),
+    Final(Error),
+}
+
+/// Whether trying again is pointless.
+fn is_lasting(failure: &Error) -> bool {
+    matches!(failure, Error::Unreachable { advice, .. } if advice.lasting)
+}
+
+/// Why a client without a node to call can do nothing.
+fn no_endpoint() -> Error {
+    Error::Setup("no endpoint is given; use --endpoint https://HOST:8092".to_owned())
+}
+
+/// Prefers the answer of a node to the errors of nodes that could not be reached.
+fn most_telling(failures: Vec<Error>) -> Error {
+    let (mut targets, mut problems, mut first) = (Vec::new(), Vec::new(), None);
+    for failure in failures {
+        match failure {
+            Error::Unreachable {
+                target,
+                problem,
+                advice,
+            } => {
+                problems.push(format!("{target}: {problem}"));
+                targets.push(target);
+                first.get_or_insert((problem, advice));
+            }
+            answer => return answer,
+        }
+    }
+    match first {
+        Some((problem, advice)) => Error::Unreachable {
+            problem: match problems.len() {
+                1 => problem,
+                _ => problems.join("; "),
+            },
+            target: targets.join(", "),
+            advice,
+        },
+        None => no_endpoint(),
+    }
+}
+
+/// Refuses an endpoint that cannot be the API of a node.
+fn check(endpoint: &str) -> Result<(), Error> {
+    match Url::parse(endpoint) {
+        Ok(url) if url.scheme() == "https" && url.has_host() => Ok(()),
+        _ => Err(Error::Setup(format!(
+            "`{endpoint}` is not a valid endpoint; write https://HOST:8092"
+        ))),
+    }
+}
+
+async fn succeeded(response: Response) -> Result<Response, Error> {
+    let status = response.status();
+    if status.is_success() {
+        return Ok(response);
+    }
+    // Some answers of a node have no body.
+    let by_node = response.headers().contains_key("muster-node");
+    let body: Value = response.json().await.unwrap_or_default();
+    let text = |name: &str| body.get(name).and_then(Value::as_str).map(str::to_owned);
+    Err(Error::Problem {
+        status: status.as_u16(),
+        code: text("code").unwrap_or_default(),
+        detail: text("detail").unwrap_or_else(|| match by_node {
+            true => format!("the server answered {status}"),
+            false => format!(
+                "the server there is not a Muster node (it answered {status}); {OTHER_PORT}"
+            ),
+        }),
+        body,
+    })
+}
+
+/// An error with all its causes, on one line.
+pub fn chain(error: &dyn std::error::Error) -> String {
+    let mut text = error.to_string();
+    let mut source = error.source();
+    while let Some(cause) = source {
+        text = format!("{text}: {cause}");
+        source = cause.source();
+    }
+    text
+}

@@ -1,0 +1,235 @@
+//! Uploading a file. The upload survives broken connections and restarts of the node that takes it. If that
+//! node is gone, the upload starts again at another one.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use muster_model::Sha256;
+use reqwest::{Method, Response};
+use serde_json::{Value, json};
+
+use super::{Call, Client, Error, Part, Payload, no_endpoint};
+
+/// How long to wait for a node that already has a part of the file, when there is no other node.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// The same when there are other nodes.
+const PATIENCE_AMONG_OTHERS: Duration = Duration::from_secs(10);
+
+/// Pause between two attempts.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// How many files are announced in one request.
+const ANNOUNCED_MAX: usize = 5000;
+
+const RESUMABLE: (&str, &str) = ("tus-resumable", "1.0.0");
+
+/// A file to upload as an artifact.
+pub struct Upload<'a> {
+    /// Where it is.
+    pub file: &'a Path,
+    /// The path of the artifact.
+    pub path: &'a str,
+    /// Digest of its bytes.
+    pub sha256: Sha256,
+    /// Length in bytes.
+    pub size: u64,
+}
+
+impl Client {
+    /// Announces files before their upload, by path and length. The cluster refuses now what it could not
+    /// take. The uploads continue even if the login expires meanwhile.
+    pub async fn announce(&self, files: &[(String, u64)]) -> Result<(), Error> {
+        self.announce_with(files, json!({})).await
+    }
+
+    /// As [`Client::announce`], and each live node must have room for all files.
+    pub async fn announce_everywhere(&self, files: &[(String, u64)]) -> Result<(), Error> {
+        self.announce_with(files, json!({"everywhere": true})).await
+    }
+
+    async fn announce_with(&self, files: &[(String, u64)], mut body: Value) -> Result<(), Error> {
+        for part in files.chunks(ANNOUNCED_MAX) {
+            body["files"] = part
+                .iter()
+                .map(|(path, size)| json!({"path": path, "size": size}))
+                .collect();
+            let call = Call::new(Method::POST, &["uploads", "announce"]);
+            let call = call.payload(Payload::Json(body.clone()));
+            match self.send(call).await {
+                // A node of an older version needs no announcement.
+                Err(Error::Problem {
+                    status: 404 | 405, ..
+                }) => return Ok(()),
+                answer => answer?,
+            };
+        }
+        Ok(())
+    }
+
+    /// Sends a file. `at` is called with the number of bytes that were sent.
+    pub async fn upload(
+        &self,
+        upload: &Upload<'_>,
+        at: impl Fn(u64) + Send + Sync + 'static,
+    ) -> Result<(), Error> {
+        let at: Arc<dyn Fn(u64) + Send + Sync> = Arc::new(at);
+        let mut nodes = self.each();
+        let (began, mut begun) = (Instant::now(), false);
+        let mut untried = nodes.len();
+        // A new upload starts at the first byte: at another node, or at one that has forgotten the last one.
+        loop {
+            let patience = match nodes.len() {
+                1 => PATIENCE.max(self.timeout),
+                _ => PATIENCE_AMONG_OTHERS,
+            };
+            let Some(node) = nodes.first() else {
+                return Err(no_endpoint());
+            };
+            let done = match node.begin_upload(upload).await {
+                Ok((id, offset)) => {
+                    begun = true;
+                    node.send_upload(&id, offset, upload, patience, &at).await
+                }
+                Err(error) => Err(error),
+            };
+            // Before the first upload has begun, the usual time limit applies.
+            let patience = if begun { PATIENCE } else { Duration::ZERO };
+            untried = untried.saturating_sub(1);
+            let goes_on = begun && untried > 0 || began.elapsed() < patience.max(self.timeout);
+            match done {
+                Err(error) if may_pass(&error) && goes_on => {
+                    nodes.rotate_left(1);
+                    tokio::time::sleep(PAUSE).await;
+                }
+                done => return done,
+            }
+        }
+    }
+
+    /// Sends a file to the only node of this client.
+    async fn send_upload(
+        &self,
+        id: &str,
+        mut offset: u64,
+        upload: &Upload<'_>,
+        patience: Duration,
+        at: &Arc<dyn Fn(u64) + Send + Sync>,
+    ) -> Result<(), Error> {
+        // Counted from the first failure, because sending a large file takes longer than any patience.
+        let mut stuck_since = None;
+        loop {
+            let error = match self.append(id, upload, offset, at).await {
+                Ok(()) => return Ok(()),
+                Err(error) if may_pass(&error) => error,
+                Err(error) => return Err(error),
+            };
+            // A node that answers gets less time than one that may be restarting.
+            let patience = match error {
+                Error::Problem { .. } => self.timeout,
+                _ => patience,
+            };
+            // Ask how much the node has, as soon as it answers.
+            loop {
+                if stuck_since.get_or_insert_with(Instant::now).elapsed() >= patience {
+                    return Err(error);
+                }
+                tokio::time::sleep(PAUSE).await;
+                match self.offset(id).await {
+                    Ok(reached) => {
+                        if reached > offset {
+                            stuck_since = None;
+                        }
+                        offset = reached;
+                        break;
+                    }
+                    // The node has forgotten the upload.
+                    Err(error @ Error::Problem { status: 404, .. }) => return Err(error),
+                    Err(error) if may_pass(&error) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+    }
+
+    /// The id of the upload, and how many bytes the node has from an earlier attempt.
+    async fn begin_upload(&self, upload: &Upload<'_>) -> Result<(String, u64), Error> {
+        let path = STANDARD.encode(upload.path);
+        let sha256 = STANDARD.encode(upload.sha256.to_string());
+        let call = Call::new(Method::POST, &["uploads"])
+            .header(RESUMABLE.0, RESUMABLE.1)
+            .header("upload-length", upload.size.to_string())
+            .header(
+                "upload-metadata",
+                format!("path {path},sha256 {sha256},resume"),
+            )
+            .once();
+        let response = self.send(call).await?;
+        let location = header(&response, "location").unwrap_or_default();
+        match location.rsplit('/').next() {
+            Some(id) if !id.is_empty() => {
+                Ok((id.to_owned(), offset_in(&response).unwrap_or_default()))
+            }
+            _ => Err(Error::Setup(
+                "the node did not say where to send the file".to_owned(),
+            )),
+        }
+    }
+
+    async fn append(
+        &self,
+        id: &str,
+        upload: &Upload<'_>,
+        offset: u64,
+        at: &Arc<dyn Fn(u64) + Send + Sync>,
+    ) -> Result<(), Error> {
+        let reached = std::sync::atomic::AtomicU64::new(offset);
+        let at = Arc::clone(at);
+        at(offset);
+        let sent = move |more| {
+            at(reached.fetch_add(more, std::sync::atomic::Ordering::Relaxed) + more);
+        };
+        let call = Call::new(Method::PATCH, &["uploads", id])
+            .header(RESUMABLE.0, RESUMABLE.1)
+            .header("upload-offset", offset.to_string())
+            .header("content-type", "application/offset+octet-stream")
+            .payload(Payload::Part(Part {
+                path: upload.file.to_owned(),
+                from: offset,
+                sent: Arc::new(sent),
+            }))
+            .once();
+        self.send(call).await.map(drop)
+    }
+
+    async fn offset(&self, id: &str) -> Result<u64, Error> {
+        let call = Call::new(Method::HEAD, &["uploads", id])
+            .header(RESUMABLE.0, RESUMABLE.1)
+            .query("consistency", "local")
+            .once();
+        let response = self.send(call).await?;
+        offset_in(&response).ok_or_else(|| {
+            Error::Setup("the node did not say how much of the file it has".to_owned())
+        })
+    }
+}
+
+fn offset_in(response: &Response) -> Option<u64> {
+    header(response, "upload-offset")?.parse().ok()
+}
+
+fn header<'r>(response: &'r Response, name: &str) -> Option<&'r str> {
+    response.headers().get(name)?.to_str().ok()
+}
+
+/// Whether another attempt may succeed, a moment later or at another node.
+fn may_pass(error: &Error) -> bool {
+    match error {
+        Error::Unreachable { .. } | Error::Unknown { .. } => true,
+        Error::Problem { status, .. } => matches!(status, 404 | 408 | 409 | 503 | 504),
+        Error::OlderNode(_) | Error::Setup(_) | Error::File { .. } => false,
+    }
+}

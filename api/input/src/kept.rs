@@ -1,0 +1,140 @@
+//! Answers hide secrets, so a write may leave them out. This puts the stored ones back, and says when it cannot.
+
+use std::collections::BTreeMap;
+
+use muster_model::access::ADMIN;
+use muster_model::{HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User};
+use muster_types::Problem;
+use serde_json::{Map, Value, json};
+
+use super::{Draft, PASSWORD, PASSWORD_HASH};
+use crate::draft::MISSING;
+
+impl Draft {
+    /// Puts back the secrets that were hidden when the object was read. So people can read an object, edit it and
+    /// write it. Returns the revision of the object that the secrets came from, if there were any.
+    pub fn keep_secrets(&mut self, state: &State) -> Option<Revision> {
+        if self.kind == ObjectKind::User
+            && !state.has_roles()
+            && self.fields.get("roles") == Some(&json!([ADMIN]))
+        {
+            // Roles cannot be stored yet, and finalizing gives this one to every user.
+            self.fields.remove("roles");
+        }
+        let record = state.object(self.kind, self.key()?)?;
+        let kept = match &record.object {
+            Object::User(user) => {
+                let is_kept = self.leaves_out(PASSWORD_HASH);
+                if is_kept {
+                    self.fields
+                        .insert(PASSWORD_HASH.to_owned(), user.password_hash.clone().into());
+                }
+                is_kept
+            }
+            Object::Param(param) => {
+                let hidden = self
+                    .fields
+                    .get("default")
+                    .is_some_and(|sent| sent == HIDDEN);
+                let known = param.default_sealed.as_ref().filter(|_| hidden);
+                known.map(|known| self.keep("default", known)).is_some()
+            }
+            object => match object.params() {
+                Some(known) => {
+                    let sent = self.fields.get_mut("params").and_then(Value::as_object_mut);
+                    sent.is_some_and(|sent| keep_params(known, sent, &mut self.sealed))
+                }
+                None => self.keep_own_secret(object).is_some(),
+            },
+        };
+        kept.then_some(record.revision)
+    }
+
+    /// A secret stays only with the address that it was given for.
+    fn keep_own_secret(&mut self, stored: &Object) -> Option<()> {
+        let (name, sealed) = stored.sealed().next()?;
+        let belongs_to = self.kind.blank().secret()?.belongs_to;
+        let stays =
+            belongs_to.is_none_or(|field| self.fields.get(field) == stored.fields().get(field));
+        (stays && self.leaves_out(name)).then(|| self.keep(name, sealed))
+    }
+
+    fn leaves_out(&self, field: &str) -> bool {
+        self.fields
+            .get(field)
+            .is_none_or(|sent| sent.is_null() || sent == HIDDEN)
+    }
+
+    fn keep(&mut self, field: &str, sealed: &Sealed) {
+        self.fields.remove(field);
+        self.sealed.insert(field.to_owned(), sealed.clone());
+    }
+}
+
+/// Moves params out of what was sent if they are hidden there and stored encrypted in the object. Returns
+/// whether there are any.
+fn keep_params(
+    known: Params<'_>,
+    sent: &mut Map<String, Value>,
+    kept: &mut BTreeMap<String, Sealed>,
+) -> bool {
+    sent.retain(|name, value| match known.sealed.get(name) {
+        Some(sealed) if *value == HIDDEN => {
+            kept.insert(name.clone(), sealed.clone());
+            false
+        }
+        _ => true,
+    });
+    !kept.is_empty()
+}
+
+/// The problem of an object whose secret was neither sent nor put back.
+pub fn lacking(state: &State, object: &Object) -> Option<Problem> {
+    if let Object::User(user) = object {
+        return against_user(state, user);
+    }
+    let name = super::secret_field(object.kind())?;
+    let is_stored = state.object(object.kind(), &object.key()).is_some();
+    let mut object = object.clone();
+    let secret = object.secret().filter(|it| it.sealed.is_none())?;
+    let why = match (secret.plain.as_deref(), secret.belongs_to) {
+        (None | Some(HIDDEN), Some(field)) if is_stored => {
+            format!("{MISSING}; a new `{field}` needs the secret again")
+        }
+        (Some(HIDDEN), _) => no_value(),
+        (None, _) => MISSING.to_owned(),
+        (Some(_), _) => return None,
+    };
+    Some(Problem::invalid(name, why))
+}
+
+fn against_user(state: &State, user: &User) -> Option<Problem> {
+    const ADVICE: &str = "first upgrade all nodes and run `muster cluster finalize`";
+    if user.password_hash == HIDDEN {
+        Some(Problem::invalid(PASSWORD, MISSING))
+    } else if state.has_roles() {
+        // Programs of 0.2.0 name no roles, and have never meant a robot.
+        let is_new = state.user(&user.name).is_none();
+        (is_new && user.is_robot() && user.roles.is_none()).then(|| {
+            Problem::invalid(
+                PASSWORD,
+                format!("{MISSING}; to create a robot, give `roles` instead"),
+            )
+        })
+    } else if user.roles.is_some() {
+        Some(Problem::invalid(
+            "roles",
+            format!("this cluster cannot limit users yet; {ADVICE}"),
+        ))
+    } else {
+        user.is_robot()
+            .then(|| Problem::invalid(PASSWORD, format!("{MISSING}; to create a robot, {ADVICE}")))
+    }
+}
+
+/// The problem of a secret that was sent hidden, while none is stored.
+pub fn no_value() -> String {
+    format!(
+        "`{HIDDEN}` stands for a stored secret, but none is stored here; write the secret itself"
+    )
+}

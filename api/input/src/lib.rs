@@ -1,0 +1,19 @@
+//! Reads what people write: YAML and JSON files, and the objects and requests in them.
+//!
+//! Nodes and the command line read with the same code, so both accept the same spellings and name the same mistakes.
+
+mod draft;
+mod findings;
+mod fit;
+mod kept;
+pub mod merge;
+pub mod read;
+mod rules;
+mod shape;
+pub mod yaml;
+
+pub use draft::{Draft, PASSWORD, PASSWORD_HASH, parse, read_as, secret_field};
+pub use findings::{Finding, Repeated, listed, outdated_advice, refusal, repeated};
+pub use fit::{Empty, fit_object, required, shapes};
+pub use kept::{lacking, no_value};
+pub use shape::Form;

@@ -1,0 +1,79 @@
+//! Reads what people write, in files and in request bodies. Bytes become text, and text becomes values with
+//! their line numbers.
+
+mod json;
+mod node;
+mod relaxed;
+#[cfg(test)]
+mod tests;
+mod text;
+mod yaml;
+
+pub use json::json;
+pub use node::{Content, Field, Node};
+pub use text::text;
+
+/// Deepest nesting of lists and maps.
+pub const DEPTH_MAX: usize = 120;
+
+/// Why something cannot be read, and where.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {problem}")]
+pub struct Fault {
+    /// Counted from 1.
+    pub line: usize,
+    /// The problem, and what to do.
+    pub problem: String,
+}
+
+impl Fault {
+    fn new(line: usize, problem: impl Into<String>) -> Self {
+        let problem = problem.into();
+        Self { line, problem }
+    }
+}
+
+/// Reads all documents of a file, as YAML or JSON.
+///
+/// # Errors
+/// When it is neither, or a field is defined twice. Returns all problems that can be found at once.
+pub fn documents(bytes: &[u8]) -> Result<Vec<Node>, Vec<Fault>> {
+    match all(bytes) {
+        (found, faults) if faults.is_empty() => Ok(found),
+        (_, faults) => Err(faults),
+    }
+}
+
+/// As [`documents`], but returns the readable documents together with the problems.
+pub fn all(bytes: &[u8]) -> (Vec<Node>, Vec<Fault>) {
+    let text = match text(bytes) {
+        Ok(text) => text,
+        Err(fault) => return (Vec::new(), vec![fault]),
+    };
+    let json = relaxed::strict(&text);
+    let start = json.trim_start();
+    if start.starts_with('<') && !start.starts_with("<<") {
+        let problem =
+            "this is HTML or XML, but YAML or JSON is expected; check that it is not a web page";
+        return (Vec::new(), vec![Fault::new(1, problem)]);
+    }
+    if !start.starts_with(['{', '[']) {
+        return yaml::documents(&text, false);
+    }
+    let inside = start.trim_start_matches(|c: char| "[{".contains(c) || c.is_whitespace());
+    // Separate documents exist only in YAML, even if the first one looks like JSON.
+    let has_documents = || text.lines().any(|line| line.starts_with("---"));
+    let is_json = inside.starts_with('"') && !has_documents();
+    match json::documents(&json) {
+        Ok(all) => all,
+        // YAML would join the lines of the string.
+        Err(json::Unread::Torn(fault)) if is_json => (Vec::new(), vec![fault]),
+        // Text that starts like JSON may still be YAML, which allows more.
+        Err(json::Unread::Torn(fault) | json::Unread::Not(fault)) => {
+            match yaml::documents(&text, is_json) {
+                (_, faults) if is_json && !faults.is_empty() => (Vec::new(), vec![fault]),
+                all => all,
+            }
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! What machines are given: rendered templates, kernel command lines, DHCP options and their tokens.
+//!
+//! The boot services use this to answer machines. The API uses it to check a write before it is made.
+
+pub mod kernel;
+pub mod machine_token;
+pub mod options;
+pub mod template;

@@ -1,0 +1,309 @@
+//! Templates. They are compiled when they are written and rendered when they are read. Rendered text is never
+//! replicated.
+//!
+//! Templates see the machine, the nodes and the params, and nothing else: no environment, no clock, and no
+//! random numbers. A template that does not compile is set aside with the reason, and the others still work.
+//!
+//! Templates have limits: two nested loops, [`RANGE_MAX`] numbers to loop over, no variable that outlives its
+//! loop, [`OUTPUT_MAX`] bytes of text, and two renderings at the same time on a node. A template can still get
+//! around these, with loops that include other templates, or a variable that doubles again and again. So each
+//! one is rendered in a separate process, which is killed if it takes too much: see [`isolate`].
+
+mod compile;
+mod context;
+mod engine;
+mod limits;
+mod reader;
+pub mod trial;
+mod worker;
+
+pub use compile::{Compiled, Problem, Sources, compile};
+pub use context::{NodeView, RenderContext, nodes_for};
+pub use reader::{may_open, readable_params};
+pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
+
+use context::{PARAMS, Seen};
+use engine::render_here;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use muster_raft::Keyring;
+use muster_storage::State;
+use muster_storage::model::{Machine, Medium};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use tokio::sync::Semaphore;
+
+/// Longest rendered text, in bytes. Machines load it into memory, and so do we.
+pub const OUTPUT_MAX: usize = 4 << 20;
+
+/// Longest template, in bytes.
+pub const TEMPLATE_MAX: usize = 1 << 20;
+
+/// Size of all templates together, in bytes. To render one, all are compiled.
+pub const TEMPLATES_MAX: usize = 8 << 20;
+
+/// How many numbers all `range()` calls of one rendering may return. Together with the limit for nested loops,
+/// this limits how often a loop runs.
+pub const RANGE_MAX: u64 = 10_000;
+
+/// How many renderings run at the same time on a node. Slow templates must not use up its cores.
+const TURNS_MAX: usize = 2;
+
+/// How long to wait for a text. A slower rendering continues, and keeps its place, until it ends.
+const WAIT: Duration = Duration::from_secs(2);
+
+static TURNS: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new(TURNS_MAX)));
+
+/// Runs a rendering on a thread. All renderings together are limited to `TURNS_MAX` at a time.
+pub async fn on_pool<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Problem> {
+    let failed = || Problem::message("the rendering thread failed");
+    let rendered = async {
+        let turn = Arc::clone(&TURNS).acquire_owned().await;
+        let turn = turn.map_err(|_| failed())?;
+        // The thread holds the place, because it continues even if nobody waits for it any more.
+        let working = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            work()
+        });
+        working.await.map_err(|_| failed())
+    };
+    tokio::time::timeout(WAIT, rendered)
+        .await
+        .unwrap_or_else(|_| {
+            Err(Problem::message(format!(
+                "rendering takes longer than {} s; this template or another one on the node is too slow",
+                WAIT.as_secs()
+            )))
+        })
+}
+
+/// Renders a template by name, as `machine` gets it from `node`.
+pub fn render(state: &State, context: &RenderContext<'_>, name: &str) -> Result<String, Problem> {
+    Job::named(state, context, name).run()
+}
+
+/// Renders a text that may include templates: kernel arguments, values of DHCP options.
+pub fn render_text(
+    state: &State,
+    context: &RenderContext<'_>,
+    text: &str,
+) -> Result<String, Problem> {
+    Job::text(state, context, text).run()
+}
+
+/// The params of a machine with decrypted secrets. Secrets that cannot be decrypted are left out.
+pub fn params(state: &State, machine: &Machine, keyring: &Keyring) -> Map<String, Value> {
+    let (mut params, secrets) = context::split(state.params(Some(machine)));
+    for secret in secrets {
+        if let Some(value) = secret.open(keyring) {
+            params.insert(secret.name, value);
+        }
+    }
+    params
+}
+
+/// A rendering with all its input. It does not need the state any more, so a slow template does not block
+/// writes.
+#[derive(Debug)]
+pub struct Job {
+    sources: Sources,
+    seen: Seen,
+    /// Decrypts secrets, for texts that may contain them.
+    keyring: Option<Keyring>,
+    /// Whether the template sees only that secrets are set, and not their values.
+    masks: bool,
+    what: What,
+}
+
+impl Seen {
+    fn named(&self, sources: &Sources, name: &str) -> Job {
+        self.job(sources, What::Named(name.to_owned()))
+    }
+
+    fn text(&self, sources: &Sources, text: &str) -> Job {
+        self.job(sources, What::Text(text.to_owned()))
+    }
+
+    fn job(&self, sources: &Sources, what: What) -> Job {
+        Job {
+            sources: sources.clone(),
+            seen: self.clone(),
+            keyring: None,
+            masks: false,
+            what,
+        }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+enum What {
+    Named(String),
+    Text(String),
+}
+
+impl Job {
+    /// A template by name.
+    pub fn named(state: &State, context: &RenderContext<'_>, name: &str) -> Self {
+        let seen = context.seen(
+            state,
+            context.bootenv_with(state, name),
+            state.params(context.machine),
+        );
+        seen.named(&Sources::of(state), name)
+    }
+
+    /// A text that may include templates.
+    pub fn text(state: &State, context: &RenderContext<'_>, text: &str) -> Self {
+        // Most kernel arguments and options contain no template code.
+        let sources = if text.contains('{') {
+            Sources::of(state)
+        } else {
+            Sources::default()
+        };
+        let seen = context.seen(state, context.bootenv(state), state.params(context.machine));
+        seen.text(&sources, text)
+    }
+
+    /// Gives the template another medium. That of an unknown machine depends on its request.
+    #[must_use]
+    pub fn with_medium(
+        mut self,
+        state: &State,
+        context: &RenderContext<'_>,
+        medium: &Medium,
+    ) -> Self {
+        Arc::make_mut(&mut self.seen.variables)[context::MEDIUM] =
+            context.medium_value(state, medium);
+        self
+    }
+
+    /// Whether the text may contain secrets.
+    pub fn has_secrets(&self) -> bool {
+        !self.masks && !self.seen.secrets.is_empty()
+    }
+
+    /// Gives the template access to secrets. Use this only if the reader may see them.
+    #[must_use]
+    pub fn with_secrets(self, keyring: Keyring) -> Self {
+        Self {
+            keyring: Some(keyring),
+            ..self
+        }
+    }
+
+    /// Renders the text. Blocks for as long as the template takes, so do not call it from an async task.
+    pub fn run(self) -> Result<String, Problem> {
+        let rendered = run_all(vec![self]).pop();
+        rendered.unwrap_or_else(|| Err(Problem::message("there was nothing to render")))
+    }
+
+    /// The text itself, if it contains no template code.
+    fn plain(&self) -> Option<&str> {
+        match &self.what {
+            What::Text(text) if !text.contains('{') => Some(text),
+            What::Text(_) | What::Named(_) => None,
+        }
+    }
+
+    /// Adds the secrets to the context, if the reader may see them. Returns the missing ones, each with the
+    /// reason. A template that does not use them still renders.
+    fn open_secrets(&mut self) -> BTreeMap<String, &'static str> {
+        let mut lacking = BTreeMap::new();
+        for secret in std::mem::take(&mut self.seen.secrets) {
+            let Some(keyring) = &self.keyring else {
+                lacking.insert(
+                    secret.name,
+                    "is secure, and this text gets no secrets because everybody can read it",
+                );
+                continue;
+            };
+            let variables = Arc::make_mut(&mut self.seen.variables);
+            match (secret.open(keyring), variables.get_mut(PARAMS)) {
+                (Some(value), Some(params)) if self.masks => {
+                    params[&secret.name] = context::masked(value)
+                }
+                (Some(value), Some(params)) => params[&secret.name] = value,
+                _ => {
+                    lacking.insert(secret.name, "cannot be decrypted; write its value again");
+                }
+            }
+        }
+        lacking
+    }
+
+    /// The template text that contains a problem.
+    fn text_of(&self, problem: &Problem) -> Option<&str> {
+        match (&problem.template, &self.what) {
+            (Some(name), _) => self.sources.text(name),
+            (None, What::Text(text)) => Some(text),
+            (None, What::Named(_)) => None,
+        }
+    }
+}
+
+/// Renders all jobs, those with the same templates together. Blocks, so do not call it from an async task.
+pub fn run_all(mut jobs: Vec<Job>) -> Vec<Result<String, Problem>> {
+    let lacking: Vec<_> = jobs.iter_mut().map(Job::open_secrets).collect();
+    let mut rendered = Vec::with_capacity(jobs.len());
+    for group in jobs.chunk_by(|a, b| a.sources.same(&b.sources)) {
+        let wanted: Vec<_> = group
+            .iter()
+            .filter(|job| job.plain().is_none())
+            .map(|job| (&*job.seen.variables, &job.what))
+            .collect();
+        let Some(sources) = group.first().map(|job| &job.sources) else {
+            continue;
+        };
+        let texts = match wanted.is_empty() {
+            true => Vec::new(),
+            false => worker::render(sources, &wanted).unwrap_or_else(|| {
+                let compiled = sources.compiled();
+                let wanted = wanted.iter();
+                wanted
+                    .map(|(seen, what)| render_here(&compiled, seen, what))
+                    .collect()
+            }),
+        };
+        let mut texts = texts.into_iter();
+        rendered.extend(group.iter().map(|job| {
+            match job.plain() {
+                Some(text) => Ok(text.to_owned()),
+                None => texts
+                    .next()
+                    .unwrap_or_else(|| Err(Problem::message("it was not rendered"))),
+            }
+        }));
+    }
+    let explained = rendered.into_iter().zip(&jobs).zip(&lacking);
+    explained
+        .map(|((rendered, job), lacking)| {
+            rendered.map_err(|problem| {
+                let text = job.text_of(&problem);
+                problem.explained(text, lacking)
+            })
+        })
+        .collect()
+}
+
+/// A shared compiled set; see [`Sources::compiled`].
+type SharedSet = Arc<Compiled>;
+
+impl From<Problem> for muster_types::Problem {
+    fn from(problem: Problem) -> Self {
+        let mut answer = Self::new("template", problem.to_string());
+        let place = [("line", problem.line), ("column", problem.column)];
+        for (name, value) in place.into_iter().filter_map(|(n, v)| Some((n, v?))) {
+            answer = answer.with(name, value);
+        }
+        let named = [("template", problem.template), ("param", problem.param)];
+        for (name, value) in named.into_iter().filter_map(|(n, v)| Some((n, v?))) {
+            answer = answer.with(name, value);
+        }
+        answer
+    }
+}

@@ -1,0 +1,24 @@
+//! Prepares objects for a write: merges them with what is stored, checks them, encrypts their secrets and warns.
+//!
+//! The checks here need a template engine, a schema validator or the keys. The state checks names, addresses and owners
+//! when it applies the write.
+
+mod applying;
+mod bootenv;
+mod check;
+mod content;
+mod dhcp;
+mod digests;
+mod odd;
+mod seal;
+mod sets;
+mod size;
+mod warnings;
+
+pub use applying::{Applying, Became, Step, editable};
+pub use check::check_all;
+pub use content::{all_deleted, unpacked};
+pub use digests::Digests;
+pub use seal::{Sealing, open_secret, reseal, sealing};
+pub use size::weight;
+pub use warnings::{Warning, told, warnings, warnings_for};

@@ -1,0 +1,478 @@
+//! Applies the objects of a file. Each result is merged from the file, the stored object, and what the last
+//! apply wrote.
+
+use std::sync::Arc;
+
+use muster_input::merge::{Before, Digest, Fields, changes, edited, left, merge, remembered};
+use muster_input::{Draft, PASSWORD, PASSWORD_HASH, required};
+use muster_render::options::code_of;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::command::PutMode;
+use muster_storage::model::{
+    Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, Record, SetName, Settings,
+};
+use muster_storage::{Command, Revision, State};
+use muster_types::Problem;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::digests::Digests;
+use super::sets::{Versions, contested, subtract};
+use super::{Warning, bootenv};
+use crate::view;
+
+/// Since this schema the cluster remembers what was applied.
+const REMEMBERED_SINCE: u16 = 3;
+
+/// How many fields of one object an answer names.
+const NAMED_MAX: usize = 100;
+
+/// Fields that name the owner of a reservation. A reservation has only one owner.
+const OWNERS: [&str; 6] = [
+    "mac",
+    "client_id",
+    "machine",
+    "uuid",
+    "circuit_id",
+    "remote_id",
+];
+
+const BOOTENV: &str = "bootenv";
+
+/// The words of [`Became::result`].
+const CREATED: &str = "created";
+const CHANGED: &str = "changed";
+const UNCHANGED: &str = "unchanged";
+const DELETED: &str = "deleted";
+const KEPT: &str = "kept";
+
+/// An object of a file, with the stored object.
+pub struct Applying {
+    /// What the file says.
+    file: Fields,
+    known: Option<Arc<Record<Object>>>,
+    set: SetName,
+    last: Option<Arc<Applied>>,
+    /// What other sets have written into it.
+    others: Vec<Arc<Applied>>,
+    /// Whether the cluster remembers what is applied.
+    remembers: bool,
+    /// Whether it was read from the cluster and edited. Then it has a revision.
+    was_read: bool,
+    /// Whether the user may write only some of its fields.
+    is_limited: bool,
+    /// Whether the user may read its secrets.
+    reads_secrets: bool,
+    /// What the next apply must know about the bootenv of a machine.
+    bootenv: Option<AppliedBootenv>,
+    /// Whether the machine has its bootenv from an install.
+    by_install: bool,
+    /// A warning about that.
+    warning: Option<Warning>,
+}
+
+/// The result for an object, as the answer shows it.
+#[derive(Clone, Debug, Serialize)]
+pub struct Became {
+    /// Its kind.
+    pub kind: ObjectKind,
+    /// Its key.
+    pub key: String,
+    /// Whether it is new.
+    pub created: bool,
+    /// `created`, `changed` or `unchanged`; with pruning also `deleted` or `kept`.
+    pub result: &'static str,
+    /// What changed.
+    pub fields: Vec<String>,
+    /// Those of `fields` that somebody else had changed since the last apply.
+    pub over: Vec<String>,
+    /// Those of `fields` that were in the last apply, but not in this file.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub taken_back: Vec<String>,
+    /// Stored fields that are not in the file and stay. Only given when no earlier apply is remembered, or when
+    /// the file is an edited copy of the object, from which somebody may have deleted them.
+    pub left: Vec<String>,
+    /// Why it is not deleted, although the files no longer have it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+impl Became {
+    /// An object that pruning deletes.
+    pub fn deleted(kind: ObjectKind, key: String) -> Self {
+        Self::new(kind, key, DELETED)
+    }
+
+    /// An object that pruning leaves as it is.
+    pub fn kept(kind: ObjectKind, key: String, reason: String) -> Self {
+        Self {
+            reason: Some(reason),
+            ..Self::new(kind, key, KEPT)
+        }
+    }
+
+    fn new(kind: ObjectKind, key: String, result: &'static str) -> Self {
+        Self {
+            kind,
+            key,
+            created: false,
+            result,
+            fields: Vec::new(),
+            over: Vec::new(),
+            taken_back: Vec::new(),
+            left: Vec::new(),
+            reason: None,
+        }
+    }
+
+    /// Whether an apply leaves the object as it is.
+    pub fn is_unchanged(&self) -> bool {
+        matches!(self.result, UNCHANGED | KEPT)
+    }
+
+    /// Notes whether the cluster created the object. It says so again for a request that was sent twice.
+    pub fn is_new(&mut self, created: bool) {
+        self.created = created;
+        if created {
+            self.result = CREATED;
+        }
+    }
+}
+
+/// What to propose for an object.
+pub struct Step {
+    /// A condition that must hold. All conditions come before the writes.
+    pub guard: Option<Command>,
+    /// The write, if there is something to write.
+    pub write: Option<Command>,
+    /// The result for the object.
+    pub became: Became,
+    /// A warning about it.
+    pub warning: Option<Warning>,
+}
+
+impl Applying {
+    /// Merges the object of a file into the stored one. The second value is what to write.
+    pub fn new(
+        rights: &Rights,
+        state: &State,
+        set: &SetName,
+        draft: Draft,
+    ) -> Result<(Self, Draft), Problem> {
+        let Draft {
+            kind,
+            fields: mut file,
+            read_at,
+            ..
+        } = draft;
+        let key = match kind {
+            ObjectKind::Settings => Settings::name(),
+            kind => text(&file, kind.key_field()).unwrap_or_default().to_owned(),
+        };
+        let known = state.object(kind, &key).cloned();
+        let may = |verb| {
+            known
+                .as_ref()
+                .is_none_or(|it| rights.may(verb, &Target::object(state, &it.object)))
+        };
+        let (is_limited, reads_secrets) =
+            (state.has_roles() && !may(Verb::Write), may(Verb::Secrets));
+        // For such a user the file is a patch. It takes nothing back, and is not remembered.
+        let last = state
+            .applied(kind, &key, set)
+            .filter(|_| !is_limited)
+            .cloned();
+        let others = state.sets_of(kind, &key).filter(|it| it.set != *set);
+        let others: Vec<_> = others.cloned().collect();
+        let mut own = last
+            .as_ref()
+            .map(|last| last.fields.clone())
+            .unwrap_or_default();
+        for other in &others {
+            subtract(&mut own, &other.fields);
+            // The other set needs an object that is complete.
+            own.retain(|name, _| !required(kind).contains(name) && name != PASSWORD_HASH);
+        }
+        let mut fields = match &known {
+            Some(record) => editable(rights, state, &record.object),
+            None => Fields::new(),
+        };
+        let names = |owner: &&str| file.get(*owner).is_some_and(|value| !value.is_null());
+        if kind == ObjectKind::Reservation && OWNERS.iter().any(names) {
+            fields.retain(|name, _| !OWNERS.contains(&name.as_str()));
+        }
+        name_options_alike(&mut file, &fields);
+        merge(&mut fields, &file, Some(&own));
+        // An edited copy is a change by hand. It must not bring its object into a set, which could then prune it.
+        let is_by_hand = is_limited
+            || read_at.is_some() && known.is_some() && last.is_none() && set.is_default();
+        let said = text(&file, BOOTENV).filter(|_| kind == ObjectKind::Machine);
+        let mut applying = Self {
+            bootenv: said.map(|said| AppliedBootenv {
+                said: said.to_owned(),
+                after: None,
+            }),
+            file,
+            known,
+            set: set.clone(),
+            last,
+            others: if is_by_hand { Vec::new() } else { others },
+            remembers: state.schema() >= REMEMBERED_SINCE && !is_by_hand,
+            was_read: read_at.is_some(),
+            is_limited,
+            reads_secrets,
+            by_install: false,
+            warning: None,
+        };
+        applying.settle_machine(state, &mut fields)?;
+        let mut merged = Draft::of_fields(kind, fields)?;
+        merged.read_at = read_at;
+        Ok((applying, merged))
+    }
+
+    /// An existing machine keeps what a file cannot change: its UUID, and a bootenv from an install.
+    fn settle_machine(&mut self, state: &State, fields: &mut Fields) -> Result<(), Problem> {
+        let Some(Object::Machine(machine)) = self.known.as_deref().map(|known| &known.object)
+        else {
+            return Ok(());
+        };
+        // It never changes, even if the file no longer has it.
+        let uuid = || machine.uuid.to_string().into();
+        fields.entry("uuid").or_insert_with(uuid);
+        // A value that is not a string is refused later.
+        let Some(meant) = fields.get(BOOTENV).map_or(Some(LOCAL), Value::as_str) else {
+            return Ok(());
+        };
+        let last = self.last.as_deref();
+        let settled = bootenv::settle(state, machine, meant, last)?;
+        // An edited copy in which the bootenv is unchanged makes no statement about it.
+        let is_copied = |said: &AppliedBootenv| self.was_read && said.said == machine.bootenv;
+        let said = match self.bootenv.take() {
+            Some(said) if is_copied(&said) => last.and_then(|last| last.bootenv.clone()),
+            said => said,
+        };
+        self.bootenv =
+            said.map(|it| bootenv::remembered(state, machine, &it.said, &settled.bootenv));
+        self.by_install = settled.by_install;
+        self.warning = settled.warning;
+        fields.insert(BOOTENV.to_owned(), settled.bootenv.into());
+        Ok(())
+    }
+
+    /// A problem for each field to which another set gives a different value.
+    pub fn conflicts(&self, object: &Object, digests: &Digests) -> Vec<Problem> {
+        let Some(known) = self.known.as_deref().filter(|_| !self.others.is_empty()) else {
+            return Vec::new();
+        };
+        let stored = digests.look_into(&known.object);
+        let mut written = match self.reads_secrets {
+            true => digests.look_into(object),
+            false => digests.look_into_change(&known.object, object),
+        };
+        if let Some(bootenv) = self.bootenv.as_ref().filter(|_| !self.was_read) {
+            // An install may have changed it.
+            written.insert(BOOTENV.to_owned(), bootenv.said.clone().into());
+        }
+        let versions = Versions {
+            // An edited copy names all fields, but only those count that were changed.
+            file: Some(&self.file).filter(|_| !self.was_read),
+            stored: Some(&stored),
+            written: Some(&written),
+        };
+        let mut problems = Vec::new();
+        for other in &self.others {
+            let digest = digests.of(other.kind, &other.key, other.digested_by);
+            let digest = digest.as_ref().map(|digest| digest as Digest<'_>);
+            let (own, theirs) = (&self.set, &other.set);
+            for field in contested(&other.fields, digest, versions, "") {
+                let field = if field == PASSWORD_HASH {
+                    PASSWORD
+                } else {
+                    &field
+                };
+                let detail = format!(
+                    "{field}: set `{own}` and set `{theirs}` give this field different values; remove it from \
+                     one of them, or run `muster sets forget {theirs}` if that set is no longer used"
+                );
+                let sets = [own.to_string(), theirs.to_string()];
+                problems.push(Problem::of_field("conflict", field, detail).with("sets", sets));
+            }
+        }
+        problems
+    }
+
+    /// What to propose, now that the object is checked and its secrets are encrypted.
+    pub fn step(self, object: Object, digests: &Digests) -> Step {
+        let (kind, key) = (object.kind(), object.key());
+        let written = digests.look_into(&object);
+        let became = self.became(&object, &written, digests);
+        let read = self.known.as_ref();
+        let read = read.map_or_else(Revision::default, |record| record.revision);
+        let stays = became.result == UNCHANGED;
+        let (mut guard, mut write) = (None, None);
+        if self.remembers {
+            let digested_by = digests.newest();
+            let fields = self.remembered(kind, &key, written, digests);
+            let is_known = match self.last.as_deref() {
+                Some(last) => last.fields == fields && last.bootenv == self.bootenv,
+                None => self.was_read && fields.is_empty(),
+            };
+            // If others change an unchanged object meanwhile, their change counts as later than this apply.
+            write = (!stays || !is_known).then_some(Command::Apply {
+                object,
+                read,
+                digested_by,
+                fields,
+                bootenv: self.bootenv,
+                set: self.set,
+            });
+        } else if self.known.is_none() {
+            let mode = PutMode::Create;
+            write = Some(Command::Put { object, mode });
+        } else if !stays {
+            guard = Some(Command::Expect {
+                kind,
+                key,
+                revision: read,
+            });
+            let mode = PutMode::Apply;
+            write = Some(Command::Put { object, mode });
+        }
+        Step {
+            guard,
+            write,
+            became,
+            warning: self.warning,
+        }
+    }
+
+    fn became(&self, object: &Object, written: &Fields, digests: &Digests) -> Became {
+        let (kind, key) = (object.kind(), object.key());
+        let mut became = Became::new(kind, key, CREATED);
+        let Some(known) = self.known.as_deref().map(|record| &record.object) else {
+            return became;
+        };
+        became.result = match known == object {
+            true => UNCHANGED,
+            false => CHANGED,
+        };
+        let blank = digests.look_into_blank(kind);
+        let digest = self.last.as_deref().and_then(|last| {
+            let digest = digests.of(kind, &became.key, last.digested_by)?;
+            Some((&last.fields, digest))
+        });
+        if became.result == CHANGED {
+            let before = Before {
+                file: &self.file,
+                last: digest.as_ref().map(|(fields, _)| *fields),
+                blank: &blank,
+                digest: &|path, value| digest.as_ref().map_or(0, |(_, digest)| digest(path, value)),
+            };
+            for change in changes(
+                &digests.look_into(known),
+                &digests.look_into_change(known, object),
+                &before,
+            ) {
+                if change.over_others && !(self.by_install && change.field == BOOTENV) {
+                    became.over.push(change.field.clone());
+                }
+                if change.taken_back {
+                    became.taken_back.push(change.field.clone());
+                }
+                became.fields.push(change.field);
+            }
+        }
+        if !self.is_limited && (self.last.is_none() && self.others.is_empty() || self.was_read) {
+            let usual = match kind {
+                ObjectKind::Settings => {
+                    digests.look_into(&Object::Settings(Settings::with_roles()))
+                }
+                _ => blank,
+            };
+            became.left = left(written, &self.file, &usual);
+            // Nobody keeps these in a file.
+            became.left.retain(|name| {
+                name != PASSWORD_HASH && name != "owner" && !name.starts_with("identity.")
+            });
+        }
+        for names in [
+            &mut became.fields,
+            &mut became.over,
+            &mut became.taken_back,
+            &mut became.left,
+        ] {
+            names.truncate(NAMED_MAX);
+            // The name of the field as people write it.
+            for name in names.iter_mut().filter(|name| *name == "password_hash") {
+                "password".clone_into(name);
+            }
+        }
+        became
+    }
+
+    /// What the next apply must know about this one.
+    fn remembered(
+        &self,
+        kind: ObjectKind,
+        key: &str,
+        mut written: Fields,
+        digests: &Digests,
+    ) -> AppliedFields {
+        if let Some(bootenv) = &self.bootenv {
+            // An install may have changed it.
+            written.insert(BOOTENV.to_owned(), bootenv.said.clone().into());
+        }
+        let mut file = self.file.clone();
+        file.remove(kind.key_field());
+        let named = match digests.of(kind, key, digests.newest()) {
+            Some(digest) => remembered(&file, &written, &digest),
+            None => remembered(&file, &written, &|_, _| 0),
+        };
+        match self.known.as_deref().filter(|_| self.was_read) {
+            Some(known) => {
+                let last = self.last.as_deref();
+                let by_same = last.is_some_and(|last| last.digested_by == digests.newest());
+                let last = last.map(|last| &last.fields);
+                let known = digests.look_into(&known.object);
+                edited(named, last, by_same, &known, &written)
+            }
+            None => named,
+        }
+    }
+}
+
+/// The fields of a stored object that changes are merged into. A hidden machine is given by its UUID.
+pub fn editable(rights: &Rights, state: &State, object: &Object) -> Fields {
+    let mut fields = view::public_fields(state, object);
+    if let Object::Reservation(reservation) = object
+        && let Some(machine) = reservation
+            .machine
+            .and_then(|uuid| state.machine_with_uuid(uuid))
+        && !rights.sees(&Target::machine(machine))
+    {
+        fields.insert("machine".to_owned(), machine.uuid.to_string().into());
+    }
+    fields
+}
+
+/// Gives the options of a file the same names as the stored ones. An option by number and by name is the same.
+fn name_options_alike(file: &mut Fields, known: &Fields) {
+    let known = known.get("options").and_then(Value::as_object);
+    let file = file.get_mut("options").and_then(Value::as_object_mut);
+    let Some((known, file)) = known.zip(file) else {
+        return;
+    };
+    for name in known.keys().filter(|name| code_of(name).is_ok()) {
+        let same = |other: &&String| code_of(other) == code_of(name);
+        if !file.contains_key(name)
+            && let Some(other) = file.keys().find(same).cloned()
+            && let Some(value) = file.remove(&other)
+        {
+            file.insert(name.clone(), value);
+        }
+    }
+}
+
+fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
+    fields.get(name)?.as_str()
+}

@@ -1,0 +1,87 @@
+//! Merges the bootenv of a machine from a file with the one that an install has set.
+
+use muster_storage::State;
+use muster_storage::model::{
+    Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, ObjectKind,
+};
+use muster_types::Problem;
+
+use super::Warning;
+
+/// The result.
+pub struct Settled {
+    /// The bootenv that the machine gets.
+    pub bootenv: String,
+    /// Whether the machine had its bootenv from an install, and not from a person.
+    pub by_install: bool,
+    /// A warning about it.
+    pub warning: Option<Warning>,
+}
+
+/// A machine keeps the bootenv that an install gave it, unless the file has a new one. `said` is the bootenv in
+/// the file, `last` is what the cluster remembers of the last apply.
+pub fn settle(
+    state: &State,
+    machine: &Machine,
+    said: &str,
+    last: Option<&Applied>,
+) -> Result<Settled, Problem> {
+    let before = last.and_then(|last| last.bootenv.as_ref());
+    let given = state.install(machine.uuid).filter(|install| {
+        let is_over = before.is_some_and(|before| before.after == Some(install.order));
+        machine.bootenv == install.gave() && !is_over
+    });
+    let mut settled = Settled {
+        bootenv: said.to_owned(),
+        by_install: given.is_some(),
+        warning: None,
+    };
+    if let Some(install) = given.filter(|_| said != machine.bootenv) {
+        let installs = state.bootenv(said).is_some_and(|bootenv| bootenv.installs);
+        let is_installer = said == install.bootenv && installs;
+        let is_as_last = before.is_some_and(|before| before.said == said);
+        if said == LOCAL || is_installer || is_as_last {
+            let is_news = said != LOCAL && last.is_some() && !is_as_last;
+            settled.warning = is_news.then(|| no_order(machine, install));
+            settled.bootenv.clone_from(&machine.bootenv);
+            return Ok(settled);
+        }
+    }
+    state.check_install_goes_on(machine, said)?;
+    Ok(settled)
+}
+
+/// What the next apply must know when the file had `said` and the machine got `bootenv`.
+pub fn remembered(state: &State, machine: &Machine, said: &str, bootenv: &str) -> AppliedBootenv {
+    let install = state.install(machine.uuid);
+    let changed = install.filter(|install| install.gave() != bootenv);
+    AppliedBootenv {
+        said: said.to_owned(),
+        after: changed.map(|install| install.order),
+    }
+}
+
+/// Tells people who put an installer into a file how to start an install: the file alone does not do that.
+fn no_order(machine: &Machine, install: &Install) -> Warning {
+    let (name, bootenv) = (&machine.name, &install.bootenv);
+    let command = format!("`muster machines install {name} --bootenv {bootenv}`");
+    let text = match install.phase {
+        InstallPhase::Failed => format!(
+            "the install with bootenv `{bootenv}` failed, and the machine boots from its disk; to try again, \
+             run {command}"
+        ),
+        InstallPhase::Cancelled => format!(
+            "the install with bootenv `{bootenv}` was cancelled, and the machine boots from its disk; to \
+             install it, run {command}"
+        ),
+        InstallPhase::Armed | InstallPhase::Open | InstallPhase::Installed => format!(
+            "the machine is already installed with bootenv `{bootenv}` and keeps booting from its disk; to \
+             install it again, run {command}"
+        ),
+    };
+    Warning {
+        kind: ObjectKind::Machine,
+        key: name.clone(),
+        text,
+    }
+}

@@ -1,0 +1,190 @@
+//! Checks that templates compile and that params fit their schemas.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use muster_render::options;
+use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX};
+use muster_storage::State;
+use muster_storage::model::{Listed as _, Object, Param};
+use muster_types::Problem;
+
+use super::content::{origins, unpacked};
+use super::{odd, size};
+use crate::param_schemas::Schemas;
+
+/// A problem of an object, with the position of the object among those that were checked.
+pub type Found = (usize, Problem);
+
+/// Takes from the state what is needed to check `objects`, which are written together. The returned function
+/// does the check, and does not need the state.
+pub fn check_all(
+    state: &State,
+    objects: &[Object],
+) -> impl FnOnce(&[Object]) -> Vec<Found> + use<> {
+    let origins = origins(objects);
+    let objects = &*unpacked(objects);
+    let has_templates = objects.iter().any(|object| match object {
+        Object::Template(_) | Object::Bootenv(_) | Object::Subnet(_) => true,
+        Object::Machine(machine) => !machine.options.is_empty(),
+        _ => false,
+    });
+    let sources = if has_templates {
+        Sources::of(state)
+    } else {
+        Sources::default()
+    };
+    let params = objects.iter().filter_map(Object::params);
+    let names = params.flat_map(|params| params.plain.keys());
+    let declared: BTreeMap<String, Param> = names
+        .filter_map(|name| Some((name.clone(), state.param(name)?.clone())))
+        .collect();
+    let mut found = odd::check(state, objects);
+    found.extend(size::check(state, objects));
+    move |objects| {
+        let objects = &*unpacked(objects);
+        found.extend(check_templates(&sources, objects));
+        found.extend(check_params(declared, objects));
+        for (index, _) in &mut found {
+            *index = origins.get(*index).copied().unwrap_or_default();
+        }
+        found
+    }
+}
+
+/// Checks each object, and adds its position to its problems.
+fn each(objects: &[Object], check: impl Fn(&Object) -> Vec<Result<(), Problem>>) -> Vec<Found> {
+    let problems = |(index, object)| {
+        let checked = check(object).into_iter();
+        checked.filter_map(move |checked| Some((index, checked.err()?)))
+    };
+    objects.iter().enumerate().flat_map(problems).collect()
+}
+
+fn check_templates(sources: &Sources, objects: &[Object]) -> Vec<Found> {
+    let written: Vec<(&str, &str)> = objects
+        .iter()
+        .filter_map(|object| match object {
+            Object::Template(template) => {
+                Some((template.name.as_str(), template.contents.as_str()))
+            }
+            _ => None,
+        })
+        .collect();
+    if let Err((name, problem)) = check_sizes(sources, &written) {
+        let named = |object: &Object| matches!(object, Object::Template(own) if own.name == name);
+        return vec![(objects.iter().position(named).unwrap_or(0), problem)];
+    }
+    let set = if written.is_empty() {
+        sources.compiled()
+    } else {
+        Arc::new(sources.compiled_with(written.iter().copied()))
+    };
+    let broken = each(objects, |object| match object {
+        Object::Template(template) => {
+            let problem = set.problem(&template.name);
+            problem
+                .map(|problem| Err(problem.clone().into()))
+                .into_iter()
+                .collect()
+        }
+        _ => Vec::new(),
+    });
+    if !broken.is_empty() {
+        return broken;
+    }
+    let text = |field: &str, key: &str, text: &str| {
+        if !text.contains('{') {
+            return Ok(());
+        }
+        set.check_text(text).map_err(|problem| {
+            let problem = Problem::from(problem).with("field", field);
+            problem.inside(&format!("{field} of `{key}`"))
+        })
+    };
+    let options = |object: &Object| {
+        let written = options::written(object).into_iter();
+        let texts = written
+            .map(|(place, option, value)| text(&format!("{place}.{option}"), &object.key(), value));
+        texts.collect::<Vec<_>>()
+    };
+    each(objects, |object| match object {
+        Object::Bootenv(bootenv) => {
+            let args = text("kernel_args", &bootenv.name, &bootenv.kernel_args);
+            // Machines send their callback there.
+            let report = |path: &str| path.trim_start_matches('/') == "report";
+            let taken = bootenv.files.iter().position(|file| report(&file.path));
+            let taken = taken.map(|index| {
+                let advice = "machines send their reports to `report`; choose another path";
+                Err(Problem::invalid(&format!("files[{index}].path"), advice))
+            });
+            [args].into_iter().chain(taken).collect()
+        }
+        Object::Subnet(_) | Object::Machine(_) => options(object),
+        _ => Vec::new(),
+    })
+}
+
+/// Limits the size of templates, because all of them are compiled together. A template that was longer before
+/// there was a limit may stay, and may become shorter. The error has the name of a template that is too long.
+fn check_sizes<'a>(
+    sources: &Sources,
+    written: &[(&'a str, &str)],
+) -> Result<(), (&'a str, Problem)> {
+    let Some((last, _)) = written.last() else {
+        return Ok(());
+    };
+    let before = sources.lengths();
+    let mut after = before.clone();
+    for (name, contents) in written {
+        let length = contents.len();
+        after.insert(*name, length);
+        if length > TEMPLATE_MAX.max(before.get(name).copied().unwrap_or(0)) {
+            let advice = format!(
+                "template `{name}` has {length} bytes, and the limit is {TEMPLATE_MAX}; upload contents \
+                 that need no rendering as an artifact"
+            );
+            return Err((name, Problem::invalid("contents", advice)));
+        }
+    }
+    let sum = |lengths: &BTreeMap<&str, usize>| lengths.values().sum::<usize>();
+    let length = sum(&after);
+    if length > TEMPLATES_MAX.max(sum(&before)) {
+        let advice = format!(
+            "all templates together would have {length} bytes, and the limit is {TEMPLATES_MAX}; delete \
+             templates that nothing uses"
+        );
+        return Err((last, Problem::invalid("contents", advice)));
+    }
+    Ok(())
+}
+
+fn check_params(mut declared: BTreeMap<String, Param>, objects: &[Object]) -> Vec<Found> {
+    let written = objects.iter().filter_map(Param::of);
+    declared.extend(written.map(|param| (param.name.clone(), param.clone())));
+    let (schemas, invalid) = Schemas::of(declared.values());
+    let place = |name: &String| {
+        let is_it = |object: &Object| Param::of(object).is_some_and(|own| own.name == *name);
+        objects.iter().rposition(is_it)
+    };
+    // A stored schema that is invalid is ignored.
+    let invalid = invalid.into_iter().filter_map(|(name, error)| {
+        let problem = format!("the schema of param `{name}` is not a valid JSON Schema: {error}");
+        Some((place(&name)?, Problem::invalid("schema", problem)))
+    });
+    let mut found: Vec<Found> = invalid.collect();
+    found.extend(each(objects, |object| {
+        let mut unfit = schemas.unfit(object);
+        if let Object::Param(param) = object
+            && let Some(default) = &param.default
+        {
+            unfit.extend(schemas.check("default", &param.name, default).err());
+        }
+        let problems = unfit.into_iter();
+        let place = |why| format!("{why} (in {} `{}`)", object.kind(), object.key());
+        problems
+            .map(|(field, why)| Err(Problem::invalid(&field, place(why))))
+            .collect()
+    }));
+    found
+}

@@ -1,0 +1,146 @@
+//! Warnings about DHCP settings that are accepted, but may not do what people expect.
+
+use std::net::Ipv4Addr;
+
+use muster_render::options::{self, Written};
+use muster_storage::State;
+use muster_storage::model::{LeaseState, Object, Subnet};
+use muster_storage::state::addresses_in;
+
+/// The option for routers.
+const ROUTER: u8 = 3;
+
+/// Warnings about `object`, which is stored or about to be.
+pub(super) fn warnings(_: &State, object: &Object) -> Vec<String> {
+    let mut warnings = Vec::new();
+    let written = options::written(object);
+    for (place, key, value) in &written {
+        if is_host_name_option(key) && !may_be_host_name(value) {
+            let name = format!("`{value}` is not a valid host name");
+            warnings.push(format!("{place}.{key}: {name}, so clients do not get it"));
+        } else if options::may_be_octets(key) && value.bytes().all(|it| it.is_ascii_digit()) {
+            warnings.push(format!(
+                "{place}.{key}: clients get `{value}` as text; to send bytes, write them as 0x01040a or 01:04:0a"
+            ));
+        }
+    }
+    match object {
+        Object::Machine(machine) if !options::is_host_name(&machine.name) => {
+            warnings.push(format!(
+                "name: `{}` is not a valid host name, so DHCP does not send it to the machine",
+                machine.name
+            ));
+        }
+        Object::Subnet(subnet) => warnings.extend(said_twice(subnet)),
+        _ => {}
+    }
+    warnings
+}
+
+/// Warnings about addresses in `object` that something else uses.
+pub(super) fn clashes(state: &State, object: &Object) -> Vec<String> {
+    let mut warnings = Vec::new();
+    match object {
+        Object::Reservation(reservation) => {
+            let address = reservation.address;
+            if let Some(fixed) = state.withheld_from(reservation) {
+                warnings.push(format!("{address} is {fixed}, and no client gets it"));
+            } else if let Some(node) = state.node_with(address) {
+                let name = &node.name;
+                warnings.push(format!(
+                    "{address} is the address of node `{name}`, so no other client gets it"
+                ));
+            }
+        }
+        Object::Subnet(subnet) => warnings.extend(in_use(state, subnet, &options::written(object))),
+        _ => {}
+    }
+    warnings
+}
+
+fn is_host_name_option(key: &str) -> bool {
+    options::code_of(key) == Ok(12)
+}
+
+fn may_be_host_name(value: &str) -> bool {
+    options::is_template(value) || options::is_host_name(value)
+}
+
+/// Since schema 3 clients do not get the addresses of the site itself. This applies once the schema is raised.
+fn from_when(state: &State) -> &'static str {
+    match state.schema() {
+        ..3 => " once the upgrade is finished (`muster cluster finalize`)",
+        _ => "",
+    }
+}
+
+/// Fields that have no effect, because an option sets the same thing.
+fn said_twice(subnet: &Subnet) -> Vec<String> {
+    let fields = [
+        (3, "routers", subnet.routers.is_empty()),
+        (6, "dns_servers", subnet.dns_servers.is_empty()),
+        (15, "domain_name", subnet.domain_name.is_none()),
+    ];
+    let twice = fields.into_iter().filter_map(|(code, field, is_empty)| {
+        let mut names = subnet.options.keys();
+        let option = names.find(|name| options::code_of(name) == Ok(code))?;
+        let text =
+            format!("{field}: clients get `options.{option}` instead; keep only one of them");
+        (!is_empty).then_some(text)
+    });
+    twice.collect()
+}
+
+/// The servers in a subnet, each with its field.
+fn servers(subnet: &Subnet, written: &[Written<'_>]) -> Vec<(String, Ipv4Addr)> {
+    let lists = [
+        ("dns_servers", subnet.dns_servers.as_slice()),
+        ("foreign_servers", &subnet.foreign_servers),
+        ("next_server", subnet.next_server.as_slice()),
+    ];
+    let fields = lists.into_iter().flat_map(|(place, addresses)| {
+        let each = addresses.iter();
+        each.map(move |address| (place.to_owned(), *address))
+    });
+    let mut servers: Vec<(String, Ipv4Addr)> = fields.collect();
+    for (class, at) in subnet.classes.iter().zip(0..) {
+        let place = || format!("classes[{at}].next_server");
+        servers.extend(class.next_server.map(|address| (place(), address)));
+    }
+    let written = written
+        .iter()
+        .filter(|(_, key, _)| options::code_of(key) != Ok(ROUTER));
+    for (place, key, value) in written {
+        let addresses = addresses_in(value).map(|address| (format!("{place}.{key}"), address));
+        servers.extend(addresses);
+    }
+    servers
+}
+
+/// Routers and servers whose addresses are leased to clients or reserved for them.
+fn in_use(state: &State, subnet: &Subnet, written: &[Written<'_>]) -> Vec<String> {
+    let leased_to = |address: Ipv4Addr| {
+        let lease = &state.lease(address)?.object;
+        (lease.state == LeaseState::Bound).then(|| lease.client.to_string())
+    };
+    let when = from_when(state);
+    let routers = subnet.routers.iter().filter_map(|address| {
+        if state.is_reserved(*address) {
+            let why = "is reserved for a client, which will no longer get it";
+            return Some(format!("routers: {address} {why}{when}"));
+        }
+        let client = leased_to(*address)?;
+        Some(format!(
+            "routers: {address} is leased to {client}, which gets another address at its next request{when}"
+        ))
+    });
+    let servers = servers(subnet, written)
+        .into_iter()
+        .filter_map(|(place, address)| {
+            let client = leased_to(address).filter(|_| !state.is_reserved(address))?;
+            Some(format!(
+                "{place}: {address} is leased to {client}; if that is the server, reserve the address for it"
+            ))
+        });
+    routers.chain(servers).collect()
+}

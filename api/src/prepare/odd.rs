@@ -1,0 +1,141 @@
+//! Values that no object should have. Older objects may have them, because they were not always checked. A new
+//! one is refused, a stored one only causes a warning.
+
+use std::collections::BTreeMap;
+
+use muster_input::{lacking, no_value};
+use muster_render::options::{self, code_of};
+use muster_storage::State;
+use muster_storage::model::{HIDDEN, Mac, Object};
+use muster_types::Problem;
+use serde_json::Value;
+
+use super::check::Found;
+
+/// A field, and its problem.
+type Odd = (String, String);
+
+/// Refuses new problems. An object that already has the problem can still be written.
+pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
+    let found = objects.iter().enumerate().flat_map(|(index, object)| {
+        let odd = odd(object);
+        let known = match odd.is_empty() {
+            true => None,
+            false => state.object(object.kind(), &object.key()),
+        };
+        let known = known.map(|record| self::odd(&record.object));
+        let known = known.unwrap_or_default();
+        let is_new = move |(_, what): &Odd| known.iter().all(|(_, known)| known != what);
+        let new = odd.into_iter().filter(is_new);
+        let new = new.map(|(field, what)| Problem::invalid(&field, what));
+        new.chain(lacking(state, object))
+            .map(move |problem| (index, problem))
+    });
+    found.collect()
+}
+
+/// Warnings about such values in a stored object.
+pub fn warnings(_: &State, object: &Object) -> Vec<String> {
+    let odd = odd(object).into_iter();
+    odd.map(|(field, what)| format!("{field}: {what}"))
+        .collect()
+}
+
+fn odd(object: &Object) -> Vec<Odd> {
+    let mut odd = odd_fields(object);
+    odd.extend(
+        object
+            .params()
+            .into_iter()
+            .flat_map(|params| hidden(params.plain)),
+    );
+    let options = options::written(object).into_iter();
+    odd.extend(options.filter_map(|(place, key, value)| {
+        let problem = options::check(key, value).err()?;
+        Some((format!("{place}.{key}"), problem.to_string()))
+    }));
+    odd
+}
+
+fn odd_fields(object: &Object) -> Vec<Odd> {
+    match object {
+        Object::Machine(machine) => {
+            let mut odd = odd_macs(&machine.macs, |index| format!("macs[{index}]"));
+            odd.extend(same_options("options", &machine.options));
+            odd
+        }
+        Object::Param(param)
+            if param.secure && param.default.as_ref().is_some_and(|it| it == HIDDEN) =>
+        {
+            vec![("default".to_owned(), no_value())]
+        }
+        Object::Reservation(reservation) => {
+            odd_macs(reservation.mac.as_slice(), |_| "mac".to_owned())
+        }
+        Object::Subnet(subnet) => {
+            let classes = subnet.classes.iter().enumerate();
+            let classes = classes.flat_map(|(index, class)| {
+                same_options(&format!("classes[{index}].options"), &class.options)
+            });
+            same_options("options", &subnet.options)
+                .into_iter()
+                .chain(classes)
+                .collect()
+        }
+        Object::Bootenv(bootenv) => {
+            let paths = bootenv.files.iter().map(|file| file.path.as_str());
+            let twice = repeated(paths).into_iter().map(|(index, path)| {
+                let what = format!("two files have the path `{path}`; keep one of them");
+                (format!("files[{index}].path"), what)
+            });
+            twice.collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Hidden secrets that were copied as they are shown, for example from another cluster.
+fn hidden(params: &BTreeMap<String, Value>) -> Vec<Odd> {
+    let hidden = params.iter().filter(|(_, value)| **value == HIDDEN);
+    hidden
+        .map(|(name, _)| (format!("params.{name}"), no_value()))
+        .collect()
+}
+
+/// MACs that no network card has, and repeated ones.
+fn odd_macs(macs: &[Mac], field: impl Fn(usize) -> String) -> Vec<Odd> {
+    let of_no_card = macs.iter().enumerate().filter_map(|(index, mac)| {
+        let why = match mac.0 {
+            [0, 0, 0, 0, 0, 0] => "has only zeros",
+            [0xff, 0xff, 0xff, 0xff, 0xff, 0xff] => "is the broadcast address",
+            [first, ..] if first & 1 == 1 => "is a multicast address",
+            _ => return None,
+        };
+        let what = format!("`{mac}` {why}; write the MAC of the network card");
+        Some((field(index), what))
+    });
+    let twice = repeated(macs).into_iter().map(|(index, mac)| {
+        let what = format!("`{mac}` is listed twice; keep one of them");
+        (field(index), what)
+    });
+    of_no_card.chain(twice).collect()
+}
+
+/// Options that are set twice, under different names.
+fn same_options(field: &str, options: &BTreeMap<String, String>) -> Vec<Odd> {
+    let mut known: BTreeMap<u8, &str> = BTreeMap::new();
+    let same = options.keys().filter_map(|name| {
+        let code = code_of(name).ok()?;
+        let first = known.insert(code, name)?;
+        let what = format!("`{first}` and `{name}` are both option {code}; keep one of them");
+        Some((format!("{field}.{name}"), what))
+    });
+    same.collect()
+}
+
+/// Repeated items of a list, with their positions.
+fn repeated<T: Ord + Copy>(items: impl IntoIterator<Item = T>) -> Vec<(usize, T)> {
+    let mut known = std::collections::BTreeSet::new();
+    let items = items.into_iter().enumerate();
+    items.filter(|(_, item)| !known.insert(*item)).collect()
+}

@@ -1,0 +1,225 @@
+//! Encrypts ("seals") secrets before they are proposed. So the log, the rows, the history and backups never
+//! contain them in plain text.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use muster_input::no_value;
+use muster_raft::{Cluster, Keyring, Purpose};
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed};
+use muster_storage::state::{Kept, Owner, value_in};
+use muster_storage::{Command, State, command::PutMode};
+use muster_types::Problem;
+use serde_json::Value;
+
+use crate::cluster_error::OrProblem as _;
+
+/// How many objects are encrypted when a param becomes secure. They are written together with it.
+const HOLDERS_MAX: usize = 2000;
+
+/// What to encrypt when some objects are written together.
+pub struct Sealing {
+    /// Params that are secrets.
+    secure: BTreeSet<String>,
+    /// Whether an object has a secret outside of params.
+    has_secret_field: bool,
+    /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
+    /// change, or the answer would tell whether a guess is right.
+    known: BTreeMap<(ObjectKind, String), Arc<Record<Object>>>,
+    /// Objects that have values of params that become secure.
+    holders: Vec<Arc<Record<Object>>>,
+}
+
+/// Takes from the state what is needed to encrypt `objects`.
+pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sealing, Problem> {
+    let mut secure = BTreeSet::new();
+    let mut holders: BTreeMap<(ObjectKind, String), Arc<Record<Object>>> = BTreeMap::new();
+    for object in objects {
+        let params = object.params().into_iter();
+        let names = params.flat_map(|params| params.plain.keys());
+        let known = names.filter(|name| state.is_secure(name));
+        secure.extend(known.cloned());
+    }
+    for object in objects {
+        let Object::Param(param) = object else {
+            continue;
+        };
+        if !param.secure {
+            // If it has encrypted values, the state refuses this when it applies the write.
+            secure.remove(&param.name);
+            continue;
+        }
+        secure.insert(param.name.clone());
+        if state.is_secure(&param.name) {
+            continue;
+        }
+        let plain = state
+            .holders(&param.name)
+            .filter(|record| matches!(value_in(&record.object, &param.name), Some(Kept::Plain(_))));
+        for record in plain.take(HOLDERS_MAX + 1) {
+            let key = (record.object.kind(), record.object.key());
+            holders.insert(key, Arc::clone(record));
+        }
+        if holders.len() > HOLDERS_MAX {
+            return Err(Problem::invalid(
+                "secure",
+                format!(
+                    "param `{}` has more than {HOLDERS_MAX} values, too many to encrypt in one write; create \
+                     a new secure param, and set its values in profiles",
+                    param.name
+                ),
+            ));
+        }
+    }
+    let known = objects.iter().filter_map(|object| {
+        let (kind, key) = (object.kind(), object.key());
+        let record = state.object(kind, &key)?;
+        let may_compare = rights.may(Verb::Secrets, &Target::object(state, &record.object));
+        may_compare.then(|| ((kind, key), Arc::clone(record)))
+    });
+    Ok(Sealing {
+        known: known.collect(),
+        has_secret_field: objects
+            .iter()
+            .any(|it| muster_input::secret_field(it.kind()).is_some()),
+        secure,
+        holders: holders.into_values().collect(),
+    })
+}
+
+impl Sealing {
+    /// Whether the keyring is needed.
+    pub fn is_needed(&self) -> bool {
+        self.has_secret_field || !self.secure.is_empty()
+    }
+
+    /// Encrypts the secrets of `objects`, and returns what must be written before them.
+    pub fn seal(self, keyring: &Keyring, objects: &mut [Object]) -> Result<Vec<Command>, Problem> {
+        for object in objects {
+            let known = self.known.get(&(object.kind(), object.key()));
+            let known = known.map(|record| &record.object);
+            seal_object(&self.secure, keyring, object, known)?;
+        }
+        let mut before = Vec::with_capacity(2 * self.holders.len());
+        for record in self.holders {
+            let mut object = record.object.clone();
+            seal_object(&self.secure, keyring, &mut object, None)?;
+            before.push(Command::Expect {
+                kind: object.kind(),
+                key: object.key(),
+                revision: record.revision,
+            });
+            let mode = PutMode::Replace;
+            before.push(Command::Put { object, mode });
+        }
+        // All conditions come first, so that none fails because of our own writes.
+        before.sort_by_key(|command| !matches!(command, Command::Expect { .. }));
+        Ok(before)
+    }
+}
+
+fn seal_object(
+    secure: &BTreeSet<String>,
+    keyring: &Keyring,
+    object: &mut Object,
+    known: Option<&Object>,
+) -> Result<(), Problem> {
+    let (kind, key) = (object.kind(), object.key());
+    let owner = Owner { kind, key: &key };
+    let seal = |name: &str, field: &str, value: &Value| {
+        let known = known.and_then(|known| sealed_in(known, name));
+        seal_value(keyring, &owner.place(name), field, value, known)
+    };
+    if let Some(secret) = object.secret()
+        && let Some(value) = secret.plain.take()
+    {
+        *secret.sealed = Some(seal(secret.name, secret.name, &value.into())?);
+    }
+    if let Object::Param(param) = object {
+        if param.secure
+            && let Some(value) = param.default.take()
+        {
+            param.default_sealed = Some(seal(&param.name, "default", &value)?);
+        }
+        return Ok(());
+    }
+    let Some(ParamsMut { plain, sealed }) = object.params_mut() else {
+        return Ok(());
+    };
+    for name in secure {
+        if let Some(value) = plain.remove(name) {
+            let field = format!("params.{name}");
+            sealed.insert(name.clone(), seal(name, &field, &value)?);
+        }
+    }
+    Ok(())
+}
+
+/// Encrypts the secrets of an object again, with the newest key.
+pub fn reseal(keyring: &Keyring, object: &mut Object) -> Result<(), Problem> {
+    let (kind, key) = (object.kind(), object.key());
+    let owner = Owner { kind, key: &key };
+    for (name, sealed) in object.sealed_mut() {
+        let place = owner.place(&name);
+        let secret = keyring
+            .open_sealed(Purpose::Params, sealed, &place)
+            .or_problem()?;
+        *sealed = keyring
+            .seal(Purpose::Params, &secret, &place)
+            .or_problem()?;
+    }
+    Ok(())
+}
+
+/// Decrypts the secret of a webhook, or the private key of a certificate.
+pub fn open_secret(cluster: &Cluster, object: &Object) -> Result<String, Problem> {
+    let (kind, key) = (object.kind(), object.key());
+    let unreadable = || {
+        Problem::new(
+            "conflict",
+            format!("{kind} `{key}` has no secret that can be read; write it again"),
+        )
+    };
+    let name = muster_input::secret_field(kind).ok_or_else(unreadable)?;
+    let sealed = sealed_in(object, name).ok_or_else(unreadable)?;
+    let place = Owner { kind, key: &key }.place(name);
+    let text = cluster
+        .keyring()
+        .or_problem()?
+        .open_sealed(Purpose::Params, sealed, &place)
+        .or_problem()?;
+    serde_json::from_slice(&text).map_err(|_| unreadable())
+}
+
+fn sealed_in<'a>(object: &'a Object, param: &str) -> Option<&'a Sealed> {
+    let mut sealed = object.sealed();
+    sealed.find_map(|(name, sealed)| (name == param).then_some(sealed))
+}
+
+fn seal_value(
+    keyring: &Keyring,
+    place: &str,
+    field: &str,
+    value: &Value,
+    known: Option<&Sealed>,
+) -> Result<Sealed, Problem> {
+    if value == HIDDEN {
+        return Err(Problem::invalid(field, no_value()));
+    }
+    // Keep the stored form of an unchanged value, so that writing it again is not a change.
+    let same = |sealed: &&Sealed| {
+        let opened = keyring.open_sealed(Purpose::Params, sealed, place).ok();
+        let opened = opened.and_then(|text| serde_json::from_slice::<Value>(&text).ok());
+        opened.as_ref() == Some(value)
+    };
+    match known.filter(same) {
+        Some(sealed) => Ok(sealed.clone()),
+        None => {
+            let text = value.to_string();
+            Ok(keyring
+                .seal(Purpose::Params, text.as_bytes(), place)
+                .or_problem()?)
+        }
+    }
+}

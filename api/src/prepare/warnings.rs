@@ -1,0 +1,156 @@
+//! Warnings about objects that are accepted, but probably not what somebody meant.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use muster_input::outdated_advice;
+use muster_storage::State;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings};
+use serde_json::Value;
+
+use super::size::too_large;
+use super::{dhcp, odd};
+use crate::access::visible;
+
+/// How many warnings one answer includes.
+const TOLD_MAX: usize = 100;
+
+/// A warning about an object that was written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Warning {
+    /// Kind of the object.
+    pub kind: ObjectKind,
+    /// Its key.
+    pub key: String,
+    /// The warning.
+    pub text: String,
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} `{}`: {}", self.kind, self.key, self.text)
+    }
+}
+
+/// Returns warnings about an object in `state`.
+type Rule = fn(&State, &Object) -> Vec<String>;
+
+/// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
+/// finds.
+const RULES: &[Rule] = &[odd::warnings, dhcp::warnings, is_too_large, is_outdated];
+
+/// As [`RULES`], but their warnings tell of other objects or of leases.
+const SITE_RULES: &[Rule] = &[dhcp::clashes, has_unfit_media];
+
+/// Similar names for names that do not exist. Cached, because many objects may use the same wrong name.
+type Meant = BTreeMap<(ObjectKind, String), Option<String>>;
+
+/// Warnings about these objects of `state`: those that were just written, or all.
+pub fn warnings<'a>(state: &State, objects: impl IntoIterator<Item = &'a Object>) -> Vec<Warning> {
+    warnings_for(&Rights::of_root(), state, objects)
+}
+
+/// Those [`warnings`] that tell a user nothing hidden.
+pub fn warnings_for<'a>(
+    rights: &Rights,
+    state: &State,
+    objects: impl IntoIterator<Item = &'a Object>,
+) -> Vec<Warning> {
+    let site_rules = if visible::site(rights) {
+        SITE_RULES
+    } else {
+        &[]
+    };
+    let mut meant = Meant::new();
+    let of_one = |object: &Object| {
+        let mut texts = names_nothing(rights, state, object, &mut meant);
+        texts.extend(
+            RULES
+                .iter()
+                .chain(site_rules)
+                .flat_map(|rule| rule(state, object)),
+        );
+        let warning = |text| Warning {
+            kind: object.kind(),
+            key: object.key(),
+            text,
+        };
+        texts.into_iter().map(warning).collect::<Vec<_>>()
+    };
+    let is_readable = |object: &&Object| rights.may(Verb::Read, &Target::object(state, object));
+    objects
+        .into_iter()
+        .filter(is_readable)
+        .flat_map(of_one)
+        .collect()
+}
+
+fn is_outdated(_: &State, object: &Object) -> Vec<String> {
+    let Object::Medium(medium) = object else {
+        return Vec::new();
+    };
+    let reasons = medium.outdated.iter();
+    reasons
+        .map(|why| format!("it {}", outdated_advice(medium, why)))
+        .collect()
+}
+
+/// Warnings for an answer: the first ones, and how many more there are.
+pub fn told(warnings: &[Warning]) -> Value {
+    let texts = warnings.iter().take(TOLD_MAX).map(ToString::to_string);
+    let more = warnings.len().saturating_sub(TOLD_MAX);
+    let more = (more > 0).then(|| format!("{more} more warnings; run `muster doctor` to see them"));
+    texts.chain(more).collect()
+}
+
+fn names_nothing(
+    rights: &Rights,
+    state: &State,
+    object: &Object,
+    meant: &mut Meant,
+) -> Vec<String> {
+    let missing = state.missing(object.references());
+    let missing = missing.filter(|it| rights.sees(&Target::named(it.kind, &*it.key)));
+    let texts = missing.map(|named| {
+        let name = (named.kind, named.key.to_string());
+        let near = meant
+            .entry(name)
+            .or_insert_with(|| nearest(rights, state, &named));
+        match near {
+            Some(near) => format!("{named}; did you mean `{near}`?"),
+            None => named.to_string(),
+        }
+    });
+    texts.collect()
+}
+
+fn has_unfit_media(state: &State, object: &Object) -> Vec<String> {
+    match object {
+        Object::Machine(machine) => state.unfit_media(machine),
+        _ => Vec::new(),
+    }
+}
+
+/// An object may be too large if it was written before there was a limit.
+fn is_too_large(_: &State, object: &Object) -> Vec<String> {
+    let found = too_large(object).into_iter();
+    found
+        .map(|(field, text)| format!("{field}: {text}"))
+        .collect()
+}
+
+/// The existing key that is most similar to a missing one, if there is a similar one.
+fn nearest(rights: &Rights, state: &State, named: &Reference<'_>) -> Option<String> {
+    if named.kind == ObjectKind::Machine {
+        return None;
+    }
+    let built_in = match named.kind {
+        ObjectKind::Bootenv => vec![LOCAL.to_owned(), Settings::hold()],
+        _ => Vec::new(),
+    };
+    let known = state.objects_after(named.kind, None);
+    let known = known.filter(|record| rights.sees(&Target::object(state, &record.object)));
+    let known = known.map(|record| record.object.key()).chain(built_in);
+    muster_types::nearest::nearest(&named.key, known)
+}

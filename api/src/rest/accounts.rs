@@ -1,0 +1,6 @@
+//! Who may use the API: passwords, tokens, rights and sign-on.
+
+pub mod sign_on;
+pub mod tokens;
+pub mod users;
+pub mod whoami;

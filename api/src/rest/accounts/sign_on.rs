@@ -1,0 +1,153 @@
+//! Sign-on with a provider. These routes take no credentials: the provider's token is the proof.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::extract::rejection::{BytesRejection, FormRejection};
+use axum::extract::{DefaultBodyLimit, Request, State};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use axum::{Form, Json, Router};
+use muster_input::read;
+use muster_storage::journal::Origin;
+use muster_storage::model::Provider;
+use muster_types::Problem;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+
+use crate::cluster_error::OrProblem as _;
+use crate::oidc::{self, Offer};
+use crate::{App, Shared, audit, server};
+
+/// The longest body, in bytes. Anybody can send one. A token with a thousand groups fits.
+const BODY_MAX: usize = 128 << 10;
+
+const NO_STORE: [(&str, &str); 1] = [("cache-control", "no-store")];
+
+/// Addresses share this many queues, and each works on this many requests at a time. So strangers take little memory.
+const QUEUES: usize = 32;
+const AT_ONCE: usize = 8;
+
+/// How long a request may take, with its wait and its body.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+type Queues = (Shared, Arc<[Semaphore; QUEUES]>, RandomState);
+
+pub fn router(app: Shared) -> Router<Shared> {
+    let queues: Queues = (
+        app,
+        Arc::new([const { Semaphore::const_new(AT_ONCE) }; QUEUES]),
+        RandomState::new(),
+    );
+    Router::new()
+        .route("/sign-on", get(providers).post(sign_on))
+        .route("/sign-on/logout", post(logout))
+        .route_layer(DefaultBodyLimit::max(BODY_MAX))
+        .route_layer(middleware::from_fn_with_state(queues, take_turns))
+}
+
+async fn take_turns(
+    State((app, queues, hasher)): State<Queues>,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    let (parts, body) = request.into_parts();
+    let queue = hasher.hash_one(origin(&app, &parts).address.map(audit::network)) as usize % QUEUES;
+    let answer = async {
+        let _turn = queues[queue].acquire().await;
+        next.run(Request::from_parts(parts, body)).await
+    };
+    let answer = tokio::time::timeout(PATIENCE, answer).await;
+    answer.map_err(|_| Problem::new("unavailable", "the sign-on took too long; try again"))
+}
+
+/// A request for a session.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SignOn {
+    /// An ID token of a provider, at most ten minutes old. It can be used once.
+    id_token: String,
+}
+
+/// What a provider sends when its session has ended (OpenID Connect Back-Channel Logout).
+#[derive(Deserialize, JsonSchema)]
+pub struct Logout {
+    /// A logout token of the provider.
+    logout_token: String,
+}
+
+async fn providers(State(app): State<Shared>) -> Result<Json<Value>, Problem> {
+    let offers = |state: &muster_storage::State| match state.has_roles() {
+        true => Ok(state
+            .all::<Provider>()
+            .cloned()
+            .map(Offer::from)
+            .collect::<Vec<_>>()),
+        false => Err(Problem::new(
+            "conflict",
+            "sign-on needs a newer schema; run `muster cluster finalize`",
+        )),
+    };
+    // Without a quorum the sign-on would fail only after the person has been to the provider.
+    let items = app.cluster.read_linear(offers).await.or_problem()??;
+    Ok(Json(json!({"items": items, "next": null})))
+}
+
+async fn sign_on(
+    State(app): State<Shared>,
+    parts: Parts,
+    body: Result<Bytes, BytesRejection>,
+) -> Result<impl IntoResponse, Problem> {
+    let expected = "JSON with `id_token`";
+    let body = body.map_err(|error| unreadable(error.status(), expected))?;
+    let body = read::json(&body).map_err(|_| unreadable(StatusCode::BAD_REQUEST, expected))?;
+    let SignOn { id_token } = muster_input::read_as(body.into())?;
+    let granted = oidc::sign_on(&app, origin(&app, &parts), &id_token).await?;
+    Ok((StatusCode::CREATED, NO_STORE, Json(granted)))
+}
+
+async fn logout(
+    State(app): State<Shared>,
+    parts: Parts,
+    form: Result<Form<Logout>, FormRejection>,
+) -> Result<impl IntoResponse, Problem> {
+    let form = form.map_err(|error| unreadable(error.status(), "a form with `logout_token`"))?;
+    match oidc::sign_off(&app, origin(&app, &parts), &form.logout_token).await {
+        // Back-Channel Logout §2.8 asks for 400.
+        Err(problem) if problem.code == "unauthorized" => {
+            Err(Problem::new("malformed", problem.detail))
+        }
+        done => done.map(|()| NO_STORE),
+    }
+}
+
+fn origin(app: &App, parts: &Parts) -> Origin {
+    let address = app
+        .cluster
+        .read(|state| server::client_address(state, &parts.headers, &parts.extensions));
+    Origin {
+        node: app.cluster.node_name().to_owned(),
+        address,
+        ..Origin::default()
+    }
+}
+
+fn unreadable(status: StatusCode, expected: &str) -> Problem {
+    match status {
+        StatusCode::PAYLOAD_TOO_LARGE => Problem::new(
+            "too_large",
+            format!("the body has more than {BODY_MAX} bytes; let the provider send fewer groups"),
+        ),
+        _ => Problem::new(
+            "malformed",
+            format!("the body cannot be read; send {expected}"),
+        ),
+    }
+}

@@ -1,0 +1,277 @@
+//! Creates, lists and revokes tokens. Only the answer to its creation contains a token itself.
+
+use axum::extract::{Path, State};
+use axum::http::{StatusCode, header};
+use axum::response::IntoResponse;
+use axum::routing::{delete, get, post};
+use axum::{Json, Router};
+use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::model::{ObjectKind, Session, Token};
+use muster_storage::{Command, State as Remembered};
+use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
+use muster_types::{Problem, bearer};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::access::{Access, Credential, Sender};
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::{Key, Params, location};
+use crate::rest::write::{On, write};
+use crate::rest::{DONE, lookup};
+use crate::{App, Shared, view};
+
+/// Longest validity of a token, in seconds: ten years.
+const TTL_SECS_MAX: u64 = 10 * 365 * 24 * 3600;
+
+/// The most tokens that a user gets without an administrator. Even somebody without a role can create them, and every
+/// node keeps them in memory.
+const TOKENS_MAX: usize = 10_000;
+
+pub fn router() -> Router<Shared> {
+    Router::new()
+        .route("/tokens", get(list))
+        .route("/tokens/{id}", delete(revoke))
+        .route("/users/{name}/tokens", post(create).delete(revoke_all))
+}
+
+/// An order for a token.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewToken {
+    /// How long it is valid, in seconds.
+    #[schemars(range(min = 1, max = TTL_SECS_MAX))]
+    ttl_secs: u64,
+    /// What it is for. Without a name, a token that you get for your own password ends when the password changes.
+    #[schemars(extend("examples" = ["pipeline"]))]
+    name: Option<String>,
+    /// It may do only what both its user and one of these roles allow. Default: all that its user may do.
+    #[schemars(extend("examples" = [["viewer"]]))]
+    roles: Option<Vec<String>>,
+}
+
+async fn create(
+    State(app): State<Shared>,
+    On(caller): On,
+    Path(user): Path<String>,
+    Document(body): Document,
+) -> Result<impl IntoResponse, Problem> {
+    let NewToken {
+        ttl_secs,
+        name,
+        roles,
+    } = muster_input::read_as(body)?;
+    if ttl_secs == 0 || ttl_secs > TTL_SECS_MAX {
+        return Err(Problem::invalid(
+            "ttl_secs",
+            format!("must be from 1 to {TTL_SECS_MAX}"),
+        ));
+    }
+    let (secret, hash) = bearer::new_token()?;
+    let expires_at = app.cluster.now().plus_secs(ttl_secs);
+    let mut token = Token {
+        hash,
+        user,
+        expires_at,
+        name,
+        roles,
+        ..Token::default()
+    };
+    if app.cluster.read(Remembered::has_roles) {
+        app.cluster
+            .read(|state| check_count(state, &caller.access, &token))?;
+        join_session(&app, &caller.access, &mut token);
+    } else if token.name.is_some() || token.roles.is_some() {
+        return Err(not_finalized("tokens cannot have a name or roles"));
+    }
+    let body = json!({"token": secret, "id": token.id(), "user": token.user, "expires_at": view::time(token.expires_at)});
+    let location = location(&["users", &token.user, "tokens"]);
+    write(&app, caller.without_key(), None, Command::AddToken(token)).await?;
+    Ok((
+        StatusCode::CREATED,
+        location,
+        [(header::CACHE_CONTROL, "no-store")],
+        Json(body),
+    ))
+}
+
+fn check_count(state: &Remembered, sender: &Sender, new: &Token) -> Result<(), Problem> {
+    let mut valid = state
+        .tokens()
+        .filter(|it| it.user == new.user && it.expires_at > state.time() && sees(sender, it));
+    if !sender.rights.is_administrator() && valid.nth(TOKENS_MAX - 1).is_some() {
+        let detail = format!(
+            "user `{}` has {TOKENS_MAX} tokens; revoke some, and give new ones a shorter time",
+            new.user
+        );
+        return Err(Problem::new("conflict", detail));
+    }
+    Ok(())
+}
+
+/// Lets a token that users make for themselves end with their sign-on, or with the named token that makes it. Only a
+/// name frees it from a password.
+fn join_session(app: &App, sender: &Sender, new: &mut Token) {
+    if new.user != sender.actor.0 {
+        return;
+    }
+    let own = token_of(app, sender);
+    if let Some(named) = own
+        .as_ref()
+        .filter(|it| it.name.is_some() && !sender.rights.is_administrator())
+    {
+        (new.made_by, new.expires_at) = (Some(named.hash), new.expires_at.min(named.expires_at));
+    }
+    new.session = match own {
+        Some(Token {
+            session: session @ Some(Session::Provider { .. }),
+            expires_at,
+            ..
+        }) => {
+            new.expires_at = new.expires_at.min(expires_at);
+            session
+        }
+        _ if new.name.is_some() => None,
+        Some(own) => own.session,
+        None => matches!(sender.credential, Credential::Password(_)).then_some(Session::Password),
+    };
+}
+
+#[derive(Deserialize)]
+struct Asked {
+    user: Option<String>,
+    limit: Option<usize>,
+    after: Option<String>,
+}
+
+async fn list(
+    State(app): State<Shared>,
+    access: Access,
+    Params(asked): Params<Asked>,
+) -> Result<Json<Value>, Problem> {
+    let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
+    let after = asked.after.as_ref().map(hex::decode).transpose();
+    let after =
+        after.map_err(|_| Problem::of_parameter("after", "must be `next` of the previous page"))?;
+    let now = app.cluster.now();
+    let found: Vec<Token> = app.cluster.read(|state| {
+        if let Some(user) = &asked.user {
+            check_known(state, &access, user)?;
+        }
+        // Tokens are in the order of their hashes, and an id is the beginning of one.
+        let is_earlier = |it: &&Token| {
+            after
+                .as_ref()
+                .is_some_and(|after| it.hash.0.iter().take(after.len()).le(after))
+        };
+        let valid = state
+            .tokens()
+            .skip_while(is_earlier)
+            .filter(|it| it.expires_at > now && sees(&access, it));
+        let chosen = valid.filter(|it| asked.user.as_ref().is_none_or(|user| *user == it.user));
+        Ok::<_, Problem>(chosen.take(limit + 1).cloned().collect())
+    })?;
+    let next = found.get(limit).and(found.get(limit - 1)).map(Token::id);
+    let items: Vec<Value> = found.iter().take(limit).map(|it| shown(&app, it)).collect();
+    let revision = app.cluster.read(muster_storage::State::revision);
+    Ok(Json(
+        json!({"items": items, "next": next, "revision": revision}),
+    ))
+}
+
+async fn revoke(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(id): Key,
+) -> Result<StatusCode, Problem> {
+    if !app.cluster.read(Remembered::has_roles) {
+        return Err(not_finalized("tokens cannot be revoked one by one"));
+    }
+    let found = app.cluster.read(|state| {
+        state
+            .token_with_id(&id)
+            .filter(|it| sees(&caller.access, it))
+            .map(|it| it.hash)
+    });
+    match found {
+        Some(hash) => write(&app, caller, None, Command::RevokeToken { hash })
+            .await
+            .map(|_| DONE),
+        None if caller.repeats(&app) => Ok(DONE),
+        // The text does not repeat the id: somebody may have sent the token itself.
+        None => Err(Problem::new(
+            "not_found",
+            "no token has this id; see `muster tokens list`",
+        )),
+    }
+}
+
+async fn revoke_all(
+    State(app): State<Shared>,
+    On(caller): On,
+    Path(user): Path<String>,
+) -> Result<StatusCode, Problem> {
+    write(&app, caller, None, Command::RevokeTokens { user }).await?;
+    Ok(DONE)
+}
+
+fn not_finalized(what: &str) -> Problem {
+    Problem::new(
+        "conflict",
+        format!("{what} until the upgrade is finished; run `muster cluster finalize`"),
+    )
+}
+
+/// Whether a token is there for the sender. One with roles of its own does not see its user's other tokens.
+fn sees(sender: &Sender, token: &Token) -> bool {
+    let is_own = match sender.credential {
+        Credential::Token(hash) if sender.rights.is_narrowed() => token.hash == hash,
+        _ => token.user == sender.actor.0,
+    };
+    token.parent.is_none()
+        && (is_own
+            || sender
+                .rights
+                .may(Verb::Read, &Target::named(Scope::USERS, &token.user)))
+}
+
+/// Fails unless this is the sender, or a user that the sender may read.
+pub fn check_known(state: &Remembered, sender: &Sender, name: &str) -> Result<(), Problem> {
+    let target = Target::named(Scope::USERS, name);
+    match state.user(name) {
+        Some(_) if name == sender.actor.0 => Ok(()),
+        Some(_) if sender.rights.sees(&target) => Ok(sender.rights.require(Verb::Read, &target)?),
+        _ => Err(lookup::not_found(
+            &sender.rights,
+            state,
+            ObjectKind::User,
+            name,
+        )),
+    }
+}
+
+/// The token of a request, while it is valid.
+pub fn token_of(app: &App, sender: &Sender) -> Option<Token> {
+    let Credential::Token(hash) = &sender.credential else {
+        return None;
+    };
+    let now = app.cluster.now();
+    app.cluster.read(|state| state.token(hash, now).cloned())
+}
+
+pub fn shown(app: &App, token: &Token) -> Value {
+    let session = token.session.as_ref().map(|session| match session {
+        Session::Password => "password",
+        Session::Provider { .. } => "provider",
+    });
+    json!({
+        "id": token.id(),
+        "user": token.user,
+        "name": token.name,
+        "roles": token.roles,
+        "session": session,
+        "created_at": token.created_at.map(view::time),
+        "expires_at": view::time(token.expires_at),
+        "last_used_at": app.auth.uses.last(token).map(view::time),
+    })
+}

@@ -1,0 +1,86 @@
+//! Passwords of users.
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::routing::put;
+use muster_storage::command::PutMode;
+use muster_storage::model::{HIDDEN, Object, ObjectKind};
+use muster_storage::{Command, Revision, State as Remembered};
+use muster_types::Problem;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::rest::DONE;
+use crate::rest::request::body::Document;
+use crate::rest::write::conditions::Conditions;
+use crate::rest::write::passwords::check_length;
+use crate::rest::write::{ATTEMPTS, On, busy, write};
+use crate::{Shared, auth};
+
+pub fn router() -> Router<Shared> {
+    Router::new().route("/{name}/password", put(set_password))
+}
+
+/// A new password for a user.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewPassword {
+    /// The password, in plain text.
+    password: String,
+}
+
+async fn set_password(
+    State(app): State<Shared>,
+    On(caller): On,
+    Path(name): Path<String>,
+    conditions: Conditions,
+    Document(body): Document,
+) -> Result<StatusCode, Problem> {
+    let NewPassword { password } = muster_input::read_as(body)?;
+    // Hashing is expensive, so the rights are first checked with a placeholder.
+    app.cluster.read(|state| {
+        caller
+            .access
+            .rights
+            .check(state, &with_hash(state, &name, HIDDEN)?.0)?;
+        check_length(state, &password)
+    })?;
+    conditions.check_there()?;
+    let hash = auth::hash_password(password).await?;
+    let once = caller.without_key();
+    for _ in 0..ATTEMPTS {
+        // Everything else stays as it is, also when somebody changes it at the same time.
+        let (command, read) = app.cluster.read(|state| with_hash(state, &name, &hash))?;
+        match write(
+            &app,
+            once.clone(),
+            conditions.revision.or(Some(read)),
+            command,
+        )
+        .await
+        {
+            Err(problem) if problem.code == "stale" && conditions.revision.is_none() => {}
+            done => return done.map(|_| DONE),
+        }
+    }
+    Err(busy())
+}
+
+/// The write that gives a user this hash, and the revision that it is made from.
+fn with_hash(state: &Remembered, name: &str, hash: &str) -> Result<(Command, Revision), Problem> {
+    let record = state
+        .object(ObjectKind::User, name)
+        .ok_or_else(|| Problem::not_found("user", name))?;
+    let mut object = record.object.clone();
+    if let Object::User(user) = &mut object {
+        hash.clone_into(&mut user.password_hash);
+    }
+    Ok((
+        Command::Put {
+            object,
+            mode: PutMode::Replace,
+        },
+        record.revision,
+    ))
+}

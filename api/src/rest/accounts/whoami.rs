@@ -1,0 +1,197 @@
+//! Tells people who they are, and what they or others may do.
+
+use std::collections::BTreeSet;
+
+use axum::extract::State;
+use axum::routing::get;
+use axum::{Json, Router};
+use muster_storage::State as Remembered;
+use muster_storage::access::{ADMIN, Rights, Scope, Target, Verb};
+use muster_storage::model::{Object, Role, Token, User};
+use muster_types::Problem;
+use muster_types::nearest::advice;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::tokens;
+use crate::Shared;
+use crate::access::{Access, Credential};
+use crate::rest::lookup;
+use crate::rest::request::extract::{Key, Params};
+
+pub fn router() -> Router<Shared> {
+    Router::new()
+        .route("/whoami", get(whoami))
+        .route("/users/{name}/can", get(can))
+}
+
+async fn whoami(State(app): State<Shared>, access: Access) -> Json<Value> {
+    let token = tokens::token_of(&app, &access);
+    let mut answer = app.cluster.read(|state| {
+        let (user, roles) = match access.credential {
+            Credential::Socket => (None, BTreeSet::from([ADMIN])),
+            _ => (
+                state.user(&access.actor.0),
+                roles_of(state, &access.actor.0),
+            ),
+        };
+        let mut all = roles.clone();
+        all.extend(
+            token
+                .iter()
+                .flat_map(|it| it.roles.iter().flatten())
+                .map(String::as_str),
+        );
+        // Only the roles that both the user and the token allow in full.
+        let held = all
+            .into_iter()
+            .filter_map(|name| state.get::<Role>(name))
+            .filter(|it| access.rights.covers(it));
+        json!({
+            "user": access.actor.0,
+            "robot": user.is_some_and(User::is_robot),
+            "roles": roles,
+            "administrator": access.rights.is_administrator(),
+            "rules": held.flat_map(|role| &role.rules).collect::<Vec<_>>(),
+            "identity": user.and_then(|it| it.identity.as_ref()),
+            "proof": access.origin.proof,
+            "address": access.origin.address,
+            "login": access.origin.login,
+            "token": token.as_ref().map(|it| tokens::shown(&app, it)),
+        })
+    });
+    if let Value::Object(fields) = &mut answer {
+        fields.retain(|_, value| !value.is_null());
+    }
+    Json(answer)
+}
+
+fn roles_of<'a>(state: &'a Remembered, name: &str) -> BTreeSet<&'a str> {
+    state
+        .user(name)
+        .into_iter()
+        .flat_map(|user| state.roles_of(user))
+        .map(String::as_str)
+        .collect()
+}
+
+#[derive(Deserialize)]
+struct Question {
+    verb: String,
+    kind: String,
+    key: Option<String>,
+    field: Option<String>,
+}
+
+async fn can(
+    State(app): State<Shared>,
+    access: Access,
+    Key(user): Key,
+    Params(asked): Params<Question>,
+) -> Result<Json<Value>, Problem> {
+    let unknown = |what: &str, word: &str, known: &[&str]| {
+        Problem::of_parameter(
+            what,
+            &format!("`{word}` is not known; {}", advice(word, known)),
+        )
+    };
+    let verb = Verb::ALL.into_iter().find(|it| it.word() == asked.verb);
+    let verb = verb.ok_or_else(|| unknown("verb", &asked.verb, &Verb::ALL.map(Verb::word)))?;
+    let scope = Scope::named(&asked.kind);
+    let scope = scope.ok_or_else(|| {
+        unknown(
+            "kind",
+            &asked.kind,
+            &Vec::from_iter(Scope::all().map(Scope::word)),
+        )
+    })?;
+    app.cluster.read(|state| {
+        tokens::check_known(state, &access, &user)?;
+        let (mut target, object) = match &asked.key {
+            Some(key) => find(&access.rights, state, scope, key),
+            None => (Target::all(scope), None),
+        };
+        if let Some(field) = &asked.field {
+            target = target.field(field);
+        }
+        let decision =
+            decide(state, &user, verb, &target).and_then(|rights| match (verb, object) {
+                (Verb::Write | Verb::Delete, Some(object)) => rights
+                    .check_reach(state, verb, object, asked.field.as_slice())
+                    .map_err(|it| it.to_string()),
+                _ => Ok(()),
+            });
+        let allowed = decision.is_ok();
+        let mut reason = decision
+            .err()
+            .unwrap_or_else(|| why_allowed(state, &user, verb, &target));
+        if let (Scope::Objects(kind), Some(key), None) = (scope, &asked.key, object) {
+            reason = format!("{reason}; {}", Problem::not_found(kind.singular(), key));
+        }
+        Ok(Json(json!({"allowed": allowed, "reason": reason})))
+    })
+}
+
+/// The thing with a key. One that is hidden from who asks counts as missing, or the answer would tell its labels.
+fn find<'a>(
+    asker: &Rights,
+    state: &'a Remembered,
+    scope: Scope,
+    key: &'a str,
+) -> (Target<'a>, Option<&'a Object>) {
+    let found = match scope {
+        Scope::Objects(kind) => lookup::find(asker, state, kind, key)
+            .map(|it| (Target::object(state, &it.object), Some(&it.object))),
+        Scope::Leases => {
+            let lease = key.parse().ok().and_then(|address| state.lease(address));
+            lease
+                .map(|it| (Target::lease(state, &it.object), None))
+                .filter(|(it, _)| asker.sees(it))
+        }
+        _ => None,
+    };
+    found.unwrap_or_else(|| (Target::named(scope, key), None))
+}
+
+/// The rights of the user if its rules allow this, else why they do not.
+fn decide(
+    state: &Remembered,
+    user: &str,
+    verb: Verb,
+    target: &Target<'_>,
+) -> Result<Rights, String> {
+    let rights =
+        Rights::of_user(state, user).ok_or_else(|| format!("user `{user}` is disabled"))?;
+    if rights.may(verb, target) {
+        return Ok(rights);
+    }
+    let less = if rights.may(verb, &target.any_field()) {
+        ", only on some fields".to_owned()
+    } else if rights.may(verb, &Target::any(target.scope)) {
+        format!(", only on some {}", target.scope)
+    } else {
+        String::new()
+    };
+    Err(format!(
+        "user `{user}` does not have the right `{verb}` on {target}{less}"
+    ))
+}
+
+fn why_allowed(state: &Remembered, user: &str, verb: Verb, target: &Target<'_>) -> String {
+    let is_enough = |role: &&str| {
+        let only = Token {
+            user: user.to_owned(),
+            roles: Some(vec![(*role).to_owned()]),
+            ..Token::default()
+        };
+        Rights::of_token(state, &only).is_some_and(|it| it.may(verb, target))
+    };
+    let by = roles_of(state, user)
+        .into_iter()
+        .find(is_enough)
+        .map(|role| format!(" by role `{role}`"));
+    format!(
+        "user `{user}` has the right `{verb}` on {target}{}",
+        by.unwrap_or_default()
+    )
+}

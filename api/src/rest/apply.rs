@@ -1,0 +1,7 @@
+//! Writes of many objects in one step: `muster apply`, its sets, and content.
+
+pub mod bundle;
+pub mod content;
+pub mod merged;
+pub mod problems;
+pub mod sets;

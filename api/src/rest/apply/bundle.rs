@@ -1,0 +1,378 @@
+//! Writes many objects in one command: all of them, or none.
+
+mod expectation;
+mod prune;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::extract::State;
+use axum::http::{HeaderMap, header};
+use muster_input::read::{Content, Node};
+use muster_input::{Draft, Repeated};
+use muster_storage::access::Rights;
+use muster_storage::command::PutMode;
+use muster_storage::model::{Object, ObjectKind, SetName};
+use muster_storage::{Command, Effect};
+use muster_types::limits::DELETIONS_DEFAULT;
+use muster_types::{Problem, fields};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::merged::merged;
+use super::problems::{self, Sent};
+use super::sets::Set;
+use crate::prepare::{self, Applying, Became, Digests, Warning, warnings_for};
+use crate::rest::request::body::{Document, word};
+use crate::rest::request::extract::Params;
+use crate::rest::write::conditions::unchanged_since;
+use crate::rest::write::dry_run::readable;
+use crate::rest::write::settle::{admitted, check_file, settle_together};
+use crate::rest::write::trial::{self, Force, Report};
+use crate::rest::write::{ATTEMPTS, Caller, On, busy, permit, write};
+use crate::{App, Shared};
+pub use expectation::Expectation;
+use prune::Pruning;
+pub use prune::dropped;
+
+/// The parameters of an apply.
+#[derive(Clone, Copy, Deserialize)]
+pub struct Options {
+    #[serde(default)]
+    force: bool,
+    #[serde(default)]
+    prune: bool,
+    max_deletions: Option<usize>,
+}
+
+/// A request to apply objects.
+struct Bundle<'a> {
+    app: &'a App,
+    caller: Caller,
+    set: SetName,
+    options: Options,
+    sent: Vec<Sent>,
+}
+
+/// Writes an array of objects, each with its `kind`, in any order.
+pub async fn apply(
+    State(app): State<Shared>,
+    On(caller): On,
+    Set(set): Set,
+    Params(options): Params<Options>,
+    headers: HeaderMap,
+    Document(body): Document,
+) -> Result<axum::Json<Value>, Problem> {
+    let items = match body.content {
+        Content::List(items) => items,
+        // A site file with one document.
+        Content::Map(_) if word(&headers, header::CONTENT_TYPE).ends_with("yaml") => vec![body],
+        _ => {
+            return Err(Problem::new(
+                "invalid",
+                "expected an array of objects, each with its `kind`",
+            ));
+        }
+    };
+    if options.prune && items.is_empty() {
+        let detail = format!(
+            "there are no objects, so pruning would delete all of set `{set}`; nothing was done"
+        );
+        return Err(Problem::new("invalid", detail));
+    }
+    if options.prune || !set.is_default() {
+        // An older schema would write the objects, but remember no set.
+        let of_sets = Command::ForgetSet { set: set.clone() };
+        app.cluster.read(|state| state.check_needs(&of_sets))?;
+    }
+    let sent = valid(&app, caller.rights(), &set, options, items).await?;
+    let bundle = Bundle {
+        app: &app,
+        caller,
+        set,
+        options,
+        sent,
+    };
+    for _ in 0..ATTEMPTS {
+        match bundle.apply().await {
+            // Others have changed the objects since they were read, so try again. Not if the client itself
+            // sent a condition.
+            Err(problem)
+                if matches!(problem.code, "stale" | "exists")
+                    && !["read", "problems"]
+                        .iter()
+                        .any(|name| problem.more.contains_key(*name)) => {}
+            Err(problem) => {
+                return Err(problems::with_all(
+                    &app,
+                    bundle.caller.rights(),
+                    &bundle.set,
+                    options.prune,
+                    &bundle.sent,
+                    problem,
+                ));
+            }
+            Ok(answer) => return Ok(axum::Json(answer)),
+        }
+    }
+    Err(busy())
+}
+
+/// Reads the objects of a request.
+async fn valid(
+    app: &App,
+    rights: &Rights,
+    set: &SetName,
+    options: Options,
+    items: Vec<Node>,
+) -> Result<Vec<Sent>, Problem> {
+    if items.len() > Command::MANY_MAX {
+        let detail = format!(
+            "at most {} objects can be written at once; split them into several requests",
+            Command::MANY_MAX
+        );
+        return Err(Problem::new("too_large", detail));
+    }
+    let sent = read(app, rights, items).await?;
+    let broken = sent.iter().find_map(|it| {
+        let problem = it.draft.as_ref().err()?.clone();
+        Some(problem.inside(&format!("object {}", it.index + 1)))
+    });
+    let repeated = || Some(problems::repeated(&sent).into_iter().next()?.problem);
+    match broken.or_else(repeated) {
+        Some(problem) => Err(problems::with_all(
+            app,
+            rights,
+            set,
+            options.prune,
+            &sent,
+            problem,
+        )),
+        None => Ok(sent),
+    }
+}
+
+/// The objects of a bundle. An object that is sent several times with the same contents is kept once.
+async fn read(app: &App, rights: &Rights, items: Vec<Node>) -> Result<Vec<Sent>, Problem> {
+    let read = items.into_iter().map(|mut item| {
+        match item.take("if").map(muster_input::read_as).transpose() {
+            Ok(expectation) => (draft(item), expectation),
+            Err(problem) => (Err(problem.inside("if")), None),
+        }
+    });
+    let drafts: Vec<(_, Option<Expectation>)> = read.collect();
+    let fields = drafts.iter().map(|(draft, expectation)| {
+        let draft = draft.as_ref().ok()?;
+        Some((draft.kind, &draft.fields, (draft.read_at, expectation)))
+    });
+    let Repeated { same, .. } = muster_input::repeated(fields);
+    let mut sent = Vec::with_capacity(drafts.len());
+    for (index, (draft, expectation)) in drafts.into_iter().enumerate() {
+        if same.contains(&index) {
+            continue;
+        }
+        let draft = match draft {
+            Ok(draft) => {
+                let key = draft.key().unwrap_or_default().to_owned();
+                match admitted(app, rights, &key, draft, PutMode::Apply).await {
+                    Err(problem) if problem.code == "forbidden" => return Err(problem),
+                    draft => draft,
+                }
+            }
+            Err(problem) => Err(problem),
+        };
+        sent.push(Sent {
+            index,
+            draft,
+            expectation,
+        });
+    }
+    Ok(sent)
+}
+
+fn draft(item: Node) -> Result<Draft, Problem> {
+    let mut draft = Draft::changes(None, item)?;
+    // An empty password means no change.
+    if draft.fields.get("password").is_some_and(Value::is_null) {
+        draft.fields.remove("password");
+    }
+    if draft.kind == ObjectKind::Artifact && !draft.fields.contains_key("sha256") {
+        let advice = "artifacts cannot be written this way; run `muster artifacts upload FILE --path PATH`, or \
+                      `muster artifacts patch PATH` to change the description";
+        return Err(Problem::invalid("kind", advice));
+    }
+    Ok(draft)
+}
+
+/// Objects that are merged with the stored ones, checked and ready to be written.
+#[derive(Default)]
+struct Prepared {
+    /// The conditions, and what must be written before the objects.
+    first: Vec<Command>,
+    writes: Vec<Command>,
+    /// What becomes of each object.
+    items: Vec<Became>,
+    /// The objects as they will be.
+    objects: Vec<Object>,
+    deleted: Vec<(ObjectKind, String)>,
+    told: Vec<Warning>,
+}
+
+impl Bundle<'_> {
+    fn force(&self) -> Force {
+        Force {
+            force: self.options.force,
+        }
+    }
+
+    async fn apply(&self) -> Result<Value, Problem> {
+        let Self {
+            app, caller, set, ..
+        } = self;
+        let repeats = caller.repeats(app);
+        let mut prepared = self.prepare(repeats)?;
+        if self.options.prune && !repeats {
+            Pruning::plan(app, caller, set, &mut prepared).await?;
+        }
+        let report = trial::before_write(
+            app,
+            caller.rights(),
+            &prepared.objects,
+            &prepared.deleted,
+            self.force(),
+        )
+        .await?;
+        if caller.dry_run.is_none() {
+            prune::check_count(
+                &prepared.deleted,
+                self.options.max_deletions.unwrap_or(DELETIONS_DEFAULT),
+            )?;
+        }
+        let commands = prepared.first.drain(..).chain(prepared.writes.drain(..));
+        let outcome = write(app, caller.clone(), None, Command::Many(commands.collect())).await?;
+        let effects = match outcome.result {
+            Ok(Effect::Many(effects)) => effects,
+            _ => Vec::new(),
+        };
+        let created: BTreeSet<(ObjectKind, String)> = effects.into_iter().filter_map(new).collect();
+        for item in &mut prepared.items {
+            item.is_new(created.contains(&(item.kind, item.key.clone())));
+        }
+        Ok(self.answer(prepared, outcome.revision.0, report))
+    }
+
+    fn prepare(&self, repeats: bool) -> Result<Prepared, Problem> {
+        let (app, rights) = (self.app, self.caller.rights());
+        let digests = Digests::new(app);
+        let mut prepared = Prepared::default();
+        if !repeats {
+            prepared.first = expectation::guards(app, rights, &self.sent)?;
+        }
+        let drafts = self.sent.iter().flat_map(|it| it.draft.clone()).collect();
+        let merged = app
+            .cluster
+            .read(|state| merged(rights, state, &self.set, drafts));
+        let (mut all, mut objects) = (Vec::new(), Vec::new());
+        for (applying, draft) in merged.into_iter().collect::<Result<Vec<_>, _>>()? {
+            let (place, read_at) = (place(&draft), draft.read_at.filter(|_| !repeats));
+            let object = draft.parse().map_err(|problem| problem.inside(&place))?;
+            let object = app
+                .cluster
+                .read(|state| state.merged(&object, rights.user()));
+            check_file(app, &object).map_err(|problem| problem.inside(&place))?;
+            unchanged_since(app, rights, &digests, read_at, &object)?;
+            all.push(applying);
+            objects.push(object);
+        }
+        permit::objects(app, rights, &objects, PutMode::Apply)?;
+        let before = settle_together(app, rights, &mut objects, self.force())?;
+
+        let mut all: Vec<(Applying, Object)> = all.into_iter().zip(objects).collect();
+        let conflicts = self
+            .sent
+            .iter()
+            .zip(&all)
+            .flat_map(|(sent, (applying, object))| {
+                applying
+                    .conflicts(object, &digests)
+                    .into_iter()
+                    .map(|problem| sent.finding(problem))
+            });
+        problems::refuse(conflicts.collect())?;
+        all.sort_by_key(|(_, object)| turn(object));
+        let mut guards = Vec::new();
+        for (applying, object) in all {
+            prepared.objects.push(object.clone());
+            let step = applying.step(object, &digests);
+            guards.extend(step.guard);
+            prepared.writes.extend(step.write);
+            prepared.items.push(step.became);
+            prepared.told.extend(step.warning);
+        }
+        // All conditions come first, so that none fails because of our own writes. Since schema 3 each write has its
+        // own condition. Before that, the largest bundles have no room for conditions.
+        if guards.len() + before.len() + prepared.writes.len() <= Command::MANY_MAX {
+            prepared.first.extend(guards);
+        }
+        prepared.first.extend(before);
+        Ok(prepared)
+    }
+
+    fn answer(&self, mut prepared: Prepared, mut revision: u64, report: Option<Report>) -> Value {
+        let (cluster, rights) = (&self.app.cluster, self.caller.rights());
+        let mut items: Vec<Value> = prepared.items.iter().map(|item| json!(item)).collect();
+        if let Some(dry_run) = &self.caller.dry_run {
+            let (told, shown) = dry_run.result(rights, &prepared.objects);
+            prepared.told.extend(told);
+            let keys = prepared.objects.iter().map(|it| (it.kind(), it.key()));
+            let mut shown: BTreeMap<_, _> = keys.zip(shown).collect();
+            for (item, became) in items
+                .iter_mut()
+                .zip(prepared.items)
+                .filter(|(_, it)| !it.is_unchanged())
+            {
+                item["before"] = cluster.read(|state| {
+                    let known = state.object(became.kind, &became.key);
+                    json!(known.and_then(|record| readable(rights, state, &record.object)))
+                });
+                item["after"] = shown.remove(&(became.kind, became.key)).into();
+            }
+            revision = cluster.read(muster_storage::State::revision).0;
+        } else {
+            prepared
+                .told
+                .extend(cluster.read(|state| warnings_for(rights, state, &prepared.objects)));
+        }
+        let mut answer = json!({"items": items, "revision": revision});
+        answer[fields::WARNINGS] = prepare::told(&prepared.told);
+        if let Some(report) = report {
+            answer[fields::TRIAL] = report.to_value();
+        }
+        answer
+    }
+}
+
+/// The object of an effect, if it was created.
+fn new(effect: Effect) -> Option<(ObjectKind, String)> {
+    match effect {
+        Effect::Stored {
+            kind,
+            key,
+            created: true,
+        } => Some((kind, key)),
+        _ => None,
+    }
+}
+
+/// The name of an object for messages.
+fn place(draft: &Draft) -> String {
+    match draft.key() {
+        Some(key) => format!("{} `{key}`", draft.kind),
+        None => format!("{} without a name", draft.kind),
+    }
+}
+
+/// The order in which objects are written: each one after those that it refers to.
+pub fn turn(object: &Object) -> Option<usize> {
+    let kinds = &mut ObjectKind::ALL.iter();
+    kinds.position(|kind| *kind == object.kind())
+}

@@ -1,0 +1,344 @@
+//! Finds what to delete of the objects that a set had and its files no longer have.
+//!
+//! Each deletion is tried on a copy of the state. An object that cannot be deleted stays, and so does what it needs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use muster_input::{Draft, PASSWORD, required};
+use muster_storage::access::Rights;
+use muster_storage::model::{
+    Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet,
+};
+use muster_storage::state::Rehearsal;
+use muster_storage::{Command, Proposal, Rejection, RequestId, State};
+use muster_types::Problem;
+use muster_types::resource::Resource;
+use serde_json::{Map, json};
+use uuid::Uuid;
+
+use super::super::merged::merged;
+use super::super::sets::members;
+use super::Prepared;
+use crate::App;
+use crate::access::visible;
+use crate::prepare::{Became, Digests};
+use crate::query::{Condition, Item, Order, Scan};
+use crate::rest::write::{Caller, permit, rejected};
+
+type Key = (ObjectKind, String);
+
+/// Refuses more deletions than the request allows.
+pub fn check_count(deleted: &[Key], allowed: usize) -> Result<(), Problem> {
+    let count = deleted.len();
+    if count <= allowed {
+        return Ok(());
+    }
+    let detail = format!(
+        "this would delete {count} objects, so nothing was done; to allow it, send max_deletions={count}"
+    );
+    let named = deleted
+        .iter()
+        .map(|(kind, key)| json!({"kind": kind, "key": key}));
+    Err(Problem::new("too_many_deletions", detail).with("deletions", Vec::from_iter(named)))
+}
+
+pub struct Pruning<'a> {
+    app: &'a App,
+    caller: &'a Caller,
+    set: &'a SetName,
+    prepared: &'a mut Prepared,
+    copy: Rehearsal,
+}
+
+impl<'a> Pruning<'a> {
+    /// Adds the deletions to a bundle.
+    pub async fn plan(
+        app: &'a App,
+        caller: &'a Caller,
+        set: &'a SetName,
+        prepared: &'a mut Prepared,
+    ) -> Result<(), Problem> {
+        let present: BTreeSet<Key> = prepared
+            .items
+            .iter()
+            .map(|it| (it.kind, it.key.clone()))
+            .collect();
+        let rights = caller.rights();
+        let (mut shared, own) = app
+            .cluster
+            .read(|state| dropped(rights, state, set, &present));
+        if shared.is_empty() && own.is_empty() {
+            return Ok(());
+        }
+        let deletions = own
+            .iter()
+            .cloned()
+            .map(|(kind, key)| Command::Delete { kind, key });
+        let leavings = shared
+            .iter()
+            .cloned()
+            .map(|((kind, key), _)| Command::LeaveSet {
+                kind,
+                key,
+                set: set.clone(),
+            });
+        permit::command(
+            app,
+            rights,
+            &Command::Many(deletions.chain(leavings).collect()),
+        )?;
+        let subnets: Vec<&Subnet> = prepared.objects.iter().filter_map(Subnet::of).collect();
+        let mut in_use = in_use(app, &own, &subnets).await?;
+        if !visible::site(rights) {
+            // The reasons tell of leases.
+            in_use
+                .values_mut()
+                .for_each(|reason| "it is in use".clone_into(reason));
+        }
+        let copy = app.cluster.read(State::rehearse);
+        let mut pruning = Self {
+            app,
+            caller,
+            set,
+            prepared,
+            copy,
+        };
+        let writes = std::mem::take(&mut pruning.prepared.writes);
+        pruning
+            .try_out(pruning.prepared.first.clone())
+            .map_err(|it| pruning.problem(it))?;
+
+        let objects = pruning.prepared.objects.iter();
+        let named = objects
+            .flat_map(Object::references)
+            .filter(|it| it.kind == ObjectKind::Machine);
+        let named =
+            named.filter_map(|it| Some(pruning.copy.state().machine(&it.key)?.name.clone()));
+        let named: BTreeSet<String> = named.collect();
+        let mut later = Vec::new();
+        // Each object comes before those that it refers to.
+        for (kind, key) in own.into_iter().rev() {
+            // These go before the writes, because a new object may take over their MAC or their network.
+            let goes_first = match kind {
+                ObjectKind::Machine => !named.contains(&key),
+                kind => matches!(kind, ObjectKind::Reservation | ObjectKind::Subnet),
+            };
+            if let Some(reason) = in_use.remove(&(kind, key.clone())) {
+                pruning.prepared.items.push(Became::kept(kind, key, reason));
+            } else if !goes_first || pruning.delete(kind, &key).is_err() {
+                later.push((kind, key));
+            }
+        }
+        pruning.write(writes).map_err(|it| pruning.problem(it))?;
+        let digests = Digests::new(app);
+        while let Some(((kind, key), reason)) = shared.pop() {
+            let became = match pruning.leave(kind, &key, &digests) {
+                Ok(became) if became.is_unchanged() => Became::kept(kind, key, reason),
+                Ok(became) => Became {
+                    reason: Some(reason),
+                    ..became
+                },
+                Err(problem) => Became::kept(kind, key, format!("{reason}; {problem}")),
+            };
+            pruning.prepared.items.push(became);
+        }
+        for (kind, key) in later {
+            if let Err(rejection) = pruning.delete(kind, &key) {
+                let reason = match rejection {
+                    Rejection::InUse { by, .. } => format!(
+                        "it is used by {}",
+                        rejected::without_hidden(rights, pruning.copy.state(), &by)
+                    ),
+                    Rejection::Stale { .. } => return Err(rejection.into()),
+                    other => pruning.problem(other).detail,
+                };
+                pruning.prepared.items.push(Became::kept(kind, key, reason));
+            }
+        }
+        if pruning.prepared.first.len() + pruning.prepared.writes.len() > Command::MANY_MAX {
+            let detail = format!(
+                "one apply can change and delete {} objects; apply the files without pruning first, and remove \
+                 fewer objects from them at a time",
+                Command::MANY_MAX
+            );
+            return Err(Problem::new("too_large", detail));
+        }
+        Ok(())
+    }
+
+    fn problem(&self, rejection: Rejection) -> Problem {
+        rejected::problem(self.caller.rights(), self.copy.state(), rejection)
+    }
+
+    fn delete(&mut self, kind: ObjectKind, key: &str) -> Result<(), Rejection> {
+        let key = key.to_owned();
+        self.write(vec![Command::Prune {
+            kind,
+            key: key.clone(),
+            set: self.set.clone(),
+        }])?;
+        self.prepared.deleted.push((kind, key.clone()));
+        self.prepared.items.push(Became::deleted(kind, key));
+        Ok(())
+    }
+
+    /// Takes the fields of this set out of an object that stays.
+    fn leave(&mut self, kind: ObjectKind, key: &str, digests: &Digests) -> Result<Became, Problem> {
+        let rights = self.caller.rights();
+        let empty = Draft::of_fields(kind, Map::new())?.with_key(key)?;
+        let merged = self
+            .app
+            .cluster
+            .read(|state| merged(rights, state, self.set, vec![empty]).pop());
+        let (applying, draft) =
+            merged.ok_or_else(|| Problem::not_found(kind.singular(), key))??;
+        let object = self.copy.state().merged(&draft.parse()?, rights.user());
+        let step = applying.step(object.clone(), digests);
+        let leave = Command::LeaveSet {
+            kind,
+            key: key.to_owned(),
+            set: self.set.clone(),
+        };
+        self.write(step.write.into_iter().chain([leave]).collect())
+            .map_err(|it| self.problem(it))?;
+        self.prepared.objects.push(object);
+        Ok(step.became)
+    }
+
+    /// Adds commands to the bundle, if the copy accepts them.
+    fn write(&mut self, commands: Vec<Command>) -> Result<(), Rejection> {
+        self.try_out(commands.clone())?;
+        self.prepared.writes.extend(commands);
+        Ok(())
+    }
+
+    fn try_out(&mut self, commands: Vec<Command>) -> Result<(), Rejection> {
+        let proposal = Proposal {
+            request: RequestId(Uuid::new_v4()),
+            actor: self.caller.access.actor.clone(),
+            origin: None,
+            if_match: None,
+            remember: None,
+            command: Command::Many(commands),
+        };
+        let applied = self.copy.apply(self.app.cluster.now(), proposal);
+        applied.map_or(Ok(()), |(outcome, _)| outcome.result.map(drop))
+    }
+}
+
+/// The objects of a set that are not `present`: those that it shares with others, with the reason, and its own.
+/// Hidden ones stay in the set.
+pub fn dropped(
+    rights: &Rights,
+    state: &State,
+    set: &SetName,
+    present: &BTreeSet<Key>,
+) -> (Vec<(Key, String)>, BTreeSet<Key>) {
+    let (mut shared, mut own) = (Vec::new(), BTreeSet::new());
+    for applied in members(rights, state, set) {
+        let key = (applied.kind, applied.key.clone());
+        if !present.contains(&key) {
+            match why_shared(state, applied) {
+                Some(reason) => shared.push((key, reason)),
+                None => drop(own.insert(key)),
+            }
+        }
+    }
+    (shared, own)
+}
+
+fn why_shared(state: &State, applied: &Applied) -> Option<String> {
+    let kind = applied.kind;
+    if let Some(other) = state
+        .sets_of(kind, &applied.key)
+        .find(|it| it.set != applied.set)
+    {
+        return Some(format!("set `{}` has it too", other.set));
+    }
+    // Files that lack a required field cannot have created the object. Nobody keeps passwords in them, though.
+    let mut needed = required(kind)
+        .iter()
+        .filter(|it| *it != kind.key_field() && *it != PASSWORD);
+    let is_part = kind == ObjectKind::Settings || needed.any(|it| !applied.fields.contains_key(it));
+    is_part.then(|| "the set only had some of its fields".to_owned())
+}
+
+/// Those of these objects that are in use, with the reason: machines, their reservations, and their subnets unless
+/// a new subnet takes over.
+async fn in_use(
+    app: &App,
+    objects: &BTreeSet<Key>,
+    new_subnets: &[&Subnet],
+) -> Result<BTreeMap<Key, String>, Problem> {
+    let mut by_id = BTreeMap::new();
+    let (mut found, mut cards) = (BTreeMap::new(), BTreeMap::new());
+    app.cluster.read(|state| {
+        for it @ (kind, key) in objects
+            .iter()
+            .filter(|(kind, _)| *kind == ObjectKind::Machine)
+        {
+            match state.why_in_use(*kind, key) {
+                Some(reason) => drop(found.insert(it.clone(), reason)),
+                None => cards.extend(
+                    state
+                        .get::<Machine>(key)
+                        .iter()
+                        .flat_map(|it| &it.macs)
+                        .map(|mac| (*mac, it)),
+                ),
+            }
+        }
+    });
+    // The state has no index from a machine to the leases that are stored under its client id.
+    // A machine is in use even if its lease is hidden.
+    let all = Rights::of_root();
+    let mut leases = Scan::new(
+        &all,
+        &app.cluster,
+        Resource::Leases,
+        Condition::default(),
+        Order::default(),
+        None,
+    );
+    while let Some(items) = leases.next().await?.filter(|_| !cards.is_empty()) {
+        for (_, item) in items {
+            if let Item::Lease(record) = item
+                && record.object.state == LeaseState::Bound
+                && let Some(machine) = record.object.mac.and_then(|mac| cards.get(&mac))
+            {
+                by_id.insert(&machine.1, record.object.address);
+                found.insert(
+                    (*machine).clone(),
+                    format!("it holds a lease for {}", record.object.address),
+                );
+            }
+        }
+    }
+    let mut needed = BTreeMap::new();
+    app.cluster.read(|state| {
+        for machine in found
+            .keys()
+            .filter_map(|(_, name)| state.get::<Machine>(name))
+        {
+            let reason = format!("machine `{}` stays and needs it", machine.name);
+            let reserved = state
+                .kept_for(machine)
+                .map(|it| (ObjectKind::Reservation, it.to_string()));
+            let leased = state.bound_leases(machine).map(|lease| lease.address);
+            let addresses = leased
+                .chain(by_id.get(&machine.name).copied())
+                .chain(state.kept_for(machine));
+            let subnets =
+                addresses.filter(|it| !new_subnets.iter().any(|new| new.cidr.contains(it)));
+            let subnets = subnets.filter_map(|it| {
+                Some((
+                    ObjectKind::Subnet,
+                    state.subnet_with(&[it], it)?.name.clone(),
+                ))
+            });
+            needed.extend(reserved.chain(subnets).map(|key| (key, reason.clone())));
+        }
+    });
+    found.extend(needed);
+    Ok(found)
+}

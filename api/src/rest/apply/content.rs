@@ -1,0 +1,134 @@
+//! Installs and upgrades content. A dry run says what machines would get that differs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::extract;
+use muster_render::template;
+use muster_render::template::trial::{Case, Overlay, varied};
+use muster_storage::access::Rights;
+use muster_storage::command::PutMode;
+use muster_storage::model::{Content, Machine, Object};
+use muster_storage::state::INSTALL_RUNS;
+use muster_storage::{Command, State};
+use muster_types::{Problem, fields};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::Params;
+use crate::rest::write::settle::settle_together;
+use crate::rest::write::trial::{self, Cases, Force, insight};
+use crate::rest::write::{On, permit, write};
+use crate::{App, Shared, prepare};
+
+/// Content to install or to upgrade.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Order {
+    /// Each one replaces the installed content of its name.
+    content: Vec<Content>,
+}
+
+pub async fn install(
+    extract::State(app): extract::State<Shared>,
+    On(caller): On,
+    Params(force): Params<Force>,
+    Document(body): Document,
+) -> Result<axum::Json<Value>, Problem> {
+    let Order { content } = muster_input::parse(body.into())?;
+    let mut objects: Vec<_> = content
+        .into_iter()
+        .map(|it| Object::Content(it.into()))
+        .collect();
+    let (rights, mode) = (caller.rights(), PutMode::Apply);
+    permit::objects(&app, rights, &objects, mode)?;
+    let mut commands = settle_together(&app, rights, &mut objects, force)?;
+    let report = trial::before_write(&app, rights, &objects, &[], force).await?;
+    commands.extend(
+        objects
+            .iter()
+            .cloned()
+            .map(|object| Command::Put { object, mode }),
+    );
+    let send = || write(&app, caller.clone(), None, Command::Many(commands.clone()));
+    let (outcome, held_up) = match (send().await, &caller.dry_run) {
+        // People can look at an upgrade before its time has come.
+        (Err(problem), Some(dry_run)) if problem.detail.contains(INSTALL_RUNS) => {
+            dry_run.after_installs(&app);
+            (send().await?, Some(problem.detail))
+        }
+        (outcome, _) => (outcome?, None),
+    };
+    let mut answer = json!({});
+    if let Some(dry_run) = &caller.dry_run {
+        answer = changed_texts(&app, rights, &objects).await?;
+        answer["items"] = dry_run.differences(&app, rights, &outcome).into();
+        answer[fields::WARNINGS] = held_up.into_iter().collect();
+    } else {
+        let warnings = app
+            .cluster
+            .read(|state| prepare::warnings_for(rights, state, &*prepare::unpacked(&objects)));
+        answer[fields::WARNINGS] = prepare::told(&warnings);
+    }
+    if let Some(report) = report {
+        answer[fields::TRIAL] = report.to_value();
+    }
+    answer["revision"] = app.cluster.read(State::revision).0.into();
+    Ok(axum::Json(answer))
+}
+
+/// The machines that boot a bootenv, and those that were installed by one, as if they booted it. Only those
+/// whose texts the user may see.
+fn users(rights: &Rights, state: &State) -> Vec<Machine> {
+    let users = state
+        .all::<Machine>()
+        .filter(|it| insight::sees_texts(rights, state, it))
+        .filter_map(|machine| {
+            let last = || state.bootenv(&state.install(machine.uuid)?.bootenv);
+            let bootenv = state.bootenv(&machine.bootenv).or_else(last)?;
+            Some(Machine {
+                bootenv: bootenv.name.clone(),
+                ..machine.clone()
+            })
+        });
+    users.collect()
+}
+
+/// Renders the texts of machines of each sort, with and without the change.
+async fn changed_texts(app: &App, rights: &Rights, content: &[Object]) -> Result<Value, Problem> {
+    let cases = Cases::new(app);
+    let users = app.cluster.read(|state| users(rights, state));
+    let compared = varied(users.iter().collect());
+    let written = prepare::unpacked(content);
+    let [before, after] = app.cluster.read(|state| {
+        let deleted = prepare::all_deleted(state, content, &[]);
+        let overlays = [
+            Overlay::none(state),
+            Overlay::new(state, &written, &deleted),
+        ];
+        overlays.map(|overlay| cases.of(&overlay, compared.clone()))
+    });
+    let (before, after) = (rendered(before).await?, rendered(after).await?);
+    let places: BTreeSet<_> = before.keys().chain(after.keys()).collect();
+    let texts = places.into_iter().filter_map(|key @ (machine, place)| {
+        let [before, after] =
+            [&before, &after].map(|texts| texts.get(key).map_or("", String::as_str));
+        (before != after)
+            .then(|| json!({"machine": machine, "place": place, "before": before, "after": after}))
+    });
+    Ok(json!({"texts": Vec::from_iter(texts), "machines": users.len(), "compared": compared.len()}))
+}
+
+/// The texts by machine and place. Each machine takes its own turn, so that booting machines do not wait.
+async fn rendered(cases: Vec<Case>) -> Result<BTreeMap<(String, String), String>, Problem> {
+    let mut all = BTreeMap::new();
+    for case in cases {
+        let machine = case.machine.clone();
+        for (place, text) in template::on_pool(|| case.masked_texts()).await? {
+            let text = text.unwrap_or_else(|problem| format!("(does not render: {problem})\n"));
+            all.insert((machine.clone(), place), text);
+        }
+    }
+    Ok(all)
+}

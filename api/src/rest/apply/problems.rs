@@ -1,0 +1,261 @@
+//! Lists all problems of objects that were sent together, so that people can fix a file in one go.
+
+use muster_input::{Draft, Finding, listed};
+use muster_storage::access::Rights;
+use muster_storage::command::PutMode;
+use muster_storage::model::{Mac, Object, ObjectKind, SetName};
+use muster_storage::state::Rehearsal;
+use muster_storage::{Rejection, State};
+use muster_types::Problem;
+
+use super::bundle::{Expectation, dropped, turn};
+use super::merged::merged;
+use crate::App;
+use crate::prepare::Digests;
+use crate::rest::write::conditions::{is_same, unchanged_since};
+use crate::rest::write::settle::{check_file, faults};
+use crate::rest::write::{permit, rejected};
+
+/// Problems with the sent objects themselves. Other problems are returned alone, because no change to a file would
+/// solve them.
+const OF_CONTENTS: [&str; 6] = [
+    "invalid",
+    "unknown_field",
+    "template",
+    "conflict",
+    "exists",
+    "locked",
+];
+
+/// The member of a problem with the revision that the client had read. The object has changed since then.
+const READ: &str = "read";
+
+/// An object as it was sent, or why it cannot be read, with its position in the request.
+pub struct Sent {
+    pub index: usize,
+    pub draft: Result<Draft, Problem>,
+    pub expectation: Option<Expectation>,
+}
+
+impl Sent {
+    pub fn key(&self) -> Option<(ObjectKind, &str)> {
+        let draft = self.draft.as_ref().ok()?;
+        Some((draft.kind, draft.key()?))
+    }
+
+    pub fn finding(&self, problem: Problem) -> Finding {
+        Finding {
+            index: self.index,
+            kind: self.draft.as_ref().ok().map(|draft| draft.kind),
+            key: self.key().map(|(_, key)| key.to_owned()),
+            problem,
+        }
+    }
+
+    /// As [`Sent::finding`], if the problem starts with the name of this object.
+    fn named_by(&self, problem: &Problem) -> Option<Finding> {
+        let (kind, key) = self.key()?;
+        let detail = problem.detail.strip_prefix(&format!("{kind} `{key}`"))?;
+        let detail = detail.strip_prefix(':').unwrap_or(detail).trim_start();
+        let found = Problem::new(problem.code, detail);
+        Some(self.finding(match problem.more.contains_key(READ) {
+            true => found.with("field", "revision"),
+            false => found,
+        }))
+    }
+}
+
+/// The first problem, with a list of all problems of the sent objects.
+pub fn with_all(
+    app: &App,
+    rights: &Rights,
+    set: &SetName,
+    prunes: bool,
+    sent: &[Sent],
+    mut first: Problem,
+) -> Problem {
+    // Conflicts between sets are listed already.
+    if first.more.contains_key("sets")
+        || !OF_CONTENTS.contains(&first.code) && !first.more.contains_key(READ)
+    {
+        return first;
+    }
+    let mut findings = match all(app, rights, set, prunes, sent) {
+        Ok(findings) => findings,
+        Err(refusal) => return refusal,
+    };
+    let unnamed = |it: &&Finding| it.problem.detail == first.detail && first.field().is_some();
+    if let Some(finding) = findings.iter().find(unnamed) {
+        first = named(finding, first);
+    }
+    if !findings
+        .iter()
+        .any(|finding| first.detail.ends_with(&finding.problem.detail))
+    {
+        findings.extend(sent.iter().find_map(|it| it.named_by(&first)));
+    }
+    match findings.is_empty() {
+        true => first,
+        false => listed(first, findings),
+    }
+}
+
+/// Refuses a bundle if there are findings.
+pub fn refuse(findings: Vec<Finding>) -> Result<(), Problem> {
+    match findings.first() {
+        Some(first) => Err(listed(named(first, first.problem.clone()), findings)),
+        None => Ok(()),
+    }
+}
+
+/// Puts the object of a finding before the detail of a problem.
+fn named(finding: &Finding, problem: Problem) -> Problem {
+    match (finding.kind, &finding.key) {
+        (Some(kind), Some(key)) => problem.inside(&format!("{kind} `{key}`")),
+        _ => problem,
+    }
+}
+
+/// All problems that the sent objects have. Fails if one of them may not be written.
+fn all(
+    app: &App,
+    rights: &Rights,
+    set: &SetName,
+    prunes: bool,
+    sent: &[Sent],
+) -> Result<Vec<Finding>, Problem> {
+    let mut findings = repeated(sent);
+    let objects = parsed(app, rights, set, sent, &mut findings);
+    permit::objects(
+        app,
+        rights,
+        objects.iter().map(|(_, object)| object),
+        PutMode::Apply,
+    )?;
+    let mut rehearsal = app.cluster.read(State::rehearse);
+    if prunes {
+        // Nothing conflicts with an object that is deleted.
+        let present = sent
+            .iter()
+            .filter_map(Sent::key)
+            .map(|(kind, key)| (kind, key.to_owned()));
+        for (kind, key) in dropped(rights, rehearsal.state(), set, &present.collect()).1 {
+            rehearsal.remove(kind, &key);
+        }
+    }
+    findings.extend(against(app, rights, rehearsal, objects));
+    Ok(findings)
+}
+
+/// Objects that were sent twice with different contents. One of them would be lost silently.
+pub fn repeated(sent: &[Sent]) -> Vec<Finding> {
+    let fields = sent.iter().map(|it| {
+        let draft = it.draft.as_ref().ok()?;
+        Some((draft.kind, &draft.fields, (draft.read_at, &it.expectation)))
+    });
+    let differ = muster_input::repeated(fields).differ.into_iter();
+    let findings = differ.filter_map(|(first, later)| {
+        let (first, later) = (sent.get(first)?, sent.get(later)?);
+        let (kind, key) = later.key()?;
+        let detail = format!(
+            "{kind} `{key}` is defined twice, as objects {} and {}, with different contents; keep one of them",
+            first.index + 1,
+            later.index + 1
+        );
+        let problem = Problem::new("invalid", detail);
+        Some(later.finding(problem.with("field", kind.key_field())))
+    });
+    findings.collect()
+}
+
+/// The objects that can be read. Adds the problems of the others to `findings`.
+fn parsed<'a>(
+    app: &App,
+    rights: &Rights,
+    set: &SetName,
+    sent: &'a [Sent],
+    findings: &mut Vec<Finding>,
+) -> Vec<(&'a Sent, Object)> {
+    let drafts = sent.iter().flat_map(|it| it.draft.clone()).collect();
+    let merged = app.cluster.read(|state| merged(rights, state, set, drafts));
+    let mut merged = merged.into_iter();
+    let mut objects = Vec::new();
+    for it in sent {
+        let draft = match &it.draft {
+            Ok(_) => merged.next(),
+            Err(problem) => Some(Err(problem.clone())),
+        };
+        let parsed = match draft {
+            Some(Ok((_, draft))) => draft.parse_all(),
+            Some(Err(problem)) => Err(vec![problem]),
+            None => continue,
+        };
+        match parsed {
+            Ok(object) => objects.push((it, object)),
+            Err(problems) => {
+                findings.extend(problems.into_iter().map(|problem| it.finding(problem)));
+            }
+        }
+    }
+    objects
+}
+
+/// The problems of objects with their contents, and with stored objects.
+fn against(
+    app: &App,
+    rights: &Rights,
+    mut rehearsal: Rehearsal,
+    mut objects: Vec<(&Sent, Object)>,
+) -> Vec<Finding> {
+    let digests = &Digests::new(app);
+    // In the order in which they would be written.
+    objects.sort_by_key(|(_, object)| turn(object));
+    let (places, objects): (Vec<&Sent>, Vec<Object>) = objects.into_iter().unzip();
+    let checked = faults(app, rights, &objects).into_iter();
+    let mut findings: Vec<Finding> = checked
+        .filter_map(|(index, problem)| Some(places.get(index)?.finding(problem)))
+        .collect();
+    for (it, object) in places.into_iter().zip(objects) {
+        let (kind, key) = (object.kind(), object.key());
+        let known = app.cluster.read(|state| state.object(kind, &key).cloned());
+        // An unchanged object is not written.
+        if known.is_some_and(|known| is_same(app, rights, digests, &known.object, &object)) {
+            continue;
+        }
+        findings.extend(
+            check_file(app, &object)
+                .err()
+                .map(|problem| it.finding(problem)),
+        );
+        let read_at = it.draft.as_ref().ok().and_then(|draft| draft.read_at);
+        let outdated = unchanged_since(app, rights, digests, read_at, &object).err();
+        findings.extend(outdated.and_then(|problem| it.named_by(&problem)));
+        for rejection in rehearsal.write(object.clone()) {
+            let field = field_of(&object, &rejection);
+            let problem = rejected::problem(rights, rehearsal.state(), rejection);
+            let problem = match field {
+                Some(field) => problem.with("field", field),
+                None => problem,
+            };
+            let named = it.named_by(&problem);
+            findings.push(named.unwrap_or_else(|| it.finding(problem)));
+        }
+    }
+    findings
+}
+
+/// The field that conflicts with another object. The message of the cluster quotes its value.
+fn field_of(object: &Object, rejection: &Rejection) -> Option<String> {
+    let Rejection::Conflict(why) = rejection else {
+        return None;
+    };
+    match object {
+        Object::Machine(machine) => {
+            let said = |mac: &Mac| why.contains(&mac.to_string());
+            let place = machine.macs.iter().position(said);
+            Some(place.map_or("uuid".to_owned(), |place| format!("macs[{place}]")))
+        }
+        Object::Subnet(_) => Some("cidr".to_owned()),
+        _ => None,
+    }
+}

@@ -1,0 +1,116 @@
+//! Sets: which ones exist, and which objects they have. [`super::bundle`] applies them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{FromRequestParts, Path, State};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use muster_storage::Command;
+use muster_storage::access::Rights;
+use muster_storage::model::{Applied, SetName};
+use muster_types::Problem;
+use muster_types::nearest::nearest;
+use serde_json::{Value, json};
+
+use crate::access::Access;
+use crate::rest::DONE;
+use crate::rest::lookup::stored;
+use crate::rest::write::{On, write};
+use crate::{App, Shared};
+
+/// The set in the path, or the default one.
+pub struct Set(pub SetName);
+
+impl<S: Send + Sync> FromRequestParts<S> for Set {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        match Option::<Path<String>>::from_request_parts(parts, state).await {
+            Ok(Some(Path(name))) => Ok(Self(SetName::new(&name)?)),
+            Ok(None) => Ok(Self(SetName::default())),
+            Err(error) => Err(Problem::new("malformed", error.body_text())),
+        }
+    }
+}
+
+/// The objects of a set that the user sees. Without any, the set is hidden too.
+pub fn members<'a>(
+    rights: &'a Rights,
+    state: &'a muster_storage::State,
+    set: &'a SetName,
+) -> impl Iterator<Item = &'a Arc<Applied>> {
+    state
+        .all_applied()
+        .filter(move |it| it.set == *set && stored(rights, state, it.kind, &it.key).is_some())
+}
+
+/// The number of objects that the user sees in each set.
+fn sizes<'a>(rights: &Rights, state: &'a muster_storage::State) -> BTreeMap<&'a SetName, usize> {
+    let mut sizes = BTreeMap::new();
+    for applied in state
+        .all_applied()
+        .filter(|it| stored(rights, state, it.kind, &it.key).is_some())
+    {
+        *sizes.entry(&applied.set).or_default() += 1;
+    }
+    sizes
+}
+
+fn missing(rights: &Rights, app: &App, set: &SetName) -> Problem {
+    let name = set.to_string();
+    let mut problem = Problem::not_found("set", &name);
+    if let Some(near) = app
+        .cluster
+        .read(|state| nearest(&name, sizes(rights, state).keys().map(ToString::to_string)))
+    {
+        problem.detail += &format!("; did you mean `{near}`?");
+    }
+    problem
+}
+
+pub async fn list(State(app): State<Shared>, access: Access) -> Json<Value> {
+    app.cluster.read(|state| {
+        let sets = sizes(&access.rights, state).into_iter();
+        let items: Value = sets
+            .map(|(name, size)| json!({"name": name, "objects": size}))
+            .collect();
+        Json(json!({"items": items, "next": null, "revision": state.revision().0}))
+    })
+}
+
+pub async fn get(
+    State(app): State<Shared>,
+    access: Access,
+    Set(set): Set,
+) -> Result<Json<Value>, Problem> {
+    let members: Vec<_> = app
+        .cluster
+        .read(|state| members(&access.rights, state, &set).cloned().collect());
+    if members.is_empty() {
+        return Err(missing(&access.rights, &app, &set));
+    }
+    let items: Value = members
+        .iter()
+        .map(|it| json!({"kind": it.kind, "key": it.key}))
+        .collect();
+    Ok(Json(json!({"name": set, "items": items})))
+}
+
+pub async fn forget(
+    State(app): State<Shared>,
+    On(caller): On,
+    Set(set): Set,
+) -> Result<StatusCode, Problem> {
+    let rights = caller.rights();
+    if !caller.repeats(&app)
+        && app
+            .cluster
+            .read(|state| members(rights, state, &set).next().is_none())
+    {
+        return Err(missing(rights, &app, &set));
+    }
+    write(&app, caller, None, Command::ForgetSet { set }).await?;
+    Ok(DONE)
+}

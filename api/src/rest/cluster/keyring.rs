@@ -1,0 +1,102 @@
+//! Replaces the key that encrypts the secrets of the cluster.
+
+use axum::body::Body;
+use axum::extract::State;
+use muster_storage::access::Target;
+use muster_storage::command::PutMode;
+use muster_storage::{Command, State as Remembered};
+use muster_types::Problem;
+use serde_json::{Value, json};
+
+use super::orders;
+use crate::cluster_error::OrProblem as _;
+use crate::rest::request::body::without_wishes;
+use crate::rest::write::{ATTEMPTS, Caller, On, busy, write};
+use crate::{App, Shared, prepare};
+
+/// How many objects are encrypted again in one write.
+const PART: usize = 500;
+
+/// Encrypts all secrets with a new key, then deletes the older keys. If it is interrupted, it can be started again,
+/// and then does everything from the beginning.
+pub async fn rotate(
+    State(app): State<Shared>,
+    On(caller): On,
+    body: Body,
+) -> Result<axum::Json<Value>, Problem> {
+    without_wishes(body).await?;
+    let author = orders::authorize(&app, &caller.access)?;
+    let installed = app.cluster.read(|state| {
+        let install = state.open_install()?;
+        let machine = state.machine_with_uuid(install.machine)?;
+        Some(machine.clone())
+    });
+    if let Some(machine) = installed {
+        if !caller.access.rights.sees(&Target::machine(&machine)) {
+            let detail = "a new key would break an install that is running; wait until it is done";
+            return Err(Problem::new("conflict", detail));
+        }
+        let machine = machine.name;
+        let detail = format!(
+            "machine `{machine}` is being installed, and a new key would make its token invalid; wait until \
+             the install is done, or cancel it with `muster machines cancel {machine}`"
+        );
+        return Err(Problem::new("conflict", detail));
+    }
+    tracing::info!(actor = caller.access.actor.0, "rotating the keyring");
+    let caller = caller.without_key();
+    let key = app.cluster.add_key(author).await.or_problem()?;
+    let mut sealed = 0usize;
+    let mut failures = 0usize;
+    loop {
+        let step = match reseal_some(&app, caller.clone(), key).await {
+            Ok(0) => {
+                let drop_older = Command::DropKeys { below: key };
+                match write(&app, caller.clone(), None, drop_older).await {
+                    Ok(_) => return Ok(axum::Json(json!({"key": key, "sealed": sealed}))),
+                    Err(problem) => Err(problem),
+                }
+            }
+            step => step,
+        };
+        match step {
+            Ok(count) => sealed = sealed.saturating_add(count),
+            // Somebody else has changed one of the objects.
+            Err(problem) if matches!(problem.code, "stale" | "conflict" | "not_found") => {
+                failures += 1;
+                if failures > ATTEMPTS {
+                    return Err(busy());
+                }
+            }
+            Err(problem) => return Err(problem),
+        }
+    }
+}
+
+/// Encrypts some objects again that use older keys. Returns how many.
+async fn reseal_some(app: &App, caller: Caller, key: u32) -> Result<usize, Problem> {
+    let part = |state: &Remembered| -> Vec<_> {
+        let records = state.sealed_below(key).take(PART);
+        records.cloned().collect()
+    };
+    let part = app.cluster.read(part);
+    if part.is_empty() {
+        return Ok(0);
+    }
+    let keyring = app.cluster.keyring().or_problem()?;
+    let mut commands = Vec::with_capacity(2 * part.len());
+    for record in &part {
+        let mut object = record.object.clone();
+        prepare::reseal(&keyring, &mut object)
+            .map_err(|problem| problem.inside(&format!("{} `{}`", object.kind(), object.key())))?;
+        commands.push(Command::Expect {
+            kind: object.kind(),
+            key: object.key(),
+            revision: record.revision,
+        });
+        let mode = PutMode::Reseal;
+        commands.push(Command::Put { object, mode });
+    }
+    write(app, caller, None, Command::Many(commands)).await?;
+    Ok(part.len())
+}

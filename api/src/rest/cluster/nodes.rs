@@ -1,0 +1,76 @@
+//! Nodes of the cluster: their records, and their current status.
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::routing::{get, post};
+use muster_types::Problem;
+use muster_types::resource::Resource;
+use serde_json::Value;
+
+use super::{diagnosis, orders};
+use crate::access::Access;
+use crate::query::Item;
+use crate::rest::objects::search;
+use crate::rest::request::extract::Key;
+use crate::rest::write::On;
+use crate::rest::write::conditions::Conditions;
+use crate::rest::{DONE, lookup};
+use crate::{App, Shared};
+
+pub fn router() -> Router<Shared> {
+    Router::new()
+        .route("/", search::route(Resource::Nodes))
+        .route("/{key}", get(get_one).delete(remove))
+        .route("/{key}/facts", get(diagnosis::facts))
+        .route("/{key}/metrics", get(diagnosis::metrics))
+        .route("/{key}/log", get(diagnosis::log))
+        .route("/{key}/fail", post(diagnosis::fail))
+}
+
+async fn get_one(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<axum::Json<Value>, Problem> {
+    match lookup::item(&access.rights, &app, Resource::Nodes, &key) {
+        Some(Item::Node(node)) => Ok(axum::Json(node.1.clone())),
+        _ => Err(lookup::missing(&access.rights, &app, Resource::Nodes, &key)),
+    }
+}
+
+async fn remove(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(key): Key,
+    conditions: Conditions,
+) -> Result<StatusCode, Problem> {
+    let author = orders::authorize(&app, &caller.access)?;
+    conditions.check()?;
+    check_journal_stays(&app, &key)?;
+    tracing::info!(node = key, actor = caller.access.actor.0, "removing a node");
+    let removed = app.cluster.remove(&key, author).await;
+    removed.map_err(|error| app.refusal(error))?;
+    Ok(DONE)
+}
+
+/// Refuses to remove a live node while the others still lack a file of the journal that it has.
+fn check_journal_stays(app: &App, key: &str) -> Result<(), Problem> {
+    let (node, placement) = (app.cluster.find(key).ok(), app.cluster.placement());
+    let is_needed = app.cluster.read(|state| {
+        let member = node.and_then(|id| state.member(id));
+        member.is_some_and(|member| {
+            state.all_journal_files().any(|it| {
+                placement.holders(&it.sha256) == [&member.name]
+                    && !placement.missing(&it.sha256).is_empty()
+            })
+        })
+    });
+    if is_needed {
+        let why = format!(
+            "only node `{key}` has some files of the journal; wait until `muster doctor` no longer says that other nodes lack them"
+        );
+        return Err(Problem::new("conflict", why));
+    }
+    Ok(())
+}

@@ -1,0 +1,380 @@
+//! One stream for several kinds and for selected machines. It can begin with a list of what exists.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::sse::{Event, KeepAlive, Sse};
+use axum::response::{IntoResponse as _, Response};
+use futures::StreamExt as _;
+use muster_storage::access::{Rights, Scope, Target};
+use muster_storage::event::{Action, Subject};
+use muster_storage::model::{Machine, Object, Record, Trouble};
+use muster_storage::{Change, Revision};
+use muster_types::resource::{Resource, event_kind, event_kinds};
+use muster_types::selector::quoted;
+use muster_types::{Problem, fields};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use uuid::Uuid;
+
+use super::{KEEP_ALIVE, Listener, cut_off, numbered};
+use crate::access::{Access, visible};
+use crate::query::{self, Condition, Item, Order, Reader, Scan};
+use crate::rest::request::extract::Params;
+use crate::rest::{events, lookup};
+use crate::{App, Shared, view};
+
+/// How many events wait for a slow client. The rest stays in the history.
+const QUEUE_MAX: usize = 16;
+
+/// Since this schema steps of boots are events.
+const STEPS_SINCE: u16 = 3;
+
+/// The kinds of events that can be about a machine.
+const OF_MACHINES: [&str; 8] = [
+    "machine",
+    "reservation",
+    "lease",
+    "report",
+    "install",
+    "lock",
+    "alert",
+    "step",
+];
+
+#[derive(Deserialize)]
+pub struct Asked {
+    kinds: Option<String>,
+    label: Option<String>,
+    r#where: Option<String>,
+    machine: Option<String>,
+    #[serde(default)]
+    list: bool,
+    after: Option<u64>,
+}
+
+/// Answers with a stream of server-sent events.
+pub async fn get(
+    State(app): State<Shared>,
+    access: Access,
+    Params(asked): Params<Asked>,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let selector = selector(&access.rights, &app, &asked)?;
+    let kinds: BTreeSet<&str> = match &asked.kinds {
+        Some(names) => names.split(',').map(event_kind).collect::<Result<_, _>>()?,
+        None if selector.is_empty() => event_kinds().collect(),
+        None => OF_MACHINES.into(),
+    };
+    if asked.kinds.is_some()
+        && kinds.contains("step")
+        && app.cluster.read(|state| state.schema() < STEPS_SINCE)
+    {
+        let detail = "steps of boots become events when the upgrade is finished; upgrade all nodes, then run \
+                      `muster cluster finalize`";
+        return Err(Problem::new("conflict", detail));
+    }
+    let listener = Listener::new(access, kinds.iter().copied());
+    let rights = listener.rights(&app)?;
+    events::check_quorum(&app).await?;
+    let resumed = events::resumed(&headers)?.or(asked.after);
+    let (after, permit) = events::start(&app, resumed)?;
+    let (client, events) = mpsc::channel(QUEUE_MAX);
+    let mut watch = Watch {
+        reader: Reader::new(&rights, &app.cluster, Resource::MACHINES, []),
+        rights,
+        listener: listener.clone(),
+        app: Arc::clone(&app),
+        client: client.clone(),
+        kinds,
+        selector,
+        selected: BTreeSet::new(),
+        selected_at: after,
+    };
+    // The task ends with the stream, and loses nothing: the client resumes after its last id.
+    tokio::spawn(async move {
+        let _permit = permit;
+        tokio::select! {
+            _ = watch.run(after, asked.list && resumed.is_none()) => {}
+            _ = cut_off(&app) => {}
+            _ = listener.revoked(&app) => {}
+            () = client.closed() => {}
+        }
+    });
+    let stream = Sse::new(ReceiverStream::new(events).map(Ok::<_, Infallible>));
+    Ok(stream
+        .keep_alive(KeepAlive::new().interval(KEEP_ALIVE))
+        .into_response())
+}
+
+fn selector(rights: &Rights, app: &App, asked: &Asked) -> Result<Condition, Problem> {
+    let selector = Condition::selector(
+        Resource::MACHINES,
+        asked.r#where.as_deref(),
+        asked.label.as_deref(),
+    )?;
+    query::require(rights, Resource::MACHINES, selector.fields())?;
+    let mut fields = selector.fields().into_iter();
+    if let Some(field) =
+        fields.find(|it| it.needs_state(Resource::MACHINES) || it.path == "created_at")
+    {
+        let problem = format!(
+            "a watch cannot select by `{}`; use a field that people write, such as a label",
+            field.path
+        );
+        return Err(Problem::of_parameter("where", &problem));
+    }
+    let Some(key) = &asked.machine else {
+        return Ok(selector);
+    };
+    let name = app
+        .cluster
+        .read(|state| lookup::machine(rights, state, key).map(|it| quoted(&it.name)))?;
+    let one = Condition::parse(Resource::MACHINES, "machine", &format!("name={name}"))?;
+    Ok(Condition::All(vec![one, selector]))
+}
+
+struct Watch {
+    app: Shared,
+    listener: Listener,
+    /// The rights by which `reader` reads.
+    rights: Rights,
+    client: mpsc::Sender<Event>,
+    kinds: BTreeSet<&'static str>,
+    selector: Condition,
+    reader: Reader,
+    /// The machines that match the selector and may be read, if the watch is narrowed.
+    selected: BTreeSet<Uuid>,
+    /// For changes up to this revision it is not known whether their machine matched before.
+    selected_at: Revision,
+}
+
+impl Watch {
+    /// Sends events until the client is gone, has lost its rights, or has fallen too far behind.
+    async fn run(&mut self, after: Revision, list: bool) -> Option<()> {
+        self.select(after).await?;
+        let mut first = Event::default().id(after.to_string());
+        if list {
+            let whole = Resource::all().map(|resource| (resource, resource.singular()));
+            let parts = ["install", "lock"].map(|kind| (Resource::MACHINES, kind));
+            for (resource, kind) in whole.chain(parts) {
+                if self.kinds.contains(kind) && self.rights.sees(&Target::any(resource.scope())) {
+                    self.list(resource, kind).await?;
+                }
+            }
+            first = first.data(json!({"action": "synced", "revision": after.0}).to_string());
+        }
+        self.client.send(first).await.ok()?;
+        let mut follow = self.app.cluster.follow(after);
+        loop {
+            let before = follow.position();
+            let changes = match follow.next().await {
+                Ok(changes) => changes,
+                Err(gone) => {
+                    return self
+                        .client
+                        .send(Event::default().event("gone").data(gone.to_string()))
+                        .await
+                        .ok();
+                }
+            };
+            let rights = self.listener.rights(&self.app).ok()?;
+            if rights != self.rights {
+                self.reader = Reader::new(&rights, &self.app.cluster, Resource::MACHINES, []);
+                self.rights = rights;
+                self.selected.clear();
+                self.select(before).await?;
+            }
+            let shown = changes
+                .iter()
+                .filter_map(|it| Some((it.revision, self.show(it)?)));
+            for event in numbered(shown.collect(), Some(follow.position())) {
+                self.client.send(event).await.ok()?;
+            }
+        }
+    }
+
+    /// Whether machines can leave the watch without being deleted.
+    fn is_narrowed(&self) -> bool {
+        !self.selector.is_empty()
+            || self.kinds.contains("machine") && !self.rights.sees(&Target::all(Scope::MACHINES))
+    }
+
+    async fn select(&mut self, after: Revision) -> Option<()> {
+        if self.is_narrowed() {
+            let cluster = &self.app.cluster;
+            let mut scan = Scan::new(
+                &self.rights,
+                cluster,
+                Resource::MACHINES,
+                self.selector.clone(),
+                Order::default(),
+                None,
+            );
+            while let Some(matches) = scan.next().await.ok()? {
+                self.selected
+                    .extend(matches.iter().filter_map(|(_, item)| machine_of_item(item)));
+            }
+            // Machines that were deleted since then have events in the history too.
+            let deleted: Vec<_> = cluster.read(|state| {
+                self.selected_at = state.revision();
+                let changes = state.events_after(after).into_iter().flatten();
+                changes
+                    .filter(|it| it.action == Action::Deleted)
+                    .cloned()
+                    .collect()
+            });
+            for change in deleted {
+                if let Subject::Object(Object::Machine(machine)) = &change.subject
+                    && self.reselect(&change, machine).1
+                {
+                    self.selected.insert(machine.uuid);
+                }
+            }
+        }
+        Some(())
+    }
+
+    /// These events have no id. So a client that loses the stream here gets the whole list again.
+    async fn list(&self, resource: Resource, kind: &str) -> Option<()> {
+        let cluster = &self.app.cluster;
+        let reader = Reader::new(&self.rights, cluster, resource, []);
+        let mut scan = Scan::new(
+            &self.rights,
+            cluster,
+            resource,
+            Condition::default(),
+            Order::default(),
+            None,
+        );
+        while let Some(items) = scan.next().await.ok()? {
+            for (_, item) in items {
+                if self.wants(kind, machine_of_item(&item)) {
+                    // With other rights, the client has to begin again.
+                    self.listener
+                        .rights(&self.app)
+                        .ok()
+                        .filter(|it| *it == self.rights)?;
+                    let whole = cluster.read(|state| reader.show(state, &item));
+                    let (key, object) = match kind {
+                        "install" => (whole["uuid"].clone(), &whole[fields::INSTALL]),
+                        "lock" => (whole["uuid"].clone(), &whole[fields::LOCKED]),
+                        _ => (item.key().into(), &whole),
+                    };
+                    if object.is_null() {
+                        tokio::task::coop::consume_budget().await;
+                        continue;
+                    }
+                    let listed = json!({"action": "listed", "kind": kind, "key": key,
+                        "revision": whole["revision"], "at": whole["updated_at"], "object": object});
+                    self.client
+                        .send(Event::default().data(listed.to_string()))
+                        .await
+                        .ok()?;
+                }
+            }
+        }
+        Some(())
+    }
+
+    fn wants(&self, kind: &str, machine: Option<Uuid>) -> bool {
+        let is_selected = self.selector.is_empty()
+            || !OF_MACHINES.contains(&kind)
+            || machine.is_some_and(|it| self.selected.contains(&it));
+        is_selected && self.kinds.contains(kind)
+    }
+
+    /// A change as the client gets it, if it wants it.
+    fn show(&mut self, change: &Change) -> Option<Value> {
+        let subject = &change.subject;
+        match subject {
+            Subject::Object(Object::Machine(machine)) if self.is_narrowed() => self
+                .show_machine(change, machine)
+                .filter(|_| self.kinds.contains("machine")),
+            _ if self.wants(subject.kind(), machine_of(subject)) => self.visible(change),
+            _ => None,
+        }
+    }
+
+    fn visible(&self, change: &Change) -> Option<Value> {
+        self.app
+            .cluster
+            .read(|state| visible::change(&self.rights, state, change))
+    }
+
+    fn show_machine(&mut self, change: &Change, machine: &Machine) -> Option<Value> {
+        let was_selected = self.selected.contains(&machine.uuid);
+        let (matched, matches) = self.reselect(change, machine);
+        let Some(mut shown) = (matched || matches).then(|| self.visible(change))? else {
+            // The client learns that the machine is gone, but not where to.
+            self.selected.remove(&machine.uuid);
+            return was_selected.then(|| {
+                json!({"action": "left", "kind": "machine", "key": machine.name, "revision": change.revision.0,
+                    "at": view::time(change.at), "object": {"name": machine.name, "uuid": machine.uuid}})
+            });
+        };
+        if !matches {
+            shown["action"] = "left".into();
+        }
+        Some(shown)
+    }
+
+    /// Whether a machine may have matched the selector before a change, and whether it matches after it.
+    fn reselect(&mut self, change: &Change, machine: &Machine) -> (bool, bool) {
+        let item = Item::Object(Arc::new(Record {
+            revision: change.revision,
+            created_at: change.at,
+            updated_at: change.at,
+            object: Object::Machine(machine.clone()),
+        }));
+        let matches = self
+            .reader
+            .matches(&self.app.cluster, &item, &self.selector);
+        let can_change = || self.selector.fields().iter().any(|it| it.path != "name");
+        let is_unknown = change.revision <= self.selected_at && can_change();
+        let matched = self.selected.remove(&machine.uuid) || is_unknown;
+        if matches && change.action != Action::Deleted {
+            self.selected.insert(machine.uuid);
+        }
+        (matched && change.action == Action::Updated, matches)
+    }
+}
+
+fn machine_of_object(object: &Object) -> Option<Uuid> {
+    match object {
+        Object::Machine(machine) => Some(machine.uuid),
+        Object::Reservation(reservation) => reservation.machine,
+        _ => None,
+    }
+}
+
+fn machine_of_item(item: &Item) -> Option<Uuid> {
+    match item {
+        Item::Object(record) => machine_of_object(&record.object),
+        Item::Lease(record) => record.object.machine,
+        Item::Node(_) => None,
+    }
+}
+
+fn machine_of(subject: &Subject) -> Option<Uuid> {
+    match subject {
+        Subject::Object(object) => machine_of_object(object),
+        Subject::Lease(it) => it.machine,
+        Subject::Report(it) => Some(it.machine),
+        Subject::Install(it) => Some(it.machine),
+        Subject::Lock(it) => Some(it.machine),
+        Subject::Step(it) => Some(it.machine),
+        Subject::Alert(alert) => match alert.trouble {
+            Trouble::InstallFailed { machine, .. } | Trouble::BootStalled { machine, .. } => {
+                Some(machine)
+            }
+            _ => None,
+        },
+        Subject::Member(_) | Subject::Schema(_) => None,
+    }
+}

@@ -1,0 +1,181 @@
+//! Artifacts. Their metadata is an object like others, their bytes are uploaded as a stream.
+
+use std::io;
+
+use axum::Router;
+use axum::body::{Body, HttpBody as _};
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::get;
+use muster_raft::ArtifactWriter;
+use muster_storage::command::PutMode;
+use muster_storage::model::{Artifact, Listed as _, Object, ObjectKind, Sha256};
+use muster_storage::{Command, Effect, Revision, State as Remembered};
+use muster_types::Problem;
+use muster_types::resource::Resource;
+use serde::Deserialize;
+use tokio::sync::Semaphore;
+
+use super::announced;
+use super::incoming::{Sink, disk, pour, thread_failed};
+use crate::rest::objects;
+use crate::rest::request::extract::{Key, Params, created};
+use crate::rest::write::conditions::Conditions;
+use crate::rest::write::{ATTEMPTS, Caller, On, busy, permit, write};
+use crate::{App, Shared};
+
+/// How many uploads may run at the same time. More are refused, and can be tried again.
+const UPLOADS_MAX: usize = 16;
+
+static UPLOADS: Semaphore = Semaphore::const_new(UPLOADS_MAX);
+
+pub fn router() -> Router<Shared> {
+    Router::new()
+        .route(
+            "/",
+            crate::rest::objects::search::route(Resource::Objects(ObjectKind::Artifact)),
+        )
+        .route(
+            "/{*key}",
+            get(objects::get_one)
+                .put(upload)
+                .patch(crate::rest::objects::patch::patch)
+                .delete(objects::delete),
+        )
+}
+
+#[derive(Deserialize)]
+struct Expected {
+    sha256: Option<Sha256>,
+}
+
+/// Takes a file. Answers once a quorum of nodes has the verified bytes and the record is committed.
+async fn upload(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(path): Key,
+    Params(expected): Params<Expected>,
+    conditions: Conditions,
+    body: Body,
+) -> Result<Response, Problem> {
+    // The length that the client announced, if it did.
+    let length = body.size_hint().lower();
+    check_upload(&app, &caller, &path, length)?;
+    let _permit = UPLOADS.try_acquire().map_err(|_| {
+        Problem::new(
+            "unavailable",
+            "too many uploads are running; try again later",
+        )
+    })?;
+    announced::keep_going(&app, &caller, [path.as_str()]).await?;
+    let room = app.cluster.read(|state| state.artifact_room(&path));
+    let writer = app.cluster.artifact_writer(length);
+    let writer = writer.map_err(|error| disk(&error))?;
+    let (writer, ended) = pour(body, room, writer).await?;
+    if ended
+        .as_ref()
+        .is_err_and(|problem| problem.code == "too_large")
+    {
+        // Find out which limit that was.
+        let more = room.saturating_add(1);
+        app.cluster
+            .read(|state| state.check_artifact(&path, more))?;
+    }
+    ended?;
+    let cluster = app.cluster.clone();
+    let finishing = tokio::task::spawn_blocking(move || {
+        let (sha256, size) = writer.finish(expected.sha256)?;
+        Ok::<_, io::Error>((cluster.keep_blob(sha256), sha256, size))
+    });
+    let finished = finishing.await.map_err(|_| thread_failed())?;
+    let (_kept, sha256, size) = finished.map_err(|error| disk(&error))?;
+    let new = publish(
+        &app,
+        caller.clone(),
+        conditions.revision,
+        conditions.mode(),
+        &path,
+        sha256,
+        size,
+    )
+    .await?;
+    let told = objects::Told::default();
+    objects::show(
+        caller.rights(),
+        &app,
+        ObjectKind::Artifact,
+        &path,
+        created(new),
+        &told,
+    )
+    .await
+}
+
+/// Refuses a file before its bytes arrive, if the caller may not write it or if it is too large.
+pub fn check_upload(app: &App, caller: &Caller, path: &str, size: u64) -> Result<(), Problem> {
+    let known = app.cluster.read(|state| state.artifact(path).cloned());
+    let other = Artifact {
+        path: path.to_owned(),
+        sha256: Sha256::default(),
+        size,
+        ..known.unwrap_or_default()
+    };
+    permit::objects(
+        app,
+        caller.rights(),
+        [&Object::Artifact(other)],
+        PutMode::Apply,
+    )?;
+    Ok(app.cluster.read(|state| state.check_artifact(path, size))?)
+}
+
+/// Copies a complete file to other nodes, and writes the record. Returns whether the artifact is new.
+pub async fn publish(
+    app: &App,
+    caller: Caller,
+    if_match: Option<Revision>,
+    mode: PutMode,
+    path: &str,
+    sha256: Sha256,
+    size: u64,
+) -> Result<bool, Problem> {
+    let spread = app.cluster.spread(sha256, size).await;
+    let holders = spread.map_err(|error| match error {
+        // Too few nodes can take it now.
+        muster_raft::Error::Refused(detail) => Problem::new("unavailable", detail),
+        other => crate::cluster_error::problem(other),
+    })?;
+    let caller = announced::continued(app, caller, path);
+    for _ in 0..ATTEMPTS {
+        let known = |state: &Remembered| state.object(ObjectKind::Artifact, path).cloned();
+        let known = app.cluster.read(known);
+        let read = known.as_ref().map(|record| record.revision);
+        // The description stays, also when somebody changes it at the same time.
+        let description =
+            known.and_then(|record| Artifact::of(&record.object)?.description.clone());
+        let object = Object::Artifact(Artifact {
+            path: path.to_owned(),
+            description,
+            sha256,
+            size,
+        });
+        let command = Command::Put { object, mode };
+        let expected = if_match.or(read);
+        match write(app, caller.clone().without_key(), expected, command).await {
+            Err(problem) if problem.code == "stale" && if_match.is_none() => {}
+            outcome => {
+                let outcome = outcome?;
+                tracing::info!(path, %sha256, bytes = size, nodes = holders.len(), "artifact uploaded");
+                let new = matches!(outcome.result, Ok(Effect::Stored { created: true, .. }));
+                return Ok(new);
+            }
+        }
+    }
+    Err(busy())
+}
+
+impl Sink for ArtifactWriter {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+        ArtifactWriter::write(self, bytes)
+    }
+}

@@ -1,0 +1,120 @@
+//! Writes request bodies to the disk while they arrive, up to a maximum length.
+
+use std::io;
+
+use axum::body::{Body, Bytes};
+use futures::StreamExt as _;
+use muster_types::Problem;
+use tokio::sync::mpsc;
+
+/// How many pieces of a body may wait for the disk.
+const PIECES_MAX: usize = 8;
+
+/// Takes bytes. Blocks while it writes them.
+pub trait Sink: Send + 'static {
+    /// Adds bytes.
+    fn write(&mut self, bytes: &[u8]) -> io::Result<()>;
+}
+
+/// Writes a body of at most `most` bytes to the disk, on a separate thread. Returns the sink with everything that
+/// arrived, even if the body broke off.
+pub async fn pour<S: Sink>(
+    body: Body,
+    most: u64,
+    mut sink: S,
+) -> Result<(S, Result<(), Problem>), Problem> {
+    let (pieces, mut arriving) = mpsc::channel::<Bytes>(PIECES_MAX);
+    let disk_thread = tokio::task::spawn_blocking(move || {
+        while let Some(piece) = arriving.blocking_recv() {
+            if let Err(error) = sink.write(&piece) {
+                return (sink, Err(disk(&error)));
+            }
+        }
+        (sink, Ok(()))
+    });
+    let received = receive(body, most, pieces).await;
+    let (sink, stored) = disk_thread.await.map_err(|_| thread_failed())?;
+    Ok((sink, stored.and(received)))
+}
+
+async fn receive(body: Body, most: u64, pieces: mpsc::Sender<Bytes>) -> Result<(), Problem> {
+    let mut stream = body.into_data_stream();
+    let mut length = 0u64;
+    while let Some(piece) = stream.next().await {
+        let piece = piece
+            .map_err(|error| Problem::new("malformed", format!("the body ended early: {error}")))?;
+        length = length.saturating_add(piece.len() as u64);
+        if length > most {
+            let detail = format!("the body has more than {most} bytes");
+            return Err(Problem::new("too_large", detail));
+        }
+        if pieces.send(piece).await.is_err() {
+            // The disk failed. Its thread returns the error.
+            return Ok(());
+        }
+    }
+    Ok(())
+}
+
+/// One of our threads panicked, or the process is ending.
+pub fn thread_failed() -> Problem {
+    Problem::new("internal", "a worker thread failed")
+}
+
+/// The problem for an error of the disk.
+pub fn disk(error: &io::Error) -> Problem {
+    match error.kind() {
+        io::ErrorKind::InvalidData => Problem::invalid("sha256", error.to_string()),
+        io::ErrorKind::InvalidInput => Problem::new("too_large", error.to_string()),
+        io::ErrorKind::ResourceBusy => Problem::new("unavailable", error.to_string()),
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Problem::new(
+            "no_space",
+            format!("this node has no room for the file: {error}"),
+        ),
+        _ => {
+            tracing::error!(%error, "an upload could not be written");
+            Problem::new(
+                "internal",
+                format!("the upload could not be written: {error}"),
+            )
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    use futures::stream;
+
+    use super::*;
+
+    struct Kept(Vec<u8>);
+
+    impl Sink for Kept {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+            self.0.extend_from_slice(bytes);
+            Ok(())
+        }
+    }
+
+    fn body(pieces: Vec<io::Result<&'static [u8]>>) -> Body {
+        Body::from_stream(stream::iter(pieces))
+    }
+
+    #[tokio::test]
+    async fn what_came_is_kept_however_the_body_ended() {
+        let (kept, ended) = pour(body(vec![Ok(b"ab"), Ok(b"cd")]), 4, Kept(vec![]))
+            .await
+            .unwrap();
+        assert!(kept.0 == b"abcd" && ended.is_ok());
+        let broken = vec![Ok(&b"ab"[..]), Err(io::Error::other("cut"))];
+        let (kept, ended) = pour(body(broken), 4, Kept(vec![])).await.unwrap();
+        assert_eq!(kept.0, b"ab");
+        assert_eq!(ended.unwrap_err().code, "malformed");
+        let endless = Body::from_stream(stream::repeat_with(|| Ok::<_, io::Error>("abc")));
+        let (kept, ended) = pour(endless, 10, Kept(vec![])).await.unwrap();
+        assert_eq!(kept.0, b"abcabcabc");
+        assert_eq!(ended.unwrap_err().code, "too_large");
+    }
+}

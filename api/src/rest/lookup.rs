@@ -1,0 +1,211 @@
+//! Finds what a request names. A machine is found by its name, its UUID, a MAC, or the address that it has. A name takes
+//! precedence, even if it looks like something else. What the user may not read is not found, and not suggested.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+use muster_storage::State;
+use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::model::{
+    ClientKey, Lease, LeaseState, Mac, Machine, Object, ObjectKind, Record,
+};
+use muster_types::Problem;
+use muster_types::nearest::{advice, nearest, one_slip_from};
+use muster_types::resource::Resource;
+
+use crate::access::visible;
+use crate::query::Item;
+use crate::{App, view};
+
+/// How many objects are searched for a similar name. The search blocks all writes. So if there are more, only
+/// names with a single slip are looked up.
+const COMPARED_MAX: usize = 1000;
+
+/// An object by its key, unless it is hidden.
+pub fn stored<'a>(
+    rights: &Rights,
+    state: &'a State,
+    kind: ObjectKind,
+    key: &str,
+) -> Option<&'a Arc<Record<Object>>> {
+    state
+        .object(kind, key)
+        .filter(|record| rights.sees(&Target::object(state, &record.object)))
+}
+
+/// As [`stored`]. Finds a machine also by UUID, MAC or address.
+pub fn find<'a>(
+    rights: &Rights,
+    state: &'a State,
+    kind: ObjectKind,
+    key: &str,
+) -> Option<&'a Arc<Record<Object>>> {
+    match kind {
+        ObjectKind::Machine => record(rights, state, key),
+        _ => stored(rights, state, kind, key),
+    }
+}
+
+/// As [`find`], but a missing object is a problem.
+pub fn there<'a>(
+    rights: &Rights,
+    state: &'a State,
+    kind: ObjectKind,
+    key: &str,
+) -> Result<&'a Arc<Record<Object>>, Problem> {
+    find(rights, state, kind, key).ok_or_else(|| not_found(rights, state, kind, key))
+}
+
+/// The name of a machine that is given by UUID, MAC or address. Other keys stay as they are.
+pub fn name(rights: &Rights, app: &App, kind: ObjectKind, key: &str) -> String {
+    if kind != ObjectKind::Machine {
+        return key.to_owned();
+    }
+    let found = |state: &_| record(rights, state, key).map(|record| record.object.key());
+    app.cluster.read(found).unwrap_or_else(|| key.to_owned())
+}
+
+/// The record of a machine.
+pub fn record<'a>(rights: &Rights, state: &'a State, key: &str) -> Option<&'a Arc<Record<Object>>> {
+    // To find a machine by a field is to read that field.
+    let by = |field, record: &Record<Object>| {
+        visible::field(rights, &Target::object(state, &record.object), field)
+    };
+    let named = state.machine_record(key).filter(|it| {
+        by("macs", it) || by("name", it) && (it.object.key() == key || key.parse::<Mac>().is_err())
+    });
+    named.or_else(|| {
+        let holder = holder(state, key.parse().ok()?)?;
+        state
+            .object(ObjectKind::Machine, &holder.name)
+            .filter(|it| by("address", it))
+    })
+}
+
+/// The problem that there is no such object, with a similar one if there is any.
+pub fn not_found(rights: &Rights, state: &State, kind: ObjectKind, key: &str) -> Problem {
+    let problem = Problem::not_found(kind.singular(), key);
+    let known = state.objects_after(kind, None).take(COMPARED_MAX + 1);
+    let known: Vec<&Object> = known.map(|record| &record.object).collect();
+    let sees = |object: &Object| rights.sees(&Target::object(state, object));
+    let advice = match (kind, key.parse::<Ipv4Addr>(), key.parse::<Mac>()) {
+        (ObjectKind::Machine, Ok(_), _) => {
+            Some("no machine has this address, and it is not reserved for one".to_owned())
+        }
+        (ObjectKind::Machine, _, Ok(_)) => Some("no machine has this MAC".to_owned()),
+        _ if known.len() > COMPARED_MAX => {
+            let mut slips = one_slip_from(key);
+            slips
+                .find(|it| {
+                    state
+                        .object(kind, it)
+                        .is_some_and(|record| sees(&record.object))
+                })
+                .map(|near| format!("did you mean `{near}`?"))
+        }
+        _ => {
+            let keys = known.into_iter().filter(|it| sees(it)).map(Object::key);
+            nearest(key, keys).map(|near| format!("did you mean `{near}`?"))
+        }
+    };
+    match advice {
+        None => problem,
+        Some(advice) => Problem {
+            detail: format!("{}; {advice}", problem.detail),
+            ..problem
+        },
+    }
+}
+
+/// An object, a lease or a node.
+pub fn item(rights: &Rights, app: &App, resource: Resource, key: &str) -> Option<Item> {
+    let cluster = &app.cluster;
+    match resource {
+        Resource::Objects(kind) => {
+            cluster.read(|state| find(rights, state, kind, key).cloned().map(Item::Object))
+        }
+        Resource::Leases => cluster.read(|state| {
+            let lease = Item::Lease(Arc::clone(state.lease(key.parse().ok()?)?));
+            rights.sees(&lease.target(state)).then_some(lease)
+        }),
+        Resource::Nodes if !visible::all(rights, Scope::Cluster) => None,
+        Resource::Nodes => {
+            let id = cluster.find(key).ok()?;
+            let node = view::nodes(cluster)
+                .into_iter()
+                .find(|(_, node)| node["id"] == id.0)?;
+            Some(Item::Node(Arc::new(node)))
+        }
+    }
+}
+
+/// The problem that [`item`] finds nothing.
+pub fn missing(rights: &Rights, app: &App, resource: Resource, key: &str) -> Problem {
+    app.cluster.read(|state| match resource {
+        Resource::Objects(kind) => not_found(rights, state, kind, key),
+        Resource::Leases => Problem::not_found("lease", key),
+        Resource::Nodes if !visible::all(rights, Scope::Cluster) => Problem::not_found("node", key),
+        Resource::Nodes => {
+            let advice = advice(key, &Vec::from_iter(state.members().map(|it| &it.name)));
+            Problem::new(
+                "not_found",
+                format!("node `{key}` does not exist; {advice}"),
+            )
+        }
+    })
+}
+
+/// A machine.
+pub fn machine<'a>(rights: &Rights, state: &'a State, key: &str) -> Result<&'a Machine, Problem> {
+    match record(rights, state, key).map(|record| &record.object) {
+        Some(Object::Machine(machine)) => Ok(machine),
+        _ => Err(not_found(rights, state, ObjectKind::Machine, key)),
+    }
+}
+
+/// The network card from which a machine boots. The machine need not be registered. This is the card that was
+/// named, else the one that last got an address.
+pub fn card(rights: &Rights, state: &State, key: &str) -> Result<Mac, Problem> {
+    let lease = key.parse().ok().and_then(|address| bound(state, address));
+    let lease = lease.filter(|it| rights.sees(&Target::lease(state, it)));
+    let named = key.parse().ok().or_else(|| card_of(lease?));
+    let machine = match machine(rights, state, key) {
+        Ok(machine) => machine,
+        Err(unknown) => return named.ok_or(unknown),
+    };
+    rights.require(Verb::Read, &Target::machine(machine).field("macs"))?;
+    let own = |mac: &Mac| machine.macs.contains(mac);
+    let last = || {
+        let leases = state.bound_leases(machine);
+        card_of(leases.max_by_key(|lease| lease.bound_at)?)
+    };
+    let card = named.filter(own).or_else(|| last().filter(own));
+    card.or_else(|| machine.macs.first().copied())
+        .ok_or_else(|| Problem::new("conflict", format!("machine `{key}` has no MAC")))
+}
+
+/// The machine that has an address. If nobody has it, the machine that it is reserved for.
+fn holder(state: &State, address: Ipv4Addr) -> Option<&Machine> {
+    let by_uuid = |uuid: Option<_>| state.machine_with_uuid(uuid?);
+    let by_mac = |mac: Option<_>| state.machine_with_mac(mac?);
+    if let Some(lease) = bound(state, address) {
+        return by_mac(card_of(lease)).or_else(|| by_uuid(lease.machine));
+    }
+    let key = address.to_string();
+    match &state.object(ObjectKind::Reservation, &key)?.object {
+        Object::Reservation(kept) => by_uuid(kept.machine).or_else(|| by_mac(kept.mac)),
+        _ => None,
+    }
+}
+
+fn bound(state: &State, address: Ipv4Addr) -> Option<&Lease> {
+    let lease = &state.lease(address)?.object;
+    (lease.state == LeaseState::Bound).then_some(lease)
+}
+
+fn card_of(lease: &Lease) -> Option<Mac> {
+    match &lease.client {
+        ClientKey::Mac(mac) => Some(*mac),
+        _ => lease.mac,
+    }
+}

@@ -1,0 +1,5 @@
+//! What only machines have: boots, installs, locks and secrets.
+
+pub mod boot;
+pub mod installs;
+pub mod secrets;

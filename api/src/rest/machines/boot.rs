@@ -1,0 +1,233 @@
+//! What a machine would get: rendered templates, and what it boots by which rule.
+
+mod explain;
+
+use std::net::IpAddr;
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use muster_render::machine_token;
+use muster_render::template::trial::Overlay;
+use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{HIDDEN, Machine, Object, ObjectKind, Template};
+use muster_storage::state::Kept;
+use muster_types::Problem;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::secrets::{self, NO_STORE};
+use crate::access::{Access, visible};
+use crate::cluster_error::OrProblem as _;
+use crate::param_schemas::Declared;
+use crate::rest::lookup;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::{Key, Params};
+use crate::{App, Shared, audit, auth, prepare};
+
+pub fn router() -> Router<Shared> {
+    Router::new().route("/explain", get(explain::get))
+}
+
+pub fn machine_router() -> Router<Shared> {
+    Router::new()
+        .route("/{key}/render", get(render).post(render_draft))
+        .route("/{key}/params", get(params))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Which {
+    template: String,
+    bootenv: Option<String>,
+}
+
+/// A machine for which the user may render, as if it booted this bootenv.
+fn booting(
+    rights: &Rights,
+    state: &muster_storage::State,
+    key: &str,
+    bootenv: Option<String>,
+) -> Result<Machine, Problem> {
+    let mut machine = lookup::machine(rights, state, key)?.clone();
+    rights.require(Verb::Render, &Target::machine(&machine))?;
+    if let Some(name) = bootenv {
+        let bootenv = state
+            .bootenv(&name)
+            .filter(|_| rights.sees(&Target::named(ObjectKind::Bootenv, &name)))
+            .ok_or_else(|| lookup::not_found(rights, state, ObjectKind::Bootenv, &name))?;
+        if let Some(system) = &bootenv.system {
+            state
+                .medium_for(system, Some(&machine))
+                .map_err(|why| match visible::booted(rights) {
+                    true => why,
+                    false => format!("bootenv `{name}` has no medium for this machine"),
+                })
+                .map_err(|why| Problem::new("not_found", why))?;
+        }
+        machine.bootenv = name;
+    }
+    Ok(machine)
+}
+
+/// This node and all nodes, with the addresses at which the machine reaches them.
+fn nodes_of(
+    app: &App,
+    machine: impl FnOnce(&muster_storage::State) -> Option<&Machine>,
+) -> (NodeView, Vec<NodeView>) {
+    let address = app.cluster.read(|state| {
+        let lease = state.bound_leases(machine(state)?).next()?;
+        Some(IpAddr::V4(lease.address))
+    });
+    template::nodes_for(&app.cluster, address)
+}
+
+/// The text that a machine would get from this node.
+async fn render(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+    Params(Which { template, bootenv }): Params<Which>,
+) -> Result<Response, Problem> {
+    auth::informed_for(&app, &access).await?;
+    let rights = &access.rights;
+    let machine = &app
+        .cluster
+        .read(|state| booting(rights, state, &key, bootenv))?;
+    let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
+    let job = |state: &muster_storage::State| {
+        let target = Target::named(ObjectKind::Template, &template);
+        rights.require(Verb::Read, &Target::any(ObjectKind::Template))?;
+        if state.template(&template).is_none() || !rights.sees(&target) {
+            return Err(lookup::not_found(
+                rights,
+                state,
+                ObjectKind::Template,
+                &template,
+            ));
+        }
+        rights.require(Verb::Read, &target.field("contents"))?;
+        let context = RenderContext {
+            machine: Some(machine),
+            node,
+            nodes,
+            token: Some(machine_token::HIDDEN.to_owned()),
+        };
+        Ok(Job::named(state, &context, &template))
+    };
+    rendered(&app, &access, machine, job).await
+}
+
+/// A draft of a template.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Contents {
+    /// The text to render in place of the stored one.
+    contents: String,
+}
+
+/// The text that a machine would get if the template had other contents.
+async fn render_draft(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+    Params(Which { template, bootenv }): Params<Which>,
+    Document(body): Document,
+) -> Result<Response, Problem> {
+    let Contents { contents } = muster_input::read_as(body)?;
+    auth::informed_for(&app, &access).await?;
+    let rights = &access.rights;
+    let machine = &app
+        .cluster
+        .read(|state| booting(rights, state, &key, bootenv))?;
+    // The draft is compiled with all templates, and its errors can quote them.
+    rights.require(Verb::Read, &Target::all(ObjectKind::Template))?;
+    let (node, nodes) = nodes_of(&app, |state| state.machine_with_uuid(machine.uuid));
+    let name = template.clone();
+    let draft = [Object::Template(Template {
+        name,
+        contents,
+        ..Template::default()
+    })];
+    let check = app.cluster.read(|state| prepare::check_all(state, &draft));
+    if let Some((_, problem)) = check(&draft).into_iter().next() {
+        return Err(problem);
+    }
+    let job = |state: &muster_storage::State| {
+        Ok(Overlay::new(state, &draft, &[]).template(machine, node, nodes, &template))
+    };
+    rendered(&app, &access, machine, job).await
+}
+
+/// Renders a text with what the user may read. If the template gets secrets, that is recorded first.
+async fn rendered(
+    app: &App,
+    access: &Access,
+    machine: &Machine,
+    job: impl FnOnce(&muster_storage::State) -> Result<Job, Problem>,
+) -> Result<Response, Problem> {
+    let rights = &access.rights;
+    let (names, mut job) = app.cluster.read(|state| {
+        let mut job = job(state)?.for_reader(rights, state, machine);
+        Ok::<_, Problem>((job.hide_secrets(rights, state, machine), job))
+    })?;
+    if let Some(act) = secrets::reading(access, machine, "rendered with params", &names) {
+        job = job.with_secrets(app.cluster.keyring().or_problem()?);
+        audit::record(app, act).await?;
+    }
+    let text = template::on_pool(|| job.run())
+        .await?
+        .map_err(|mut problem| {
+            if !visible::booted(rights) {
+                problem.message +=
+                    "; params, templates and media that you may not read are left out";
+            }
+            problem
+        })?;
+    Ok((
+        NO_STORE,
+        [(header::CONTENT_TYPE, "text/plain; charset=utf-8")],
+        text,
+    )
+        .into_response())
+}
+
+/// The params of a machine, each with the place where its value is set.
+async fn params(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<axum::Json<Value>, Problem> {
+    let schemas = app.cluster.read(Declared::of).schemas();
+    app.cluster.read(|state| {
+        let machine = lookup::machine(&access.rights, state, &key)?;
+        let items: Vec<Value> = template::readable_params(&access.rights, state, machine)
+            .into_iter()
+            .map(|(name, found)| {
+                let from = secrets::source(found.from);
+                let (value, problem) = match found.value {
+                    Kept::Plain(_) if state.is_secure(name) => (HIDDEN.into(), None),
+                    Kept::Plain(value) => (value.clone(), schemas.check("", name, value).err()),
+                    Kept::Sealed(_) => (HIDDEN.into(), None),
+                };
+                let problem = problem.map(|(place, message)| {
+                    match access.rights.may(
+                        Verb::Read,
+                        &Target::named(ObjectKind::Param, name).field("schema"),
+                    ) {
+                        true => format!("{place} {message}"),
+                        false => "it does not fit the schema of the param".to_owned(),
+                    }
+                });
+                json!({"name": name, "value": value, "from": from, "problem": problem})
+            })
+            .collect();
+        let revision = state.revision().0;
+        Ok(axum::Json(
+            json!({"items": items, "next": null, "revision": revision}),
+        ))
+    })
+}

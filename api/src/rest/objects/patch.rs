@@ -1,0 +1,181 @@
+//! Changes some fields of an object, by a merge patch (RFC 7396) or by a list of operations (RFC 6902).
+
+use axum::Extension;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::Response;
+use json_patch::{PatchErrorKind, PatchOperation};
+use muster_input::Draft;
+use muster_input::read::{Content, DEPTH_MAX};
+use muster_storage::access::{Rights, Target};
+use muster_storage::command::PutMode;
+use muster_storage::model::ObjectKind;
+use muster_types::Problem;
+use muster_types::headers::JSON_PATCH;
+use muster_types::limits::BODY_MAX;
+use serde_json::Value;
+
+use super::put_over;
+use crate::access::visible;
+use crate::rest::lookup::{name, there};
+use crate::rest::request::body::{Document, word};
+use crate::rest::request::extract::{Key, Params};
+use crate::rest::write::conditions::Conditions;
+use crate::rest::write::settle::{Settled, admitted, check_file, settle};
+use crate::rest::write::trial::Force;
+use crate::rest::write::{On, unreadable};
+use crate::{App, Shared, prepare};
+
+/// The most operations in one patch.
+const OPERATIONS_MAX: usize = 1000;
+
+/// Changes to an object.
+pub enum Patch {
+    Merge(Draft),
+    Operations(Vec<PatchOperation>),
+}
+
+/// Answers PATCH of one object.
+pub async fn patch(
+    State(app): State<Shared>,
+    On(caller): On,
+    (Extension(kind), Key(key)): (Extension<ObjectKind>, Key),
+    Params(force): Params<Force>,
+    conditions: Conditions,
+    headers: HeaderMap,
+    Document(body): Document,
+) -> Result<Response, Problem> {
+    let rights = caller.rights();
+    let key = name(rights, &app, kind, &key);
+    let patch = match body.content {
+        // The cluster answers with the first outcome, whatever is proposed.
+        _ if caller.repeats(&app) => Patch::Operations(Vec::new()),
+        Content::List(_) if word(&headers, header::CONTENT_TYPE) == JSON_PATCH => {
+            Patch::Operations(muster_input::parse(body.into())?)
+        }
+        Content::List(_) => {
+            let detail = format!(
+                "expected an object; for a list of operations, send `Content-Type: {JSON_PATCH}`"
+            );
+            return Err(Problem::new("invalid", detail));
+        }
+        _ => Patch::Merge(Draft::changes(Some(kind), body)?),
+    };
+    let prepare = || patch.applied_to(&app, rights, kind, &key, force);
+    let (meant, mode) = (conditions.revision, PutMode::Replace);
+    let (written, report) = put_over(&app, &caller, meant, mode, force, prepare).await?;
+    written.show(rights, &app, StatusCode::OK, report).await
+}
+
+impl Patch {
+    /// The stored object with these changes.
+    pub async fn applied_to(
+        &self,
+        app: &App,
+        rights: &Rights,
+        kind: ObjectKind,
+        key: &str,
+        force: Force,
+    ) -> Result<Settled, Problem> {
+        let (mut fields, revision) = app.cluster.read(|state| {
+            let record = there(rights, state, kind, key)?;
+            let mut fields = Value::Object(unreadable::left_out(rights, state, &record.object));
+            if matches!(self, Self::Operations(_)) {
+                let target = Target::object(state, &record.object);
+                add_empty(kind, &mut fields, |name| {
+                    visible::field(rights, &target, name)
+                });
+            }
+            Ok::<_, Problem>((fields, record.revision))
+        })?;
+        let mode = PutMode::Replace;
+        let draft = match self {
+            Self::Merge(changes) => {
+                let changes = admitted(app, rights, key, changes.clone(), mode).await?;
+                json_patch::merge(&mut fields, &changes.fields.into());
+                let mut draft = Draft::of_fields(kind, muster_input::parse(fields)?)?;
+                draft.read_at = changes.read_at;
+                draft
+            }
+            Self::Operations(operations) => {
+                fields["revision"] = revision.0.into();
+                operate(&mut fields, operations)?;
+                let mut draft =
+                    admitted(app, rights, key, Draft::new(Some(kind), fields)?, mode).await?;
+                draft.read_at = draft.read_at.filter(|read_at| *read_at != revision);
+                draft
+            }
+        };
+        let mut settled = settle(app, rights, draft.with_key(key)?, mode, force)?;
+        settled.object = app
+            .cluster
+            .read(|state| state.merged(&settled.object, rights.user()));
+        check_file(app, &settled.object)?;
+        settled.read = Some(revision);
+        Ok(settled)
+    }
+}
+
+/// Adds the maps and lists that answers leave out when they are empty, so that the first label can be added.
+fn add_empty(kind: ObjectKind, fields: &mut Value, is_readable: impl Fn(&str) -> bool) {
+    for (name, shape) in muster_input::shapes(kind) {
+        match shape.form {
+            _ if shape.optional || fields.get(name).is_some() => {}
+            muster_input::Form::Map(..) | muster_input::Form::Fields(_) => {
+                fields[name] = serde_json::Map::new().into()
+            }
+            muster_input::Form::List(_) if is_readable(name) => {
+                fields[name] = Value::Array(Vec::new())
+            }
+            _ => {}
+        }
+    }
+}
+
+fn operate(fields: &mut Value, operations: &[PatchOperation]) -> Result<(), Problem> {
+    if operations.len() > OPERATIONS_MAX {
+        return Err(Problem::new(
+            "too_large",
+            format!("a patch can have at most {OPERATIONS_MAX} operations"),
+        ));
+    }
+    let mut weight = 0;
+    for (operation, number) in operations.iter().zip(1..) {
+        let path = operation.path();
+        let refused =
+            |code, why: &str| Problem::new(code, format!("operation {number} at `{path}`: {why}"));
+        let value = match operation {
+            PatchOperation::Add(it) => Some(&it.value),
+            PatchOperation::Replace(it) => Some(&it.value),
+            PatchOperation::Copy(it) => fields.pointer(it.from.as_str()),
+            PatchOperation::Move(it) => fields.pointer(it.from.as_str()),
+            PatchOperation::Remove(_) | PatchOperation::Test(_) => None,
+        };
+        // Each copy can double the size or the depth of the object.
+        weight += value.map_or(0, prepare::weight);
+        if weight > BODY_MAX / 4 || path.count() + value.map_or(0, depth) > DEPTH_MAX {
+            return Err(refused(
+                "too_large",
+                "the object would become too large or too deeply nested",
+            ));
+        }
+        json_patch::patch(fields, std::slice::from_ref(operation)).map_err(
+            |error| match error.kind {
+                PatchErrorKind::TestFailed => {
+                    refused("conflict", "the test failed, so nothing was changed")
+                }
+                other => refused("invalid", &other.to_string()),
+            },
+        )?;
+    }
+    Ok(())
+}
+
+fn depth(value: &Value) -> usize {
+    let inner = match value {
+        Value::Array(items) => items.iter().map(depth).max(),
+        Value::Object(fields) => fields.values().map(depth).max(),
+        _ => None,
+    };
+    1 + inner.unwrap_or(0)
+}

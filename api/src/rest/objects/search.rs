@@ -1,0 +1,159 @@
+//! Lists and searches, page by page. A request keeps one page in memory, however long the list is.
+
+use axum::extract::State;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::routing::{MethodRouter, get};
+use muster_storage::access::Rights;
+use muster_types::Problem;
+use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
+use muster_types::resource::Resource;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::access::Access;
+use crate::query::{Condition, Field, Item, Order, Rank, Reader, Scan};
+use crate::rest::request::extract::Params;
+use crate::{App, Shared};
+
+/// Approximate limit for the size of a page, in bytes.
+pub const PAGE_OCTETS: usize = 8 << 20;
+
+/// The most fields that a client can choose.
+const FIELDS_MAX: usize = 100;
+
+/// After this many items of a page, other tasks get a turn.
+const ITEMS_PER_TURN: usize = 32;
+
+/// The table of routes allows only some of these for plain lists.
+#[derive(Deserialize)]
+struct Asked {
+    limit: Option<usize>,
+    after: Option<String>,
+    label: Option<String>,
+    r#where: Option<String>,
+    sort: Option<String>,
+    fields: Option<String>,
+    #[serde(default)]
+    count: bool,
+}
+
+/// Answers GET with a page of this resource.
+pub fn route(resource: Resource) -> MethodRouter<Shared> {
+    get(move |State(app), access, Params(asked)| search(app, access, resource, asked))
+}
+
+async fn search(
+    app: Shared,
+    access: Access,
+    resource: Resource,
+    asked: Asked,
+) -> Result<Response, Problem> {
+    let fields = asked.fields.as_deref().map(|names| fields(resource, names));
+    let fields = fields
+        .transpose()
+        .map_err(|why| Problem::of_parameter("fields", &why))?;
+    let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
+    // Read first, so that a watch from this revision misses nothing.
+    let revision = app.cluster.read(muster_storage::State::revision);
+    let (found, count) = first(&access.rights, &app, resource, &asked, limit + 1).await?;
+
+    let reader = Reader::new(
+        &access.rights,
+        &app.cluster,
+        resource,
+        fields.iter().flatten(),
+    );
+    let mut page = String::from(r#"{"items":["#);
+    let (mut last, mut next) = (None::<Rank>, None);
+    let mut separator = "";
+    for (index, (rank, item)) in found.into_iter().enumerate() {
+        let shown = app.cluster.read(|state| match &fields {
+            Some(fields) => reader.pick(state, &item, fields),
+            None => reader.show(state, &item),
+        });
+        let text = shown.to_string();
+        if let Some(last) = last.replace(rank)
+            && (index == limit || page.len() + text.len() > PAGE_OCTETS)
+        {
+            next = Some(last.cursor());
+            break;
+        }
+        // A lease or a reservation can have become hidden since it was found.
+        if !shown.is_null() {
+            page += std::mem::replace(&mut separator, ",");
+            page += &text;
+        }
+        if (index + 1) % ITEMS_PER_TURN == 0 {
+            tokio::task::yield_now().await;
+        }
+    }
+    page += &format!(r#"],"next":{},"revision":{}"#, json!(next), revision.0);
+    if asked.count {
+        page += &format!(r#","count":{count}"#);
+    }
+    Ok(([(header::CONTENT_TYPE, "application/json")], page + "}").into_response())
+}
+
+fn fields(resource: Resource, names: &str) -> Result<Vec<Field>, String> {
+    if names.split(',').count() > FIELDS_MAX {
+        return Err(format!("choose at most {FIELDS_MAX} fields"));
+    }
+    names
+        .split(',')
+        .map(|name| Field::new(resource, name.trim()))
+        .collect()
+}
+
+/// The first matches after the cursor. If a count was asked for, also how many there are after the cursor.
+async fn first(
+    rights: &Rights,
+    app: &App,
+    resource: Resource,
+    asked: &Asked,
+    wanted: usize,
+) -> Result<(Vec<(Rank, Item)>, usize), Problem> {
+    let condition =
+        Condition::selector(resource, asked.r#where.as_deref(), asked.label.as_deref())?;
+    let order = asked
+        .sort
+        .as_deref()
+        .map(|text| Order::parse(resource, text));
+    let order = order
+        .transpose()
+        .map_err(|why| Problem::of_parameter("sort", &why))?
+        .unwrap_or_default();
+    let is_sorted = !order.is_empty();
+    let (after, position) = match &asked.after {
+        Some(cursor) if is_sorted => {
+            let wrong =
+                || Problem::of_parameter("after", "must be `next` of a page with the same `sort`");
+            (None, Some(order.position(cursor).ok_or_else(wrong)?))
+        }
+        key => (key.clone(), None),
+    };
+    let mut scan = Scan::new(rights, &app.cluster, resource, condition, order, after);
+    let (mut found, mut count) = (Vec::new(), 0);
+    // Nothing behind this rank can be on the page.
+    let mut worst = None;
+    while is_sorted || asked.count || found.len() < wanted {
+        let Some(mut matches) = scan.next().await? else {
+            break;
+        };
+        matches.retain(|(rank, _)| Some(rank) > position.as_ref());
+        count += matches.len();
+        matches.retain(|(rank, _)| worst.as_ref().is_none_or(|worst| rank < worst));
+        found.extend(matches);
+        if found.len() > 2 * wanted {
+            if is_sorted {
+                let (_, (rank, _), _) = found.select_nth_unstable_by(wanted, |a, b| a.0.cmp(&b.0));
+                worst = Some(rank.clone());
+            }
+            found.truncate(wanted);
+        }
+    }
+    if is_sorted {
+        found.sort_unstable_by(|a, b| a.0.cmp(&b.0));
+    }
+    Ok((found, count))
+}

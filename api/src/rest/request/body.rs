@@ -1,0 +1,159 @@
+//! Reads request bodies. Errors become problems.
+
+use std::io::Read as _;
+
+use axum::body::{Body, Bytes};
+use axum::extract::{FromRequest, Request};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use flate2::read::MultiGzDecoder;
+use muster_input::read::{self, Content, Node};
+use muster_types::Problem;
+use muster_types::limits::BODY_MAX;
+
+/// How many errors of a YAML body an answer names.
+const FAULTS_MAX: usize = 20;
+
+/// The media types of bodies.
+const ACCEPTED: &str = "application/json, application/yaml";
+const ACCEPTED_PATCHES: &str =
+    "application/merge-patch+json, application/json-patch+json, application/json, application/yaml";
+
+/// A body of JSON or YAML. Several YAML documents become a list.
+pub struct Document(pub Node);
+
+impl<S: Send + Sync> FromRequest<S> for Document {
+    type Rejection = Response;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Response> {
+        let (parts, body) = request.into_parts();
+        let read = whole(body).await.and_then(|body| document(&parts, body));
+        read.map(Self).map_err(|problem| match problem.status {
+            StatusCode::UNSUPPORTED_MEDIA_TYPE => {
+                ([accepted(&parts), ("accept-encoding", "gzip")], problem).into_response()
+            }
+            _ => problem.into_response(),
+        })
+    }
+}
+
+/// The header that says which media types a request may have (RFC 9110 §15.5.16, RFC 5789 §2.2).
+fn accepted(parts: &Parts) -> (&'static str, &'static str) {
+    match parts.method {
+        Method::PATCH => ("accept-patch", ACCEPTED_PATCHES),
+        _ => ("accept", ACCEPTED),
+    }
+}
+
+fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
+    let encoding = word(&parts.headers, header::CONTENT_ENCODING);
+    let body = if encoding == "gzip" {
+        unpacked(&body)?
+    } else {
+        body
+    };
+    // JSON is read whatever type the client gives, as it always was. `curl -d` calls it a form.
+    let fault = match read::json(&body) {
+        Ok(value) => return Ok(value.into()),
+        Err(fault) => fault,
+    };
+    let unreadable =
+        |why: String| Problem::new("malformed", format!("the body cannot be read: {why}"));
+    let unsupported = |given: &str, known: &str| {
+        let detail = format!("the API does not read `{given}`; use one of {known}");
+        Problem::new("unsupported_media_type", detail)
+            .with("accepted", Vec::from_iter(known.split(", ")))
+    };
+    if !matches!(encoding.as_str(), "" | "gzip" | "identity") {
+        return Err(unsupported(&encoding, "gzip, identity"));
+    }
+    match word(&parts.headers, header::CONTENT_TYPE).as_str() {
+        yaml if yaml.ends_with("yaml") => {
+            let mut documents = read::documents(&body).map_err(|faults| {
+                let faults: Vec<String> = faults
+                    .iter()
+                    .take(FAULTS_MAX)
+                    .map(ToString::to_string)
+                    .collect();
+                unreadable(faults.join("; "))
+            })?;
+            documents.retain(|document| !document.is_nothing());
+            Ok(match <[Node; 1]>::try_from(documents) {
+                Ok([one]) => one,
+                Err(none) if none.is_empty() => return Err(unreadable("it is empty".to_owned())),
+                Err(all) => Node {
+                    line: 1,
+                    content: Content::List(all.into_iter().flat_map(items).collect()),
+                },
+            })
+        }
+        "" | "application/x-www-form-urlencoded" => Err(unreadable(format!(
+            "{fault}; for YAML, send `Content-Type: application/yaml`"
+        ))),
+        json if json.ends_with("json") => Err(unreadable(fault.to_string())),
+        other => Err(unsupported(other, accepted(parts).1)),
+    }
+}
+
+fn items(document: Node) -> Vec<Node> {
+    match document.content {
+        Content::List(items) => items,
+        _ => vec![document],
+    }
+}
+
+/// The value of a header in lower case, without its parameters. Empty if there is none.
+pub fn word(headers: &HeaderMap, name: HeaderName) -> String {
+    let value = headers.get(name).and_then(|value| value.to_str().ok());
+    let first = value.and_then(|value| value.split(';').next());
+    first.unwrap_or_default().trim().to_ascii_lowercase()
+}
+
+fn unpacked(packed: &[u8]) -> Result<Bytes, Problem> {
+    let mut bytes = Vec::new();
+    match MultiGzDecoder::new(packed)
+        .take(BODY_MAX as u64 + 1)
+        .read_to_end(&mut bytes)
+    {
+        Ok(..=BODY_MAX) => Ok(bytes.into()),
+        Ok(_) => Err(too_large()),
+        Err(error) => Err(Problem::new(
+            "malformed",
+            format!("the body is not valid gzip: {error}"),
+        )),
+    }
+}
+
+fn too_large() -> Problem {
+    Problem::new(
+        "too_large",
+        format!("the body has more than {BODY_MAX} bytes"),
+    )
+}
+
+/// Refuses a body if the request takes none. It may ask for something, such as `{"dryRun": ["All"]}`.
+pub async fn without_wishes(body: Body) -> Result<Bytes, Problem> {
+    let bytes = whole(body).await?;
+    match bytes.trim_ascii() {
+        b"" | b"{}" | b"null" => Ok(bytes),
+        _ => Err(Problem::new(
+            "malformed",
+            "this request takes no body, so nothing was done; send it without one",
+        )),
+    }
+}
+
+/// Reads the whole body of a request that is not an upload.
+pub async fn whole(body: Body) -> Result<Bytes, Problem> {
+    let body = http_body_util::Limited::new(body, BODY_MAX);
+    let collected = http_body_util::BodyExt::collect(body).await;
+    let collected = collected.map_err(|error| {
+        if error.is::<http_body_util::LengthLimitError>() {
+            too_large()
+        } else {
+            Problem::new("malformed", format!("the body cannot be read: {error}"))
+        }
+    })?;
+    Ok(collected.to_bytes())
+}

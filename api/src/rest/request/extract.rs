@@ -1,0 +1,59 @@
+//! Reads queries, paths and headers of requests. Errors become problems.
+
+use axum::extract::{FromRequestParts, Path, Query};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode, header};
+use muster_types::Problem;
+use serde::de::DeserializeOwned;
+
+use crate::rest::routes::ROOT;
+
+/// The query.
+pub struct Params<T>(pub T);
+
+impl<S: Send + Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        Query::try_from_uri(&parts.uri)
+            .map(|Query(query)| Self(query))
+            .map_err(|error| Problem::new("malformed", error.body_text()))
+    }
+}
+
+/// The rest of the path: a key.
+pub struct Key(pub String);
+
+impl<S: Send + Sync> FromRequestParts<S> for Key {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        <Path<String> as FromRequestParts<S>>::from_request_parts(parts, state)
+            .await
+            .map(|Path(key)| Self(key))
+            .map_err(|error| Problem::new("malformed", error.body_text()))
+    }
+}
+
+/// A header as text.
+pub fn text(headers: &HeaderMap, name: header::HeaderName) -> Result<Option<&str>, Problem> {
+    headers
+        .get(&name)
+        .map(|value| value.to_str().map(str::trim))
+        .transpose()
+        .map_err(|_| Problem::new("malformed", format!("the header {name} is not valid text")))
+}
+
+/// 201 for what is new.
+pub fn created(new: bool) -> StatusCode {
+    if new {
+        StatusCode::CREATED
+    } else {
+        StatusCode::OK
+    }
+}
+
+/// The header that says where something new is. Names have only characters that need no escaping.
+pub fn location(path: &[&str]) -> [(header::HeaderName, String); 1] {
+    [(header::LOCATION, format!("{ROOT}/{}", path.join("/")))]
+}

@@ -1,0 +1,263 @@
+//! Dry runs. A write below `/dry-run` takes the same way as a real one, but is applied to a copy of the state.
+//!
+//! It is a path and not a parameter, because a node of 0.2.0 would ignore a parameter and write.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::extract::{self, Request};
+use axum::middleware::Next;
+use axum::response::{IntoResponse as _, Response};
+use muster_input::merge::changed_fields;
+use muster_input::{PASSWORD, PASSWORD_HASH};
+use muster_storage::access::Rights;
+use muster_storage::event::{Action, Subject};
+use muster_storage::model::{Object, Token};
+use muster_storage::state::Rehearsal;
+use muster_storage::{Change, Command, Outcome, Proposal, Revision, State};
+use muster_types::{Problem, fields};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+
+use super::trial::Report;
+use crate::access::{Access, visible};
+use crate::prepare::{self, Digests, Warning};
+use crate::{App, Shared, view};
+
+/// The writes of one request, and what they would change.
+#[derive(Clone, Debug, Default)]
+pub struct DryRun(Arc<Mutex<Progress>>);
+
+#[derive(Debug, Default)]
+struct Progress {
+    /// Made at the first write.
+    copy: Option<Rehearsal>,
+    changes: BTreeMap<Revision, Vec<Arc<Change>>>,
+    /// What changes without an event.
+    unrecorded: Option<Value>,
+    trial: Option<Value>,
+    /// Warnings that do not follow from the written objects.
+    warnings: Vec<String>,
+}
+
+/// Makes a request a dry run.
+pub async fn begin(mut request: Request) -> Request {
+    request.extensions_mut().insert(DryRun::default());
+    request
+}
+
+/// Makes a request a dry run, and answers with what it would change. A refusal stays as it is.
+pub async fn report(
+    extract::State(app): extract::State<Shared>,
+    access: Access,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let dry_run = DryRun::default();
+    request.extensions_mut().insert(dry_run.clone());
+    let response = next.run(request).await;
+    if !response.status().is_success() {
+        return response;
+    }
+    let progress = dry_run.0.lock();
+    let changes = || progress.changes.values().flatten();
+    let warnings = progress.copy.iter().flat_map(|copy| {
+        let written = changes().filter_map(|change| stored(copy.state(), &change.subject));
+        prepare::warnings_for(&access.rights, copy.state(), written)
+    });
+    let items = progress.differences(&app, &access.rights, changes());
+    let mut answer = json!({
+        "items": Vec::from_iter(items.into_iter().chain(progress.unrecorded.clone())),
+        "revision": app.cluster.read(State::revision).0,
+        fields::WARNINGS: prepare::told(&warnings.collect::<Vec<_>>()),
+    });
+    if let Some(told) = answer[fields::WARNINGS].as_array_mut() {
+        told.extend(progress.warnings.iter().cloned().map(Value::from));
+    }
+    if let Some(trial) = &progress.trial {
+        answer[fields::TRIAL] = trial.clone();
+    }
+    axum::Json(answer).into_response()
+}
+
+impl DryRun {
+    /// Applies a proposal to the copy.
+    pub fn apply(&self, app: &App, proposal: Proposal) -> Result<Outcome, Problem> {
+        let mut progress = self.0.lock();
+        progress.unrecorded = unrecorded(&proposal.command);
+        let copy = progress
+            .copy
+            .get_or_insert_with(|| app.cluster.read(State::rehearse));
+        if let Command::EndLease { address } = proposal.command {
+            app.cluster.read(|state| copy.copy_lease(state, address));
+        }
+        let applied = copy.apply(
+            app.cluster.now(),
+            Proposal {
+                remember: None,
+                ..proposal
+            },
+        );
+        let (outcome, changes) =
+            applied.ok_or_else(|| Problem::new("internal", "the write could not be encoded"))?;
+        progress.changes.insert(outcome.revision, changes);
+        if outcome.result.is_err() && progress.changes.values().all(Vec::is_empty) {
+            // The request may try again, with objects that are newer than this copy.
+            progress.copy = None;
+        }
+        Ok(outcome)
+    }
+
+    /// Begins again, as if all installs had ended.
+    pub fn after_installs(&self, app: &App) {
+        let mut copy = app.cluster.read(State::rehearse);
+        copy.forget_installs();
+        self.0.lock().copy = Some(copy);
+    }
+
+    /// Adds warnings to the answer.
+    pub fn warn(&self, texts: Vec<String>) {
+        self.0.lock().warnings.extend(texts);
+    }
+
+    pub fn tried(&self, report: &Report) {
+        self.0.lock().trial = Some(report.to_value());
+    }
+
+    /// What one of the writes would change.
+    pub fn differences(&self, app: &App, rights: &Rights, outcome: &Outcome) -> Vec<Value> {
+        let progress = self.0.lock();
+        progress.differences(
+            app,
+            rights,
+            progress
+                .changes
+                .get(&outcome.revision)
+                .into_iter()
+                .flatten(),
+        )
+    }
+
+    /// The warnings that these objects would have after the writes, and the objects as they would be shown.
+    pub fn result(&self, rights: &Rights, objects: &[Object]) -> (Vec<Warning>, Vec<Value>) {
+        let progress = self.0.lock();
+        let Some(state) = progress.copy.as_ref().map(Rehearsal::state) else {
+            return Default::default();
+        };
+        let shown = objects.iter().map(|object| {
+            let mut fields = view::public_fields(state, object);
+            // The cluster chooses it only when it writes the machine.
+            fields.retain(|name, value| name != "uuid" || *value != json!(uuid::Uuid::nil()));
+            visible::object(rights, state, object, fields.into()).unwrap_or_default()
+        });
+        (
+            prepare::warnings_for(rights, state, objects),
+            shown.collect(),
+        )
+    }
+}
+
+impl Progress {
+    fn differences<'a>(
+        &self,
+        app: &App,
+        rights: &Rights,
+        changes: impl Iterator<Item = &'a Arc<Change>>,
+    ) -> Vec<Value> {
+        let digests = Digests::new(app);
+        let of = |change: &Arc<Change>| {
+            let copy = self.copy.as_ref()?.state();
+            app.cluster
+                .read(|state| difference(rights, state, copy, &digests, change))
+        };
+        changes.filter_map(of).collect()
+    }
+}
+
+fn unrecorded(command: &Command) -> Option<Value> {
+    let (kind, key, result) = match command {
+        Command::ForgetSet { set } => ("set", set.to_string(), "deleted"),
+        Command::AddToken(token) => ("token", token.user.clone(), "created"),
+        Command::RevokeTokens { user } => ("token", user.clone(), "deleted"),
+        Command::RevokeToken { hash } => (
+            "token",
+            Token {
+                hash: *hash,
+                ..Token::default()
+            }
+            .id(),
+            "deleted",
+        ),
+        _ => return None,
+    };
+    Some(json!({"kind": kind, "key": key, "result": result, "fields": []}))
+}
+
+/// The subject of a change in the real state and in the copy.
+fn difference(
+    rights: &Rights,
+    real: &State,
+    copy: &State,
+    digests: &Digests,
+    change: &Change,
+) -> Option<Value> {
+    let subject = &change.subject;
+    let (before, after) = (shown(rights, real, subject), shown(rights, copy, subject));
+    let fields = match (
+        stored(real, subject).zip(stored(copy, subject)),
+        &before,
+        &after,
+    ) {
+        (_, None, None) => return None,
+        // Secrets look the same before and after, so compare what is stored.
+        (Some((old, new)), ..) => {
+            changed_fields(&digests.look_into(old), &digests.look_into_change(old, new))
+        }
+        (None, Some(Value::Object(old)), Some(Value::Object(new))) => changed_fields(old, new),
+        _ => Vec::new(),
+    };
+    let fields: Vec<&str> = fields
+        .iter()
+        .map(|it| if it == PASSWORD_HASH { PASSWORD } else { it })
+        .collect();
+    let result = match change.action {
+        Action::Created => "created",
+        Action::Updated => "changed",
+        Action::Deleted => "deleted",
+    };
+    let key = match subject {
+        Subject::Install(_) | Subject::Lock(_) => real.machine(&subject.key())?.name.clone(),
+        _ => subject.key(),
+    };
+    Some(
+        json!({"kind": subject.kind(), "key": key, "result": result, "fields": fields,
+        "before": before, "after": after}),
+    )
+}
+
+fn stored<'a>(state: &'a State, subject: &Subject) -> Option<&'a Object> {
+    match subject {
+        Subject::Object(object) => Some(&state.object(object.kind(), &object.key())?.object),
+        _ => None,
+    }
+}
+
+fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
+    let shown = match subject {
+        Subject::Lease(it) => view::lease(state, state.lease(it.address)?),
+        Subject::Install(it) => view::install(state, state.install(it.machine)?),
+        Subject::Lock(it) => view::lock(state, state.lock(it.machine)?),
+        _ => return readable(rights, state, stored(state, subject)?),
+    };
+    visible::subject(rights, state, subject, shown)
+}
+
+/// One version of an object, as a dry run shows it.
+pub fn readable(rights: &Rights, state: &State, object: &Object) -> Option<Value> {
+    visible::object(
+        rights,
+        state,
+        object,
+        view::public_fields(state, object).into(),
+    )
+}

@@ -1,0 +1,170 @@
+//! Prepares objects for a write: asks for the rights, checks them as far as a node can, and encrypts their secrets.
+
+use muster_input::Draft;
+use muster_storage::access::{Denied, Rights, Target, Verb};
+use muster_storage::command::PutMode;
+use muster_storage::model::{Object, ObjectKind};
+use muster_storage::{Command, Revision, State};
+use muster_types::Problem;
+use uuid::Uuid;
+
+use super::super::write::{permit, unreadable};
+use super::conditions::unchanged_since;
+use super::passwords::hashed;
+use super::trial::Force;
+use crate::cluster_error::OrProblem as _;
+use crate::prepare::{self, Digests};
+use crate::{App, certificates, delivery, oidc, param_schemas};
+
+/// An object that was sent, ready to be proposed.
+pub struct Settled {
+    pub object: Object,
+    /// The revision that it depends on.
+    pub read: Option<Revision>,
+    /// What must be written before it.
+    pub before: Vec<Command>,
+}
+
+impl Settled {
+    pub fn objects(&self) -> &[Object] {
+        std::slice::from_ref(&self.object)
+    }
+}
+
+/// The first step for all that is sent: refuses what may not be written, and only then hashes a password.
+pub async fn admitted(
+    app: &App,
+    rights: &Rights,
+    key: &str,
+    draft: Draft,
+    mode: PutMode,
+) -> Result<Draft, Problem> {
+    permit::draft(app, rights, key, &draft, mode)?;
+    hashed(app, rights, key, draft).await
+}
+
+/// Prepares one object. It depends on the revision from which hidden values were put back, or on the one that the
+/// client read.
+pub fn settle(
+    app: &App,
+    rights: &Rights,
+    mut draft: Draft,
+    mode: PutMode,
+    force: Force,
+) -> Result<Settled, Problem> {
+    let read = app.cluster.read(|state| {
+        let read = unreadable::put_back(rights, state, &mut draft);
+        let read = draft.keep_secrets(state).or(read);
+        draft.settle_machine(|key| machine_uuid(rights, state, key))?;
+        Ok::<_, Problem>(read)
+    })?;
+    let read_at = draft.read_at;
+    let mut object = draft.parse()?;
+    permit::objects(app, rights, [&object], mode)?;
+    let unchanged = match read_at {
+        Some(_) => unchanged_since(app, rights, &Digests::new(app), read_at, &object)?,
+        None => None,
+    };
+    let before = settle_together(app, rights, std::slice::from_mut(&mut object), force)?;
+    Ok(Settled {
+        object,
+        read: read.or(unchanged),
+        before,
+    })
+}
+
+/// The machine that a reservation names, unless it is hidden.
+pub fn machine_uuid(rights: &Rights, state: &State, key: &str) -> Option<Uuid> {
+    state
+        .machine(key)
+        .filter(|it| rights.sees(&Target::machine(it)))
+        .map(|it| it.uuid)
+}
+
+/// Checks objects that may be written together, and encrypts their secrets. Returns what must be written before them.
+pub fn settle_together(
+    app: &App,
+    rights: &Rights,
+    objects: &mut [Object],
+    Force { force }: Force,
+) -> Result<Vec<Command>, Problem> {
+    if let Some((_, problem)) = faults(app, rights, objects).into_iter().next() {
+        return Err(problem);
+    }
+    let (affected, sealing) = app.cluster.read(|state| {
+        let all = prepare::unpacked(objects);
+        (
+            param_schemas::affected(rights, state, &all),
+            prepare::sealing(state, &all, rights),
+        )
+    });
+    if !force && !affected.is_none() {
+        affected.check(app.cluster.keyring().ok().as_ref())?;
+    }
+    let sealing = sealing?;
+    if !sealing.is_needed() {
+        return Ok(Vec::new());
+    }
+    let before = sealing.seal(&app.cluster.keyring().or_problem()?, objects)?;
+    // The usual refusal could name a hidden object.
+    permit::command(app, rights, &Command::Many(before.clone())).map_err(|_| {
+        let why = "to make a param secure you need the right `write` on all that has a value of it; ask an administrator";
+        Denied::because(Verb::Write, &Target::any(ObjectKind::Param), why)
+    })?;
+    Ok(before)
+}
+
+/// What is wrong with the contents of objects, by their positions.
+pub fn faults(app: &App, rights: &Rights, objects: &[Object]) -> Vec<(usize, Problem)> {
+    let cluster = &app.cluster;
+    let mut found = cluster.read(|state| prepare::check_all(state, objects))(objects);
+    for (index, object) in objects.iter().enumerate() {
+        let checked = [
+            certificates::check(cluster, object),
+            oidc::check(object),
+            delivery::check(object),
+        ];
+        // A certificate that has expired since must not hold up the file that lists it.
+        let is_new = |state: &State| {
+            state
+                .object(object.kind(), &object.key())
+                .is_none_or(|it| it.object != *object)
+        };
+        let problems = checked
+            .into_iter()
+            .filter_map(Result::err)
+            .filter(|_| cluster.read(is_new));
+        found.extend(problems.map(|problem| (index, problem)));
+    }
+    let concealed = found
+        .into_iter()
+        .map(|(index, problem)| match objects.get(index) {
+            Some(object) => (
+                index,
+                cluster.read(|state| unreadable::conceal(rights, state, object, problem)),
+            ),
+            None => (index, problem),
+        });
+    concealed.collect()
+}
+
+/// Refuses an artifact whose file would be another one.
+pub fn check_file(app: &App, object: &Object) -> Result<(), Problem> {
+    let Object::Artifact(new) = object else {
+        return Ok(());
+    };
+    let is_other = |state: &State| {
+        let known = state.artifact(&new.path);
+        known.is_none_or(|known| (known.sha256, known.size) != (new.sha256, new.size))
+    };
+    match app.cluster.read(is_other) {
+        true => Err(Problem::invalid(
+            "sha256",
+            format!(
+                "the cluster does not have this file; run `muster artifacts upload FILE --path {}`",
+                new.path
+            ),
+        )),
+        false => Ok(()),
+    }
+}

@@ -1,0 +1,374 @@
+//! Tries out a write before it is made, so that it does not break templates of machines unnoticed.
+
+pub mod insight;
+
+use std::collections::BTreeSet;
+
+use muster_render::kernel::{Language, Line, loaded};
+use muster_render::machine_token::{HIDDEN, as_long};
+use muster_render::options;
+use muster_render::template::trial::{Case, Failure, Overlay, Tried, run, run_with};
+use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_storage::State;
+use muster_storage::access::{Rights, Target};
+use muster_storage::model::{Machine, Medium, Object, ObjectKind, Subnet};
+use muster_types::{Problem, fields};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use crate::access::visible;
+use crate::{App, prepare};
+
+/// How many failures an answer lists.
+const TOLD_MAX: usize = 20;
+
+/// Whether to write even if that breaks some machines.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+pub struct Force {
+    /// `?force=true`
+    #[serde(default)]
+    pub force: bool,
+}
+
+/// The result of trying out a write.
+#[derive(Clone, Debug)]
+pub struct Report {
+    tried: Tried,
+    /// Machines that the write concerns.
+    concerned: usize,
+}
+
+impl Report {
+    /// The result as JSON.
+    pub fn to_value(&self) -> Value {
+        let mut report = json!({
+            "machines": self.tried.machines,
+            "of": self.concerned,
+            "texts": self.tried.texts,
+            "complete": self.tried.complete && self.tried.machines == self.concerned,
+            "failures": told(&self.tried.failures),
+        });
+        self.warn(&mut report);
+        report
+    }
+
+    /// Adds to an answer what the checks of bootenvs warn about.
+    pub fn warn(&self, answer: &mut Value) {
+        let warnings = &self.tried.warnings;
+        if !warnings.is_empty() {
+            let told = warnings.iter().take(TOLD_MAX);
+            answer[fields::WARNINGS] = told
+                .map(|(machine, text)| format!("machine `{machine}`: {text}"))
+                .collect();
+        }
+    }
+
+    /// The problems of one of the machines. Empty if it was not tried.
+    pub fn problems_of(&self, machine: &str) -> Vec<String> {
+        let own = self.tried.failures.iter();
+        own.filter(|failure| failure.machine == machine)
+            .map(Failure::for_machine)
+            .collect()
+    }
+}
+
+fn told<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Vec<Value> {
+    let told = failures.into_iter().take(TOLD_MAX);
+    told.map(Failure::to_value).collect()
+}
+
+/// Tries out what will be written and deleted. `None` when that affects no machine.
+///
+/// # Errors
+/// When templates render for a machine now and would no longer do so, unless the write is forced.
+pub async fn before_write(
+    app: &App,
+    rights: &Rights,
+    written: &[Object],
+    deleted: &[(ObjectKind, String)],
+    Force { force }: Force,
+) -> Result<Option<Report>, Problem> {
+    let rendered = |kind: ObjectKind| {
+        matches!(
+            kind,
+            ObjectKind::Template
+                | ObjectKind::Bootenv
+                | ObjectKind::Machine
+                | ObjectKind::Profile
+                | ObjectKind::Param
+                | ObjectKind::Subnet
+                | ObjectKind::Content
+        )
+    };
+    let mut kinds = written
+        .iter()
+        .map(Object::kind)
+        .chain(deleted.iter().map(|(kind, _)| *kind));
+    if !kinds.any(rendered) {
+        return Ok(None);
+    }
+    let mut maker = Cases::new(app);
+    let (cases, concerned, explained) = app.cluster.read(|state| {
+        if written.is_empty() && deleted.iter().all(|(kind, key)| is_kept(state, *kind, key)) {
+            return (Vec::new(), 0, BTreeSet::new());
+        }
+        let all = prepare::unpacked(written);
+        let can_probe = !rights.is_administrator() && insight::brings_code(state, &all);
+        maker.masks = can_probe && !insight::reads_secrets(rights);
+        let overlay = Overlay::new(state, &all, &prepare::all_deleted(state, written, deleted));
+        let (mut machines, count) = overlay.concerned(|it| rights.sees(&Target::machine(it)));
+        machines.retain(|it| !can_probe || insight::reads_values(rights, state, it));
+        let explained = machines
+            .iter()
+            .filter(|it| insight::sees_texts(rights, state, it));
+        let explained = explained.map(|it| it.name.clone()).collect();
+        (maker.of(&overlay, machines), count, explained)
+    });
+    if concerned == 0 {
+        return Ok(None);
+    }
+    let mut tried = try_out(cases).await;
+    insight::conceal(rights, &explained, &mut tried);
+    let failing: BTreeSet<&str> = tried
+        .failures
+        .iter()
+        .map(|failure| failure.machine.as_str())
+        .collect();
+    if !failing.is_empty() && !force {
+        let broken = broken(app, &maker, &failing).await;
+        let failures = tried.failures.iter();
+        let failures: Vec<&Failure> = failures
+            .filter(|failure| broken.contains(&failure.machine))
+            .collect();
+        if let Some(first) = failures.first() {
+            let others = match broken.len() - 1 {
+                0 => String::new(),
+                count => format!(" and {count} others"),
+            };
+            let detail = format!(
+                "templates would no longer render for machine `{}`{others}: {}: {}; fix this, or repeat the \
+                 write with force",
+                first.machine, first.place, first.problem
+            );
+            return Err(Problem::new("unrenderable", detail).with("failures", told(failures)));
+        }
+    }
+    Ok(Some(Report { tried, concerned }))
+}
+
+/// Whether the rules for content refuse to delete an object. Their reason helps more than that of a trial.
+fn is_kept(state: &State, kind: ObjectKind, key: &str) -> bool {
+    state.content_with(kind, key).is_some()
+        || kind == ObjectKind::Content && state.user_of(kind, key).is_some()
+}
+
+/// Tries out what a machine would get during an install.
+///
+/// # Errors
+/// When it could not boot the bootenv, unless the install is forced.
+pub async fn before_install(
+    app: &App,
+    rights: &Rights,
+    machine: Uuid,
+    bootenv: &str,
+    Force { force }: Force,
+) -> Result<Option<Report>, Problem> {
+    let cases = Cases::new(app);
+    let prepared = app.cluster.read(|state| {
+        let machine = Machine {
+            bootenv: bootenv.to_owned(),
+            ..state.machine_with_uuid(machine)?.clone()
+        };
+        // The order itself is refused if the bootenv does not exist or does not install anything.
+        let bootenv = state.bootenv(bootenv).filter(|bootenv| bootenv.installs)?;
+        let mut missing = state.lacking(bootenv, Some(&machine));
+        let medium = state.medium_of(&bootenv.name, Some(&machine));
+        missing.extend(medium.and_then(outdated));
+if !missing.is_empty() && !visible::site(rights) {
+missing = vec!["a file that it needs is missing or outdated, and somebody who may read the whole site sees which".to_owned()];
+}
+        if bootenv.kernel.is_none() && bootenv.system.is_none() {
+            missing.push("the bootenv has no kernel".to_owned());
+        }
+        let context = RenderContext {
+            machine: Some(&machine),
+            node: cases.node.clone(),
+            nodes: cases.nodes.clone(),
+            token: Some(HIDDEN.to_owned()),
+        };
+        let arguments = Job::text(state, &context, &bootenv.kernel_args);
+        let files = loaded(state, bootenv, medium, false);
+        let is_ipxe = !may_have_another_loader(state, &machine);
+        let texts = cases.of(&Overlay::none(state), vec![&machine]);
+// Who reads the site sees the same reasons in the problems of a machine.
+let explains = visible::site(rights) || insight::sees_texts(rights, state, &machine);
+        Some((machine.name, missing, texts, explains, (arguments, files, is_ipxe)))
+    });
+    let Some((machine, missing, texts, explains, (arguments, files, is_ipxe))) =
+        prepared.filter(|_| !force)
+    else {
+        return Ok(None);
+    };
+    let tried = template::on_pool(|| run_with(texts, vec![arguments])).await;
+    let (mut tried, arguments) = tried.unwrap_or_default();
+    insight::conceal(
+        rights,
+        &BTreeSet::from_iter(explains.then(|| machine.clone())),
+        &mut tried,
+    );
+    let has_checks = |state: &State| state.bootenv(bootenv).is_some_and(|it| it.checks.is_some());
+    if !tried.complete && app.cluster.read(has_checks) {
+        let detail = "this node is too busy to check the order; try again";
+        return Err(Problem::new("unavailable", detail));
+    }
+    let unusable = arguments.iter().flatten().filter_map(|text| {
+        let line = match Line::read(&as_long(text)) {
+            Ok(line) => line,
+            Err(problem) => return Some(problem),
+        };
+        let mut held = line.held_by(cases.node.address, &files);
+        let is_held = match is_ipxe {
+            true => held.iter().any(|(language, _)| *language == Language::Ipxe),
+            false => held.len() == Language::ALL.len(),
+        };
+        // iPXE is the first of them.
+        is_held.then(|| held.swap_remove(0).1)
+    });
+    let failures = tried.failures.iter().map(Failure::for_machine);
+    let problems: Vec<String> = missing
+        .into_iter()
+        .chain(failures)
+        .chain(unusable.map(|why| {
+            if explains {
+                why
+            } else {
+                "its kernel arguments cannot be used".to_owned()
+            }
+        }))
+        .collect();
+    let told = problems.get(..TOLD_MAX).unwrap_or(&problems);
+    let reasons = match told {
+        [] => {
+            let concerned = tried.machines;
+            return Ok(Some(Report { tried, concerned }));
+        }
+        [only] => format!(" {only}; fix this"),
+        several => format!("\n  - {}\nfix these", several.join("\n  - ")),
+    };
+    let detail = format!(
+        "machine `{machine}` could not boot bootenv `{bootenv}`:{reasons}, or repeat the order with force"
+    );
+    Err(Problem::new("unrenderable", detail).with("problems", json!(told)))
+}
+
+/// Why an installer would not work with its mirror, and the command that fetches a newer one.
+fn outdated(medium: &Medium) -> Option<String> {
+    let advice = muster_input::outdated_advice(medium, medium.outdated.as_ref()?);
+    Some(format!("medium `{}` {advice}", medium.name))
+}
+
+/// Whether the machine may get a loader other than iPXE, because somebody chose one: for the machine, or on the
+/// subnets where it has been. If it was on none, all subnets count.
+fn may_have_another_loader(state: &State, machine: &Machine) -> bool {
+    let sends =
+        |subnet: &Subnet| !subnet.loaders.is_empty() || options::subnet_names_boot_file(subnet);
+    let mut macs = machine.macs.iter();
+    let leased = state.bound_leases(machine).map(|lease| lease.address);
+    let own = leased.chain(state.kept_for(machine));
+    let mut own = own.filter_map(|it| state.subnet_with(&[it], it)).peekable();
+    let mut subnets = state.all::<Subnet>();
+    options::names_boot_file(&machine.options)
+        || macs.any(|mac| !state.chosen_loaders(*mac, None).is_empty())
+        || match own.peek() {
+            Some(_) => own.any(sends),
+            None => subnets.any(sends),
+        }
+}
+
+/// Those of these machines for which templates render now. The write would break them.
+async fn broken(app: &App, cases: &Cases, failing: &BTreeSet<&str>) -> BTreeSet<String> {
+    let (cases, mut well) = app.cluster.read(|state| {
+        let machines: Vec<&Machine> = failing
+            .iter()
+            .filter_map(|name| state.machine(name))
+            .filter(|machine| {
+                state
+                    .problems(&Object::Machine((*machine).clone()))
+                    .is_empty()
+            })
+            .collect();
+        let names = machines.iter().map(|machine| machine.name.clone());
+        let well: BTreeSet<String> = names.collect();
+        (cases.of(&Overlay::none(state), machines), well)
+    });
+    let tried = try_out(cases).await;
+    for failure in &tried.failures {
+        well.remove(&failure.machine);
+    }
+    well
+}
+
+/// The problems of the templates of a machine as it is. Empty if they cannot be tried now.
+pub async fn problems_of(app: &App, machine: &str) -> Vec<String> {
+    let cases = Cases::new(app);
+    let cases = app.cluster.read(|state| {
+        let machine = state.machine(machine);
+        cases.of(&Overlay::none(state), machine.into_iter().collect())
+    });
+    if cases.is_empty() {
+        return Vec::new();
+    }
+    let tried = try_out(cases).await;
+    tried.failures.iter().map(Failure::for_machine).collect()
+}
+
+/// Why a machine would be held because of a file that it fetches. `None` if that cannot be tried now.
+pub async fn problem_of_files(app: &App, machine: &str) -> Option<String> {
+    let cases = Cases::new(app);
+    let case = app.cluster.read(|state| {
+        let machine = state.machine(machine)?;
+        Some(cases.of(&Overlay::none(state), vec![machine]))
+    })?;
+    let tried = try_out(case.into_iter().map(Case::files).collect()).await;
+    tried.failures.first().map(Failure::for_machine)
+}
+
+/// The data for all cases of a trial.
+pub struct Cases {
+    node: NodeView,
+    nodes: Vec<NodeView>,
+    keyring: Option<muster_raft::Keyring>,
+    /// Whether templates get placeholders for secrets.
+    masks: bool,
+}
+
+impl Cases {
+    pub fn new(app: &App) -> Self {
+        let (node, nodes) = template::nodes_for(&app.cluster, None);
+        Self {
+            node,
+            nodes,
+            keyring: app.cluster.keyring().ok(),
+            masks: false,
+        }
+    }
+
+    pub fn of(&self, overlay: &Overlay<'_>, machines: Vec<&Machine>) -> Vec<Case> {
+        let keyring = self.keyring.as_ref();
+        let case = |machine| overlay.case(machine, &self.node, &self.nodes, keyring);
+        let mut cases: Vec<Case> = machines.into_iter().filter_map(case).collect();
+        if self.masks {
+            cases.iter_mut().for_each(Case::mask);
+        }
+        cases
+    }
+}
+
+/// Renders all cases. If the node has no time for them, nothing counts as tried.
+async fn try_out(cases: Vec<Case>) -> Tried {
+    if cases.is_empty() {
+        return Tried::done();
+    }
+    template::on_pool(|| run(cases)).await.unwrap_or_default()
+}

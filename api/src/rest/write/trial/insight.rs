@@ -1,0 +1,68 @@
+//! What a trial may tell a user. The reason of a failure can have rendered text in it. And template code that the user
+//! has written can fail on purpose, to tell what it has read.
+
+use std::collections::BTreeSet;
+
+use muster_render::options;
+use muster_render::template::trial::Tried;
+use muster_storage::State;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{Machine, Object, ObjectKind};
+use muster_storage::state::GLOBAL;
+
+/// Whether a write has new template code.
+pub fn brings_code(state: &State, written: &[Object]) -> bool {
+    written.iter().any(|object| {
+        let known = state
+            .object(object.kind(), &object.key())
+            .map(|it| &it.object);
+        if matches!(object, Object::Template(_) | Object::Bootenv(_)) {
+            return known != Some(object);
+        }
+        let known = known.map(options::written).unwrap_or_default();
+        options::written(object)
+            .iter()
+            .any(|it| options::is_template(it.2) && !known.contains(it))
+    })
+}
+
+/// Whether the user may read all that templates get for a machine, apart from secrets.
+pub fn reads_values(rights: &Rights, state: &State, machine: &Machine) -> bool {
+    let global = state.object(ObjectKind::Profile, GLOBAL).map(|_| GLOBAL);
+    let mut profiles = machine.profiles.iter().map(String::as_str).chain(global);
+    let reads = |target| rights.may(Verb::Read, &target);
+    let mut defaults = state.declared().filter(|it| it.default.is_some());
+    reads(Target::machine(machine))
+        && profiles.all(|name| reads(Target::named(ObjectKind::Profile, name)))
+        && (reads(Target::all(ObjectKind::Param))
+            || defaults.all(|it| reads(Target::named(ObjectKind::Param, &it.name))))
+}
+
+/// Whether the user may read every secret that a template can get.
+pub fn reads_secrets(rights: &Rights) -> bool {
+    [ObjectKind::Machine, ObjectKind::Profile, ObjectKind::Param]
+        .into_iter()
+        .all(|kind| rights.may(Verb::Secrets, &Target::all(kind)))
+}
+
+/// Whether the user may see what is rendered for a machine.
+pub fn sees_texts(rights: &Rights, state: &State, machine: &Machine) -> bool {
+    rights.may(Verb::Render, &Target::machine(machine))
+        && rights.may(Verb::Read, &Target::all(ObjectKind::Template))
+        && reads_values(rights, state, machine)
+}
+
+/// Leaves reasons and warnings only for these machines, and secrets only for who may read them.
+pub fn conceal(rights: &Rights, explained: &BTreeSet<String>, tried: &mut Tried) {
+    tried
+        .warnings
+        .retain(|(machine, _)| explained.contains(machine));
+    for failure in &mut tried.failures {
+        if !explained.contains(&failure.machine) {
+            failure.withhold();
+        } else if !reads_secrets(rights) {
+            failure.problem = failure.problem.clone().told_to_all(failure.has_secrets);
+        }
+    }
+    tried.failures.dedup();
+}

@@ -1,0 +1,80 @@
+//! The fields that the cluster adds to objects, and how a path such as `labels.rack` finds a field.
+
+use serde_json::Value;
+
+/// Members that the cluster adds; ignored when they are sent back.
+pub const ADDED: &[&str] = &[
+    "revision",
+    "created_at",
+    "updated_at",
+    "available",
+    "problems",
+    "holders",
+    "missing",
+    "total_bytes",
+    "uploaded_at",
+    "robot",
+    "valid_for",
+    "valid_until",
+    OWNED_BY,
+    TRIAL,
+    WARNINGS,
+];
+
+/// The content that a read-only object belongs to.
+pub const OWNED_BY: &str = "owned_by";
+
+/// What people should know of what was written, in the answer to it.
+pub const WARNINGS: &str = "warnings";
+
+/// What came of trying out a write, in the answer to it.
+pub const TRIAL: &str = "trial";
+
+/// What is added to a machine that was ordered to be installed.
+pub const INSTALL: &str = "install";
+
+/// What is added to a machine that is locked.
+pub const LOCKED: &str = "locked";
+
+/// Fields of a machine that follow from its leases, its install and its timeline. Answers have them only on request,
+/// so that they neither change an ETag nor get into a file.
+pub const DERIVED: [(&str, &str); 3] = [
+    (
+        "address",
+        "The address of its latest lease, or else the one that is reserved for it",
+    ),
+    ("phase", "The phase of its latest install"),
+    (
+        "last_seen",
+        "When it last booted, reported or was given a lease",
+    ),
+];
+
+/// The value at a path, or null. A path through a list gives a list, unless it has the number of one item.
+pub fn lookup(value: &Value, path: &str) -> Value {
+    match value {
+        _ if path.is_empty() => value.clone(),
+        Value::Object(fields) => splits(path)
+            .find_map(|(name, rest)| Some(lookup(fields.get(name)?, rest)))
+            .unwrap_or_default(),
+        Value::Array(items) => {
+            let (first, rest) = path.split_once('.').unwrap_or((path, ""));
+            match first.parse::<usize>() {
+                Ok(index) => items.get(index).map_or(Value::Null, |it| lookup(it, rest)),
+                Err(_) => items
+                    .iter()
+                    .map(|it| lookup(it, path))
+                    .filter(|it| !it.is_null())
+                    .collect(),
+            }
+        }
+        _ => Value::Null,
+    }
+}
+
+/// The ways to read a path as a name and a rest, with the longest name first.
+pub fn splits(path: &str) -> impl Iterator<Item = (&str, &str)> {
+    let dots = path.rmatch_indices('.');
+    let shorter = dots.filter_map(|(at, _)| path.get(..at).zip(path.get(at + 1..)));
+    std::iter::once((path, "")).chain(shorter)
+}

@@ -1,0 +1,19 @@
+//! The limits of requests.
+
+use muster_model::Entry;
+
+/// Longest body of a request that is not an upload, in bytes. Enough for a bundle of about ten thousand
+/// machines.
+pub const BODY_MAX: usize = 16 << 20;
+
+/// Items on a page when the client does not say.
+pub const PAGE_DEFAULT: usize = 1000;
+
+/// The most items on a page.
+pub const PAGE_MAX: usize = 5000;
+
+/// The most objects that one call changes. Their writes fit into one log entry.
+pub const PIECE_MAX: usize = Entry::PROPOSALS_MAX;
+
+/// How many objects an apply may delete, unless the request allows more.
+pub const DELETIONS_DEFAULT: usize = 10;
