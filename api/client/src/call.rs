@@ -1,10 +1,16 @@
 //! A request to a node.
 
+use std::marker::PhantomData;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
+use muster_types::endpoint::Endpoint;
+use muster_types::query::Query;
+use muster_types::values::to_json;
+use muster_types::writes::DryRun;
 use reqwest::{Method, Url};
+use serde::Serialize;
 use serde_json::Value;
 use tokio::io::AsyncSeekExt as _;
 
@@ -61,9 +67,9 @@ impl Part {
     }
 }
 
-/// A request.
+/// A request, with the types of its answer, its body and its query.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub struct Call<A = Value, B = Value, Q = ()> {
     pub(super) method: Method,
     root: &'static [&'static str],
     path: Vec<String>,
@@ -74,6 +80,7 @@ pub struct Call {
     pub(super) once: bool,
     pub(super) patience: Option<Duration>,
     pub(super) is_new: bool,
+    types: PhantomData<fn(B, Q) -> A>,
 }
 
 impl Call {
@@ -90,7 +97,73 @@ impl Call {
             once: false,
             patience: None,
             is_new: false,
+            types: PhantomData,
         }
+    }
+}
+
+impl<A, B, Q> Call<A, B, Q> {
+    /// A request to an endpoint. `keys` fill the braces of its path, in order. `{all}` takes the plural of a kind.
+    pub fn to(endpoint: &Endpoint<A, B, Q>, keys: &[&str]) -> Self {
+        let declared = &endpoint.declaration;
+        let mut keys = keys.iter().copied();
+        // A missing key leaves an empty segment, and such a path is never sent.
+        let fill = |part: &'static str| match part.starts_with('{') {
+            true => keys.next().unwrap_or_default(),
+            false => part,
+        };
+        let path: Vec<&str> = declared.path.split('/').skip(1).map(fill).collect();
+        let method = declared.method.to_uppercase().parse().unwrap_or_default();
+        match declared.is_versioned {
+            true => Call::new(method, &path).cast(),
+            false => Call::new(method, &path).at_root().cast(),
+        }
+    }
+
+    /// Sets the body.
+    #[must_use]
+    pub fn body(self, body: &B) -> Self
+    where
+        B: Serialize,
+    {
+        self.payload(Payload::Json(to_json(body)))
+    }
+
+    /// Adds the parameters that are set.
+    #[must_use]
+    pub fn with(self, query: &Q) -> Self
+    where
+        Q: Query,
+    {
+        let values = to_json(query);
+        let names = Q::PARAMETERS.iter().map(|it| it.name());
+        names.fold(self, |call, name| match &values[name] {
+            Value::Null | Value::Bool(false) => call,
+            Value::String(text) => call.query(name, text),
+            other => call.query(name, other.to_string()),
+        })
+    }
+
+    /// The same request with other types. For code that serves several endpoints.
+    pub fn cast<C, D, R>(self) -> Call<C, D, R> {
+        Call {
+            method: self.method,
+            root: self.root,
+            path: self.path,
+            query: self.query,
+            headers: self.headers,
+            payload: self.payload,
+            streamed: self.streamed,
+            once: self.once,
+            patience: self.patience,
+            is_new: self.is_new,
+            types: PhantomData,
+        }
+    }
+
+    /// The dry run of a write that answers it with a report, and not with its usual answer.
+    pub fn rehearsed(self) -> Call<DryRun, B, Q> {
+        self.dry_run().cast()
     }
 
     /// Says that the path is not below `/api/v1`.

@@ -16,7 +16,10 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use muster_types::writes::ProblemBody;
 use reqwest::{Response, StatusCode, Url, header};
+use serde::Deserialize as _;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use cause::{OTHER_PORT, Way, advice};
@@ -108,6 +111,9 @@ pub enum Error {
         "{0} runs an older version of Muster, which cannot do this; nothing was done. Use an upgraded node"
     )]
     OlderNode(String),
+    /// The answer does not have the type of its endpoint.
+    #[error("cannot read the answer of the node: {0}; use a client of the node's version")]
+    Unreadable(serde_json::Error),
     /// The client cannot be set up.
     #[error("{0}")]
     Setup(String),
@@ -119,6 +125,16 @@ pub enum Error {
         /// Why.
         source: std::io::Error,
     },
+}
+
+impl Error {
+    /// The members of the problem, if a node has sent one.
+    pub fn problem(&self) -> Option<ProblemBody> {
+        match self {
+            Self::Problem { body, .. } => ProblemBody::deserialize(body).ok(),
+            _ => None,
+        }
+    }
 }
 
 /// A client. Remembers which node answered last.
@@ -237,7 +253,11 @@ impl Client {
     }
 
     /// Sends a request to the first node that can take it. Returns only a successful answer.
-    pub async fn send(&self, call: Call) -> Result<Response, Error> {
+    pub async fn send<A, B, Q>(&self, call: Call<A, B, Q>) -> Result<Response, Error> {
+        self.send_any(call.cast()).await
+    }
+
+    async fn send_any(&self, call: Call) -> Result<Response, Error> {
         let mut call = call.keyed();
         let deadline = Instant::now() + self.timeout;
         loop {
@@ -280,9 +300,26 @@ impl Client {
         }
     }
 
+    /// As [`Client::send`], reading the answer as its type.
+    pub async fn ask<A: DeserializeOwned, B, Q>(&self, call: Call<A, B, Q>) -> Result<A, Error> {
+        Ok(self.ask_with_json(call).await?.0)
+    }
+
+    /// As [`Client::ask`]. The JSON also has the fields that only newer nodes know.
+    pub async fn ask_with_json<A: DeserializeOwned, B, Q>(
+        &self,
+        call: Call<A, B, Q>,
+    ) -> Result<(A, Value), Error> {
+        let json = self.json(call).await?;
+        Ok((A::deserialize(&json).map_err(Error::Unreadable)?, json))
+    }
+
     /// As [`Client::send`], reading the answer as JSON.
-    pub async fn json(&self, call: Call) -> Result<Value, Error> {
-        let response = self.send(call).await?;
+    pub async fn json<A, B, Q>(&self, call: Call<A, B, Q>) -> Result<Value, Error> {
+        self.json_of(self.send(call).await?).await
+    }
+
+    async fn json_of(&self, response: Response) -> Result<Value, Error> {
         if response.status() == StatusCode::NO_CONTENT {
             return Ok(Value::Null);
         }

@@ -230,6 +230,6 @@ fn may_pass(error: &Error) -> bool {
     match error {
         Error::Unreachable { .. } | Error::Unknown { .. } => true,
         Error::Problem { status, .. } => matches!(status, 404 | 408 | 409 | 503 | 504),
-        Error::OlderNode(_) | Error::Setup(_) | Error::File { .. } => false,
+        Error::OlderNode(_) | Error::Unreadable(_) | Error::Setup(_) | Error::File { .. } => false,
     }
 }

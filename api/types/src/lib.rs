@@ -1,14 +1,36 @@
 //! What nodes and their clients say to each other: endpoints, requests, answers, problems and limits.
 //!
 //! The server, the client, the command line and the OpenAPI document all use these types.
+//! Each subject has a module with its endpoints and their types. [`endpoint`] says how one is declared.
 
+#[macro_use]
+pub mod endpoint;
+#[macro_use]
+pub mod query;
+#[macro_use]
+pub mod values;
+
+pub mod access;
+pub mod apply;
+pub mod audit;
 pub mod bearer;
+pub mod bulk;
+pub mod cluster;
+pub mod events;
 pub mod fields;
 pub mod headers;
+pub mod leases;
 pub mod limits;
+pub mod machines;
 pub mod nearest;
+pub mod objects;
 pub mod problem;
 pub mod resource;
+pub mod routes;
+pub mod schema;
 pub mod selector;
+pub mod service;
+pub mod uploads;
+pub mod writes;
 
 pub use problem::Problem;

@@ -103,6 +103,7 @@ impl Error {
             Self::PartlyDone(_) => 6,
             Self::TimedOut(_) => 7,
             Self::Api(ClientError::Problem { .. } | ClientError::OlderNode(_))
+            | Self::Api(ClientError::Unreadable(_))
             | Self::Failed(_)
             | Self::Differs
             | Self::Output(_) => 1,

@@ -112,6 +112,7 @@ fn may_pass(error: &ClientError, was_answered: bool) -> bool {
         ClientError::Unreachable { advice, .. } => was_answered || !advice.lasting,
         ClientError::OlderNode(_) => was_answered,
         ClientError::Problem { status, .. } => matches!(status, 502..=504),
+        ClientError::Unreadable(_) => false,
         ClientError::Unknown { .. } | ClientError::Setup(_) | ClientError::File { .. } => false,
     }
 }

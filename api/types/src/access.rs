@@ -1,0 +1,275 @@
+//! Who somebody is and what they may do: tokens, passwords, rights, and sign-on with a provider.
+
+use muster_model::access::Verb::{Admin, Read, Write};
+use muster_model::{Provider, journal};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::endpoint::Needs::{self, Nothing, Owner};
+use crate::endpoint::{Dry, Endpoint, Media, delete, get, post, put};
+use crate::values::{ADDRESS, Done, Fields, Page, Time};
+
+/// Longest validity of a token, in seconds: ten years.
+pub const TOKEN_TTL_SECS_MAX: u64 = 10 * 365 * 24 * 3600;
+
+pub(crate) const TOKEN_ID: &str = "3fa85f6457174562";
+const SIGN_ON_REFUSALS: &[u16] = &[400, 401, 403, 409, 413, 422, 503, 504];
+
+endpoints! {
+    /// Who sends this request, and with which rights.
+    pub const WHOAMI: Endpoint<Account> = get("/whoami", Needs::Account);
+    /// Whether a user may do something.
+    pub const CHECK_RIGHT: Endpoint<Decision, (), RightQuery> = get("/users/{name}/can", Owner(Read));
+    /// Set the password of a user.
+    pub const SET_PASSWORD: Endpoint<Done, NewPassword> =
+        put("/users/{name}/password", Owner(Write)).dry(Dry::Report).conditional();
+    /// Create a token for a user.
+    pub const CREATE_TOKEN: Endpoint<Token, NewToken> =
+        post("/users/{name}/tokens", Owner(Admin)).dry(Dry::Report).statuses(&[201]);
+    /// Revoke all tokens of a user.
+    pub const REVOKE_TOKENS: Endpoint<Done> = delete("/users/{name}/tokens", Owner(Admin)).dry(Dry::Report);
+    /// List your tokens, and those of the users that you may read.
+    pub const LIST_TOKENS: Endpoint<Page<TokenInfo>, (), TokenQuery> = get("/tokens", Needs::Account).refuses(&[404]);
+    /// Revoke a token.
+    pub const REVOKE_TOKEN: Endpoint<Done> = delete("/tokens/{id}", Needs::Account).dry(Dry::Report);
+
+    /// The providers with which people can sign on.
+    pub const LIST_SIGN_ON_OFFERS: Endpoint<SignOnOffers> = get("/sign-on", Nothing).at_root().refuses(&[409, 503]);
+    /// Exchange the ID token of a provider for a session.
+    pub const SIGN_ON: Endpoint<Session, SignOn> =
+        post("/sign-on", Nothing).at_root().statuses(&[201]).refuses(SIGN_ON_REFUSALS);
+    /// For providers: end the sessions that a logout token names.
+    pub const SIGN_OFF: Endpoint<Done, Logout> =
+        post("/sign-on/logout", Nothing).at_root().takes(Media::Form).statuses(&[200]).refuses(SIGN_ON_REFUSALS);
+}
+
+queries! {
+    /// What a user wants to do.
+    pub struct RightQuery {
+        /// A verb, as in the rules of a role.
+        pub verb: String = "install",
+        /// A kind, as in the rules of a role.
+        pub kind as "scope": String = "machines",
+        /// One thing of this kind. Default: all of them.
+        pub key as "thing": Option<String> = "m1",
+        /// One of its fields. Default: all of them.
+        pub field: Option<String>,
+    }
+
+    /// Which tokens to list.
+    pub struct TokenQuery {
+        /// Only the tokens of this user.
+        pub user: Option<String> = "deploy",
+        /// Return at most this many items.
+        pub limit: Option<usize>,
+        /// Start after this item: `next` of the previous page.
+        pub after: Option<String>,
+    }
+}
+
+/// An order for a token.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"ttl_secs": 3600}))]
+#[serde(deny_unknown_fields)]
+pub struct NewToken {
+    /// How long it is valid, in seconds.
+    #[schemars(range(min = 1, max = TOKEN_TTL_SECS_MAX))]
+    pub ttl_secs: u64,
+    /// What it is for. Without a name, a token that you get for your own password ends when the password changes.
+    #[schemars(extend("examples" = ["pipeline"]))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// It may do only what both its user and one of these roles allow. Default: all that its user may do.
+    #[schemars(extend("examples" = [["viewer"]]))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub roles: Option<Vec<String>>,
+}
+
+/// A new password for a user.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"password": "correct horse battery"}))]
+#[serde(deny_unknown_fields)]
+pub struct NewPassword {
+    /// The password, in plain text.
+    pub password: String,
+}
+
+/// A request for a session.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"id_token": "HEADER.CLAIMS.SIGNATURE"}))]
+#[serde(deny_unknown_fields)]
+pub struct SignOn {
+    /// An ID token of a provider, at most ten minutes old. It can be used once.
+    pub id_token: String,
+}
+
+/// What a provider sends when its session has ended (OpenID Connect Back-Channel Logout).
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"logout_token": "HEADER.CLAIMS.SIGNATURE"}))]
+pub struct Logout {
+    /// A logout token of the provider.
+    pub logout_token: String,
+}
+
+/// What a client needs to get an ID token from a provider. Everybody may read it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct SignOnOffer {
+    /// The name of the provider.
+    pub name: String,
+    /// Its URL.
+    pub issuer: String,
+    /// The id of Muster at the provider.
+    pub client_id: String,
+    /// Send this as `client_secret`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public_client_secret: Option<String>,
+    /// The authority of its certificate, as PEM.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ca: Option<String>,
+    /// The scopes to ask for besides `openid`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scopes: Option<Vec<String>>,
+    /// Where the browser returns to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redirect_url: Option<String>,
+}
+
+impl From<Provider> for SignOnOffer {
+    fn from(provider: Provider) -> Self {
+        Self {
+            name: provider.name,
+            issuer: provider.issuer,
+            client_id: provider.client_id,
+            public_client_secret: provider.public_client_secret,
+            ca: provider.ca,
+            scopes: provider.scopes,
+            redirect_url: provider.redirect_url,
+        }
+    }
+}
+
+words! {
+    /// How a request proved who sent it.
+    pub enum Proof from journal::Proof {
+        Token = "token", Password = "password", Provider = "provider", Socket = "socket", Nothing = "nothing",
+    }
+}
+
+words! {
+    /// The sign-on that a token ends with.
+    pub enum SessionKind { Password = "password", Provider = "provider" }
+}
+
+strict_answer! {
+    /// A new session.
+    pub struct Session {
+        /// Its bearer token.
+        pub token: String,
+        /// The id of the token.
+        pub id: String,
+        /// The name of the person's user.
+        pub user: String,
+        /// The roles that the user has now.
+        pub roles: Vec<String>,
+        /// When the session ends, RFC 3339.
+        pub expires_at: String,
+        /// Why the groups of the person did not count, if they did not.
+        pub warnings: Vec<String>,
+    }
+}
+
+strict_answer! {
+    /// A new token of a user. It is shown only once.
+    pub struct Token {
+        /// Send it as `Authorization: Bearer TOKEN`.
+        pub token: String = "mst_example",
+        /// Its id, by which it is revoked.
+        #[serde(default)]
+        #[schemars(!default)]
+        pub id: String = TOKEN_ID,
+        /// Its user.
+        pub user: String = "deploy",
+        /// When it expires.
+        pub expires_at: Time,
+    }
+}
+
+answers! {
+    /// A token, without its secret.
+    pub struct TokenInfo {
+        /// Its id.
+        pub id: String = TOKEN_ID,
+        /// Its user.
+        pub user: String = "deploy",
+        /// What it is for.
+        pub name: Option<String> = "pipeline",
+        /// The roles that narrow it. Null: it may all that its user may.
+        pub roles: Option<Vec<String>> = ["operator"],
+        /// The sign-on that it ends with.
+        pub session: Option<SessionKind>,
+        /// When it was created, if that is known.
+        pub created_at: Option<Time>,
+        /// When it expires.
+        pub expires_at: Time,
+        /// When it was last used, to within an hour.
+        pub last_used_at: Option<Time>,
+    }
+
+    /// How a request came in.
+    pub struct Arrival {
+        /// How the request proved who sent it.
+        pub proof: Proof,
+        /// The address of the client.
+        pub address?: Option<String> = ADDRESS,
+        /// On the socket: the login name, also behind `sudo`.
+        pub login?: Option<String> = "alice",
+    }
+
+    /// Who sends a request.
+    pub struct Account {
+        /// The user.
+        pub user: String = "deploy",
+        /// Whether it gets in by tokens only.
+        pub robot: bool,
+        /// The roles of the user.
+        pub roles: Vec<String> = ["operator"],
+        /// Whether the sender may do everything.
+        pub administrator: bool,
+        /// The rules of the roles that both the user and the token allow in full.
+        pub rules: Vec<Fields>,
+        /// Who the user is at a provider.
+        pub identity?: Option<Fields>,
+        /// The token of the request.
+        pub token?: Option<TokenInfo>,
+        /// How the request came in.
+        #[serde(flatten)]
+        pub arrival: Arrival,
+    }
+
+    /// Whether a user may do something.
+    pub struct Decision {
+        /// The answer.
+        pub allowed: bool,
+        /// Why, for people.
+        pub reason: String = "user `deploy` is disabled",
+    }
+
+    /// The providers with which people can sign on.
+    pub struct SignOnOffers {
+        /// The providers.
+        pub items: Vec<SignOnOffer>,
+        /// Always null.
+        pub next: Option<String> = "company",
+    }
+}
+
+impl From<&journal::Origin> for Arrival {
+    fn from(origin: &journal::Origin) -> Self {
+        Self {
+            proof: origin.proof.into(),
+            address: origin.address.map(|it| it.to_string()),
+            login: origin.login.clone(),
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Changes of many objects that a selector chooses. Each object has its own write and its own outcome.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use muster_model::access::Verb::{Delete, Install, Write};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::endpoint::Needs::OfKind;
+use crate::endpoint::{Dry, Endpoint, post};
+use crate::machines::LabelChanges;
+use crate::objects::is_kind;
+use crate::resource::Resource;
+use crate::schema::{add_required, named};
+use crate::values::REVISION;
+use crate::writes::{Difference, ProblemCode, Told};
+
+endpoints! {
+    /// Patch the {all} that a selector chooses, at most 256 in one call.
+    pub const BULK_PATCH: Endpoint<BulkResult, Bulk<PatchAll>> =
+        post("/bulk/{all}/patch", OfKind(Write)).for_each(is_kind, "bulk_patch_{all}").dry(Dry::OwnAnswer);
+    /// Delete the {all} that a selector chooses, at most 256 in one call.
+    pub const BULK_DELETE: Endpoint<BulkResult, Bulk<DeleteAll>> =
+        post("/bulk/{all}/delete", OfKind(Delete)).for_each(|it| it != Resource::Nodes, "bulk_delete_{all}").dry(Dry::OwnAnswer);
+    /// Install the machines that a selector chooses, at most 256 in one call.
+    pub const BULK_INSTALL_MACHINES: Endpoint<BulkResult, Bulk<InstallAll>> =
+        post("/bulk/machines/install", OfKind(Install)).dry(Dry::OwnAnswer);
+    /// Label the machines that a selector chooses, at most 256 in one call.
+    pub const BULK_LABEL_MACHINES: Endpoint<BulkResult, Bulk<LabelAll>> =
+        post("/bulk/machines/label", OfKind(Write)).dry(Dry::OwnAnswer);
+}
+
+/// A change, and the objects that it is for.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Bulk<T> {
+    /// The objects.
+    pub select: Selector,
+    /// The change.
+    #[serde(flatten)]
+    pub change: T,
+}
+
+impl<T: JsonSchema> JsonSchema for Bulk<T> {
+    fn schema_name() -> Cow<'static, str> {
+        format!("KINDBulk{}", T::schema_name().trim_end_matches("All")).into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let mut schema = T::json_schema(generator).to_value();
+        add_required(&mut schema, "select", named("Selector"));
+        schema.try_into().unwrap_or_default()
+    }
+}
+
+/// Which objects to change. Give `where`, `label` or `keys`. If you give several, all of them must hold.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Selector {
+    /// Only objects that meet this condition, as in a search.
+    pub r#where: Option<String>,
+    /// Only machines with this label: `NAME` or `NAME=VALUE`.
+    pub label: Option<String>,
+    /// Only the objects with these keys, at most 256.
+    pub keys: Option<BTreeSet<String>>,
+    /// Skip the objects up to this one: `next` of the previous answer.
+    pub after: Option<String>,
+}
+
+/// A patch for many objects.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PatchAll {
+    /// A merge patch.
+    pub patch: Value,
+}
+
+schema!(PatchAll, "PatchAll", inline: true, json_schema!({
+    "type": "object", "additionalProperties": false, "properties": {"patch": named("KINDPatch")}, "required": ["patch"],
+    "examples": [{"patch": {"description": "Ask the lab team"}}],
+}));
+
+/// An order to delete many objects.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeleteAll {}
+
+/// An order to install many machines.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"bootenv": "debian"}))]
+#[serde(deny_unknown_fields)]
+pub struct InstallAll {
+    /// The bootenv that installs them.
+    pub bootenv: String,
+    /// How many times each one may boot the installer. Default: the setting `install_attempts`.
+    pub attempts: Option<u32>,
+    /// Also install machines that this bootenv has installed already. Then go on with `after`, not with the same call.
+    #[serde(default)]
+    pub reinstall: bool,
+}
+
+/// Labels for many machines.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"labels": {"owner": "lab"}}))]
+#[serde(deny_unknown_fields)]
+pub struct LabelAll {
+    /// The labels to set. A value of null removes the label.
+    #[schemars(with = "std::collections::BTreeMap<String, Option<String>>")]
+    pub labels: LabelChanges,
+}
+
+words! {
+    /// What became of one object.
+    pub enum Outcome as "What became of one object." { Done = "done", Unchanged = "unchanged", Refused = "refused", Left = "left" }
+}
+
+answers! {
+    /// The result of one call that changes many objects.
+    pub struct BulkResult {
+        /// The first objects with each outcome.
+        pub items: Vec<BulkItem>,
+        /// How many were changed.
+        pub done: usize = 12,
+        /// How many were already as they should be.
+        pub unchanged: usize = 0,
+        /// How many could not be changed.
+        pub refused: usize = 0,
+        /// How many are left for the next call.
+        pub left: usize = 0,
+        /// Send this as `select.after` to skip those that are finished.
+        pub next: Option<String> = "m1",
+        /// The revision of the cluster after the call.
+        pub revision: u64 = REVISION,
+    }
+
+    /// What became of one of many objects.
+    pub struct BulkItem {
+        /// Its key.
+        pub key: String = "m1",
+        /// What became of it.
+        pub outcome: Outcome,
+        /// Why it was not changed, for programs.
+        pub code?: Option<ProblemCode>,
+        /// Why it was not changed, for people.
+        pub reason?: Option<String> = "macs: a machine needs at least one MAC",
+        /// In a dry run: what would change.
+        pub changes?: Option<Vec<Difference>>,
+        /// Warnings and the trial.
+        #[serde(flatten)]
+        pub told: Told,
+    }
+}

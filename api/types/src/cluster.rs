@@ -1,0 +1,348 @@
+//! The cluster and its nodes: status, membership, upgrades, backups and diagnosis.
+
+use muster_model::access::Scope::{Backups, Cluster as Whole, Metrics};
+use muster_model::access::Verb::{Admin, Read, Secrets};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::endpoint::Media::{File, Text};
+use crate::endpoint::Needs::{self, Right};
+use crate::endpoint::{Endpoint, delete, get, post};
+use crate::objects::Stored;
+use crate::query::Paging;
+use crate::values::{Done, Fields, Page, REVISION, Raw, Time};
+
+const READ: Needs = Right(Read, Whole);
+const ADMIN: Needs = Right(Admin, Whole);
+
+/// Longest validity of a join token, in seconds: a year.
+pub const JOIN_TTL_SECS_MAX: u64 = 365 * 24 * 3600;
+
+endpoints! {
+    /// The state of the cluster, as this node sees it.
+    pub const GET_CLUSTER: Endpoint<Cluster> = get("/cluster", READ);
+    /// Create a token that new nodes need to join.
+    pub const CREATE_JOIN_TOKEN: Endpoint<JoinToken, NewJoinToken> = post("/cluster/join-tokens", ADMIN).statuses(&[201]);
+    /// Revoke all join tokens.
+    pub const REVOKE_JOIN_TOKENS: Endpoint<Done> = delete("/cluster/join-tokens", ADMIN);
+    /// Hand leadership to another node.
+    pub const TRANSFER_LEADERSHIP: Endpoint<Done, NodeChoice> = post("/cluster/transfer", ADMIN).refuses(&[404]);
+    /// Prepare a node to be stopped. Default: this node.
+    pub const DRAIN_NODE: Endpoint<Done, NodeChoice> = post("/cluster/drain", ADMIN).refuses(&[404]);
+    /// Progress of an upgrade: which nodes are left, and why none can be taken down now.
+    pub const GET_UPGRADE: Endpoint<Upgrade, (), UpgradeQuery> = get("/cluster/upgrade", READ);
+    /// Switch to the newest schema that all nodes support. Older versions cannot start after that.
+    pub const FINALIZE_UPGRADE: Endpoint<Finalized, Nothing> = post("/cluster/finalize", ADMIN);
+    /// Replace a dead node with a node that has joined.
+    pub const REPLACE_NODE: Endpoint<Done, Replacement> = post("/cluster/replace", ADMIN).refuses(&[404]);
+    /// Renew the key and certificate of a node. Default: all nodes, one after the other.
+    pub const RENEW_CERTIFICATES: Endpoint<Done, NodeChoice> = post("/cluster/renew-certificates", ADMIN).refuses(&[404]);
+    /// Encrypt all secrets with a new key, and delete the older keys.
+    pub const ROTATE_KEYS: Endpoint<Rotation> = post("/cluster/rotate-keys", ADMIN);
+    /// A backup of the cluster. Its keys are encrypted with the passphrase in Muster-Passphrase.
+    pub const GET_BACKUP: Endpoint<Raw, (), BackupQuery> = get("/cluster/backup", Right(Secrets, Backups))
+        .sends(File("application/x-tar")).headers(&["Muster-Passphrase"], &["Content-Disposition"]).refuses(&[422]);
+    /// Problems of the site, with the facts behind them.
+    pub const DIAGNOSE: Endpoint<Diagnosis, (), Probe> = get("/diagnosis", READ);
+
+    /// List nodes.
+    pub const LIST_NODES: Endpoint<Page<Node>, (), Paging> = get("/nodes", READ);
+    /// A node by name or id.
+    pub const GET_NODE: Endpoint<Node> = get("/nodes/{key}", READ);
+    /// Remove a node for good.
+    pub const DELETE_NODE: Endpoint<Done> = delete("/nodes/{key}", ADMIN).conditional();
+    /// Facts about a node and the host that it runs on.
+    pub const GET_NODE_FACTS: Endpoint<NodeFacts, (), Probe> = get("/nodes/{key}/facts", READ).refuses(&[409, 504]);
+    /// Metrics of a node, in the Prometheus text format.
+    pub const GET_NODE_METRICS: Endpoint<Raw> =
+        get("/nodes/{key}/metrics", Right(Read, Metrics)).sends(Text("text/plain")).refuses(&[409, 504]);
+    /// The latest log lines of a node.
+    pub const GET_NODE_LOG: Endpoint<NodeLog> = get("/nodes/{key}/log", READ).refuses(&[409, 504]);
+    /// Make a node fail, for a drill.
+    pub const FAIL_NODE: Endpoint<Done, Failure> = post("/nodes/{key}/fail", ADMIN);
+}
+
+queries! {
+    /// Which upgrade.
+    pub struct UpgradeQuery {
+        /// The version to upgrade to. Default: the newest version that any node runs.
+        pub to: Option<String>,
+    }
+
+    /// What a backup has.
+    pub struct BackupQuery {
+        /// `true`: include the bytes of all artifacts.
+        pub artifacts? as "with_artifacts": bool,
+    }
+
+    /// How closely nodes look.
+    pub struct Probe {
+        /// `true`: nodes first search for other DHCP servers.
+        pub probe?: bool,
+    }
+}
+
+/// An order for a join token.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"ttl_secs": 3600}))]
+#[serde(deny_unknown_fields)]
+pub struct NewJoinToken {
+    /// How long it is valid, in seconds.
+    #[schemars(range(min = 1, max = JOIN_TTL_SECS_MAX))]
+    pub ttl_secs: u64,
+}
+
+/// The node that an order is for.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"node": "n1"}))]
+#[serde(deny_unknown_fields)]
+pub struct NodeChoice {
+    /// Its name or id.
+    #[serde(default)]
+    pub node: Option<String>,
+}
+
+/// Which node takes the place of which.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"dead": "n3", "new": "n4"}))]
+#[serde(deny_unknown_fields)]
+pub struct Replacement {
+    /// The node to remove.
+    pub dead: String,
+    /// The node that takes its place.
+    pub new: String,
+}
+
+/// An empty object.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Nothing {}
+
+/// How a node fails on order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"failure": "pause", "millis": 500}))]
+#[serde(rename_all = "snake_case", tag = "failure", deny_unknown_fields)]
+pub enum Failure {
+    /// Its process ends at once, by SIGKILL.
+    Kill {
+        /// Also when nobody is known to start it again.
+        #[serde(default)]
+        force: bool,
+    },
+    /// Its process stops for so long, and goes on by itself.
+    Pause {
+        /// How long.
+        millis: u64,
+    },
+}
+
+words! {
+    /// The role of a node in the cluster.
+    pub enum Role { Leader = "leader", Voter = "voter", Learner = "learner" }
+}
+
+words! {
+    /// How bad a finding is. After an error machines are not served, or soon will not be. With a warning the site
+    /// works, but may not survive the next failure.
+    pub enum Severity { Error = "error", Warning = "warning", Note = "note" }
+}
+
+strict_answer! {
+    /// A token with which nodes can join. It is shown only once.
+    pub struct JoinToken {
+        /// The contents for `--join-token-file`.
+        pub token: String = "example",
+    }
+}
+
+answers! {
+    /// The state of the cluster, as one node sees it.
+    pub struct Cluster {
+        /// The id of the cluster.
+        pub cluster_id: Option<String> = "0b8e5c1d-7a42-4f6b-8d39-c5e1f2a7b604",
+        /// The id of the leader.
+        pub leader: Option<u64> = 1,
+        /// The last revision that this node has applied.
+        pub revision: u64 = REVISION,
+        /// Whether this node reaches a quorum.
+        pub quorum: bool,
+        /// The schema that the cluster uses.
+        pub schema: u16 = 3,
+        /// Since when this node is in minority mode.
+        pub minority_since: Option<Time>,
+        /// All nodes.
+        pub nodes: Vec<ClusterNode>,
+    }
+
+    /// The present status of a node.
+    pub struct ClusterNode {
+        /// Which node it is.
+        #[serde(flatten)]
+        pub identity: NodeIdentity,
+        /// How it is doing.
+        #[serde(flatten)]
+        pub status: NodeStatus,
+        /// The last revision that it has applied.
+        pub revision: Option<u64> = REVISION,
+    }
+
+    /// Which node it is.
+    pub struct NodeIdentity {
+        /// Its id. Ids are never reused.
+        pub id: u64 = 1,
+        /// Its name. This is the key.
+        pub name: String = "n1",
+        /// The address at which other nodes and machines reach it.
+        pub address: String = "10.77.0.11",
+        /// The version of Muster that it runs.
+        pub version: String = "0.2.0",
+    }
+
+    /// How a node is doing.
+    #[schemars(transform = crate::schema::all_optional)]
+    pub struct NodeStatus {
+        /// Its role in the cluster.
+        pub role: Role,
+        /// How many log entries it is behind.
+        pub lag: Option<u64> = 0,
+        /// Milliseconds since it was last heard.
+        pub last_contact_ms: Option<u64> = 40,
+        /// Whether it was heard recently.
+        pub live: bool,
+        /// Why it does not take part.
+        pub fault: Option<String> = "the disk is full",
+        /// Whether it is about to stop.
+        pub draining: bool,
+        /// Its running TFTP transfers and open HTTP boot connections.
+        pub transfers: Option<u64> = 2,
+    }
+
+    /// What the cluster has stored about a node. Its events have these fields.
+    pub struct Member {
+        /// Which node it is.
+        #[serde(flatten)]
+        pub identity: NodeIdentity,
+        /// The port for other nodes.
+        pub peer_port: u16 = 8093,
+        /// The HTTPS port of the API.
+        pub api_port: u16 = 8092,
+        /// The HTTP port of the boot service.
+        pub boot_port: u16 = 8091,
+        /// The oldest schema that it supports.
+        pub min_schema: u16 = 1,
+        /// The newest schema that it supports.
+        pub max_schema: u16 = 3,
+        /// The addresses that it can send as its DHCP server identifier.
+        pub identifiers: Vec<String> = ["10.77.0.11"],
+    }
+
+    /// A member of the cluster.
+    pub struct Node {
+        /// What it is.
+        #[schemars(extend("const" = "node"))]
+        pub kind: String,
+        /// What is stored about it.
+        #[serde(flatten)]
+        pub member: Member,
+        /// The version of its record.
+        #[serde(flatten)]
+        pub stored: Stored,
+        /// How it is doing, if that is known.
+        #[serde(flatten)]
+        pub status: Option<NodeStatus>,
+        /// The last revision that it has applied.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub applied_revision: Option<Option<u64>> = REVISION,
+    }
+
+    /// The progress of an upgrade.
+    pub struct Upgrade {
+        /// The version that all nodes should run.
+        pub to: String = "0.3.0",
+        /// The schema that the cluster uses.
+        pub schema: u16 = 2,
+        /// The newest schema that all nodes support.
+        pub supported_schema: u16 = 3,
+        /// Since when all nodes support a newer schema.
+        pub raisable_since: Option<Time>,
+        /// When the cluster switches to it by itself.
+        pub raise_due: Option<Time>,
+        /// The nodes to upgrade, in this order.
+        pub left: Vec<String> = ["n1"],
+        /// The node that is draining.
+        pub under_way: Option<String> = "n1",
+        /// Why no node may be taken down now.
+        pub not_now: Vec<String> = ["node `n2` is not live"],
+    }
+
+    /// The end of an upgrade.
+    pub struct Finalized {
+        /// The schema that the cluster uses now.
+        pub schema: u16 = 3,
+    }
+
+    /// The result of replacing the key for secrets.
+    pub struct Rotation {
+        /// The number of the new key.
+        pub key: u32 = 2,
+        /// How many objects were encrypted again.
+        pub sealed: usize = 12,
+    }
+
+    /// Problems of the site, with the facts behind them.
+    pub struct Diagnosis {
+        /// The problems, the worst first.
+        pub findings: Vec<Finding>,
+        /// Facts about members, subnets, objects and alerts.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub cluster: Option<Fields>,
+        /// Facts about each node.
+        pub nodes?: Option<Vec<NodeFacts>>,
+        /// The nodes that did not answer, each with `node` and `why`.
+        pub unheard?: Option<Vec<Fields>>,
+    }
+
+    /// A problem of the site.
+    #[derive(Eq)]
+    pub struct Finding {
+        /// How bad it is.
+        pub severity: Severity = "warning",
+        /// What was checked. These names do not change.
+        pub check: String = "disk",
+        /// The node, unless it concerns the cluster.
+        pub node: Option<String> = "n1",
+        /// What is wrong.
+        pub finding: String = "the disk is almost full",
+        /// What that means.
+        pub meaning: String = "uploads will fail",
+        /// What to do.
+        pub next: String = "delete unused artifacts",
+        /// The kind of the object that it is about.
+        pub kind?: Option<String> = "webhook",
+        /// The key of that object.
+        pub key?: Option<String> = "cmdb",
+    }
+
+    /// Facts about a node and its host.
+    pub struct NodeFacts {
+        /// Name of the node.
+        pub name: String = "n1",
+        /// Days until its certificate expires.
+        pub certificate_days: Option<i64> = 300,
+        /// Its own time, and that of the cluster.
+        pub clock: Option<Fields>,
+        /// The options with which it was started.
+        pub configuration: Option<Fields>,
+        /// Its disk, ports, files and loaders.
+        pub host: Fields,
+        /// Its interfaces, and the relays and other DHCP servers on them.
+        pub links: Option<Fields>,
+    }
+
+    /// The latest log lines of a node.
+    pub struct NodeLog {
+        /// The lines, the oldest first.
+        pub lines: Vec<String> = ["INFO artifact uploaded"],
+    }
+}

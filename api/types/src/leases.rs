@@ -1,0 +1,171 @@
+//! Leases: who has an address, who had it, and why.
+
+use muster_model::access::Verb::{Delete, Read};
+
+use crate::endpoint::Needs::OfKind;
+use crate::endpoint::{Dry, Endpoint, delete, get};
+use crate::objects::{ETAG, Stored};
+use crate::query::Paging;
+use crate::values::{ADDRESS, Done, Fields, MAC, Page, REVISION, Time};
+
+endpoints! {
+    /// List leases.
+    pub const LIST_LEASES: Endpoint<Page<Lease>, (), Paging> = get("/leases", OfKind(Read));
+    /// A lease by address.
+    pub const GET_LEASE: Endpoint<Lease> =
+        get("/leases/{key}", OfKind(Read)).conditional().statuses(&[200, 304]).headers(&[], ETAG);
+    /// End a lease.
+    pub const DELETE_LEASE: Endpoint<Done> = delete("/leases/{key}", OfKind(Delete)).dry(Dry::Report).conditional();
+    /// History of an address, a MAC or a machine: its leases, what DHCP would answer now, and what it refused.
+    pub const EXPLAIN_LEASE: Endpoint<LeaseStory> = get("/leases/{key}/why", OfKind(Read));
+    /// Who had an address at a time.
+    pub const GET_PAST_LEASE: Endpoint<PastAddress, (), When> = get("/leases/{key}/at", OfKind(Read)).refuses(&[409, 410]);
+}
+
+queries! {
+    /// A time in the past.
+    pub struct When {
+        /// A time, as in RFC 3339: `2026-12-22T03:14:00Z`. Default: now.
+        pub time: Option<String>,
+    }
+}
+
+words! {
+    /// Whether a client still has its lease, and if not, why.
+    pub enum LeaseState from muster_model::LeaseState {
+        Bound = "bound", Released = "released", Declined = "declined", Expired = "expired",
+    }
+}
+
+answers! {
+    /// An address, and the client that has it or had it last.
+    pub struct Lease {
+        /// What it is.
+        #[schemars(extend("const" = "lease"))]
+        pub kind: String,
+        /// The address and its client.
+        #[serde(flatten)]
+        pub binding: Binding,
+        /// The version of its record.
+        #[serde(flatten)]
+        pub stored: Stored,
+        /// Why the address is not free yet. Lists do not have this.
+        pub kept?: Option<KeptAddress>,
+    }
+
+    /// The fields of a lease.
+    pub struct Binding {
+        /// The address. This is the key.
+        pub address: String = ADDRESS,
+        /// Name of its subnet.
+        pub subnet: String = "lab",
+        /// The MAC that the client last used.
+        pub mac: Option<String> = MAC,
+        /// The client identifier (DHCP option 61), in hexadecimal.
+        pub client_id: Option<String> = "01525400000050",
+        /// The host name that the client sent.
+        pub hostname: Option<String> = "m1",
+        /// The machine that has this MAC.
+        pub machine: Option<String> = "m1",
+        /// Whether the client still has the address.
+        pub state: LeaseState,
+        /// When the client got the address.
+        pub bound_at: Time,
+        /// The end that the client was told when the lease was last written.
+        pub promised_until: Time,
+        /// The committed end. It is later, so that early renewals need no write.
+        pub expires_at: Time,
+        /// Until when the address is held for this client, or is in quarantine.
+        pub held_until: Time,
+        /// Whether another client can get the address now.
+        pub free: bool,
+        /// The node that granted the lease.
+        pub node: String = "n1",
+        /// The rule by which the client got this address.
+        pub rule: String = "reservation",
+    }
+
+    /// An address that belongs to nobody, but is not free.
+    pub struct KeptAddress {
+        /// When it is free at the latest.
+        pub until: Time,
+        /// The reasons.
+        pub why: Vec<String> = ["another device was found to use the address"],
+    }
+
+    /// Why a client has its address, or has none.
+    pub struct LeaseStory {
+        /// Its present and past leases.
+        pub leases: Vec<Lease>,
+        /// The fields of its reservations.
+        pub reservations: Vec<Fields>,
+        /// The latest changes of its leases.
+        pub history: Vec<LeaseChange>,
+        /// How far back the history goes.
+        pub history_since: Option<Time>,
+        /// What the DHCP servers say.
+        #[serde(flatten)]
+        pub dhcp: DhcpStory,
+    }
+
+    /// What the DHCP servers say about a client.
+    pub struct DhcpStory {
+        /// What DHCP would answer now.
+        pub now: Vec<Fields>,
+        /// The requests that nodes have refused or ignored.
+        pub refusals: Vec<Fields>,
+        /// The nodes that did not answer.
+        pub unheard: Vec<String> = ["n1"],
+    }
+
+    /// A lease as it was after a change.
+    pub struct LeaseChange {
+        /// The lease.
+        #[serde(flatten)]
+        pub binding: Binding,
+        /// What happened.
+        pub what: String = "extended",
+        /// When it happened.
+        pub at: Time,
+        /// Who did it.
+        pub actor: String = "admin",
+        /// The revision of the change.
+        pub revision: u64 = REVISION,
+    }
+
+    /// Who had an address at a time.
+    pub struct PastAddress {
+        /// The address.
+        pub address: String = ADDRESS,
+        /// The time.
+        pub at: Time,
+        /// How far the history of leases goes back.
+        pub recorded_since: Time,
+        /// Whether your rights may hide the lease.
+        pub partial: bool,
+        /// The lease, if there was one.
+        pub lease: Option<PastLease>,
+    }
+
+    /// The time in which one client had an address.
+    pub struct PastLease {
+        /// The address.
+        pub address: String = ADDRESS,
+        /// Name of its subnet.
+        pub subnet: String = "lab",
+        /// The MAC of the client.
+        pub mac: Option<String> = MAC,
+        /// The MAC or the client identifier by which the subnet knew it.
+        pub client: String = MAC,
+        /// The host name that it sent.
+        pub hostname: Option<String> = "m1",
+        /// The name that its machine had.
+        pub machine: Option<String> = "m1",
+        /// How it ended, or `bound`.
+        pub state: LeaseState = "released",
+        /// When it began.
+        pub since: Time,
+        /// When it ended, or will end.
+        pub until: Option<Time>,
+    }
+}

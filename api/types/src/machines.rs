@@ -1,0 +1,317 @@
+//! What only machines have: installs, locks, labels, timelines, params, and what they would boot.
+
+use std::collections::BTreeMap;
+
+use muster_model::access::Scope;
+use muster_model::access::Verb::{self, Read, Render, Secrets, Write};
+use muster_model::{Arch, InstallPhase, Mac};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::endpoint::Media::Text;
+use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::{Dry, Endpoint, delete, get, patch, post, put};
+use crate::values::{ADDRESS, DIGEST, Done, Fields, MAC, Page, REVISION, Raw, Time};
+use crate::writes::CHECK_WARNING;
+
+const UUID: &str = "6f1c2a9e-3b7d-4c58-9a10-2d4e8b7f5c31";
+
+endpoints! {
+    /// Install a machine.
+    pub const INSTALL_MACHINE: Endpoint<Install, InstallOrder> =
+        post("/machines/{key}/install", OfKind(Verb::Install)).dry(Dry::Report).conditional().statuses(&[201]);
+    /// The latest install of a machine, and its progress.
+    pub const GET_INSTALL: Endpoint<Install> = get("/machines/{key}/install", OfKind(Read));
+    /// Cancel the install of a machine. It boots from its disk.
+    pub const CANCEL_INSTALL: Endpoint<Done> =
+        delete("/machines/{key}/install", OfKind(Verb::Install)).dry(Dry::Report).conditional();
+    /// Lock a machine, so that nobody changes, installs or deletes it.
+    pub const LOCK_MACHINE: Endpoint<CurrentLock, NewLock> =
+        put("/machines/{key}/lock", OfKind(Write)).dry(Dry::Report).conditional();
+    /// Unlock a machine.
+    pub const UNLOCK_MACHINE: Endpoint<Done> = delete("/machines/{key}/lock", OfKind(Write)).dry(Dry::Report).conditional();
+    /// Set labels of a machine. A value of null removes the label.
+    pub const LABEL_MACHINE: Endpoint<Done, LabelChanges> =
+        patch("/machines/{key}/labels", OfKind(Write)).dry(Dry::Report).conditional();
+    /// The last report that a machine sent, for example why its install failed.
+    pub const GET_REPORT: Endpoint<LastReport> = get("/machines/{key}/report", OfKind(Read));
+    /// The timeline of a machine: what nodes recorded of its latest boots.
+    pub const GET_TIMELINE: Endpoint<Page<BootStep>> = get("/machines/{key}/timeline", OfKind(Read));
+    /// The params of a machine, each with its value and where that is set.
+    pub const GET_MACHINE_PARAMS: Endpoint<Page<EffectiveParam>> = get("/machines/{key}/params", OfKind(Read));
+    /// The values of a machine's secure params.
+    pub const GET_MACHINE_SECRETS: Endpoint<Page<Secret>, (), SecretQuery> = get("/machines/{key}/secrets", OfKind(Secrets));
+    /// Render a template for a machine.
+    pub const RENDER_TEMPLATE: Endpoint<Raw, (), RenderQuery> =
+        get("/machines/{key}/render", OfKind(Render)).sends(Text("text/plain")).refuses(&[422]);
+    /// Render other contents of a template for a machine, without a write.
+    pub const RENDER_DRAFT: Endpoint<Raw, DraftContents, RenderQuery> =
+        post("/machines/{key}/render", OfKind(Render)).sends(Text("text/plain"));
+    /// What a machine would boot now, and why.
+    pub const EXPLAIN_BOOT: Endpoint<BootPlan, (), BootQuery> =
+        get("/boot/explain", Right(Read, Scope::MACHINES)).refuses(&[404]);
+}
+
+queries! {
+    /// Which secrets.
+    pub struct SecretQuery {
+        /// Only this param.
+        pub param: Option<String>,
+    }
+
+    /// What to render.
+    pub struct RenderQuery {
+        /// Name of the template.
+        pub template: String = "preseed",
+        /// Render as if the machine booted this bootenv.
+        pub bootenv: Option<String> = "debian",
+    }
+
+    /// Whose boot to explain.
+    pub struct BootQuery {
+        /// Name, UUID, MAC or address of the machine.
+        pub machine: Option<String> = "m1",
+        /// MAC of the machine, instead of `machine`.
+        pub mac: Option<Mac> = "52:54:00:00:00:50",
+    }
+}
+
+/// An order to install a machine.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"bootenv": "debian"}))]
+#[serde(deny_unknown_fields)]
+pub struct InstallOrder {
+    /// The bootenv that installs it.
+    pub bootenv: String,
+    /// How many times it may boot the installer. Default: the setting `install_attempts`.
+    pub attempts: Option<u32>,
+}
+
+/// An order to lock a machine.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"reason": "Runs the database"}))]
+#[serde(deny_unknown_fields)]
+pub struct NewLock {
+    /// Why it is locked, for people.
+    #[serde(default)]
+    pub reason: String,
+}
+
+/// Labels with their new values. A label without a value is removed.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"rack": "r2", "owner": null}))]
+#[serde(transparent)]
+pub struct LabelChanges(pub BTreeMap<String, Option<String>>);
+
+/// A draft of a template.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"contents": "{{ machine.name }}"}))]
+#[serde(deny_unknown_fields)]
+pub struct DraftContents {
+    /// The text to render in place of the stored one.
+    pub contents: String,
+}
+
+/// The lock of a machine, or null if somebody has removed it again.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct CurrentLock(pub Option<Lock>);
+
+words! {
+    /// How far an install has come.
+    pub enum Phase from InstallPhase {
+        Armed = "armed", Open = "open", Installed = "installed", Failed = "failed", Cancelled = "cancelled",
+    }
+}
+
+words! {
+    /// What happened in a step of a boot.
+    pub enum Fact {
+        Offered = "offered", Bound = "bound", Loader = "loader", Script = "script", Kernel = "kernel", Initrd = "initrd",
+        File = "file", Reported = "reported", Install = "install", Stalled = "stalled",
+    }
+}
+
+words! {
+    /// What a machine would do when it boots.
+    pub enum BootTarget { Bootenv = "bootenv", Install = "install", Local = "local", Hold = "hold" }
+}
+
+words! {
+    /// A processor architecture.
+    pub enum Architecture from Arch { X86_64 = "x86_64", Arm64 = "arm64" }
+}
+
+answers! {
+    /// An order to install a machine, and its progress.
+    pub struct Install {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// UUID of the machine.
+        pub uuid: String = UUID,
+        /// The revision of the order. It identifies this install.
+        pub order: u64 = REVISION,
+        /// The bootenv that installs the machine.
+        pub bootenv: String = "debian",
+        /// How far the install has come.
+        pub phase: Phase,
+        /// The number of the present attempt, or 0 before the first.
+        pub attempt: u32 = 1,
+        /// The most attempts that it can take.
+        pub attempts: u32 = 3,
+        /// Whether a node has sent the kernel of the present attempt.
+        pub started: bool,
+        /// When it was ordered.
+        pub ordered_at: Time,
+        /// Who ordered it.
+        pub ordered_by: String = "admin",
+        /// When its boot script was last served.
+        pub served_at: Option<Time>,
+        /// The node that served the script.
+        pub served_by: Option<String> = "n1",
+        /// When it ended.
+        pub ended_at: Option<Time>,
+        /// Why it ended.
+        pub why: Option<String> = "cancelled by admin",
+        /// In the answer to the order: what the checks of the bootenv warn about.
+        pub warnings?: Vec<String> = [CHECK_WARNING],
+    }
+
+    /// The lock of a machine. A locked machine cannot be changed, installed or deleted.
+    pub struct Lock {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// UUID of the machine.
+        pub uuid: String = UUID,
+        /// Why it is locked.
+        pub reason: String = "Runs the database",
+        /// When it was locked.
+        pub at: Time,
+        /// Who locked it.
+        pub by: String = "admin",
+    }
+
+    /// The last report of a machine.
+    pub struct LastReport {
+        /// When it was stored.
+        pub at: Time,
+        /// The text that the machine sent.
+        pub body: String = "installed on /dev/sda",
+    }
+
+    /// A step of a boot. Its further fields depend on `fact`.
+    pub struct BootStep {
+        /// What happened.
+        pub fact: Fact,
+        /// When it was first seen.
+        pub at: Time,
+        /// When it was last seen, if it was repeated.
+        pub until: Option<Time>,
+        /// How many times in a row it was seen.
+        pub times: u32 = 1,
+        /// The node that saw it.
+        pub node: Option<String> = "n1",
+        /// The address that was offered or bound.
+        pub address?: Option<String> = ADDRESS,
+        /// The loader that was sent.
+        pub name?: Option<String> = "snponly.efi",
+        /// What the script boots.
+        pub boots?: Option<String> = "debian",
+        /// The revision from which the script was made.
+        pub revision?: Option<u64> = REVISION,
+        /// The attempt of the install.
+        pub attempt?: Option<u32> = 1,
+        /// The file that was sent.
+        pub path?: Option<String> = "debian/vmlinuz",
+        /// How the install ended.
+        pub phase?: Option<Phase>,
+        /// Why the install ended.
+        pub why?: String = "cancelled by admin",
+    }
+
+    /// The value that a param has for a machine.
+    pub struct EffectiveParam {
+        /// Name of the param.
+        pub name: String = "timezone",
+        /// Its value. Secrets are hidden.
+        pub value: Value,
+        /// Where the value is set.
+        pub from: String = "default",
+        /// Why the value does not fit the schema of the param.
+        pub problem: Option<String> = "must be a string",
+    }
+
+    /// A secure param of a machine.
+    pub struct Secret {
+        /// The param.
+        pub name: String = "disk_passphrase",
+        /// Its value.
+        pub value: Value,
+        /// Where it is set.
+        #[schemars(with = "Value")]
+        pub from: String,
+    }
+
+    /// What a machine would boot now, and why.
+    pub struct BootPlan {
+        /// Its MAC.
+        pub mac: String = MAC,
+        /// Its name, if it is registered.
+        pub machine: Option<String> = "m1",
+        /// What it would do.
+        pub target: BootTarget,
+        /// The rule that decides this.
+        pub rule: String = "the bootenv of the machine",
+        /// Why it would wait.
+        pub reason?: Option<String> = "the machine is not registered",
+        /// Its latest install.
+        pub install?: Option<Install>,
+        /// Its lock.
+        pub locked?: Option<Lock>,
+        /// For each platform, the `loader` and the object `by` which it is set.
+        pub loaders: BTreeMap<String, Fields>,
+        /// How it continues to its own disk.
+        pub local_boot: String = "auto",
+        /// Its processor architecture.
+        pub architecture: Architecture,
+        /// How this is known.
+        pub architecture_reason: String = "its firmware said so",
+        /// Whether its param `secure-boot` is true.
+        pub secure_boot: bool,
+        /// What it loads first if it boots by UEFI and PXE.
+        pub uefi_loader: String = "signed/debian-12/shimx64.efi",
+        /// Why it loads this.
+        pub uefi_loader_reason: String = "the default",
+        /// The medium that it boots.
+        pub medium?: Option<String> = "debian-12",
+        /// The bootenv.
+        pub bootenv?: Option<String> = "debian",
+        /// The kernel.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub kernel: Option<Option<BootFile>>,
+        /// The initrds.
+        pub initrds?: Option<Vec<BootFile>>,
+        /// The rendered files, each with `path` and `template`.
+        pub files?: Option<Vec<Fields>>,
+        /// Why a file cannot be rendered.
+        pub files_problem?: Option<String> = "param `timezone` is not set",
+        /// The rendered arguments of the kernel.
+        pub kernel_args?: Option<String> = "console=ttyS0",
+        /// Why the arguments are not shown.
+        pub kernel_args_withheld?: Option<String> = "this needs the right `render`",
+        /// Why they cannot be rendered.
+        pub kernel_args_problem?: Option<String> = "param `console` is not set",
+        /// The loaders that cannot pass them on, with the reasons.
+        pub kernel_args_held_by?: Option<Fields>,
+    }
+
+    /// An artifact, or a file of a medium, that a machine loads.
+    pub struct BootFile {
+        /// Its path.
+        pub path: String = "debian/vmlinuz",
+        /// The SHA-256 of the artifact that has it.
+        pub sha256: Option<String> = DIGEST,
+        /// Its length in bytes, or null for a file of a medium.
+        pub size: Option<u64> = 6,
+    }
+}

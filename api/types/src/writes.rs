@@ -1,0 +1,193 @@
+//! What the answers to writes have in common: warnings, trials, dry runs and refusals.
+
+use schemars::json_schema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::problem::CODES;
+use crate::values::{Fields, REVISION};
+
+const DETAIL: &str = "macs: a machine needs at least one MAC";
+pub(crate) const CHECK_WARNING: &str = "machine `m1`: the installer needs 4 GiB of memory";
+
+words! {
+    /// What a write would do to something.
+    pub enum Change { Changed = "changed", Created = "created", Deleted = "deleted" }
+}
+
+/// The code of a problem: one of [`CODES`], or one of a newer node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProblemCode(pub String);
+
+schema!(ProblemCode, "ProblemCode", inline: false, {
+    let codes = CODES.iter().map(|(code, status, title)| {
+        json!({"const": code, "description": format!("{title} ({}).", status.as_u16())})
+    });
+    json_schema!({"oneOf": Value::from_iter(codes)})
+});
+
+/// One of several problems of a request.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(inline)]
+#[serde(untagged)]
+#[allow(missing_docs)] // They would get into the schema.
+pub enum Listed {
+    Object(ObjectProblem),
+    Text(String),
+}
+
+answers! {
+    /// What people should know about a write.
+    pub struct Told {
+        /// After a write: what may be a mistake.
+        pub warnings?: Option<Vec<String>> = ["machine `m1`: profile `web` does not exist"],
+        /// After a write: the trial renders for the machines that it affects.
+        pub trial?: Option<Trial>,
+    }
+
+    /// The result of rendering templates before a write.
+    pub struct Trial {
+        /// How many machines were tried.
+        pub machines: usize = 12,
+        /// How many machines the write affects.
+        pub of: usize = 12,
+        /// How many texts were rendered.
+        pub texts: usize = 24,
+        /// Whether everything was tried.
+        pub complete: bool,
+        /// The first renders that failed.
+        pub failures: Vec<RenderFailure>,
+        /// What the checks of bootenvs warn about.
+        pub warnings?: Vec<String> = [CHECK_WARNING],
+    }
+
+    /// A text that cannot be rendered for a machine.
+    pub struct RenderFailure {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// Where the text is used.
+        pub place: String = "kernel_args",
+        /// What is wrong.
+        pub message: String = "param `timezone` is not set",
+        /// Where it is wrong.
+        #[serde(flatten)]
+        pub at: InTemplate,
+    }
+
+    /// The place of an error in a template.
+    #[schemars(transform = crate::schema::all_optional)]
+    pub struct InTemplate {
+        /// The template that has the error.
+        pub template: Option<String> = "preseed",
+        /// The line of the error.
+        pub line: Option<usize> = 3,
+        /// The column of the error.
+        pub column: Option<usize> = 14,
+        /// The param that the error is about.
+        pub param: Option<String> = "timezone",
+    }
+
+    /// What a write would change. Nothing was written.
+    pub struct DryRun {
+        /// The changes.
+        pub items: Vec<Difference>,
+        /// The present revision of the cluster.
+        pub revision: u64 = REVISION,
+        /// Warnings and the trial.
+        #[serde(flatten)]
+        pub told: Told,
+    }
+
+    /// Names an object.
+    pub struct ObjectKey {
+        /// Its kind.
+        pub kind: String = "machine",
+        /// Its key.
+        pub key: String = "m1",
+    }
+
+    /// One change that a write would make.
+    pub struct Difference {
+        /// Its kind.
+        pub kind: String = "machine",
+        /// Its key.
+        pub key: String = "m1",
+        /// What would become of it.
+        pub result: Change,
+        /// The fields that would change.
+        pub fields: Vec<String> = ["labels.rack"],
+        /// Its two versions, if it has fields.
+        #[serde(flatten)]
+        pub sides: Option<Sides>,
+    }
+
+    /// Something before and after a write.
+    pub struct Sides {
+        /// In a dry run: its fields now, without secrets.
+        pub before: Option<Fields>,
+        /// In a dry run: its fields after the write, without secrets.
+        pub after: Option<Fields>,
+    }
+
+    /// Why a request was refused or has failed (RFC 9457).
+    #[schemars(rename = "Problem")]
+    pub struct ProblemBody {
+        /// The code as a URI.
+        pub r#type: String = "urn:muster:problem:invalid",
+        /// For programs. Codes do not change.
+        pub code: ProblemCode,
+        /// The HTTP status.
+        pub status: u16 = 422,
+        /// What the code means.
+        pub title: String = "A value is not valid",
+        /// For people: what is wrong, and what to do next.
+        pub detail: String = DETAIL,
+        /// The field of the body that is wrong.
+        pub field?: Option<String> = "macs",
+        /// The parameter of the query that is wrong.
+        pub parameter?: Option<String> = "where",
+        /// Where a template is wrong.
+        #[serde(flatten)]
+        pub at: InTemplate,
+        /// All problems that were found. Those of an install are texts.
+        pub problems?: Vec<Listed>,
+        /// The renders that would fail.
+        pub failures?: Vec<RenderFailure>,
+        /// The revision that the object has now, or 0 if it is gone.
+        pub current?: Option<u64> = REVISION,
+        /// The revision that was sent.
+        pub read?: Option<u64> = REVISION,
+        /// The sets that give a field different values.
+        pub sets?: Vec<String> = ["site"],
+        /// What an apply would have deleted.
+        pub deletions?: Vec<ObjectKey>,
+        /// After a wait: the values that the fields of the condition have.
+        pub values?: Option<Fields>,
+        /// The media types or encodings that the API reads.
+        pub accepted?: Vec<String> = ["application/json"],
+        /// The right that is missing.
+        pub verb?: Option<String> = "install",
+        /// The kind on which it is missing.
+        pub kind?: Option<String> = "machines",
+        /// The thing on which it is missing. Empty if it is no single one.
+        pub key?: Option<String> = "m1",
+        /// Where the upload continues.
+        pub offset?: Option<u64> = 4096,
+    }
+
+    /// A problem of one of the objects that were sent.
+    pub struct ObjectProblem {
+        /// The position of the object, counted from 0.
+        pub index: usize = 0,
+        /// Its kind.
+        pub kind: Option<String> = "machine",
+        /// Its key.
+        pub key: Option<String> = "m1",
+        /// The field that is wrong.
+        pub field: Option<String> = "macs",
+        /// For programs.
+        pub code: ProblemCode,
+        /// For people.
+        pub detail: String = DETAIL,
+    }
+}
