@@ -276,7 +276,7 @@ play() {
 boot() {
     install -m 644 -t "$work/node1/root/root" "$cache/payload"/{vmlinuz,initrd.img}
     cat >"$work/node1/root/root/site.yaml" <<'SITE'
-{kind: subnet, name: lan, cidr: 192.0.2.0/24, pools: [192.0.2.100-192.0.2.199]}
+{kind: subnet, name: lan, cidr: 192.0.2.0/24, pools: [192.0.2.100-192.0.2.199], router_advertisement: true}
 ---
 {kind: template, name: hello, contents: "hello {{ machine.name }}"}
 ---

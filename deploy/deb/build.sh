@@ -16,16 +16,11 @@ trap 'rm -rf "$stage"' EXIT
 mkdir "$stage/release"
 cp "$binary" "$stage/release/muster"
 
-# The test of upgrades also packages 0.2.0, which has no completion and no man pages.
-version=$("$binary" --version)
-if [ "$version" != "muster 0.2.0" ]; then
-    for shell in bash zsh fish; do
-        "$binary" completion "$shell" >"$stage/release/completion.$shell"
-    done
-    "$binary" manual --dir "$stage/release/man"
-    gzip -9 --no-name "$stage/release/man"/*.1
-    set -- --variant documented "$@"
-fi
+for shell in bash zsh fish; do
+    "$binary" completion "$shell" >"$stage/release/completion.$shell"
+done
+"$binary" manual --dir "$stage/release/man"
+gzip -9 --no-name "$stage/release/man"/*.1
 
 export CARGO_TARGET_DIR=$stage
 "$(deploy/build/tool.sh cargo-deb)" deb --package muster-node --no-build --strip --quiet --output "$dir" "$@"

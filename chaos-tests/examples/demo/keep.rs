@@ -13,10 +13,9 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use muster_chaos::cluster::Cluster;
-use muster_chaos::lab::Host;
-use muster_chaos::machine::{Firmware, Machine};
-use muster_chaos::{content, node};
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::machine::{Firmware, Machine};
+use muster_chaos::lab::{Host, content, node};
 use nix::fcntl::{Flock, FlockArg};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, dup2_stderr, dup2_stdout, setsid};

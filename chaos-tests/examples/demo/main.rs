@@ -9,10 +9,11 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use muster_chaos::cluster::Cluster;
-use muster_chaos::machine::{Firmware, Machine};
-use muster_chaos::payload::Payload;
-use muster_chaos::{content, invariant, lab};
+use muster_chaos::checks::invariant;
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::machine::{Firmware, Machine};
+use muster_chaos::lab::payload::Payload;
+use muster_chaos::lab::{self, content};
 use nix::sys::signal::{SigSet, Signal};
 use serde_json::Value;
 

@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow};
 
 use super::history::{Boot, History, Record};
-use crate::cluster::Cluster;
-use crate::dhcp::{Client, Port};
-use crate::fleet::line::Line;
-use crate::fleet::machine::{Content, Machine, Model};
-use crate::fleet::progress::{Journal, Progress};
-use crate::fleet::{hall, install};
+use crate::clients::dhcp::{Client, Port};
+use crate::clients::ethernet::{Wire, mac_text};
+use crate::clients::fleet::line::Line;
+use crate::clients::fleet::machine::{Content, Machine, Model};
+use crate::clients::fleet::progress::{Journal, Progress};
+use crate::clients::fleet::{hall, install};
 use crate::lab::Host;
-use crate::wire::{Wire, mac_text};
+use crate::lab::cluster::Cluster;
 
 /// How many there are, of each firmware as many.
 const MACHINES: u8 = 8;

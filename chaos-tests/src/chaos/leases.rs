@@ -13,9 +13,9 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use super::history::{Exchange, History, Record, Said, Want};
 use super::seats::Seats;
-use crate::dhcp::{Client, Port, RETRIES, Reply};
+use crate::clients::dhcp::{Client, Port, RETRIES, Reply};
+use crate::clients::ethernet::{Mac, mac_text};
 use crate::lab::{Host, Lab};
-use crate::wire::{Mac, mac_text};
 
 /// Promised lease time: short, so that addresses change hands within a run.
 pub const LEASE: u32 = 40;
@@ -76,7 +76,7 @@ impl<'a> Leases<'a> {
     ) -> Result<Self> {
         let address = relayed.then(|| Ipv4Addr::new(10, 77, 0, 200 + number));
         let host = lab.host(&format!("dhcp{number}"), address)?;
-        crate::fleet::widen(&host)?;
+        crate::clients::fleet::widen(&host)?;
         Ok(Self {
             seats,
             history,

@@ -27,9 +27,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
 
-use crate::invariant;
+use crate::checks::invariant;
+use crate::lab::node::binary;
 use crate::lab::run as run_command;
-use crate::node::binary;
 use boots::Boots;
 use check::{Last, Parts, Rule, Violation};
 use history::{History, Record};

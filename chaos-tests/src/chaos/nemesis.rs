@@ -12,8 +12,8 @@ use nix::sys::signal::Signal;
 use super::history::{self, History, Record};
 use super::plan::{Blow, Kind, Step};
 use super::site::Site;
-use crate::disk::{Disk, Filled, Hanging};
-use crate::fault::{self, Fault};
+use crate::faults::disk::{Disk, Filled, Hanging};
+use crate::faults::network::{self, Fault};
 use crate::lab::wait_until;
 
 /// A slow disk stands still for so long at a time, and then writes for so long.
@@ -145,13 +145,13 @@ fn strike(site: &mut Site, blow: &Blow) -> Result<Struck> {
         }
         Kind::Split => {
             let links = links(&who, &rest);
-            let cuts = cut_all(site, &links, fault::cut_between)?;
+            let cuts = cut_all(site, &links, network::cut_between)?;
             let what = format!("{of} split from {}", names(&rest));
             (what, who, Mending::Links(cuts))
         }
         Kind::Partial => {
             let links = partial(site, &who, &rest, blow.way);
-            let cuts = cut_all(site, &links, fault::cut_between)?;
+            let cuts = cut_all(site, &links, network::cut_between)?;
             let texts = links.iter().map(|(a, b)| names(&[*a, *b]));
             let what = format!("no link between {}", texts.collect::<Vec<_>>().join("; "));
             (what, Vec::new(), Mending::Links(cuts))
@@ -162,7 +162,7 @@ fn strike(site: &mut Site, blow: &Blow) -> Result<Struck> {
             if !heard {
                 links = links.into_iter().map(|(a, b)| (b, a)).collect();
             }
-            let cuts = cut_all(site, &links, fault::cut_one_way)?;
+            let cuts = cut_all(site, &links, network::cut_one_way)?;
             let how = if heard {
                 "is not heard"
             } else {
@@ -172,7 +172,7 @@ fn strike(site: &mut Site, blow: &Blow) -> Result<Struck> {
             (what, Vec::new(), Mending::Links(cuts))
         }
         Kind::Cut => {
-            let cut = fault::cut(site.node(first).host())?;
+            let cut = network::cut(site.node(first).host())?;
             (format!("{of} cut off"), who, Mending::Links(vec![cut]))
         }
         Kind::DiskFull => {

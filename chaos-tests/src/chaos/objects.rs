@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::history::{Call, History, Record};
 use super::seats::{Seat, Seats};
-use crate::socket;
+use crate::lab::socket;
 
 /// Objects that are written at a time.
 const SLOTS: u64 = 4;

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::check::{Parts, Violation};
 use super::history::{Call, Exchange, Record, Said, Want};
-use crate::summary::Latency;
+use crate::clients::dhcp::summary::Latency;
 
 /// So many violations are shown with the records that show them.
 const SHOWN: usize = 20;

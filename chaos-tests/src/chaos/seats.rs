@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use parking_lot::RwLock;
 
-use crate::cluster::Cluster;
+use crate::lab::cluster::Cluster;
 
 /// A member, by what clients need of it.
 #[derive(Clone, Debug, PartialEq, Eq)]

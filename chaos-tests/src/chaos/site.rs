@@ -10,12 +10,12 @@ use anyhow::{Context, Result, ensure};
 
 use super::plan::Who;
 use super::seats::Seats;
-use crate::cluster::Cluster;
-use crate::disk::Disk;
-use crate::fleet;
+use crate::clients::fleet;
+use crate::faults::clock::WallClock;
+use crate::faults::disk::Disk;
+use crate::lab::cluster::Cluster;
+use crate::lab::node::{Node, binary};
 use crate::lab::{Lab, wait_until};
-use crate::node::{Node, binary};
-use crate::wall_clock::WallClock;
 
 /// How long a cluster that nothing hinders any more may take to be whole.
 pub const PATIENCE: Duration = Duration::from_secs(60);

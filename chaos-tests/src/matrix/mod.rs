@@ -16,13 +16,13 @@ use nix::sys::signal::Signal;
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use crate::cluster::Cluster;
-use crate::dhcp::{Client, Port};
-use crate::fault::{self, Fault};
-use crate::lab::wait_until;
-use crate::machine::Machine;
-use crate::wire;
-use crate::{content, invariant};
+use crate::checks::invariant;
+use crate::clients::dhcp::{Client, Port};
+use crate::clients::ethernet;
+use crate::faults::network::{self, Fault};
+use crate::lab::cluster::Cluster;
+use crate::lab::machine::Machine;
+use crate::lab::{content, wait_until};
 pub use mode::Mode;
 use traffic::{Ear, Traffic};
 
@@ -315,7 +315,7 @@ fn lead_by_answering(cluster: &Cluster) -> Result<()> {
     let lab = cluster.lab();
     let host = lab.host(&lab.unique("p"), None)?;
     let port = Port::direct(&host)?;
-    let client = Client::new(wire::mac(MAC)?).pxe();
+    let client = Client::new(ethernet::mac(MAC)?).pxe();
     let offer = port.insist(&client.discover(), MessageType::Offer)?;
     drop(port);
     lab.remove_host(host)?;
@@ -350,7 +350,7 @@ impl Dead {
                 cluster.node(node).kill()?;
                 Cure::Start(node)
             }
-            Blow::Cut => Cure::Heal(fault::cut(cluster.node(node).host())?),
+            Blow::Cut => Cure::Heal(network::cut(cluster.node(node).host())?),
             Blow::Hang => {
                 cluster.node(node).freeze()?;
                 Cure::Continue(node)
@@ -414,8 +414,8 @@ fn strike(
     }
     // What the machine would do next is held back until the node is dead.
     let hold = match moment {
-        Moment::Offer | Moment::LoaderOffer => Some(fault::hold_requests(lab, &port)?),
-        Moment::Ack | Moment::LoaderAck => Some(fault::hold_fetches(lab, &port)?),
+        Moment::Offer | Moment::LoaderOffer => Some(network::hold_requests(lab, &port)?),
+        Moment::Ack | Moment::LoaderAck => Some(network::hold_fetches(lab, &port)?),
         _ => None,
     };
     let before = ear.heard();

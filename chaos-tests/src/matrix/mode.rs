@@ -6,8 +6,8 @@ use anyhow::Result;
 use clap::ValueEnum;
 use serde::Serialize;
 
-use crate::machine::{Firmware, VIRTIO};
-use crate::payload;
+use crate::lab::machine::{Firmware, VIRTIO};
+use crate::lab::payload;
 
 /// Loaders that the cluster has as artifacts, made where they are not there: (file, path).
 pub fn artifacts() -> Result<Vec<(PathBuf, &'static str)>> {

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use parking_lot::{Mutex, MutexGuard};
 
-use crate::wire::Wire;
+use crate::clients::ethernet::Wire;
 
 /// How often the listener looks whether anybody still wants to know.
 const GLANCE: Duration = Duration::from_millis(200);

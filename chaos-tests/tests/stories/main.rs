@@ -1,65 +1,33 @@
-//! What must hold when things break, one story per file, each with nodes of its own.
+//! Stories: what must hold when things break. Each has nodes of its own, and retries only what a real client would.
 //!
-//! Nothing here is retried: what a client, a ROM or a script would not try again is not tried again.
-//! `MUSTER_LONG=1` tells every variant of the stories that have many.
+//! The path of a story says how to run it: `emulated::` needs QEMU, `alone::` needs an idle host, and `make test`
+//! leaves out those with `long::`.
 
-mod artifacts;
-mod boot_through_each;
-mod chaos;
-mod clients;
-mod cloud_init;
-mod conflict;
-mod debian_installer;
-mod disk_faults;
-mod diverged;
-mod drills;
-mod failover;
-mod firmware;
-mod fleet;
-mod foreign;
-mod garbage;
-mod hand_over;
-mod herd;
-mod idle;
-mod images;
-mod install_debian;
-mod install_disk;
-mod installs;
-mod interfaces;
-mod iso_from_peers;
-mod join;
-mod leader_dies;
-mod load;
-mod loaders;
-mod local_disk;
-mod minority;
+/// Declares one test for each case, so that each can be chosen by its name.
+macro_rules! cases {
+    ($($name:ident: $story:expr;)*) => {$(
+        #[test]
+        fn $name() -> anyhow::Result<()> {
+            $story
+        }
+    )*};
+}
+
+mod alone;
+mod api;
+mod boot;
+mod cluster;
+mod dhcp;
+mod emulated;
+mod lab;
 mod monitoring;
-mod narrow;
-mod power_cut;
-mod protocol;
-mod race;
-mod record;
-mod replace;
-mod restart;
-mod revocation;
-mod router;
-mod routes;
-mod secrets;
-mod sharing;
-mod syslog;
-mod trace;
-mod unknown;
 mod upgrade;
-mod versions;
-mod waiting;
-mod why;
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use muster_chaos::cluster::Cluster;
+use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, wait_until};
-use parking_lot::{Mutex, MutexGuard};
 
 /// Long enough for whatever a busy host delays; never what is to be proved.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -69,19 +37,8 @@ const BOOT: Duration = Duration::from_secs(300);
 /// A machine that the stories boot.
 const MAC: &str = "52:54:00:00:00:50";
 
-/// Emulated machines take a processor each: only one story at a time has them.
-fn machines() -> MutexGuard<'static, ()> {
-    static TURN: Mutex<()> = Mutex::new(());
-    TURN.lock()
-}
-
-/// Whether every variant is to be told.
-fn long() -> bool {
-    std::env::var_os("MUSTER_LONG").is_some_and(|value| value != "0")
-}
-
-/// Tells a story; if it goes wrong the nodes' logs are shown with the reason.
-fn tell<T>(cluster: &Cluster, story: impl FnOnce() -> Result<T>) -> Result<T> {
+/// Runs a story, and adds the nodes' logs to its error.
+fn with_logs<T>(cluster: &Cluster, story: impl FnOnce() -> Result<T>) -> Result<T> {
     story().with_context(|| cluster.logs())
 }
 

@@ -13,12 +13,12 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::{http1, http2};
 use hyper::{Method, Request, header};
 use hyper_util::rt::{TokioExecutor, TokioIo};
+use muster_chaos::lab::node::{self, Status};
 use muster_chaos::lab::wait_until;
-use muster_chaos::node::{self, Status};
-use muster_storage::command::PutMode;
-use muster_storage::model::{Object, Profile};
-use muster_storage::{
-    Actor, Command as Write, Entry, Outcome, Proposal, RequestId, Timestamp, schema,
+use muster_model::command::PutMode;
+use muster_model::{
+    Actor, Command as Write, Entry, Object, Outcome, Profile, Proposal, RequestId, Timestamp,
+    schema,
 };
 use serde::Deserialize;
 use tonic::codegen::InterceptedService;

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use muster_chaos::summary::{Ratios, median};
+use muster_chaos::clients::dhcp::summary::{Ratios, median};
 
 use crate::failover::Gaps;
 use crate::load::Measured;

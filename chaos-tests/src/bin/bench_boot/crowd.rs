@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 use muster_chaos::lab::Host;
-use muster_chaos::node::processor_time;
+use muster_chaos::lab::node::processor_time;
 
 use crate::servers::client_address;
 

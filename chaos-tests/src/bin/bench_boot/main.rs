@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::{Parser, ValueEnum};
-use muster_chaos::summary::Latency;
+use muster_chaos::clients::dhcp::summary::Latency;
 
 use crate::crowd::Crowd;
 use crate::servers::{Kind, Servers};

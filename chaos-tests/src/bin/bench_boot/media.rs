@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use muster_chaos::cluster::Cluster;
+use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{run, wait_until};
 
 use crate::http;

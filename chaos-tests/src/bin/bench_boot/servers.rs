@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
-use muster_chaos::cluster::Cluster;
+use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, Lab, run, wait_until};
 use serde_json::Value;
 

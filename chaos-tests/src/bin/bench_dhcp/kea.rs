@@ -7,8 +7,7 @@ use std::process::Child;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use muster_chaos::lab::{Host, Lab};
-use muster_chaos::node;
+use muster_chaos::lab::{Host, Lab, node};
 use serde_json::{Value, json};
 
 use crate::site::{CIDR, LEASE_SECS, POOL};

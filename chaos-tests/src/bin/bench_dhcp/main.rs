@@ -13,9 +13,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use clap::{Parser, ValueEnum};
-use muster_chaos::crowd::{self, Arrivals, Errand, Given, Outcome, Patience};
-use muster_chaos::dhcp::Client;
-use muster_chaos::summary::Summary;
+use muster_chaos::clients::dhcp::Client;
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Given, Outcome, Patience};
+use muster_chaos::clients::dhcp::summary::Summary;
 
 use crate::site::{Kind, Site};
 
@@ -217,5 +217,5 @@ fn run(
     };
     let errands = errands.take_while(|_| Instant::now() < end);
     let arrivals = Arrivals::InFlight(in_flight);
-    crowd::run(&site.port, errands, arrivals, &patience, |_| false)
+    load::run(&site.port, errands, arrivals, &patience, |_| false)
 }

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use dhcproto::v4::relay::RelayInfo;
-use muster_chaos::cluster::Cluster;
-use muster_chaos::crowd::{self, Arrivals, Errand, Outcome, Patience};
-use muster_chaos::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Outcome, Patience};
+use muster_chaos::clients::dhcp::summary::{Ratios, median};
+use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, Lab};
-use muster_chaos::summary::{Ratios, median};
 
 use crate::DROP_AFTER;
 use crate::site::{LEASE_SECS, RELAY};
@@ -87,7 +87,7 @@ impl Place {
         self.next = numbers.end;
         let errands = numbers.map(|number| Errand::seek(Client::numbered(1, number)));
         let begin = Instant::now();
-        let outcome = crowd::run(&port, errands, arrivals, &patience, |_| false)?;
+        let outcome = load::run(&port, errands, arrivals, &patience, |_| false)?;
         let took = begin.elapsed();
         ensure!(
             outcome.given.len() == clients as usize,
@@ -95,7 +95,7 @@ impl Place {
             outcome.given.len(),
             self.cluster.logs()
         );
-        crowd::one_owner(&outcome.given)?;
+        load::one_owner(&outcome.given)?;
         Ok((took, outcome))
     }
 

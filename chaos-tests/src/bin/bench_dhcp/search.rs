@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use muster_chaos::crowd::Arrivals;
-use muster_chaos::socket::Call;
-use muster_chaos::summary::{Latency, Ratios, Summary, median};
+use muster_chaos::clients::dhcp::load::Arrivals;
+use muster_chaos::clients::dhcp::summary::{Latency, Ratios, Summary, median};
+use muster_chaos::lab::socket::Call;
 use serde_json::Value;
 
 use crate::Flags;

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
-use muster_chaos::cluster::Cluster;
-use muster_chaos::crowd::{self, Arrivals, Errand, Given, Patience};
-use muster_chaos::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Given, Patience};
+use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::Lab;
+use muster_chaos::lab::cluster::Cluster;
 
 use crate::kea::Kea;
 
@@ -101,7 +101,7 @@ impl Site {
         };
         let first = std::iter::once(Errand::seek(Client::numbered(1, 0)));
         let all = Arrivals::InFlight(1);
-        let outcome = crowd::run(&self.port, first, all, &patience, |_| false)?;
+        let outcome = load::run(&self.port, first, all, &patience, |_| false)?;
         ensure!(
             outcome.gave_up.is_empty(),
             "{} does not serve: {}",

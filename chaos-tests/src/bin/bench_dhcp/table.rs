@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use anyhow::Result;
-use muster_chaos::summary::{Ratios, median};
+use muster_chaos::clients::dhcp::summary::{Ratios, median};
 
 use crate::site::{Kind, LEASE_SECS, Site};
 use crate::{Cell, DROP_AFTER, Flags, RENEWING, Work};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, Subcommand, ValueEnum};
-use muster_chaos::cluster::Cluster;
-use muster_chaos::fleet::{self, Plan};
+use muster_chaos::clients::fleet::{self, Plan};
+use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::matrix::{self, Blow, Case, Ended, Mode, Moment};
 
 use crate::Output;

@@ -4,11 +4,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use muster_chaos::cluster::Cluster;
-use muster_chaos::crowd::Outcome;
-use muster_chaos::dhcp::{Client, Port};
-use muster_chaos::failover::{Phase, Report, Stream};
-use muster_chaos::outage::{self, Outage};
+use muster_chaos::clients::dhcp::load::Outcome;
+use muster_chaos::clients::dhcp::stream::{Phase, Report, Stream};
+use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::faults::outage::{self, Outage};
+use muster_chaos::lab::cluster::Cluster;
 
 use crate::Output;
 use crate::place::Place;

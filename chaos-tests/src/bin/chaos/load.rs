@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use muster_chaos::crowd::{self, Arrivals, Errand, Given, Outcome};
-use muster_chaos::dhcp::{Client, Port};
-use muster_chaos::node;
-use muster_chaos::summary::{Summary, Twice, given_twice};
-use muster_chaos::wire::mac_text;
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Given, Outcome};
+use muster_chaos::clients::dhcp::summary::{Summary, Twice, given_twice};
+use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::ethernet::mac_text;
+use muster_chaos::lab::node;
 use serde::{Deserialize, Serialize};
 
 use crate::Output;
@@ -22,8 +22,12 @@ use crate::place::Place;
 /// More are told apart no more by their MACs.
 const CLIENTS_MAX: u32 = 1 << 24;
 
-/// RELEASEs a second: nobody acknowledges them, so none may be lost.
+/// RELEASEs get no answer, so they are sent slowly enough not to be dropped.
 const RELEASES_PER_SECOND: f64 = 1000.0;
+/// How often `--audit` sends the RELEASE of an address that stays bound.
+const RELEASE_ROUNDS: usize = 5;
+/// By then a node has handled or dropped all that it had received.
+const RELEASE_WAIT: Duration = Duration::from_secs(3);
 
 /// What to do.
 #[derive(Args)]
@@ -114,12 +118,12 @@ pub fn run(flags: &Flags) -> Result<bool> {
         given_twice: given_twice(&given),
         unrecorded: flags.audit.then(|| unrecorded(&given)).transpose()?,
     };
-    if flags.release {
-        release(&port, &given)?;
-    }
     match flags.output {
         Output::Text => println!("{report}"),
         Output::Json => println!("{}", serde_json::to_string_pretty(&report)?),
+    }
+    if flags.release {
+        release(&port, &given, flags.audit)?;
     }
     let lost = report.unrecorded.is_some_and(|lost| !lost.is_empty());
     Ok(report.given_twice.is_empty() && !lost)
@@ -141,7 +145,7 @@ impl Flags {
         let begin = Instant::now();
         let end = begin + Duration::from_secs_f64(seconds);
         let patience = self.place.patience();
-        let outcome = crowd::run(port, errands(end), arrivals, &patience, |_| false)?;
+        let outcome = load::run(port, errands(end), arrivals, &patience, |_| false)?;
         // All may have been served before the time was over.
         let end = end.min(Instant::now());
         let start = begin + Duration::from_secs_f64(self.warm);
@@ -166,14 +170,31 @@ impl Flags {
     }
 }
 
-fn release(port: &Port, given: &[Given]) -> Result<()> {
-    let held: BTreeMap<_, _> = given.iter().map(|given| (given.mac, given)).collect();
-    for given in held.values() {
-        if let Some(server) = given.server {
-            port.send(&Client::new(given.mac).release(given.address, server))?;
-            std::thread::sleep(Duration::from_secs_f64(1.0 / RELEASES_PER_SECOND));
+/// Releases all addresses. A busy node may drop a RELEASE, or bind the address again for a renewal that it handles late.
+/// With `audit`, such addresses are found and released again.
+fn release(port: &Port, given: &[Given], audit: bool) -> Result<()> {
+    let mut held: BTreeMap<_, _> = given.iter().map(|given| (given.mac, given)).collect();
+    for _ in 0..RELEASE_ROUNDS {
+        for given in held.values() {
+            if let Some(server) = given.server {
+                port.send(&Client::new(given.mac).release(given.address, server))?;
+                std::thread::sleep(Duration::from_secs_f64(1.0 / RELEASES_PER_SECOND));
+            }
+        }
+        if !audit {
+            return Ok(());
+        }
+        std::thread::sleep(RELEASE_WAIT);
+        let is_bound = bound_leases()?;
+        held.retain(|_, given| is_bound(given));
+        if held.is_empty() {
+            return Ok(());
         }
     }
+    eprintln!(
+        "{} addresses are still bound; their leases will expire",
+        held.len()
+    );
     Ok(())
 }
 
@@ -185,8 +206,8 @@ struct Lease {
     state: String,
 }
 
-/// Acknowledged leases that the cluster does not record for their client.
-fn unrecorded(given: &[Given]) -> Result<Vec<String>> {
+/// Lists the leases, and returns a test of whether an address is bound to its client.
+fn bound_leases() -> Result<impl Fn(&Given) -> bool> {
     let output = Command::new(node::binary()?)
         .args(["-o", "json", "leases", "list"])
         .stdin(Stdio::null())
@@ -204,11 +225,14 @@ fn unrecorded(given: &[Given]) -> Result<Vec<String>> {
         .filter(|lease| lease.state == "bound")
         .map(|lease| (lease.address, lease.mac))
         .collect();
+    Ok(move |given: &Given| bound.get(&given.address) == Some(&Some(mac_text(given.mac))))
+}
+
+/// Acknowledged leases that the cluster does not record for their client.
+fn unrecorded(given: &[Given]) -> Result<Vec<String>> {
+    let is_bound = bound_leases()?;
     let held: BTreeMap<_, _> = given.iter().map(|given| (given.mac, given)).collect();
-    let lost = held.values().filter(|given| {
-        let mac = bound.get(&given.address).and_then(Option::as_deref);
-        mac != Some(mac_text(given.mac).as_str())
-    });
+    let lost = held.values().filter(|given| !is_bound(given));
     Ok(lost
         .map(|given| format!("{} of {}", given.address, mac_text(given.mac)))
         .collect())

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use muster_chaos::crowd::Patience;
-use muster_chaos::dhcp::{Client, Port};
+use muster_chaos::clients::dhcp::load::Patience;
+use muster_chaos::clients::dhcp::{Client, Port};
 
 /// Where clients are plugged in, and what they are like.
 #[derive(Args)]

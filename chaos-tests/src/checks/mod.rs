@@ -1,0 +1,4 @@
+//! What must hold after a test, and the record of what tests have proved.
+
+pub mod invariant;
+pub mod proof;

@@ -1,0 +1,8 @@
+//! Clients of the nodes: one protocol at a time, or whole machines that boot ([`fleet`]).
+
+pub mod dhcp;
+pub mod ethernet;
+pub mod fleet;
+pub mod http;
+pub mod tftp;
+pub mod writers;

@@ -1,0 +1,6 @@
+//! Faults that tests inject.
+
+pub mod clock;
+pub mod disk;
+pub mod network;
+pub mod outage;

@@ -1,0 +1,4 @@
+//! Stories that measure time, and so need the host to themselves.
+
+mod failover;
+mod idle;

@@ -1,0 +1,9 @@
+//! What machines fetch when they boot, without an emulator.
+
+mod artifacts;
+mod cloud_init;
+mod fairness;
+mod fleet;
+mod installs;
+mod iso_from_peers;
+mod small_mtu;

@@ -1,0 +1,66 @@
+//! The leader is killed between its OFFER and the client's REQUEST, and another node sends the ACK.
+
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+use dhcproto::v4::MessageType;
+use muster_chaos::checks::invariant;
+use muster_chaos::clients::dhcp::{Client, Port, RETRIES, Reply};
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::content;
+
+use crate::{PATIENCE, with_logs};
+
+#[test]
+fn between_offer_and_request() -> Result<()> {
+    let cluster = Cluster::found(3)?;
+    with_logs(&cluster, || {
+        cluster.apply(content::SUBNET)?;
+        let host = cluster.lab().host("clients", None)?;
+        between(&cluster, &Port::direct(&host)?, 1)?;
+        let relay = cluster.lab().host("relay", Some([10, 77, 0, 2].into()))?;
+        let servers: Vec<_> = cluster.nodes().iter().map(|node| node.address()).collect();
+        between(&cluster, &Port::relay(&relay, &servers, Vec::new())?, 2)
+    })
+}
+
+fn between(cluster: &Cluster, port: &Port, family: u8) -> Result<()> {
+    let leader = cluster.wait_leader(PATIENCE)?;
+    let dead = cluster.node(leader).address();
+    // Which node offers is a matter of the client's hash: one that hears the leader is found soon.
+    let (client, offer) = offered_by(port, family, dead)?;
+    cluster.node(leader).kill()?;
+
+    let request = client.select(&offer)?;
+    let asked = Instant::now();
+    port.send(&request)?;
+    // Whoever has heard it keeps it until there is a new leader: no copy is needed.
+    let ack = port
+        .heard(&request, MessageType::Ack, RETRIES[0])?
+        .context("the client has to send its REQUEST again")?;
+    println!("ACK {:?} after the death of its server", asked.elapsed());
+    ensure!(
+        ack.address() == offer.address(),
+        "another address than offered"
+    );
+    ensure!(
+        ack.server() == Some(dead),
+        "the client asked {dead}, and the ACK says that it is from {:?}",
+        ack.server()
+    );
+    ensure!(*ack.from.ip() != dead, "the dead node answered");
+    cluster.node(leader).start()?;
+    cluster.wait_settled(PATIENCE)?;
+    invariant::one_owner_everywhere(cluster)
+}
+
+fn offered_by(port: &Port, family: u8, server: std::net::Ipv4Addr) -> Result<(Client, Reply)> {
+    for number in 0..50 {
+        let client = Client::numbered(family, number);
+        let offer = port.insist(&client.discover(), MessageType::Offer)?;
+        if offer.server() == Some(server) {
+            return Ok((client, offer));
+        }
+    }
+    anyhow::bail!("{server} offers nothing to any of 50 clients")
+}

@@ -1,0 +1,15 @@
+//! DHCP, with simulated and real clients.
+
+mod conflict;
+mod foreign_server;
+mod interfaces;
+mod leader_dies;
+mod lease_history;
+mod load_tool;
+mod mass_start;
+mod minority;
+mod protocol;
+mod race;
+mod real_clients;
+mod router_advertisement;
+mod routes;

@@ -1,0 +1,138 @@
+//! The installer of Debian 13 writes the named disks and no other. The params are in `fixtures/debian/CASE.yaml`.
+//!
+//! The lab's mirror has stand-ins for a few parts of the installer: see `chaos-tests/scripts/stand-in-udebs.sh`.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use muster_chaos::checks::proof::Degree;
+use muster_chaos::lab::machine::{Firmware, Machine};
+use muster_chaos::lab::mirror::Mirror;
+use muster_chaos::lab::payload;
+use serde_json::Value;
+
+use super::site::{STEP, Site};
+use crate::with_logs;
+
+const SYSTEM: &str = "debian-13";
+
+/// The serial numbers of the machine's disks. No case names the first.
+const DISKS: [&str; 3] = ["data", "left", "right"];
+
+/// How far a case goes.
+#[derive(Clone, Copy)]
+enum End {
+    /// The installer lists the disks and stops.
+    Refused,
+    /// The file systems are made and mounted.
+    Partitioned,
+    /// The machine restarts, and `fixtures/debian/CASE.sh` passes by SSH at this target.
+    Reached(&'static str),
+}
+
+mod long {
+    use super::*;
+
+    cases! {
+        unnamed: story("unnamed", Firmware::Bios, End::Refused);
+        raid1: story("raid1", Firmware::Bios, End::Partitioned);
+        encrypted: story("encrypted", Firmware::Bios, End::Partitioned);
+        lvm: story("lvm", Firmware::Uefi, End::Reached("admin@10.77.0.60"));
+        plain: story("plain", Firmware::Bios, End::Reached("root@10.77.0.60"));
+        server: story("server", Firmware::SecureBoot, End::Reached("root@10.77.0.60"));
+    }
+}
+
+fn story(name: &str, firmware: Firmware, end: End) -> Result<()> {
+    let site = Site::new(SYSTEM, firmware)?;
+    with_logs(&site.cluster, || install(&site, name, end))
+}
+
+fn install(site: &Site, name: &str, end: End) -> Result<()> {
+    let own = fixture(&format!("{name}.yaml"))?;
+    site.cluster
+        .apply(&format!("{}---\n{own}", fixture("lab.yaml")?))?;
+    let mirror = mirror(site)?;
+    let mut machine = site.install(&mirror, &hardware(site)?)?;
+    site.wait_report(&mut machine, "has started", STEP)?;
+    match end {
+        End::Refused => {
+            site.wait_report(&mut machine, "has 3 disks", STEP)?;
+            ensure!(site.phase()? == "failed", "the install goes on");
+            machine.wait_for("serial=right", STEP)?;
+            DISKS.iter().try_for_each(|disk| is_untouched(site, disk))
+        }
+        End::Partitioned => {
+            site.wait_report(&mut machine, "erases /dev/vdb", STEP)?;
+            machine.wait_for("Installing the base system", STEP)?;
+            is_untouched(site, "data")
+        }
+        End::Reached(target) => {
+            finish(site, &mut machine)?;
+            println!("{}", site.ssh(target, &fixture(&format!("{name}.sh"))?)?);
+            is_untouched(site, "data")?;
+            site.record(Degree::Installed)
+        }
+    }
+}
+
+/// The machine reports while a node is dead, restarts, asks the network again and boots its disk.
+fn finish(site: &Site, machine: &mut Machine) -> Result<()> {
+    site.wait_report(machine, "The base system is on the disk", 3 * STEP)?;
+    site.cluster.node(site.cluster.leader()?).kill()?;
+    site.wait_report(machine, "Debian is installed", 3 * STEP)?;
+    machine.wait_for("boots its local disk", STEP)?;
+    machine.wait_for("web1 login:", STEP)?;
+    ensure!(site.phase()? == "installed", "the install has not ended");
+    Ok(())
+}
+
+fn mirror(site: &Site) -> Result<Mirror> {
+    let medium: Value = site.cluster.cli(&["media", "get", SYSTEM])?.json()?;
+    let fact = |name| {
+        let value = medium.pointer(&format!("/facts/{name}"));
+        value
+            .and_then(Value::as_str)
+            .with_context(|| format!("no {name} in {medium}"))
+    };
+    let udebs = payload::udebs(fact("suite")?, fact("kernel")?)?;
+    Mirror::serve_with(site.cluster.lab(), Some(udebs))
+}
+
+/// A machine that really restarts, with empty disks. After the network it boots the second one.
+fn hardware(site: &Site) -> Result<Vec<String>> {
+    let mut arguments = ["-action", "reboot=reset", "-m", "2048"]
+        .map(str::to_owned)
+        .to_vec();
+    for (serial, order) in DISKS.into_iter().zip([4, 2, 3]) {
+        let path = disk(site, serial);
+        fs::File::create(&path)?.set_len(12_000_000_000)?;
+        let path = path.display();
+        arguments.extend([
+            "-drive".to_owned(),
+            format!("file={path},format=raw,cache=unsafe,if=none,id={serial}"),
+            "-device".to_owned(),
+            format!("virtio-blk-pci,drive={serial},serial={serial},bootindex={order}"),
+        ]);
+    }
+    Ok(arguments)
+}
+
+fn disk(site: &Site, serial: &str) -> PathBuf {
+    site.cluster.lab().dir().join(format!("{serial}.disk"))
+}
+
+fn is_untouched(site: &Site, serial: &str) -> Result<()> {
+    let written = fs::metadata(disk(site, serial))?.blocks();
+    ensure!(written == 0, "the disk {serial} was written to");
+    Ok(())
+}
+
+fn fixture(name: &str) -> Result<String> {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("fixtures/debian")
+        .join(name);
+    fs::read_to_string(&path).with_context(|| format!("reading {}", path.display()))
+}

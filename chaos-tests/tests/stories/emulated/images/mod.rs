@@ -1,0 +1,142 @@
+//! The systems `image`, `rescue` and `memtest`, with the commands of `docs/operate/images.md`.
+
+mod debian;
+mod memtest;
+mod own;
+mod rescue;
+
+use std::fs::File;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::machine::{Firmware, Machine};
+use muster_chaos::lab::{Host, content};
+use serde_json::Value;
+
+use crate::{MAC, with_logs};
+
+/// Of every step. On a busy host, an emulated machine needs many minutes to write a gigabyte.
+const STEP: Duration = Duration::from_secs(1800);
+
+/// Three nodes, the machine `web1`, and an operator whose SSH key the site has.
+struct Site {
+    cluster: Cluster,
+    operator: Host,
+}
+
+impl Site {
+    fn run(story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
+        let cluster = Cluster::found(3)?;
+        cluster.apply(content::SUBNET)?;
+        cluster.apply(&format!("kind: machine\nname: web1\nmacs: [\"{MAC}\"]\n"))?;
+        let operator = cluster.lab().host("admin", Some([10, 77, 0, 3].into()))?;
+        let site = Self { cluster, operator };
+        site.shell("ssh-keygen -q -t ed25519 -N '' -f key")?;
+        with_logs(&site.cluster, || story(&site))
+    }
+
+    fn file(&self, name: &str) -> PathBuf {
+        self.cluster.lab().dir().join(name)
+    }
+
+    /// Runs a command line of `muster` whose arguments have no spaces.
+    fn muster(&self, line: &str) -> Result<()> {
+        let words: Vec<&str> = line.split(' ').collect();
+        self.cluster.cli(&words)?.ok().map(drop)
+    }
+
+    fn set(&self, param: &str, value: &str) -> Result<()> {
+        self.cluster
+            .cli(&["params", "set", param, value])?
+            .ok()
+            .map(drop)
+    }
+
+    /// Adds a medium, and sets the params with which the story sees the machine and logs in.
+    fn add(&self, arguments: &str) -> Result<()> {
+        self.muster(&format!("media add {arguments}"))?;
+        let key = self.file("key.pub");
+        self.muster(&format!(
+            "params set ssh_authorized_keys -f {}",
+            key.display()
+        ))?;
+        self.set("console", "ttyS0,115200n8")
+    }
+
+    /// The last report of `web1`.
+    fn report(&self) -> Result<String> {
+        Ok(self
+            .cluster
+            .cli(&["machines", "report", "web1"])?
+            .ok()?
+            .stdout)
+    }
+
+    /// Root at the address that `web1` has leased.
+    fn root(&self) -> Result<String> {
+        let leases: Vec<Value> = self.cluster.cli(&["leases", "list"])?.json()?;
+        let lease = leases.iter().find(|lease| lease["mac"] == MAC);
+        let address = lease.and_then(|lease| lease["address"].as_str());
+        Ok(format!("root@{}", address.context("web1 has no lease")?))
+    }
+
+    /// Runs a script on the operator's host, among the files of the story.
+    fn shell(&self, script: &str) -> Result<String> {
+        let mut shell = self.operator.command("sh");
+        muster_chaos::lab::run(shell.current_dir(self.file("")).args(["-ec", script]))
+    }
+
+    fn ssh(&self, target: &str, script: &str) -> Result<String> {
+        std::fs::write(self.file("script"), script)?;
+        let options = "-F none -i key -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=known";
+        self.shell(&format!(
+            "rm -f known; timeout 900 ssh {options} {target} sh -e <script"
+        ))
+    }
+
+    /// Makes an empty NVMe disk. Its serial is also the name of its file.
+    fn disk(&self, serial: &str, mebibytes: u64) -> Result<()> {
+        Ok(File::create(self.file(serial))?.set_len(mebibytes << 20)?)
+    }
+
+    /// Switches `web1` on. It tries the network first, and then these disks.
+    fn start(&self, firmware: Firmware, disks: &[&str]) -> Result<Machine> {
+        let mut arguments = vec!["-m".to_owned(), "1024".to_owned()];
+        for (place, serial) in (2..).zip(disks) {
+            let file = self.file(serial);
+            arguments.extend([
+                "-drive".to_owned(),
+                format!("file={},format=raw,if=none,id={serial}", file.display()),
+                "-device".to_owned(),
+                format!("nvme,drive={serial},serial={serial},bootindex={place}"),
+            ]);
+        }
+        let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+        Machine::start(self.cluster.lab(), firmware, MAC, &arguments)
+    }
+
+    /// Orders an install, which has to end in `phase`. Returns its report.
+    fn install(&self, firmware: Firmware, disks: &[&str], phase: &str) -> Result<String> {
+        self.muster("machines install web1 --bootenv image")?;
+        let mut machine = self.start(firmware, disks)?;
+        machine.wait_off(STEP)?;
+        let web1: Value = self.cluster.cli(&["machines", "get", "web1"])?.json()?;
+        ensure!(
+            web1["install"]["phase"] == phase,
+            "{web1:#}\n{}",
+            machine.serial()
+        );
+        println!("{phase} after {:?}", machine.age());
+        self.report()
+    }
+}
+
+fn has_all(text: &str, expected: &[&str]) -> Result<()> {
+    println!("{text}");
+    for part in expected {
+        ensure!(text.contains(part), "no {part:?} in:\n{text}");
+    }
+    Ok(())
+}

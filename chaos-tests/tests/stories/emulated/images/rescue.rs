@@ -1,0 +1,106 @@
+//! The rescue system comes up, reports and is reached, also when the node that sends it dies. It changes no disk.
+
+use anyhow::{Context, Result, ensure};
+use muster_chaos::checks::proof::{self, Arch, Degree};
+use muster_chaos::lab::machine::{Firmware, Machine};
+
+use super::{STEP, Site, has_all};
+
+/// Leaves a RAID and a volume group, which most systems start as soon as they see them.
+const WORK: &str = "
+mdadm --create /dev/md0 --run --level 1 --raid-devices 2 /dev/disk/by-id/nvme-*_raid missing
+echo secret | cryptsetup open --type plain /dev/md0 open
+mkfs.ext4 -q /dev/mapper/open
+fsck -fn /dev/mapper/open
+vgcreate data /dev/disk/by-id/nvme-*_lvm
+lvcreate --size 8M data
+smartctl --health /dev/disk/by-id/nvme-*_lvm
+sync";
+
+#[test]
+fn it_comes_up_by_bios() -> Result<()> {
+    Site::run(|site| {
+        site.add("rescue")?;
+        site.muster("machines boot web1 --bootenv rescue")?;
+        is_reached(site, &mut site.start(Firmware::Bios, &[])?)
+    })
+}
+
+/// The report has the address and the host key that SSH then finds. Root has no password.
+fn is_reached(site: &Site, machine: &mut Machine) -> Result<()> {
+    println!("up after {:?}", machine.wait_for("MUSTER-REPORTED", STEP)?);
+    machine.wait_for(" login:", STEP)?;
+    let root = site.root()?;
+    has_all(
+        &site.ssh(&root, "hostname; passwd --status")?,
+        &["web1-rescue", "root L"],
+    )?;
+    let key = site.shell("ssh-keygen -l -f known | grep -o 'SHA256:[^ ]*'")?;
+    has_all(&site.report()?, &[&root, key.trim()])
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn its_tools_work_and_it_leaves_disks_alone_while_a_node_dies() -> Result<()> {
+        Site::run(|site| {
+            site.add("rescue")?;
+            site.muster("machines boot web1 --bootenv rescue")?;
+            site.disk("raid", 32)?;
+            site.disk("lvm", 32)?;
+            let mut machine = site.start(Firmware::Uefi, &["raid", "lvm"])?;
+            is_reached(site, &mut machine)?;
+            site.ssh(&site.root()?, WORK)?;
+            drop(machine);
+            site.shell("sha256sum raid lvm >sums")?;
+
+            let mut machine = site.start(Firmware::Bios, &["raid", "lvm"])?;
+            machine.wait_for("MUSTER-IMAGE 8388608 of", STEP)?;
+            let first = machine.lines_with(&["MUSTER-IMAGE 4194304 of"]).concat();
+            let mut nodes = site.cluster.running();
+            let node = nodes.find(|node| first.contains(&format!("{}:", node.address())));
+            let node = node.context("no node has sent the first piece")?;
+            node.kill()?;
+            is_reached(site, &mut machine)?;
+            let moved_on = machine.seen(&format!("MUSTER-RETRY {}:8091 failed at", node.address()));
+            ensure!(moved_on.is_some(), "{}", machine.serial());
+            let devices = site.ssh(&site.root()?, "lsblk -nr -e 7 -o TYPE,FSTYPE | sort")?;
+            ensure!(
+                devices == "disk LVM2_member\ndisk linux_raid_member\n",
+                "{devices}"
+            );
+            site.shell("sha256sum --check sums")?;
+            proof::record(
+                "rescue",
+                Arch::X86_64,
+                proof::Firmware::Uefi,
+                Degree::Started,
+            )?;
+            proof::record(
+                "rescue",
+                Arch::X86_64,
+                proof::Firmware::Bios,
+                Degree::Started,
+            )
+        })
+    }
+
+    #[test]
+    fn it_comes_up_under_secure_boot() -> Result<()> {
+        Site::run(|site| {
+            site.add("rescue")?;
+            site.set("secure-boot", "true")?;
+            site.muster("machines boot web1 --bootenv rescue")?;
+            let mut machine = site.start(Firmware::SecureBoot, &[])?;
+            is_reached(site, &mut machine)?;
+            machine.wait_for("Secure boot enabled", STEP)?;
+            proof::record(
+                "rescue",
+                Arch::X86_64,
+                proof::Firmware::SecureBoot,
+                Degree::Started,
+            )
+        })
+    }
+}

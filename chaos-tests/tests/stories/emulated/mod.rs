@@ -1,0 +1,12 @@
+//! Stories that run QEMU. An emulated machine takes a processor, so few of them run at once.
+
+mod debian_installer;
+mod each_node;
+mod firmware;
+mod images;
+mod install_debian;
+mod install_disk;
+mod leader_dies;
+mod loaders;
+mod local_disk;
+mod unknown_machine;

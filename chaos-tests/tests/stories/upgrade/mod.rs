@@ -1,0 +1,41 @@
+//! The last released version beside the present one.
+
+mod rolling;
+mod versions;
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::{node, run, wait_until};
+
+use crate::PATIENCE;
+
+/// The binaries of both versions.
+pub struct Binaries {
+    /// The last released version, which `make test` has built.
+    pub old: PathBuf,
+    /// The present one.
+    pub new: PathBuf,
+}
+
+impl Binaries {
+    pub fn both() -> Result<Self> {
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/build/previous.sh");
+        let old = run(Command::new(script).arg("--kept")).context("finding the last release")?;
+        Ok(Self {
+            old: old.trim().into(),
+            new: node::binary()?,
+        })
+    }
+}
+
+/// A node that has just started announces its version a moment later. Any other refusal is a failure.
+pub fn finalize(cluster: &Cluster) -> Result<()> {
+    let answer = wait_until("all nodes to announce their version", PATIENCE, || {
+        let answer = cluster.cli(&["cluster", "finalize"])?;
+        Ok((!answer.stderr.contains("do not support schema")).then_some(answer))
+    })?;
+    answer.ok().map(drop)
+}

@@ -1,0 +1,286 @@
+//! A cluster of the last released version becomes one of the present version, one node at a time, half
+//! way back and forward again, while machines boot and an operator writes: no boot fails, nothing that
+//! was acknowledged is lost, and nobody has to try more than once again. Backups and snapshots of one are
+//! read by the other.
+
+use std::fs;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, ensure};
+use muster_chaos::checks::invariant;
+use muster_chaos::clients::fleet::{self, Plan};
+use muster_chaos::clients::writers::Acknowledged;
+use muster_chaos::lab::Lab;
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::node::Node;
+use serde_json::Value;
+
+use super::{Binaries, finalize};
+use crate::{PATIENCE, with_logs};
+
+/// How a node is taken down.
+#[derive(Clone, Copy, Debug)]
+enum Swap {
+    /// As the documents say.
+    Drained,
+    /// As a power cut does.
+    Killed,
+}
+
+/// One way through the upgrade.
+#[derive(Clone, Copy, Debug)]
+struct Variant {
+    /// Indexes of the nodes, in the order in which they are upgraded.
+    order: [usize; 3],
+    /// Whether the first of them leads, or the last.
+    leader_first: bool,
+    /// How nodes are taken down, in turns.
+    swaps: [Swap; 2],
+}
+
+/// The leader goes first, and every second node is killed.
+fn leader_first(order: [usize; 3]) -> Result<()> {
+    upgrade(Variant {
+        order,
+        leader_first: true,
+        swaps: [Swap::Killed, Swap::Drained],
+    })
+}
+
+#[test]
+fn a_cluster_is_upgraded_while_it_serves() -> Result<()> {
+    leader_first([1, 0, 2])
+}
+
+mod long {
+    use super::*;
+
+    cases! {
+        in_order_n1_n2_n3: both_ways([0, 1, 2]);
+        in_order_n1_n3_n2: both_ways([0, 2, 1]);
+        in_order_n2_n1_n3: both_ways([1, 0, 2]);
+        in_order_n2_n3_n1: both_ways([1, 2, 0]);
+        in_order_n3_n1_n2: both_ways([2, 0, 1]);
+        in_order_n3_n2_n1: both_ways([2, 1, 0]);
+    }
+
+    fn both_ways(order: [usize; 3]) -> Result<()> {
+        upgrade(Variant {
+            order,
+            leader_first: false,
+            swaps: [Swap::Drained; 2],
+        })
+        .context("with the leader last")?;
+        leader_first(order).context("with the leader first")
+    }
+}
+
+/// The log of a restored cluster begins after what was restored: who joins is sent a snapshot first.
+#[test]
+fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
+    let Binaries { old, new } = Binaries::both()?;
+    let dir = tempfile::tempdir().context("making a directory")?;
+    let place = |name: &str| dir.path().join(name).display().to_string();
+    let passphrase = place("passphrase");
+    fs::write(&passphrase, "correct horse\n").context("writing the passphrase")?;
+    let sealed =
+        |verb: &str, file: &str| [verb, file, "--passphrase-file", &passphrase].map(str::to_owned);
+
+    let first = Cluster::found_with(1, &old)?;
+    first.apply("kind: profile\nname: kept\n")?;
+    let backup = place("backup");
+    call(first.node(0), &sealed("backup", &backup))?;
+    drop(first);
+
+    for (giver, taker) in [(&old, &new), (&new, &old)] {
+        let mut cluster = restored(giver, &sealed("restore", &backup))?;
+        let joiner = cluster.prepare_joiner()?;
+        with_logs(&cluster, || {
+            let node = cluster.node(joiner);
+            node.set_binary(taker);
+            node.start()?;
+            cluster.wait_settled(PATIENCE)?;
+            call(node, &["profiles", "get", "kept"])?;
+            let log = node.log();
+            ensure!(log.contains("installed a snapshot"), "{log}");
+            invariant::same_everywhere(&cluster)
+        })
+        .with_context(|| format!("from {} to {}", giver.display(), taker.display()))?;
+        let again = place(&format!("of {}", taker.display()).replace('/', "-"));
+        call(cluster.node(0), &sealed("backup", &again))?;
+        drop(cluster);
+        let back = restored(taker, &sealed("restore", &again))?;
+        call(back.node(0), &["profiles", "get", "kept"])?;
+    }
+    Ok(())
+}
+
+/// A cluster of one, of what a call of this binary restores.
+fn restored(binary: &Path, restore: &[String]) -> Result<Cluster> {
+    let mut cluster = Cluster::empty(Lab::new()?);
+    let founder = cluster.prepare_founder()?;
+    let node = cluster.node(founder);
+    node.set_binary(binary);
+    call(node, restore)?;
+    node.start()?;
+    node.wait_serving(PATIENCE)?;
+    Ok(cluster)
+}
+
+fn call(node: &Node, arguments: &[impl AsRef<str>]) -> Result<()> {
+    let arguments: Vec<&str> = arguments.iter().map(AsRef::as_ref).collect();
+    node.cli(&arguments)?.ok().map(drop)
+}
+
+fn upgrade(variant: Variant) -> Result<()> {
+    let binaries = Binaries::both()?;
+    let cluster = Cluster::found_with(3, &binaries.old)?;
+    with_logs(&cluster, || {
+        let old_schema = schema(cluster.node(0))?;
+        let [first, second, third] = variant.order;
+        cluster.transfer(if variant.leader_first { first } else { third })?;
+        let plan = Plan {
+            machines: 60,
+            spread: Duration::from_secs(30),
+            kill_at: None,
+            patience: Duration::from_secs(300),
+        };
+        let (report, written) = fleet::boot_while(&cluster, &plan, |_| {
+            writing(&cluster, || {
+                let Binaries { old, new } = &binaries;
+                let steps = [
+                    (first, new),
+                    (second, new),
+                    (second, old),
+                    (second, new),
+                    (third, new),
+                ];
+                for ((node, binary), how) in steps.into_iter().zip(variant.swaps.iter().cycle()) {
+                    swap(&cluster, node, binary, *how)?;
+                }
+                Ok(())
+            })
+        })?;
+        println!(
+            "{variant:?}: {} writes, none failed\n{report}",
+            written.objects.len()
+        );
+        ensure!(report.good(), "{report}");
+        written.find_everywhere(&cluster)?;
+        raise(&cluster, old_schema, third, &binaries)?;
+        written.find_everywhere(&cluster)?;
+        invariant::same_everywhere(&cluster)
+    })
+}
+
+/// Takes a node down and starts it with another binary; the cluster is whole again at the end.
+fn swap(cluster: &Cluster, node: usize, binary: &Path, how: Swap) -> Result<()> {
+    let it = cluster.node(node);
+    match how {
+        Swap::Drained => {
+            let other = cluster.node((node + 1) % 3);
+            other
+                .cli(&["cluster", "drain", it.name(), "--wait", "10s"])?
+                .ok()?;
+            it.stop(PATIENCE)?;
+        }
+        Swap::Killed => {
+            it.kill()?;
+        }
+    }
+    it.set_binary(binary);
+    it.start()?;
+    cluster.wait_settled(PATIENCE)
+}
+
+/// Writes without a pause while something happens. A write that fails is tried once more, on another
+/// node, and has to succeed then.
+fn writing(cluster: &Cluster, happens: impl FnOnce() -> Result<()>) -> Result<Acknowledged> {
+    let stop = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        let writes = scope.spawn(|| {
+            let mut objects = Vec::new();
+            while !stop.load(Ordering::Relaxed) {
+                let number = objects.len();
+                let name = format!("upgrade-{number}");
+                if let Err(error) = create(cluster, number, &name) {
+                    create(cluster, number + 1, &name)
+                        .with_context(|| format!("again, after: {error:#}"))?;
+                }
+                objects.push(name);
+            }
+            anyhow::Ok(objects)
+        });
+        let happened = happens();
+        stop.store(true, Ordering::Relaxed);
+        let objects = writes.join().map_err(|_| anyhow!("the writer broke"))?;
+        // What went wrong meanwhile tells more than that the writer suffered from it.
+        happened?;
+        Ok(Acknowledged {
+            objects: objects?,
+            ..Acknowledged::default()
+        })
+    })
+}
+
+fn create(cluster: &Cluster, node: usize, name: &str) -> Result<()> {
+    let node = cluster.node(node % 3);
+    let call = ["--timeout", "5s", "profiles", "apply", "-f", "-"];
+    node.cli_with(&call, &format!("name: {name}\n"))?.ok()?;
+    Ok(())
+}
+
+/// The schema by which a node works.
+fn schema(node: &Node) -> Result<u64> {
+    let status = node.status()?;
+    status
+        .rest
+        .get("schema")
+        .and_then(Value::as_u64)
+        .context("no schema in the status")
+}
+
+/// The new schema holds once all nodes have the new version and an operator says so, and not before. From then on the
+/// old version does not start.
+fn raise(cluster: &Cluster, old_schema: u64, back: usize, binaries: &Binaries) -> Result<()> {
+    let schemas = || cluster.running().map(schema).collect::<Result<Vec<_>>>();
+    let before = schemas()?;
+    ensure!(before == [old_schema; 3], "{before:?} before `finalize`");
+    cluster.cli(&["cluster", "upgrade", "check"])?.ok()?;
+    finalize(cluster)?;
+    cluster.wait_settled(PATIENCE)?;
+    let (_, progress) = cluster.node(0).get("/api/v1/cluster/upgrade")?;
+    let newest = serde_json::from_str::<Value>(&progress)?["supported_schema"].as_u64();
+    let (after, newest) = (schemas()?, newest.context(progress)?);
+    ensure!(
+        newest > old_schema && after == [newest; 3],
+        "{before:?}, then {after:?}"
+    );
+
+    // The rules of older schemas still hold: nobody else may have the address of a router.
+    cluster.apply(
+        "{kind: subnet, name: far, cidr: 198.51.100.0/24, routers: [198.51.100.1], mode: 'off'}",
+    )?;
+    let reservation = "{address: 198.51.100.1, mac: '52:54:00:00:00:99'}";
+    let refused = cluster
+        .node(0)
+        .cli_with(&["reservations", "create", "-f", "-"], reservation)?;
+    ensure!(
+        refused.code != 0 && refused.stderr.contains("router"),
+        "{refused:?}"
+    );
+
+    let node = cluster.node(back);
+    node.stop(PATIENCE)?;
+    node.set_binary(&binaries.old);
+    node.start()?;
+    let code = node.wait_end(PATIENCE)?;
+    ensure!(code.is_some_and(|code| code != 0), "it ended with {code:?}");
+    let said = node.log_tail(20);
+    ensure!(said.contains("start a newer muster"), "{said}");
+    node.set_binary(&binaries.new);
+    node.start()?;
+    cluster.wait_settled(PATIENCE)
+}

@@ -1,0 +1,132 @@
+//! The program of one version calls nodes of the other, as people do in the middle of an upgrade: each command
+//! does what it says, or says why not.
+
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use muster_chaos::checks::invariant;
+use muster_chaos::lab::cluster::Cluster;
+
+use super::Binaries;
+use crate::{PATIENCE, with_logs};
+
+const SITE: &str = "\
+kind: template
+name: t
+contents: '{{ machine.name }}'
+---
+kind: bootenv
+name: live
+files: [{path: t, template: t}]
+---
+kind: machine
+name: m1
+macs: ['52:54:00:00:00:50']
+---
+kind: subnet
+name: lab
+cidr: 192.0.2.0/24
+mode: 'off'
+";
+
+/// What is called, in this order, with what on standard input.
+const CALLS: &[(&str, &str)] = &[
+    ("apply -f -", SITE),
+    ("apply -f -", SITE),
+    ("machines list", ""),
+    ("machines get m1", ""),
+    (
+        "machines create -f -",
+        "{name: m2, macs: ['52:54:00:00:00:51']}",
+    ),
+    ("machines patch m2 -f -", "{params: {a: 1}}"),
+    (
+        "machines apply -f -",
+        "{name: m2, macs: ['52:54:00:00:00:51'], bootenv: live}",
+    ),
+    ("machines label m2 rack=r1", ""),
+    ("machines labelled rack=r1", ""),
+    ("machines lock m2 --reason db", ""),
+    ("machines unlock m2", ""),
+    ("machines params m2", ""),
+    ("machines timeline m2", ""),
+    ("machines delete m2", ""),
+    ("subnets get lab", ""),
+    (
+        "reservations create -f -",
+        "{address: 192.0.2.9, machine: m1}",
+    ),
+    ("reservations delete 192.0.2.9", ""),
+    ("render m1 t", ""),
+    (
+        concat!(
+            "artifacts upload ",
+            env!("CARGO_MANIFEST_DIR"),
+            "/Cargo.toml --path lab/file"
+        ),
+        "",
+    ),
+    ("artifacts delete lab/file", ""),
+    ("boot explain 52:54:00:00:00:50", ""),
+    ("settings get cluster", ""),
+    ("leases list", ""),
+    ("events list", ""),
+    ("nodes list", ""),
+    (
+        "users create -f -",
+        "{name: bob, password: correct horse battery}",
+    ),
+    ("users token bob", ""),
+    ("users delete bob", ""),
+    ("cluster status", ""),
+    ("cluster upgrade check", ""),
+    ("cluster upgrade status", ""),
+    ("cluster join-token", ""),
+];
+
+#[test]
+fn either_version_calls_nodes_of_the_other() -> Result<()> {
+    let Binaries { old, new } = Binaries::both()?;
+    for (server, caller) in [(&old, &new), (&new, &old)] {
+        let cluster = Cluster::found_with(1, server)?;
+        with_logs(&cluster, || all_work(&cluster, 0, caller))?;
+    }
+    Ok(())
+}
+
+/// Each write is asked for on a node of one version, and made by a leader of the other.
+#[test]
+fn both_versions_work_in_one_cluster() -> Result<()> {
+    let Binaries { old, new } = Binaries::both()?;
+    let mut cluster = Cluster::found_with(2, &old)?;
+    let joiner = cluster.prepare_joiner()?;
+    cluster.node(joiner).set_binary(&new);
+    with_logs(&cluster, || {
+        cluster.node(joiner).start()?;
+        cluster.wait_settled(PATIENCE)?;
+        for (leader, asked) in [(0, joiner), (joiner, 0)] {
+            cluster.transfer(leader)?;
+            for caller in [&old, &new] {
+                all_work(&cluster, asked, caller)
+                    .with_context(|| format!("on {}", cluster.node(asked).name()))?;
+            }
+        }
+        invariant::same_everywhere(&cluster)
+    })
+}
+
+fn all_work(cluster: &Cluster, node: usize, caller: &Path) -> Result<()> {
+    let node = cluster.node(node);
+    // It runs on; what is called from here on may be the other.
+    node.set_binary(caller);
+    let mut failed = Vec::new();
+    for (call, stdin) in CALLS {
+        let arguments: Vec<&str> = call.split(' ').collect();
+        let answer = node.cli_with(&arguments, stdin)?;
+        if answer.code != 0 {
+            failed.push(format!("{answer:?}"));
+        }
+    }
+    ensure!(failed.is_empty(), "by {}: {failed:#?}", caller.display());
+    Ok(())
+}
