@@ -1,8 +1,7 @@
-//! TFTP as firmware does it (RFC 1350, 2347 to 2349, 7440): read one file, give up when the client
-//! that is played would.
+//! A TFTP client (RFC 1350, 2347 to 2349, 7440) with the time-outs of the firmware that it simulates.
 
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -16,23 +15,26 @@ const ACK: u16 = 4;
 const ERROR: u16 = 5;
 const OACK: u16 = 6;
 
+/// Opcode and block number.
+const HEADER: usize = 4;
+
 /// How a client reads.
 #[derive(Clone, Copy, Debug)]
-pub struct Manner {
+pub struct Settings {
     /// The block size that it asks for, in octets.
     pub block: u16,
     /// The window that it asks for, in blocks; 1 asks for none.
     pub window: u16,
-    /// Whether it asks for the size first, in a transfer that it breaks off.
+    /// Whether it asks for the size first, in a transfer that it aborts.
     pub probes: bool,
-    /// How long each copy of a message waits; after the last the client gives up.
+    /// The time-out of each attempt to send a packet. After the last, the client gives up.
     pub waits: &'static [Duration],
-    /// Whether it hears that a port is closed (ICMP) and gives up at once.
-    pub hears_refusals: bool,
+    /// Whether it gives up at once when ICMP says that the port is closed.
+    pub sees_icmp: bool,
 }
 
-impl Manner {
-    /// iPXE and PXE ROMs, which do not hear that a port is closed: 16 s.
+impl Settings {
+    /// iPXE and PXE ROMs, which give up after 16 s.
     pub const IPXE: Self = Self {
         block: 1432,
         window: 1,
@@ -45,228 +47,210 @@ impl Manner {
             Duration::from_secs(4),
             Duration::from_secs(8),
         ],
-        hears_refusals: false,
+        sees_icmp: false,
     };
 
-    /// More patient than any firmware, for what is not about time-outs; blocks fill an Ethernet frame.
+    /// For tests that are not about time-outs. Blocks fill an Ethernet frame.
     pub const PATIENT: Self = Self {
         block: 1468,
         window: 1,
         probes: false,
         waits: &[Duration::from_secs(4); 8],
-        hears_refusals: true,
+        sees_icmp: true,
     };
 }
 
-/// Reads a file whole.
-pub fn read(from: Ipv4Addr, server: Ipv4Addr, path: &str, manner: &Manner) -> Result<Vec<u8>> {
-    if manner.probes {
-        let mut probe = Transfer::begin(from, server, path, manner)?;
-        probe.refuse()?;
-        // Without it OVMF takes the file for none (EDK2, EfiMtftp4GetFileSize).
-        ensure!(probe.size.is_some(), "{server} tells no size of {path}");
+/// Reads a whole file.
+pub fn read(from: Ipv4Addr, server: Ipv4Addr, path: &str, settings: &Settings) -> Result<Vec<u8>> {
+    if settings.probes {
+        let probe = Transfer::begin(from, server, path, settings)?;
+        probe.send(&[&header(ERROR, 8)[..], b"User aborted the transfer\0"].concat())?;
+        // Without a size OVMF takes the file for missing (EDK2, EfiMtftp4GetFileSize).
+        ensure!(probe.size.is_some(), "{server} sends no size of {path}");
     }
-    Transfer::begin(from, server, path, manner)?.receive()
+    let mut file = Vec::new();
+    Transfer::begin(from, server, path, settings)?.receive(|data| file.extend_from_slice(data))?;
+    Ok(file)
 }
 
-/// A transfer that the server has agreed to.
-struct Transfer<'a> {
-    socket: UdpSocket,
-    /// The port of the server that this transfer has (RFC 1350 §4).
-    server: SocketAddr,
-    manner: &'a Manner,
-    /// What the server said last.
-    packet: Vec<u8>,
-    block: usize,
-    window: u16,
-    /// Octets of the file, if the server told.
+/// A transfer that the server has accepted.
+#[derive(Debug)]
+pub struct Transfer {
+    /// The block size that the server granted.
+    pub block: u16,
+    /// The window that the server granted.
+    pub window: u16,
+    /// The size of the file, if the server sent it.
     size: Option<u64>,
+    settings: Settings,
+    socket: UdpSocket,
+    /// The socket's time-out. Setting it for each packet would slow the benchmark's clients down.
+    timeout: Duration,
+    server: Ipv4Addr,
+    /// Whether the server has answered from the port of this transfer (RFC 1350 §4).
+    is_connected: bool,
+    /// Holds the last packet, which has `length` octets.
+    buffer: Vec<u8>,
+    length: usize,
+    retransmissions: u64,
 }
 
-impl<'a> Transfer<'a> {
-    fn begin(from: Ipv4Addr, server: Ipv4Addr, path: &str, manner: &'a Manner) -> Result<Self> {
-        let socket = UdpSocket::bind(SocketAddrV4::new(from, 0)).context("opening a UDP port")?;
-        setsockopt(&socket, sockopt::Ipv4RecvErr, &manner.hears_refusals)
-            .context("asking for refusals")?;
+impl Transfer {
+    /// Sends the read request and negotiates the options.
+    pub fn begin(
+        from: Ipv4Addr,
+        server: Ipv4Addr,
+        path: &str,
+        settings: &Settings,
+    ) -> Result<Self> {
+        let socket = UdpSocket::bind((from, 0)).context("opening a UDP port")?;
+        setsockopt(&socket, sockopt::Ipv4RecvErr, &settings.sees_icmp)?;
         let mut transfer = Self {
-            socket,
-            server: SocketAddrV4::new(server, PORT).into(),
-            manner,
-            packet: Vec::new(),
             block: 512,
             window: 1,
             size: None,
+            settings: *settings,
+            socket,
+            timeout: Duration::ZERO,
+            server,
+            is_connected: false,
+            buffer: vec![0; HEADER + usize::from(settings.block.max(2048))],
+            length: 0,
+            retransmissions: 0,
         };
-        let mut request = READ.to_be_bytes().to_vec();
-        let window = manner.window.to_string();
-        let block = manner.block.to_string();
-        let mut words = vec![path, "octet", "tsize", "0", "blksize", &block];
-        if manner.window > 1 {
-            words.extend(["windowsize", &window]);
+        let mut request = format!("{path}\0octet\0tsize\0{}\0blksize\0{}\0", 0, settings.block);
+        if settings.window > 1 {
+            request += &format!("windowsize\0{}\0", settings.window);
         }
-        for word in words {
-            request.extend(word.as_bytes());
-            request.push(0);
-        }
-        transfer.exchange(&request, |packet| {
-            matches!(packet, (OACK, _) | (DATA, [0, 1, ..]) | (ERROR, _))
-        })?;
-        let (kind, rest) = split(&transfer.packet)?;
-        match kind {
-            ERROR => bail!("{server} refuses {path}: {}", String::from_utf8_lossy(rest)),
-            OACK => {
-                let words: Vec<String> = rest
-                    .split(|octet| *octet == 0)
-                    .map(|word| String::from_utf8_lossy(word).to_lowercase())
-                    .collect();
-                for pair in words.chunks_exact(2) {
-                    match pair[0].as_str() {
-                        "blksize" => transfer.block = pair[1].parse().context("a block size")?,
-                        "tsize" => transfer.size = Some(pair[1].parse().context("a size")?),
-                        "windowsize" => transfer.window = pair[1].parse().context("a window")?,
-                        _ => {}
-                    }
+        let request = [&READ.to_be_bytes(), request.as_bytes()].concat();
+        let first = transfer.exchange(&request, |header| matches!(header, (OACK, _) | (DATA, 1)));
+        if first.with_context(|| format!("asking for {path}"))?.0 == OACK {
+            let options = transfer.text(2).to_lowercase();
+            let mut words = options.split('\0');
+            while let (Some(name), Some(value)) = (words.next(), words.next()) {
+                match name {
+                    "blksize" => transfer.block = value.parse().context("the block size")?,
+                    "tsize" => transfer.size = Some(value.parse().context("the size")?),
+                    "windowsize" => transfer.window = value.parse().context("the window")?,
+                    _ => {}
                 }
             }
-            _ => {}
         }
         Ok(transfer)
     }
 
-    /// Breaks it off, as OVMF does that wanted to know the size only.
-    fn refuse(&mut self) -> Result<()> {
-        let refusal = [
-            &ERROR.to_be_bytes()[..],
-            &[0, 8],
-            b"User aborted the transfer\0",
-        ]
-        .concat();
-        self.send(&refusal)
-    }
-
-    fn receive(&mut self) -> Result<Vec<u8>> {
-        let mut file = Vec::new();
-        let mut last: u16 = 0;
-        let mut since_ack = 0;
-        let mut pending = split(&self.packet)?.0 == DATA;
+    /// Hands each block to `take`. Returns how many packets the client had to send again.
+    pub fn receive(mut self, mut take: impl FnMut(&[u8])) -> Result<u64> {
+        if self.header().0 == OACK {
+            self.exchange(&header(ACK, 0), |header| header == (DATA, 1))?;
+        }
+        let (window, mut unacknowledged) = (self.window, 0);
+        let first_wait = self.settings.waits.first().copied().unwrap_or_default();
         loop {
-            if !pending {
-                let mut ack = ACK.to_be_bytes().to_vec();
-                ack.extend(last.to_be_bytes());
-                self.exchange(&ack, move |packet| is_after(packet, last))?;
+            let (last, data) = (self.header().1, &self.buffer[HEADER..self.length]);
+            take(data);
+            if data.len() < usize::from(self.block) {
+                self.send(&header(ACK, last))?;
+                return Ok(self.retransmissions);
             }
-            pending = false;
-            loop {
-                let data = self.packet.get(4..).context("a short DATA")?;
-                let whole = data.len() == self.block;
-                file.extend_from_slice(data);
-                last = last.wrapping_add(1);
-                since_ack += 1;
-                if !whole {
-                    let mut ack = ACK.to_be_bytes().to_vec();
-                    ack.extend(last.to_be_bytes());
-                    self.send(&ack)?;
-                    return Ok(file);
+            let next = last.wrapping_add(1);
+            unacknowledged += 1;
+            if unacknowledged < window {
+                let in_window =
+                    |(kind, block): (u16, u16)| kind == DATA && block.wrapping_sub(next) < window;
+                if self.wait_for(first_wait, in_window)? && self.header().1 == next {
+                    continue;
                 }
-                if since_ack == self.window {
-                    since_ack = 0;
-                    break;
-                }
-                // The rest of the window; what is missing of it is asked for by an early ACK.
-                let wait = self.manner.waits.first().copied().unwrap_or_default();
-                if !self.hear(Instant::now() + wait, &|packet| is_after(packet, last))? {
-                    since_ack = 0;
-                    break;
-                }
+                // A block is lost. An early ACK asks for it (RFC 7440 §4).
+                self.retransmissions += 1;
             }
+            unacknowledged = 0;
+            self.exchange(&header(ACK, last), |header| header == (DATA, next))?;
         }
     }
 
-    /// Sends copies of a packet until the server says what is wanted.
-    fn exchange(&mut self, packet: &[u8], wanted: impl Fn((u16, &[u8])) -> bool) -> Result<()> {
-        let began = Instant::now();
-        for wait in self.manner.waits {
+    /// Sends a packet until the wanted answer comes, and returns the header of that.
+    fn exchange(
+        &mut self,
+        packet: &[u8],
+        is_wanted: impl Fn((u16, u16)) -> bool,
+    ) -> Result<(u16, u16)> {
+        for wait in self.settings.waits {
             self.send(packet)?;
-            if self.hear(Instant::now() + *wait, &wanted)? {
-                return Ok(());
+            if self.wait_for(*wait, &is_wanted)? {
+                return Ok(self.header());
             }
+            self.retransmissions += 1;
         }
-        bail!(
-            "{} has said nothing by TFTP for {:.0} s",
-            self.server.ip(),
-            began.elapsed().as_secs_f64()
-        )
+        let waited: Duration = self.settings.waits.iter().sum();
+        bail!("{} has sent nothing by TFTP for {waited:.0?}", self.server)
     }
 
     fn send(&self, packet: &[u8]) -> Result<()> {
-        match self.socket.send_to(packet, self.server) {
-            Ok(_) => Ok(()),
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
-                ensure!(
-                    !self.manner.hears_refusals,
-                    "{} refuses TFTP",
-                    self.server.ip()
-                );
-                Ok(())
-            }
-            // Nobody answers ARP for it: a client sends into the dark too.
-            Err(error) if error.kind() == ErrorKind::HostUnreachable => Ok(()),
-            Err(error) => Err(error).context("sending TFTP"),
-        }
+        let sent = match self.is_connected {
+            true => self.socket.send(packet),
+            false => self
+                .socket
+                .send_to(packet, SocketAddr::from((self.server, PORT))),
+        };
+        sent.map(drop).or_else(|error| self.tolerate(error))
     }
 
-    /// Whether the server says what is wanted before `end`; keeps it.
-    fn hear(&mut self, end: Instant, wanted: &impl Fn((u16, &[u8])) -> bool) -> Result<bool> {
-        let mut buffer = [0; 2048];
-        loop {
-            let left = end.saturating_duration_since(Instant::now());
-            if left.is_zero() {
-                return Ok(false);
+    /// Receives until a packet with the wanted header has come, or the time is over.
+    fn wait_for(&mut self, wait: Duration, is_wanted: impl Fn((u16, u16)) -> bool) -> Result<bool> {
+        let (end, mut left) = (Instant::now() + wait, wait);
+        while !left.is_zero() {
+            if self.timeout != left {
+                self.socket.set_read_timeout(Some(left))?;
+                self.timeout = left;
             }
-            self.socket
-                .set_read_timeout(Some(left.max(Duration::from_millis(1))))?;
-            let (length, from) = match self.socket.recv_from(&mut buffer) {
-                Ok(received) => received,
-                Err(error) => match error.kind() {
-                    ErrorKind::WouldBlock | ErrorKind::TimedOut => return Ok(false),
-                    ErrorKind::ConnectionRefused if self.manner.hears_refusals => {
-                        bail!("{} refuses TFTP", self.server.ip())
+            match self.socket.recv_from(&mut self.buffer) {
+                Ok((length @ HEADER.., from)) if from.ip() == self.server => {
+                    self.length = length;
+                    let is_error = self.header().0 == ERROR;
+                    ensure!(
+                        !is_error,
+                        "{} sends a TFTP error: {}",
+                        self.server,
+                        self.text(HEADER)
+                    );
+                    if is_wanted(self.header()) {
+                        if !std::mem::replace(&mut self.is_connected, true) {
+                            self.socket.connect(from)?;
+                        }
+                        return Ok(true);
                     }
-                    ErrorKind::ConnectionRefused
-                    | ErrorKind::HostUnreachable
-                    | ErrorKind::Interrupted => continue,
-                    _ => return Err(error).context("receiving TFTP"),
-                },
-            };
-            let begins = self.server.port() == PORT;
-            if from.ip() != self.server.ip() || (!begins && from != self.server) {
-                continue;
+                }
+                Ok(_) => {}
+                Err(error) => self.tolerate(error)?,
             }
-            let packet = buffer.get(..length).unwrap_or_default();
-            let Ok(parts) = split(packet) else { continue };
-            if wanted(parts) {
-                self.server = from;
-                self.packet = packet.to_vec();
-                return Ok(true);
-            }
-            ensure!(
-                parts.0 != ERROR || begins,
-                "{} breaks TFTP off: {}",
-                self.server.ip(),
-                String::from_utf8_lossy(parts.1)
-            );
+            left = end.saturating_duration_since(Instant::now());
         }
+        Ok(false)
+    }
+
+    /// Passes over the errors of the socket that firmware would not notice.
+    fn tolerate(&self, error: std::io::Error) -> Result<()> {
+        use ErrorKind::{ConnectionRefused, HostUnreachable, Interrupted, WouldBlock};
+        match error.kind() {
+            ConnectionRefused if self.settings.sees_icmp => bail!("{} refuses TFTP", self.server),
+            ConnectionRefused | HostUnreachable | Interrupted | WouldBlock => Ok(()),
+            _ => Err(error).context("TFTP"),
+        }
+    }
+
+    /// Opcode and block number of the last packet.
+    fn header(&self) -> (u16, u16) {
+        let word = |at: usize| u16::from_be_bytes([self.buffer[at], self.buffer[at + 1]]);
+        (word(0), word(2))
+    }
+
+    /// The last packet from an offset on.
+    fn text(&self, offset: usize) -> String {
+        String::from_utf8_lossy(&self.buffer[offset..self.length]).into_owned()
     }
 }
 
-/// Whether a packet is the block that comes after this one.
-fn is_after(packet: (u16, &[u8]), last: u16) -> bool {
-    let next = last.wrapping_add(1).to_be_bytes();
-    packet.0 == DATA && packet.1.get(..2) == Some(&next)
-}
-
-/// The kind of a packet and what follows.
-fn split(packet: &[u8]) -> Result<(u16, &[u8])> {
-    let (kind, rest) = packet.split_first_chunk::<2>().context("a short packet")?;
-    Ok((u16::from_be_bytes(*kind), rest))
+fn header(opcode: u16, number: u16) -> [u8; HEADER] {
+    (u32::from(opcode) << 16 | u32::from(number)).to_be_bytes()
 }

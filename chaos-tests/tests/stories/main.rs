@@ -15,6 +15,7 @@ macro_rules! cases {
 
 mod alone;
 mod api;
+mod bench;
 mod boot;
 mod cluster;
 mod dhcp;

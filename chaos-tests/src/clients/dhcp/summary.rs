@@ -93,40 +93,6 @@ pub fn given_twice(given: &[Given]) -> Vec<Twice> {
         .collect()
 }
 
-/// The middle of some figures; of an even number, the mean of the two in the middle.
-pub fn median(figures: &[f64]) -> Option<f64> {
-    let mut sorted = figures.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    let upper = *sorted.get(sorted.len() / 2)?;
-    match sorted.len() % 2 {
-        0 => Some((sorted.get(sorted.len() / 2 - 1)? + upper) / 2.0),
-        _ => Some(upper),
-    }
-}
-
-/// How one fared beside another, round by round.
-#[derive(Clone, Debug, Default)]
-pub struct Ratios(Vec<f64>);
-
-impl Ratios {
-    /// Of what was measured in the same rounds.
-    pub fn of(ours: &[f64], theirs: &[f64]) -> Self {
-        let rounds = ours.iter().zip(theirs);
-        Self(rounds.map(|(our, their)| our / their).collect())
-    }
-
-    /// The median, in bold; nothing of no rounds.
-    pub fn median(&self) -> String {
-        median(&self.0).map_or(String::new(), |ratio| format!("**{ratio:.2}**"))
-    }
-
-    /// All, in their order.
-    pub fn rounds(&self) -> String {
-        let rounds: Vec<String> = self.0.iter().map(|ratio| format!("{ratio:.2}")).collect();
-        rounds.join(" ")
-    }
-}
-
 impl Latency {
     /// Of these times.
     pub fn of(times: impl Iterator<Item = Duration>) -> Result<Self> {

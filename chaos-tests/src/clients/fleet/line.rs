@@ -38,7 +38,7 @@ pub struct Manner {
     /// Whether it hears broadcasts only.
     pub broadcast: bool,
     /// Whether it hears NAKs.
-    pub hears_refusals: bool,
+    pub sees_icmp: bool,
 }
 
 /// Which of several offers is taken, and when.
@@ -103,7 +103,7 @@ impl<'a> Line<'a> {
         let ack = self.ask(request, what, manner, manner.request, |answers, end| {
             first(answers, end, |reply| match reply.kind() {
                 Some(MessageType::Ack) => reply.server() == offer.server(),
-                Some(MessageType::Nak) => manner.hears_refusals,
+                Some(MessageType::Nak) => manner.sees_icmp,
                 _ => false,
             })
         })?;

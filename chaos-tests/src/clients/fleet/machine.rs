@@ -32,7 +32,7 @@ const ROM: Manner = Manner {
     request: &[secs(4), secs(8), secs(16), secs(32)],
     collects: Collects::First,
     broadcast: false,
-    hears_refusals: true,
+    sees_icmp: true,
 };
 
 /// Doubles from a second until more than ten would be waited.
@@ -42,7 +42,7 @@ const IPXE: Manner = Manner {
     request: &[secs(1), secs(2), secs(4), secs(8)],
     collects: Collects::Last(secs(2)),
     broadcast: false,
-    hears_refusals: false,
+    sees_icmp: false,
 };
 
 /// OVMF: bound to the server that it chose; gives the boot entry up after a minute.
@@ -52,7 +52,7 @@ const OVMF: Manner = Manner {
     request: &[secs(4), secs(8), secs(17), secs(36)],
     collects: Collects::FirstOfWait,
     broadcast: true,
-    hears_refusals: true,
+    sees_icmp: true,
 };
 
 /// `udhcpc -t 30 -T 2`, as in the payload of real machines.
@@ -62,7 +62,7 @@ const SYSTEM: Manner = Manner {
     request: &[secs(2); 30],
     collects: Collects::First,
     broadcast: false,
-    hears_refusals: true,
+    sees_icmp: true,
 };
 
 /// What iPXE tells of itself in option 175: the card's bus and, by tags, what it was built with (PXE
@@ -72,12 +72,12 @@ const FEATURES: [u8; 39] = [
     24, 1, 1, 25, 1, 1, 36, 1, 1, 39, 1, 1,
 ];
 
-const TFTP_OVMF: tftp::Manner = tftp::Manner {
+const TFTP_OVMF: tftp::Settings = tftp::Settings {
     block: 1468,
     window: 4,
     probes: true,
     waits: &[secs(4); 6],
-    hears_refusals: true,
+    sees_icmp: true,
 };
 
 /// OVMF's HTTP. To connect it takes as long as an entry of its boot order has.
@@ -256,7 +256,7 @@ impl<'a> Machine<'a> {
         let (server, file) = line::boot_file(&ack).context("an ACK without a boot file")?;
         let octets = match (entry, self.model.is_bios()) {
             (Entry::Http, _) => self.load_by_http(ack.address(), &file)?,
-            (_, true) => tftp::read(ack.address(), server, &file, &tftp::Manner::IPXE)?,
+            (_, true) => tftp::read(ack.address(), server, &file, &tftp::Settings::IPXE)?,
             (_, false) => tftp::read(ack.address(), server, &file, &TFTP_OVMF)?,
         };
         ensure!(!ipxe::is_script(&octets), "{file} is no loader");
@@ -409,7 +409,7 @@ impl Platform for Booting<'_, '_> {
                 }
                 None => (self.server, uri),
             };
-            tftp::read(self.address, server, path, &tftp::Manner::IPXE)
+            tftp::read(self.address, server, path, &tftp::Settings::IPXE)
         };
         match octets {
             Ok(octets) => {

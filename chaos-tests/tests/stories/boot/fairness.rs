@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use muster_chaos::clients::http;
-use muster_chaos::clients::tftp::{self, Manner};
+use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{content, wait_until};
 
@@ -59,7 +59,7 @@ fn nobody_starves_while_many_fetch_at_once() -> Result<()> {
         let by_tftp = Crowd::new(BY_TFTP);
         let fetch_large = || Ok(http::get(at, &large, HTTP)?.len() == LARGE);
         let fetch_small = || {
-            Ok(tftp::read(at, server, "artifacts/share/small", &Manner::PATIENT)?.len() == SMALL)
+            Ok(tftp::read(at, server, "artifacts/share/small", &Settings::PATIENT)?.len() == SMALL)
         };
         std::thread::scope(|scope| {
             let running = [

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use anyhow::{Context, Result, ensure};
-use muster_chaos::clients::tftp::{self, Manner};
+use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::lab::cluster::Cluster;
 
 use crate::with_logs;
@@ -44,7 +44,7 @@ fn a_loader_comes_through_a_narrow_link() -> Result<()> {
             .run("ip", &["route", "add", network, "via", &via])?;
 
         let loader = behind
-            .inside(|| tftp::read(BEHIND, node.address(), "undionly.kpxe", &Manner::PATIENT))
+            .inside(|| tftp::read(BEHIND, node.address(), "undionly.kpxe", &Settings::PATIENT))
             .context("the loader")?;
         ensure!(loader.len() > 10_000, "{} octets", loader.len());
         let way = node

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use dhcproto::v4::MessageType;
 use muster_chaos::checks::invariant;
 use muster_chaos::clients::dhcp::{Client, Port, Reply};
-use muster_chaos::clients::tftp::{self, Manner};
+use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::faults::network;
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::node::Node;
@@ -225,7 +225,7 @@ fn serves_a_rack(own: Ipv4Addr, node: &Node) -> Result<()> {
         let mut configurations: Vec<_> = (0..RACK)
             .map(|number| {
                 let path = format!("grub/grub.cfg-01-52-54-00-00-01-{number:02x}");
-                scope.spawn(move || tftp::read(own, node.address(), &path, &Manner::PATIENT))
+                scope.spawn(move || tftp::read(own, node.address(), &path, &Settings::PATIENT))
             })
             .collect();
         let arrived = |configuration: std::thread::ScopedJoinHandle<'_, Result<Vec<u8>>>| {
@@ -236,7 +236,7 @@ fn serves_a_rack(own: Ipv4Addr, node: &Node) -> Result<()> {
         };
         // With one answered the others wait.
         configurations.pop().map(arrived).transpose()?;
-        let loader = tftp::read(own, node.address(), "undionly.kpxe", &Manner::IPXE);
+        let loader = tftp::read(own, node.address(), "undionly.kpxe", &Settings::IPXE);
         ensure!(loader.context("the loader")?.len() > 10_000, "no loader");
         configurations.into_iter().try_for_each(arrived)
     })

@@ -1,19 +1,18 @@
 //! Whether it matters to new clients how large their pool is, and how many leases there are already.
 
-use std::fmt::Write as _;
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use dhcproto::v4::relay::RelayInfo;
 use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Outcome, Patience};
-use muster_chaos::clients::dhcp::summary::{Ratios, median};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, Lab};
 
-use crate::DROP_AFTER;
-use crate::site::{LEASE_SECS, RELAY};
+use super::DROP_AFTER;
+use super::site::{LEASE_SECS, RELAY};
+use crate::table::{median, ratios, table};
 
 /// Clients on their way at any time while it is measured, and while leases are loaded.
 const IN_FLIGHT: usize = 64;
@@ -108,43 +107,30 @@ impl Place {
 
 /// Measures; the table.
 pub fn run(plan: &Plan) -> Result<String> {
-    let mut text = format!(
-        "### Large pools and many leases\n\nNew clients, {IN_FLIGHT} in flight, three nodes; {} rounds, in \
-         turns; medians, ratios round by round.\n\n\
-         | | ACKs/s | beside it | ACKs/s | ratio | rounds |\n|---|---|---|---|---|---|\n",
+    let row = |what: &str, beside: &str, (ours, theirs): (Vec<f64>, Vec<f64>)| {
+        let ratios = ratios(ours.clone(), theirs.clone());
+        format!(
+            "{what} | {:.0} | {beside} | {:.0} | {ratios}",
+            median(ours),
+            median(theirs)
+        )
+    };
+    let small = format!("{} pools of {SMALL} in turn", plan.pools);
+    let full = format!("{} leases are there", plan.leases);
+    let rows = [
+        row("a pool of 2,097,152 addresses", &small, pools(plan)?),
+        row(&full, "none is", leases(plan)?),
+    ];
+    let title = format!(
+        "Large pools and many leases\n\nNew clients, {IN_FLIGHT} in flight, three nodes; {} rounds, in \
+         turns; medians, ratios round by round.",
         plan.rounds
     );
-    let (large, small) = pools(plan)?;
-    row(
-        &mut text,
-        "a pool of 2,097,152 addresses",
-        &format!("{} pools of {SMALL} in turn", plan.pools),
-        &large,
-        &small,
-    );
-    let (full, empty) = leases(plan)?;
-    row(
-        &mut text,
-        &format!("{} leases are there", plan.leases),
-        "none is",
-        &full,
-        &empty,
-    );
-    Ok(text)
-}
-
-fn row(text: &mut String, what: &str, beside: &str, ours: &[f64], theirs: &[f64]) {
-    let ratios = Ratios::of(ours, theirs);
-    let middle = |figures: &[f64]| median(figures).unwrap_or(f64::NAN);
-    // Writing to a string cannot fail.
-    let _ = writeln!(
-        text,
-        "| {what} | {:.0} | {beside} | {:.0} | {} | {} |",
-        middle(ours),
-        middle(theirs),
-        ratios.median(),
-        ratios.rounds()
-    );
+    Ok(table(
+        &title,
+        " | ACKs/s | beside it | ACKs/s | ratio | rounds",
+        rows,
+    ))
 }
 
 /// Rates with a large pool, and with small ones.

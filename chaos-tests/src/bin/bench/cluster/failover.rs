@@ -10,8 +10,8 @@ use anyhow::{Context, Result};
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
 
-use crate::load::Caller as _;
-use crate::{etcd, muster};
+use super::load::Caller as _;
+use super::{etcd, muster};
 
 /// Between two writes.
 const EVERY: Duration = Duration::from_millis(5);

@@ -1,12 +1,10 @@
 //! What was measured, as Markdown.
 
-use std::fmt::Write as _;
-
 use anyhow::Result;
-use muster_chaos::clients::dhcp::summary::{Ratios, median};
 
-use crate::servers::Kind;
-use crate::{Cell, Flags, Part, Work, media};
+use super::servers::Kind;
+use super::{Cell, Flags, Part, Work, media};
+use crate::table::{median, ratios, table};
 
 const MEBIBYTE: f64 = 1_048_576.0;
 
@@ -27,14 +25,14 @@ pub fn all(flags: &Flags, cells: &[Cell]) -> Result<String> {
         text.push('\n');
         text += &match part {
             Part::Http => transfers(
-                &format!("### An artifact of {} MiB by HTTP", flags.mebibytes),
+                &format!("An artifact of {} MiB by HTTP", flags.mebibytes),
                 flags,
                 cells,
                 |work| matches!(work, Work::Http { .. }),
             ),
             Part::Tftp => transfers(
                 &format!(
-                    "### An artifact of {} KiB by TFTP, blocks of {} octets",
+                    "An artifact of {} KiB by TFTP, blocks of {} octets",
                     flags.mebibytes * 64,
                     flags.block
                 ),
@@ -73,39 +71,35 @@ pub fn line(cell: &Cell) -> String {
 }
 
 fn transfers(title: &str, flags: &Flags, cells: &[Cell], chosen: impl Fn(Work) -> bool) -> String {
-    let mut text = format!(
-        "{title}\n\n\
-         | who fetches | from | MiB/s | repeats | clients | Muster's ratio | rounds |\n\
-         |---|---|---|---|---|---|---|\n"
-    );
+    let mut rows = Vec::new();
     for work in flags.works().into_iter().filter(|work| chosen(*work)) {
-        let ours = rates(cells, Kind::Muster, work);
+        let rates = |kind| of(cells, kind, work).map(|cell| cell.rate);
         for &kind in flags.servers.iter().filter(|kind| work.suits(**kind)) {
-            let theirs = rates(cells, kind, work);
-            let ratios = match kind {
-                Kind::Muster => Ratios::default(),
-                _ => Ratios::of(&ours, &theirs),
-            };
             let repeats: u64 = of(cells, kind, work).map(|cell| cell.repeats).sum();
-            let _ = writeln!(
-                text,
-                "| {} | {} | {:.1} | {repeats} | {:.2} | {} | {} |",
+            rows.push(format!(
+                "{} | {} | {:.1} | {repeats} | {:.2} | {}",
                 who(work),
                 kind.name(),
-                median(&theirs).unwrap_or(f64::NAN) / MEBIBYTE,
-                middle(cells, kind, work, |cell| cell.clients_busy),
-                ratios.median(),
-                ratios.rounds(),
-            );
+                median(rates(kind)) / MEBIBYTE,
+                median(of(cells, kind, work).map(|cell| cell.clients_busy)),
+                ratios(
+                    rates(Kind::Muster),
+                    rates(kind).filter(|_| kind != Kind::Muster)
+                ),
+            ));
         }
     }
-    text
+    table(
+        title,
+        "who fetches | from | MiB/s | repeats | clients | Muster's ratio | rounds",
+        rows,
+    )
 }
 
 fn out_of_an_iso(flags: &Flags, cells: &[Cell]) -> String {
     let how = "out of an ISO (nginx: unpacked), on kept connections";
-    let image = format!("### A file of {} MiB {how}", flags.mebibytes);
-    let packages = format!("### {} packages of {} {how}", flags.packages, media::SIZES);
+    let image = format!("A file of {} MiB {how}", flags.mebibytes);
+    let packages = format!("{} packages of {} {how}", flags.packages, media::SIZES);
     let image = transfers(&image, flags, cells, |work| {
         matches!(work, Work::Image { .. })
     });
@@ -116,36 +110,36 @@ fn out_of_an_iso(flags: &Flags, cells: &[Cell]) -> String {
 }
 
 fn rendered(flags: &Flags, cells: &[Cell]) -> String {
-    let mut text = format!(
-        "### Scripts and rendered files of {} machines, a connection for each\n\n\
-         | what | at once | /s | p50 ms | p99 ms | p99 ms, round by round |\n|---|---|---|---|---|---|\n",
+    let clients = flags.booting;
+    let works = [
+        ("scripts", Work::Scripts { clients }),
+        ("rendered files", Work::Files { clients }),
+    ];
+    let rows = works
+        .into_iter()
+        .filter(|_| flags.servers.contains(&Kind::Muster))
+        .map(|(what, work)| {
+            let cells = || of(cells, Kind::Muster, work);
+            let rounds: Vec<String> = cells()
+                .map(|cell| format!("{:.1}", cell.latency.p99_ms))
+                .collect();
+            format!(
+                "{what} | {clients} | {:.0} | {:.1} | {:.1} | {}",
+                median(cells().map(|cell| cell.rate)),
+                median(cells().map(|cell| cell.latency.p50_ms)),
+                median(cells().map(|cell| cell.latency.p99_ms)),
+                rounds.join(" "),
+            )
+        });
+    let title = format!(
+        "Scripts and rendered files of {} machines, a connection for each",
         flags.machines
     );
-    for work in flags.works() {
-        let (what, clients) = match work {
-            Work::Scripts { clients } => ("scripts", clients),
-            Work::Files { clients } => ("rendered files", clients),
-            Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {
-                continue;
-            }
-        };
-        if !flags.servers.contains(&Kind::Muster) {
-            continue;
-        }
-        let rounds: Vec<String> = of(cells, Kind::Muster, work)
-            .map(|cell| format!("{:.1}", cell.latency.p99_ms))
-            .collect();
-        let middle = |figure: fn(&Cell) -> f64| middle(cells, Kind::Muster, work, figure);
-        let _ = writeln!(
-            text,
-            "| {what} | {clients} | {:.0} | {:.1} | {:.1} | {} |",
-            middle(|cell| cell.rate),
-            middle(|cell| cell.latency.p50_ms),
-            middle(|cell| cell.latency.p99_ms),
-            rounds.join(" "),
-        );
-    }
-    text
+    table(
+        &title,
+        "what | at once | /s | p50 ms | p99 ms | p99 ms, round by round",
+        rows,
+    )
 }
 
 fn who(work: Work) -> String {
@@ -167,13 +161,4 @@ fn who(work: Work) -> String {
 fn of(cells: &[Cell], kind: Kind, work: Work) -> impl Iterator<Item = &Cell> {
     let same = move |cell: &&Cell| cell.kind == kind && cell.work == work;
     cells.iter().filter(same)
-}
-
-fn rates(cells: &[Cell], kind: Kind, work: Work) -> Vec<f64> {
-    of(cells, kind, work).map(|cell| cell.rate).collect()
-}
-
-fn middle(cells: &[Cell], kind: Kind, work: Work, figure: fn(&Cell) -> f64) -> f64 {
-    let figures: Vec<f64> = of(cells, kind, work).map(figure).collect();
-    median(&figures).unwrap_or(f64::NAN)
 }

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use socket2::{Domain, Socket, Type};
 
-use crate::crowd::Client;
-use crate::servers::BOOT_PORT;
+use super::load::Client;
+use super::servers::BOOT_PORT;
 
 /// Longest head of an answer.
 const HEAD_MAX: usize = 8192;

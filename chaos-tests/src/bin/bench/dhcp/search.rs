@@ -1,18 +1,18 @@
 //! How long searches among many machines take, how much memory they need, and whether DHCP notices them.
 
-use std::fmt::Write as _;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use muster_chaos::clients::dhcp::load::Arrivals;
-use muster_chaos::clients::dhcp::summary::{Latency, Ratios, Summary, median};
+use muster_chaos::clients::dhcp::summary::{Latency, Summary};
 use muster_chaos::lab::socket::Call;
 use serde_json::Value;
 
-use crate::Flags;
-use crate::scale::{LARGE_LINK, Place};
+use super::Flags;
+use super::scale::{LARGE_LINK, Place};
+use crate::table::{median, ratios, table};
 
 /// New DHCP clients a second, and searches that run at the same time.
 const ARRIVALS: f64 = 500.0;
@@ -64,10 +64,7 @@ pub fn run(flags: &Flags) -> Result<String> {
         leader.socket(),
         leader.pid().context("the leader has ended")?,
     );
-    let mut text = format!(
-        "### Searches among {} machines\n\n| request | p50 ms | p99 ms | node MiB before | at most |\n|---|---|---|---|---|\n",
-        flags.machines
-    );
+    let (mut alone, mut with_dhcp) = (Vec::new(), Vec::new());
     for (what, query) in FINDING.iter().chain(&IN_VAIN) {
         // Resets the peak of the process.
         std::fs::write(format!("/proc/{pid}/clear_refs"), "5")?;
@@ -83,13 +80,11 @@ pub fn run(flags: &Flags) -> Result<String> {
                 .unwrap_or_default();
         }
         let Latency { p50_ms, p99_ms, .. } = Latency::of(times.into_iter())?;
-        writeln!(
-            text,
-            "| {what} | {p50_ms:.0} | {p99_ms:.0} | {before} | {} |",
-            peak_mib(pid)?
-        )?;
+        let most = peak_mib(pid)?;
+        alone.push(format!(
+            "{what} | {p50_ms:.0} | {p99_ms:.0} | {before} | {most}"
+        ));
     }
-    text += "\n| ten searches at a time | DHCP p99 ms | without them | ratio | rounds |\n|---|---|---|---|---|\n";
     for (what, query) in IN_VAIN {
         let (mut with, mut without) = (Vec::new(), Vec::new());
         for _ in 0..flags.rounds {
@@ -98,16 +93,21 @@ pub fn run(flags: &Flags) -> Result<String> {
                 dhcp_p99(&mut place, flags)
             })?);
         }
-        let ratios = Ratios::of(&with, &without);
-        let [with, without] = [with, without].map(|it| median(&it).unwrap_or(f64::NAN));
-        writeln!(
-            text,
-            "| {what} | {with:.1} | {without:.1} | {} | {} |",
-            ratios.median(),
-            ratios.rounds()
-        )?;
+        let ratios = ratios(with.clone(), without.clone());
+        with_dhcp.push(format!(
+            "{what} | {:.1} | {:.1} | {ratios}",
+            median(with),
+            median(without)
+        ));
     }
-    Ok(text)
+    let title = format!("Searches among {} machines", flags.machines);
+    let alone = table(
+        &title,
+        "request | p50 ms | p99 ms | node MiB before | at most",
+        alone,
+    );
+    let head = "ten searches at a time | DHCP p99 ms | without them | ratio | rounds";
+    Ok(alone + "\n" + &table("DHCP during searches", head, with_dhcp))
 }
 
 fn machine(number: u32) -> String {

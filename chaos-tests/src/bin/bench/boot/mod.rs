@@ -1,32 +1,26 @@
 //! `make bench-boot`: what machines fetch when they boot, from one of three Muster nodes and, in turns,
 //! from nginx by HTTP and from tftpd-hpa and dnsmasq by TFTP, by the same clients.
-//!
-//! Prints Markdown; `docs/performance.md` holds what it printed.
 
-mod crowd;
 mod http;
+mod load;
 mod media;
+mod report;
 mod servers;
-mod table;
-mod tftp;
 
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use clap::{Parser, ValueEnum};
+use clap::{Args, ValueEnum};
 use muster_chaos::clients::dhcp::summary::Latency;
+use muster_chaos::clients::tftp::{Settings, Transfer};
 
-use crate::crowd::Crowd;
-use crate::servers::{Kind, Servers};
+use self::load::{Client, Load};
+use self::servers::{Kind, Servers};
+use crate::table::progress;
 
-/// As in `muster`: what the clients cost is taken from all.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
-/// Measures Muster's boot services beside others.
-#[derive(Parser)]
-#[command(name = "muster-bench-boot")]
-struct Flags {
+#[derive(Args)]
+pub struct Flags {
     /// Some seconds in all, Muster alone: shows that the benchmark works, measures nothing.
     #[arg(long)]
     quick: bool,
@@ -83,7 +77,7 @@ impl Part {
 }
 
 impl Flags {
-    fn settle(mut self) -> Self {
+    fn shortened(mut self) -> Self {
         if self.quick {
             self.servers = vec![Kind::Muster];
             self.rounds = 1;
@@ -96,6 +90,16 @@ impl Flags {
             self.booting = 8;
         }
         self
+    }
+
+    fn tftp(&self, window: u16) -> Settings {
+        const WAITS: [Duration; 9] = [Duration::from_secs(1); 9];
+        Settings {
+            block: self.block,
+            window,
+            waits: &WAITS,
+            ..Settings::PATIENT
+        }
     }
 
     /// What is measured in a round, in order.
@@ -171,8 +175,8 @@ struct Cell {
     clients_busy: f64,
 }
 
-fn main() -> Result<()> {
-    let flags = Flags::parse().settle();
+pub fn run(flags: Flags) -> Result<()> {
+    let flags = flags.shortened();
     let servers = Servers::start(&flags)?;
     servers.verify(&flags)?;
     let works = flags.works();
@@ -185,17 +189,12 @@ fn main() -> Result<()> {
                 }
                 let cell = measure(&flags, &servers, kind, work)
                     .with_context(|| format!("{}, {work:?}", kind.name()))?;
-                eprintln!(
-                    "round {} of {}: {}",
-                    round + 1,
-                    flags.rounds,
-                    table::line(&cell)
-                );
+                progress(round, flags.rounds, &report::line(&cell));
                 cells.push(cell);
             }
         }
     }
-    println!("{}", table::all(&flags, &cells)?);
+    println!("{}", report::all(&flags, &cells)?);
     Ok(())
 }
 
@@ -207,7 +206,7 @@ fn turn(kinds: &[Kind], round: usize) -> impl Iterator<Item = Kind> {
 }
 
 fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<Cell> {
-    let crowd = Crowd {
+    let load = Load {
         host: &servers.clients,
         warm: Duration::from_secs_f64(flags.seconds / 4.0),
         measured: Duration::from_secs_f64(flags.seconds),
@@ -216,7 +215,7 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
     let (port, artifact) = servers.artifact_url(kind);
     let large = |path: &str| vec![(path.to_owned(), flags.mebibytes << 20)];
     let fetch = |clients: usize, files: Vec<(String, usize)>| {
-        crowd.run(clients, |client| {
+        load.run(clients, |client| {
             let first = client.number * files.len() / clients;
             http::fetch_again_and_again(client, (server, port), files.iter().cycle().skip(first))
         })
@@ -226,19 +225,18 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
         Work::Image { clients } => fetch(clients, large(media::LARGE)),
         Work::Packages { clients } => fetch(clients, media::packages(flags.packages)),
         Work::Tftp { clients, window } => {
-            let request = tftp::Request {
-                path: servers.tftp_path(kind),
-                block: flags.block,
-                window,
-            };
-            crowd.run(clients, |client| {
-                tftp::fetch_again_and_again(client, server, &request, servers.small.len())
+            let (path, settings) = (servers.tftp_path(kind), flags.tftp(window));
+            load.run(clients, |client| {
+                while !client.is_over() {
+                    read_by_tftp(client, server, path, &settings, servers.small.len())?;
+                }
+                Ok(())
             })
         }
-        Work::Scripts { clients } => crowd.run(clients, |client| {
+        Work::Scripts { clients } => load.run(clients, |client| {
             http::ask_again_and_again(client, server, &servers.scripts)
         }),
-        Work::Files { clients } => crowd.run(clients, |client| {
+        Work::Files { clients } => load.run(clients, |client| {
             http::ask_again_and_again(client, server, &servers.files)
         }),
     }?;
@@ -252,9 +250,31 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
     Ok(Cell {
         kind,
         work,
-        rate: counted / crowd.measured.as_secs_f64(),
+        rate: counted / load.measured.as_secs_f64(),
         latency: Latency::of(outcome.answered.into_iter())?,
         repeats: outcome.repeats,
         clients_busy: outcome.busy,
     })
+}
+
+fn read_by_tftp(
+    client: &Client,
+    server: Ipv4Addr,
+    path: &str,
+    settings: &Settings,
+    size: usize,
+) -> Result<()> {
+    let transfer = Transfer::begin(client.address, server, path, settings)?;
+    let granted = (transfer.block, transfer.window);
+    ensure!(
+        granted == (settings.block, settings.window),
+        "the server grants block and window {granted:?}"
+    );
+    let mut octets = 0;
+    client.repeated(transfer.receive(|block| {
+        octets += block.len();
+        client.took(block.len());
+    })?);
+    ensure!(octets == size, "{octets} octets of {size} came");
+    Ok(())
 }

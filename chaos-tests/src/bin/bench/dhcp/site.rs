@@ -10,7 +10,7 @@ use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::Lab;
 use muster_chaos::lab::cluster::Cluster;
 
-use crate::kea::Kea;
+use super::kea::Kea;
 
 /// The relay's address.
 pub const RELAY: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 2);

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use muster_chaos::lab::{Host, Lab, node};
 use serde_json::{Value, json};
 
-use crate::site::{CIDR, LEASE_SECS, POOL};
+use super::site::{CIDR, LEASE_SECS, POOL};
 
 /// Where Debian puts them, below /usr/lib.
 const HOOKS: &str = "kea/hooks";

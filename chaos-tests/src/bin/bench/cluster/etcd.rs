@@ -11,10 +11,10 @@ use bytes::Bytes;
 use rcgen::{BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair};
 use tonic::transport::Channel;
 
-use crate::load::Caller;
-use crate::process::{Process, free_ports};
-use crate::tls::{Credentials, Target};
-use crate::{CHANNELS, VALUE_BYTES};
+use super::load::Caller;
+use super::process::{Process, free_ports};
+use super::tls::{Credentials, Target};
+use super::{CHANNELS, VALUE_BYTES};
 
 mod proto {
     #![allow(missing_docs, clippy::all)]

@@ -27,10 +27,10 @@ use tonic::service::Interceptor;
 use tonic::transport::Channel;
 use uuid::Uuid;
 
-use crate::load::Caller;
-use crate::process::{Process, free_ports};
-use crate::tls::{Credentials, Target};
-use crate::{CHANNELS, VALUE_BYTES};
+use super::load::Caller;
+use super::process::{Process, free_ports};
+use super::tls::{Credentials, Target};
+use super::{CHANNELS, VALUE_BYTES};
 
 mod proto {
     #![allow(missing_docs, clippy::all)]

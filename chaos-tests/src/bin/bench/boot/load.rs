@@ -9,10 +9,10 @@ use anyhow::{Context, Result, anyhow};
 use muster_chaos::lab::Host;
 use muster_chaos::lab::node::processor_time;
 
-use crate::servers::client_address;
+use super::servers::client_address;
 
 /// Where clients are, and for how long they fetch.
-pub struct Crowd<'a> {
+pub struct Load<'a> {
     pub host: &'a Host,
     /// Before it counts.
     pub warm: Duration,
@@ -60,9 +60,9 @@ impl Client<'_> {
         self.shared.octets.fetch_add(octets, Ordering::Relaxed);
     }
 
-    /// A message has to be sent again.
-    pub fn repeats(&self) {
-        self.shared.repeats.fetch_add(1, Ordering::Relaxed);
+    /// So many packets had to be sent again.
+    pub fn repeated(&self, count: u64) {
+        self.shared.repeats.fetch_add(count, Ordering::Relaxed);
     }
 
     /// What was asked for at `since` is here.
@@ -72,7 +72,7 @@ impl Client<'_> {
     }
 }
 
-impl Crowd<'_> {
+impl Load<'_> {
     /// Runs so many clients; each calls `fetch`, which returns when the time is over.
     pub fn run(
         &self,

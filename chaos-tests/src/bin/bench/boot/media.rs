@@ -9,8 +9,8 @@ use anyhow::{Context as _, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{run, wait_until};
 
-use crate::http;
-use crate::servers::{PATIENCE, client_address};
+use super::http;
+use super::servers::{PATIENCE, client_address};
 
 /// The sizes that [`size`] gives, for the table.
 pub const SIZES: &str = "2 to 256 KiB (median 23, mean 52)";

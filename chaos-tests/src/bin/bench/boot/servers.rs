@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
+use muster_chaos::clients::tftp;
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, Lab, run, wait_until};
 use serde_json::Value;
 
-use crate::{Flags, Part, http, media, tftp};
+use super::{Flags, Part, http, media};
 
 /// Where Muster's boot service is.
 pub const BOOT_PORT: u16 = 8091;
@@ -199,13 +200,8 @@ impl Servers {
                         media::verify((server, port), flags.packages, &self.large)?;
                     }
                     if wanted(Part::Tftp) && kind != Kind::Nginx {
-                        let request = tftp::Request {
-                            path: self.tftp_path(kind),
-                            block: flags.block,
-                            window: 1,
-                        };
                         let small = wait_until(kind.name(), PATIENCE, || {
-                            tftp::get(from, server, &request).map(Some)
+                            tftp::read(from, server, self.tftp_path(kind), &flags.tftp(1)).map(Some)
                         })?;
                         ensure!(small == self.small, "{} gives other octets", kind.name());
                     }

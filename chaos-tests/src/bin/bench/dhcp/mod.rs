@@ -1,27 +1,22 @@
 //! `make bench-dhcp`: three Muster nodes, Kea hot-standby and Kea alone, in turns, asked by the same
 //! clients behind the same relay, each in a lab of namespaces of its own.
-//!
-//! Prints Markdown; `docs/performance.md` holds what it printed.
 
 mod kea;
+mod report;
 mod scale;
 mod search;
 mod site;
-mod table;
 
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use clap::{Parser, ValueEnum};
+use clap::{Args, ValueEnum};
 use muster_chaos::clients::dhcp::Client;
 use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Given, Outcome, Patience};
 use muster_chaos::clients::dhcp::summary::Summary;
 
-use crate::site::{Kind, Site};
-
-/// As in `muster`: what the clients cost is taken from all.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use self::site::{Kind, Site};
+use crate::table::progress;
 
 /// What is not answered by then is a drop.
 const DROP_AFTER: Duration = Duration::from_secs(1);
@@ -29,10 +24,8 @@ const DROP_AFTER: Duration = Duration::from_secs(1);
 /// Clients that renew, at most; each does so many times.
 const RENEWING: usize = 4096;
 
-/// Measures Muster's DHCP beside Kea's.
-#[derive(Parser)]
-#[command(name = "muster-bench-dhcp")]
-struct Flags {
+#[derive(Args)]
+pub struct Flags {
     /// Some seconds in all, Muster alone: shows that the benchmark works, measures nothing.
     #[arg(long)]
     quick: bool,
@@ -71,7 +64,7 @@ enum Part {
 }
 
 impl Flags {
-    fn settle(mut self) -> Self {
+    fn shortened(mut self) -> Self {
         if self.quick {
             self.sites = vec![Kind::Muster];
             self.rounds = 1;
@@ -111,8 +104,8 @@ struct Cell {
     busy: f64,
 }
 
-fn main() -> Result<()> {
-    let flags = Flags::parse().settle();
+pub fn run(flags: Flags) -> Result<()> {
+    let flags = flags.shortened();
     if flags.parts.contains(&Part::Sites) {
         sites(&flags)?;
     }
@@ -136,23 +129,18 @@ fn sites(flags: &Flags) -> Result<()> {
             for work in [Work::Seek, Work::Renew] {
                 for site in &mut sites {
                     let cell = measure(flags, site, work, *in_flight)?;
-                    eprintln!(
-                        "round {} of {}: {}",
-                        round + 1,
-                        flags.rounds,
-                        table::line(&cell)
-                    );
+                    progress(round, flags.rounds, &report::line(&cell));
                     cells.push(cell);
                 }
             }
         }
     }
-    println!("{}", table::header(flags, &sites)?);
+    println!("{}", report::header(flags, &sites)?);
     for (work, title) in [
         (Work::Seek, "New clients, DISCOVER to ACK"),
         (Work::Renew, "Renewals"),
     ] {
-        println!("{}", table::section(title, work, flags, &cells));
+        println!("{}", report::section(title, work, flags, &cells));
     }
     Ok(())
 }
@@ -166,7 +154,7 @@ fn measure(flags: &Flags, site: &mut Site, work: Work, in_flight: usize) -> Resu
         Work::Seek => {
             let numbers = site.next..;
             let errands = numbers.map(|number| Errand::seek(Client::numbered(1, number)));
-            let outcome = run(site, errands, in_flight, end)?;
+            let outcome = send(site, errands, in_flight, end)?;
             site.next += u32::try_from(outcome.started)?;
             remember(site, &outcome);
             outcome
@@ -177,7 +165,7 @@ fn measure(flags: &Flags, site: &mut Site, work: Work, in_flight: usize) -> Resu
                 .iter()
                 .cycle()
                 .map(|given| Errand::renew(Client::new(given.mac), given.address));
-            run(site, errands, in_flight.min(holders.len()), end)?
+            send(site, errands, in_flight.min(holders.len()), end)?
         }
     };
     let busy = (site.processor_time()? - busy).as_secs_f64() / begin.elapsed().as_secs_f64();
@@ -205,7 +193,7 @@ fn remember(site: &mut Site, outcome: &Outcome) {
     }
 }
 
-fn run(
+fn send(
     site: &Site,
     errands: impl Iterator<Item = Errand>,
     in_flight: usize,

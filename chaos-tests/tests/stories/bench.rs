@@ -1,0 +1,75 @@
+//! Each benchmark runs and fills its tables. With `--quick` it measures nothing.
+
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use muster_chaos::lab::{Lab, run};
+
+const BENCH: &str = env!("CARGO_BIN_EXE_muster-bench");
+
+/// Runs a benchmark and returns its output. Each row must have a figure above 0: (title, start of the row, column).
+fn fills(command: &mut Command, figures: &[(&str, &str, usize)]) -> Result<String> {
+    let text = run(command.arg("--quick"))?;
+    for (title, row, column) in figures {
+        let (_, section) = text
+            .split_once(&format!("### {title}"))
+            .with_context(|| format!("no {title}: {text}"))?;
+        let mut lines = section.lines().take_while(|line| !line.starts_with('#'));
+        let line = lines.find(|line| line.starts_with(&format!("| {row}")));
+        let figure = line.and_then(|line| line.split('|').nth(*column)?.trim().parse().ok());
+        ensure!(figure > Some(0.0), "no figure for {row} in {title}: {text}");
+    }
+    Ok(text)
+}
+
+#[test]
+fn cluster() -> Result<()> {
+    // On a loopback of its own, no other test can take its ports.
+    let lab = Lab::new()?;
+    let mut command = lab.on_switch(BENCH);
+    let mut figures = vec![("First write after the leader's SIGKILL", "Muster, ", 3)];
+    for title in [
+        "Writes over the peers' gRPC",
+        "Writes over REST",
+        "Linearizable reads",
+    ] {
+        figures.extend([(title, "1 |", 2), (title, "8 |", 2)]);
+    }
+    let text = fills(command.args(["cluster", "--dir"]).arg(lab.dir()), &figures)?;
+    ensure!(!text.contains("failed"), "{text}");
+    Ok(())
+}
+
+#[test]
+fn dhcp() -> Result<()> {
+    let figures = [
+        ("New clients, DISCOVER to ACK", "8 |", 3),
+        ("Renewals", "8 |", 3),
+    ];
+    let text = fills(Command::new(BENCH).arg("dhcp"), &figures)?;
+    let rows = text.lines().filter(|line| line.contains("| **")).count();
+    ensure!(rows == 5, "pools, leases and searches: {text}");
+    Ok(())
+}
+
+#[test]
+fn boot() -> Result<()> {
+    let figures = [
+        ("An artifact of 16 MiB by HTTP", "1 client | Muster |", 3),
+        ("An artifact of 16 MiB by HTTP", "4 clients | Muster |", 3),
+        (
+            "An artifact of 1024 KiB",
+            "1 client, window 1 | Muster |",
+            3,
+        ),
+        (
+            "An artifact of 1024 KiB",
+            "4 clients, window 4 | Muster |",
+            3,
+        ),
+        ("Scripts", "scripts | 8 |", 3),
+        ("Scripts", "rendered files | 8 |", 3),
+        ("50 packages", "4 clients | Muster |", 3),
+    ];
+    fills(Command::new(BENCH).arg("boot"), &figures).map(drop)
+}
