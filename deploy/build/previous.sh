@@ -31,12 +31,12 @@ if [ ! -x "$binary" ]; then
     sed -n '/^\[profile/,$p' Cargo.toml >>"$source/Cargo.toml"
     # Cargo tells packages of one target directory apart by their versions, and this one's is always the same.
     sed -i '/^name = "async-io"$/{n;s/"$/+released"/}' "$source/Cargo.lock"
-    sed -i 's/^version = ".*[^"]/&+released/' "$source/node/async-io/Cargo.toml"
+    sed -i 's/^version = ".*[^"]/&+released/' "$(find "$source/node" -path '*/async-io/Cargo.toml')"
     mkdir -p "$source/node/examples"
     echo 'fn main() {}' >"$source/node/examples/nothing.rs"
-    cargo=$PWD/deploy/build/cargo.sh target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
-    (cd "$source" && CARGO_TARGET_DIR=$target "$cargo" build --workspace \
-        --bin muster --example nothing >&2)
+    target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+    CARGO_INCREMENTAL=0 cargo build --quiet --manifest-path "$source/Cargo.toml" --target-dir "$target" --workspace \
+        --bin muster --example nothing >&2
     cp "$target/debug/muster" "$binary.part"
     mv "$binary.part" "$binary"
     rm -rf "$source"

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Compiles RocksDB once for all builds: the demo, the tests, the previous release, the package and CI. Prints
-# the directory of librocksdb.a.
+# Compiles RocksDB once for all builds: the demo, the tests, the previous release, the package and CI. Then
+# writes .cargo/config.toml, so that plain cargo and rust-analyzer use this library and do not compile their own.
 #
 # The sources are those of the crate librocksdb-sys. Most of their compile time goes into the same headers,
 # so neighbours are compiled as one unit: a quarter of the time that cargo takes for them. The library is
-# kept outside the clone, for each version of the sources and of the compiler; cargo.sh hands it to cargo.
+# kept outside the clone, for each version of the sources and of the compiler.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -18,16 +18,28 @@ flags=(
 )
 made_by=$({ "$cxx" --version; echo "${flags[@]}"; } 2>&1 | sha256sum | cut -c1-12)
 kept="${XDG_CACHE_HOME:-$HOME/.cache}/muster/rocksdb/$version-$made_by"
-if [ -e "$kept/librocksdb.a" ]; then
-    echo "$kept"
-    exit
-fi
+
+configure_cargo() {
+    local config=.cargo/config.toml mark='# Written by deploy/build/rocksdb.sh.'
+    if [ -e $config ] && ! grep -qF "$mark" $config; then
+        echo "rocksdb: $config has settings of your own; move them to ~/.cargo/config.toml" >&2
+        exit 1
+    fi
+    mkdir -p .cargo
+    cat >$config <<EOF
+$mark Run \`make rocksdb\` again when Cargo.lock has another RocksDB.
+[env]
+ROCKSDB_LIB_DIR = '$kept'
+ROCKSDB_STATIC = '1'
+EOF
+}
+
 # Of two at a time the second waits for the first.
 mkdir -p "$kept"
 exec 9>"$kept/.lock"
 flock 9
 if [ -e "$kept/librocksdb.a" ]; then
-    echo "$kept"
+    grep -qsF "'$kept'" .cargo/config.toml || configure_cargo
     exit
 fi
 
@@ -52,4 +64,4 @@ find "$work" -name '*.cc' -print0 | sort -z |
     xargs -0 -P "$(nproc)" -I{} "$cxx" "${flags[@]}" -c {} -o {}.o
 ar crs "$work/librocksdb.a" "$work"/*.o
 mv "$work/librocksdb.a" "$kept/librocksdb.a"
-echo "$kept"
+configure_cargo

@@ -1,30 +1,41 @@
 #!/usr/bin/env bash
-# Prints the path of a tool for packages and releases that Debian does not have; builds it the first time,
-# with Cargo, below ${XDG_CACHE_HOME:-$HOME/.cache}/muster/tools.
+# Prints the path of a tool that Debian does not have. The first time, Cargo builds it below
+# ${XDG_CACHE_HOME:-$HOME/.cache}/muster/tools. An installed cargo-nextest or cargo-deny is used if it is new enough.
 #
-#   tool.sh cargo-deb|cargo-cyclonedx|cargo-about
+#   tool.sh cargo-deb|cargo-deny|cargo-nextest|cargo-cyclonedx|cargo-about
 set -euo pipefail
 
-options=()
+options=() optimise=0
 case "$1" in
-    cargo-deb) version=3.8.0 options=(--no-default-features --features gzip) ;;
+    cargo-deb) version=3.8.0 optimise=1 options=(--no-default-features --features gzip) ;;
+    cargo-deny) version=0.20.2 ;;
+    cargo-nextest) version=0.9.114 options=(--no-default-features --features default-no-update) ;;
     cargo-cyclonedx) version=0.5.9 ;;
     cargo-about) version=0.9.3 options=(--features cli) ;;
-    *) echo "usage: $0 cargo-deb|cargo-cyclonedx|cargo-about" >&2; exit 2 ;;
+    *) echo "usage: $0 cargo-deb|cargo-deny|cargo-nextest|cargo-cyclonedx|cargo-about" >&2; exit 2 ;;
 esac
+
+if [[ $1 = cargo-nextest || $1 = cargo-deny ]] && installed=$(command -v "$1"); then
+    found=$("$installed" --version | awk 'NR == 1 { print $2 }')
+    if printf '%s\n' "$version" "$found" | sort --version-sort --check=quiet; then
+        echo "$installed"
+        exit
+    fi
+fi
 
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/muster/tools
 root=$tools/$1-$version
 mkdir -p "$tools"
-exec 9>"$tools/.lock"
+exec 9>"$root.lock"
 flock 9
 if [ ! -x "$root/bin/$1" ]; then
     echo "tool: building $1 $version with cargo, once" >&2
-    # It runs for seconds: what counts is how soon it is there.
-    export CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_OPT_LEVEL=1 CARGO_PROFILE_RELEASE_CODEGEN_UNITS=64
+    # The tools compute little, so they are not optimised. Only cargo-deb compresses.
+    export CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_DEBUG=false CARGO_PROFILE_RELEASE_CODEGEN_UNITS=64
+    export CARGO_PROFILE_RELEASE_OPT_LEVEL=$optimise CARGO_INCREMENTAL=0
     work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
     trap 'rm -rf "$work"' EXIT
     cargo install "$1" --version "$version" --locked "${options[@]}" --target-dir "$work" --root "$root" \
-        >"$tools/log" 2>&1 || { tail -n 20 "$tools/log" >&2; exit 1; }
+        >"$root.log" 2>&1 || { tail -n 20 "$root.log" >&2; exit 1; }
 fi
 echo "$root/bin/$1"

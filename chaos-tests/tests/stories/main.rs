@@ -24,9 +24,11 @@ mod lab;
 mod monitoring;
 mod upgrade;
 
+use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, wait_until};
 
@@ -41,6 +43,14 @@ const MAC: &str = "52:54:00:00:00:50";
 /// Runs a story, and adds the nodes' logs to its error.
 fn with_logs<T>(cluster: &Cluster, story: impl FnOnce() -> Result<T>) -> Result<T> {
     story().with_context(|| cluster.logs())
+}
+
+/// Runs a story that is a script in `chaos-tests/scripts`. What it prints is the output of the test.
+fn run_script(name: &str, binaries: &[PathBuf]) -> Result<()> {
+    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
+    let status = Command::new(scripts.join(name)).args(binaries).status()?;
+    ensure!(status.success(), "{name}: {status}");
+    Ok(())
 }
 
 /// Has curl on a host fetch a URL, as text; an error says what the server said.

@@ -9,4 +9,5 @@ mod install_disk;
 mod leader_dies;
 mod loaders;
 mod local_disk;
+mod package;
 mod unknown_machine;

@@ -1,0 +1,12 @@
+//! The Debian package, in clean Debians that systemd starts.
+
+use anyhow::Result;
+
+use crate::run_script;
+use crate::upgrade::Binaries;
+
+#[test]
+fn the_package_is_installed_upgraded_and_removed() -> Result<()> {
+    let Binaries { old, new } = Binaries::both()?;
+    run_script("test-package.sh", &[old, new])
+}
