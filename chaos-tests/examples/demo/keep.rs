@@ -1,7 +1,7 @@
-//! `make demo KEEP=1`: three nodes and some machines go on running when the command has ended.
+//! `make demo KEEP=1`: three nodes and some machines keep running after the command has ended.
 //!
-//! The demo is told by a process in a session of its own, the keeper: what it started ends with it, and it
-//! outlives the shell. What people need to reach the nodes lies in [`PLACE`]; `chaos-tests/scripts/demo-stop.sh` ends it.
+//! The keeper runs the demo in a session of its own, so it outlives the shell. What it started ends with it. [`PLACE`]
+//! has what users need to reach the nodes, and `make demo-stop` ends it.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -22,15 +22,15 @@ use nix::unistd::{Pid, dup2_stderr, dup2_stdout, setsid};
 
 use crate::{M1, M2, Plan, when_interrupted};
 
-/// What is known of the demo that runs.
+/// The state of the running demo.
 const PLACE: &str = "/run/muster-demo";
-/// In it, the keeper's process id; locked while that lives.
+/// The keeper's process id; locked while it runs.
 const KEEPER: &str = "keeper.pid";
-/// In it, what people are told once the demo is over.
+/// The instructions that are shown after the demo.
 const REACH: &str = "reach";
-/// Of the API, at each node. On this host n1 has 18092, n2 28092, n3 38092.
+/// The API port of each node. On this host n1 has 18092, n2 28092, n3 38092.
 const API_PORT: u16 = 8092;
-/// How often the keeper starts again what has ended.
+/// How often the keeper restarts what has ended.
 const LOOK: Duration = Duration::from_secs(10);
 
 /// The machines that stay.
@@ -42,7 +42,7 @@ const M3: Plan = Plan {
     color: "yellow",
 };
 
-/// Has a keeper tell the demo, and returns when it has. If there is one, says how to reach what it keeps.
+/// Runs the demo in a keeper, and returns after it. If a keeper runs already, says how to reach its nodes.
 pub fn start() -> Result<ExitCode> {
     if running()?.is_some() {
         println!("A demo runs already; `make demo-stop` ends it.");
@@ -75,7 +75,7 @@ pub fn start() -> Result<ExitCode> {
     }
 }
 
-/// Removes what is known of a demo.
+/// Removes the state of a demo.
 pub fn remove() {
     let _ = fs::remove_dir_all(PLACE);
 }
@@ -89,7 +89,7 @@ pub fn become_keeper() -> Result<Flock<File>> {
     Ok(file)
 }
 
-/// Switches machines on, opens the nodes' API to this host, says so, and starts again what ends.
+/// Starts machines, forwards the nodes' API to this host, and restarts what ends.
 pub fn keep(cluster: &Cluster) -> Result<()> {
     // A copy, as the next build may bring another version.
     let program = cluster.lab().dir().join("muster");
@@ -117,13 +117,13 @@ pub fn keep(cluster: &Cluster) -> Result<()> {
     note_processes(cluster, &machines)?;
     say_how_to_reach(cluster, &endpoints)?;
 
-    // Whoever reads what the demo tells is to see its end.
+    // Closes the output, so that a pipe sees its end.
     let nowhere = File::options().write(true).open("/dev/null")?;
     dup2_stdout(&nowhere)?;
     dup2_stderr(&nowhere)?;
     loop {
         thread::sleep(LOOK);
-        // What does not start now may the next time.
+        // A failure is retried in the next round.
         let _ = start_again(cluster, &mut machines);
     }
 }
@@ -144,7 +144,7 @@ fn switch_on(cluster: &Cluster, plan: &Plan) -> Result<Machine> {
     Machine::boot(cluster.lab(), plan.firmware, plan.mac)
 }
 
-/// Leaves the process id of each node and machine, for those who want to see one die.
+/// Writes the process id of each node and machine, so that users can kill one.
 fn note_processes(cluster: &Cluster, machines: &[Machine]) -> Result<()> {
     for node in cluster.nodes() {
         let pid = node.pid().map(|pid| pid.to_string());
@@ -197,7 +197,7 @@ Logs are in {dir}. `make demo-stop` ends everything and removes it.
     )
 }
 
-/// Opens a port of this host's loopback, this one if it is free, behind which is the API of a node.
+/// Forwards a loopback port to the API of a node. Takes another port if this one is in use.
 fn open(host: &Host, port: u16) -> Result<u16> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .or_else(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))
@@ -213,7 +213,7 @@ fn open(host: &Host, port: u16) -> Result<u16> {
     Ok(port)
 }
 
-/// Carries what is said between a client and the API of a node, until both have said all.
+/// Copies between a client and the API of a node, until both have closed.
 fn connect(host: &Host, client: &TcpStream) -> Result<()> {
     let address = host.address().context("a node has an address")?;
     let node = host.inside(|| Ok(TcpStream::connect((address, API_PORT))?))?;
@@ -229,7 +229,7 @@ fn carry(mut from: &TcpStream, mut to: &TcpStream) {
     let _ = to.shutdown(Shutdown::Write);
 }
 
-/// The keeper that lives.
+/// The running keeper.
 fn running() -> Result<Option<Pid>> {
     if !place(KEEPER).exists() || lock().is_ok() {
         return Ok(None);
@@ -249,7 +249,7 @@ fn lock() -> Result<Flock<File>> {
     Flock::lock(file, FlockArg::LockExclusiveNonblock).map_err(|(_, error)| error.into())
 }
 
-/// Notes something that only root may read.
+/// Writes a file that only root may read.
 fn write(name: &str, text: &str) -> Result<()> {
     let path = place(name);
     let mut options = File::options();

@@ -1,8 +1,7 @@
 //! `make demo`: three nodes provision a machine, lose their leader in the middle, and go on.
 //!
-//! All of it is real: `muster` processes in network namespaces, firmware and a Debian kernel in
-//! QEMU, SIGKILL. Every time printed is measured; the machine's CPU is emulated, so it is the gaps
-//! that tell, not how long a kernel takes to start. Ends in non-zero if anything failed.
+//! All of it is real: `muster` processes in network namespaces, firmware and a Debian kernel in QEMU, SIGKILL. All
+//! times are measured. The machine's CPU is emulated, so only the gaps matter, not the boot times.
 
 use std::net::Ipv4Addr;
 use std::process::ExitCode;
@@ -22,7 +21,7 @@ mod keep;
 /// An emulated machine beside three nodes on two cores takes half a minute; a busy host, longer.
 const BOOT: Duration = Duration::from_secs(300);
 
-/// Megabits a second: the kernel of 14 MB takes some six seconds, so that there is a middle to it.
+/// Megabits a second. The kernel of 14 MB then takes six seconds, long enough to interrupt.
 const SLOW: u32 = 20;
 
 /// A machine of the demo.
@@ -46,7 +45,7 @@ const M2: Plan = Plan {
     color: "green",
 };
 
-/// What is told, and what of it the summary repeats.
+/// The output, and the times for the summary.
 struct Story {
     begun: Instant,
     measured: Vec<(String, Duration)>,
@@ -55,8 +54,8 @@ struct Story {
 fn main() -> ExitCode {
     let flag = std::env::args().nth(1);
     let done = match flag.as_deref() {
-        None => tell_all(false),
-        Some("--kept") => tell_all(true),
+        None => run_demo(false),
+        Some("--kept") => run_demo(true),
         Some("--keep") => keep::start(),
         Some(other) => Err(anyhow!("unknown argument {other}; there is --keep")),
     };
@@ -67,8 +66,8 @@ fn main() -> ExitCode {
     })
 }
 
-/// Tells the demo; ends when it is over, or, if all is to be kept, when this process is told to.
-fn tell_all(kept: bool) -> Result<ExitCode> {
+/// Runs the demo. With `kept`, goes on until this process gets a signal.
+fn run_demo(kept: bool) -> Result<ExitCode> {
     when_interrupted(move || {
         lab::sweep(|pid| pid == std::process::id());
         if kept {

@@ -1,4 +1,4 @@
-//! Machines that boot all the time, each as its firmware would, over and over.
+//! Simulated machines that boot in a loop.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -10,31 +10,31 @@ use anyhow::{Result, anyhow};
 
 use super::history::{Boot, History, Record};
 use crate::clients::dhcp::{Client, Port};
-use crate::clients::ethernet::{Wire, mac_text};
-use crate::clients::fleet::line::Line;
+use crate::clients::ethernet::{PacketSocket, mac_text};
 use crate::clients::fleet::machine::{Content, Machine, Model};
 use crate::clients::fleet::progress::{Journal, Progress};
-use crate::clients::fleet::{hall, install};
+use crate::clients::fleet::segment::Segment;
+use crate::clients::fleet::{fleet_host, install};
 use crate::lab::Host;
 use crate::lab::cluster::Cluster;
 
-/// How many there are, of each firmware as many.
+/// Their number, split evenly by firmware.
 const MACHINES: u8 = 8;
-/// When a machine is given up whatever its firmware would do: longer than all its timers in a row.
-const PATIENCE: Duration = Duration::from_secs(300);
-/// How long a machine that is up stays up, or one that gave up is off.
+/// When a machine counts as lost: longer than all its time-outs in a row.
+const TIMEOUT: Duration = Duration::from_secs(300);
+/// The pause between two boots of a machine.
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// The machines.
 pub struct Boots<'a> {
     history: &'a History,
-    hall: Host,
+    fleet_host: Host,
     clients: Vec<Client>,
     content: Content,
 }
 
 impl<'a> Boots<'a> {
-    /// Creates them, and what they boot, with whatever other objects.
+    /// Creates them, what they boot, and further objects.
     pub fn install(cluster: &Cluster, history: &'a History, objects: &str) -> Result<Self> {
         let clients: Vec<Client> = (0..MACHINES)
             .map(|number| Client::numbered(7, number.into()))
@@ -51,29 +51,29 @@ impl<'a> Boots<'a> {
         Ok(Self {
             history,
             content: install(cluster, &clients, &objects.join("---\n"))?,
-            hall: hall(cluster.lab())?,
+            fleet_host: fleet_host(cluster.lab())?,
             clients,
         })
     }
 
-    /// Until it is over; machines that are booting then come to their end.
+    /// Runs until `over`, then lets running boots finish.
     pub fn run(&self, over: &AtomicBool) -> Result<()> {
-        let port = Port::Direct(Wire::open(&self.hall)?.only_datagrams()?);
-        let line = Line::new(&port);
+        let port = Port::Direct(PacketSocket::open(&self.fleet_host)?.only_datagrams()?);
+        let segment = Segment::new(&port);
         let progress = Arc::<Progress>::default();
         // Threads that are started on the host are on it too.
-        self.hall.inside(|| {
+        self.fleet_host.inside(|| {
             thread::scope(|scope| {
-                let listening = scope.spawn(|| line.listen());
+                let listening = scope.spawn(|| segment.listen());
                 let machines: Vec<_> = self
                     .clients
                     .iter()
                     .zip(Model::ALL.into_iter().cycle())
                     .map(|(client, model)| {
-                        let (line, progress) = (&line, &progress);
+                        let (segment, progress) = (&segment, &progress);
                         scope.spawn(move || {
                             while !over.load(Ordering::Relaxed) {
-                                self.boot(client, model, line, progress);
+                                self.boot(client, model, segment, progress);
                                 thread::sleep(PAUSE);
                             }
                         })
@@ -83,7 +83,7 @@ impl<'a> Boots<'a> {
                 for machine in machines {
                     broken |= machine.join().is_err();
                 }
-                line.close();
+                segment.close();
                 let listened = listening.join();
                 listened.map_err(|_| anyhow!("the listener broke"))??;
                 match broken {
@@ -94,14 +94,14 @@ impl<'a> Boots<'a> {
         })
     }
 
-    fn boot(&self, client: &Client, model: Model, line: &Line<'_>, progress: &Arc<Progress>) {
+    fn boot(&self, client: &Client, model: Model, segment: &Segment<'_>, progress: &Arc<Progress>) {
         let machine = Machine {
             model,
             client: client.clone(),
-            host: &self.hall,
-            line,
+            host: &self.fleet_host,
+            segment,
             content: &self.content,
-            end: Instant::now() + PATIENCE,
+            end: Instant::now() + TIMEOUT,
         };
         let mut journal = Journal::new(progress);
         let start = self.history.now();

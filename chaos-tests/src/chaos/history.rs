@@ -1,5 +1,4 @@
-//! What clients did and were told, and what befell the cluster meanwhile, in microseconds since the
-//! beginning.
+//! The operations of clients and the faults, in microseconds since the start.
 
 use std::net::Ipv4Addr;
 use std::time::Instant;
@@ -8,36 +7,36 @@ use muster_linear::{Action, Told};
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
-/// One thing that happened.
+/// One record.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "of", rename_all = "snake_case")]
 pub enum Record {
     /// An operation on an object.
     Call(Call),
-    /// What a DHCP client asked and was told.
+    /// A DHCP request and its answer.
     Exchange(Exchange),
     /// A machine was switched on.
     Boot(Boot),
-    /// What was done to the cluster.
+    /// An injected fault.
     Fault(Fault),
 }
 
 /// An operation on an object, over the API.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Call {
-    /// When it was asked, and when an answer came or was waited for no more.
+    /// When it was sent, and when it was answered or timed out.
     pub start: u64,
     /// See `start`.
     pub end: u64,
-    /// Who asked.
+    /// The client.
     pub client: String,
-    /// Who was asked.
+    /// The node that was asked.
     pub node: String,
     /// The object.
     pub key: String,
     /// What was asked for.
     pub action: Action,
-    /// What came of it.
+    /// The result.
     pub told: Told,
     /// Status of the answer, if there was one.
     pub status: Option<u16>,
@@ -48,55 +47,55 @@ pub struct Call {
 /// What a DHCP client wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Want {
+pub enum Intent {
     /// An address: DISCOVER, OFFER, REQUEST.
     Bind,
-    /// More time, of the server that gave the address (RENEWING).
+    /// To renew at the server that gave the address (RENEWING).
     Renew,
-    /// More time, of any server (REBINDING).
+    /// To renew at any server (REBINDING).
     Rebind,
-    /// To know whether its address is its own still (INIT-REBOOT).
+    /// To confirm its address (INIT-REBOOT).
     Reboot,
-    /// To give its address back. Nobody answers.
+    /// To release its address. There is no answer.
     Release,
-    /// To say that its address is in use. Nobody answers.
+    /// To decline its address. There is no answer.
     Decline,
 }
 
-/// What it was told.
+/// The answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Said {
-    /// Yes.
+pub enum Response {
+    /// ACK.
     Ack,
-    /// No.
+    /// NAK.
     Nak,
-    /// Nothing, for as long as the client could wait.
+    /// None before the last time-out.
     Nothing,
 }
 
-/// What a DHCP client asked and was told.
+/// A DHCP request and its answer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Exchange {
     /// Its first message.
     pub start: u64,
-    /// Its last REQUEST, of which it counts its time; its first message if it sent none.
+    /// Its last REQUEST, from which the lease counts; else its first message.
     pub requested: u64,
-    /// The answer, or the end of its patience.
+    /// The answer, or the last time-out.
     pub end: u64,
-    /// Who.
+    /// The client.
     pub mac: String,
-    /// Whether a relay stood between.
+    /// Whether it went through a relay.
     pub relayed: bool,
     /// What it wanted.
-    pub want: Want,
-    /// What it was told.
-    pub said: Said,
+    pub want: Intent,
+    /// The answer.
+    pub said: Response,
     /// The address that it asked for, or was given.
     pub address: Option<Ipv4Addr>,
-    /// How long it was promised.
+    /// The lease time.
     pub seconds: Option<u32>,
-    /// Whose answer it was, by the address that it came from.
+    /// The source address of the answer.
     pub from: Option<Ipv4Addr>,
 }
 
@@ -107,7 +106,7 @@ pub struct Boot {
     pub start: u64,
     /// When it was up, or had nothing left to try.
     pub end: u64,
-    /// Which.
+    /// Its MAC.
     pub mac: String,
     /// Its firmware.
     pub model: String,
@@ -117,34 +116,34 @@ pub struct Boot {
     pub fall_backs: usize,
     /// How often another entry of its boot order had to be tried.
     pub next_entries: usize,
-    /// What it went through.
+    /// Its failed attempts.
     pub setbacks: Vec<String>,
 }
 
-/// What was done to the cluster.
+/// An injected fault.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Fault {
-    /// When it began to be done.
+    /// When the injection began.
     pub start: u64,
-    /// Since when it was in force.
+    /// When it took effect.
     pub struck: u64,
-    /// Until when it was.
+    /// When the repair began.
     pub healing: u64,
-    /// When all was whole again.
+    /// When the cluster had recovered.
     pub end: u64,
     /// Its kind.
     pub kind: String,
     /// What it was, with the names of nodes.
     pub what: String,
-    /// Addresses of nodes that could reach no majority while it was in force.
+    /// Addresses of the nodes that were in a minority meanwhile.
     pub alone: Vec<Ipv4Addr>,
     /// Their names.
     pub alone_names: Vec<String>,
-    /// Why the cluster did not become whole in time, if it did not.
+    /// Why the cluster did not recover in time, if it did not.
     pub trouble: Option<String>,
 }
 
-/// All of it, as it is written down.
+/// All records of a run.
 #[derive(Debug)]
 pub struct History {
     began: Instant,
@@ -172,12 +171,12 @@ impl History {
         u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
     }
 
-    /// Writes something down.
+    /// Adds a record.
     pub fn add(&self, record: Record) {
         self.records().push(record);
     }
 
-    /// What was written down so far.
+    /// The records so far.
     pub fn all(&self) -> Vec<Record> {
         self.records().clone()
     }

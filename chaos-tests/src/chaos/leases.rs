@@ -1,5 +1,5 @@
-//! DHCP clients: they get addresses, ask for more time, give them back, say that they are in use, or
-//! forget them, on the segment and behind a relay, and write down what they were told.
+//! DHCP clients that get, renew, release, decline and forget addresses, directly and through a relay, and record the
+//! answers.
 
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,8 +11,8 @@ use dhcproto::v4::{DhcpOption, Message, MessageType};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::history::{Exchange, History, Record, Said, Want};
-use super::seats::Seats;
+use super::endpoints::Endpoints;
+use super::history::{Exchange, History, Intent, Record, Response};
 use crate::clients::dhcp::{Client, Port, RETRIES, Reply};
 use crate::clients::ethernet::{Mac, mac_text};
 use crate::lab::{Host, Lab};
@@ -33,17 +33,17 @@ routers: [10.77.0.1]
 lease_secs: 40
 ";
 /// Addresses of the pool that many clients ask for.
-const COVETED: u8 = 24;
+const CONTESTED: u8 = 24;
 /// Clients that one port has.
 const CLIENTS: u32 = 24;
-/// How long one that has an address waits for an answer; it asks again some other time.
+/// The time-outs of a renewal. The client tries again later.
 const RENEWING: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(2)];
 
 /// What a client holds.
 #[derive(Clone, Debug)]
 struct Held {
     address: Ipv4Addr,
-    /// Server identifier, and where it is if the ACK came from itself.
+    /// Server identifier, and its location if it sent the ACK itself.
     server: Option<Ipv4Addr>,
     at: Option<(Mac, Ipv4Addr)>,
     until: Instant,
@@ -51,25 +51,25 @@ struct Held {
 
 /// A number of clients that take turns.
 pub struct Leases<'a> {
-    seats: &'a Seats,
+    endpoints: &'a Endpoints,
     history: &'a History,
     host: Host,
     relayed: bool,
     family: u8,
 }
 
-/// An answer, or none, with the times that count.
-struct Told {
+/// An answer, or none, with its times.
+struct Attempt {
     start: Instant,
     requested: Instant,
     reply: Option<Reply>,
 }
 
 impl<'a> Leases<'a> {
-    /// Clients of a family of their own; behind the `number`th relay if they are relayed.
+    /// Clients with MACs of their own; if `relayed`, behind the relay with this number.
     pub fn new(
         lab: &Lab,
-        seats: &'a Seats,
+        endpoints: &'a Endpoints,
         history: &'a History,
         number: u8,
         relayed: bool,
@@ -78,7 +78,7 @@ impl<'a> Leases<'a> {
         let host = lab.host(&format!("dhcp{number}"), address)?;
         crate::clients::fleet::widen(&host)?;
         Ok(Self {
-            seats,
+            endpoints,
             history,
             host,
             relayed,
@@ -86,22 +86,22 @@ impl<'a> Leases<'a> {
         })
     }
 
-    /// Until it is over.
+    /// Runs until `over`.
     pub fn run(&self, seed: u64, over: &AtomicBool) -> Result<()> {
-        let mut chance = StdRng::seed_from_u64(seed);
+        let mut rng = StdRng::seed_from_u64(seed);
         let clients: Vec<Client> = (0..CLIENTS)
             .map(|number| Client::numbered(self.family, number))
             .collect();
         let mut held: Vec<Option<Held>> = vec![None; clients.len()];
-        let mut port = self.open(&self.seats.addresses())?;
+        let mut port = self.open(&self.endpoints.addresses())?;
         while !over.load(Ordering::Relaxed) {
-            port.relay_to(&self.seats.addresses());
-            let index = chance.random_range(0..clients.len());
+            port.relay_to(&self.endpoints.addresses());
+            let index = rng.random_range(0..clients.len());
             let (Some(client), Some(slot)) = (clients.get(index), held.get_mut(index)) else {
                 continue;
             };
-            *slot = self.act(&port, client, slot.take(), &mut chance, over)?;
-            thread::sleep(Duration::from_millis(chance.random_range(50..350)));
+            *slot = self.act(&port, client, slot.take(), &mut rng, over)?;
+            thread::sleep(Duration::from_millis(rng.random_range(50..350)));
         }
         Ok(())
     }
@@ -113,34 +113,34 @@ impl<'a> Leases<'a> {
         }
     }
 
-    /// What a client does when it is its turn; what it holds afterwards.
+    /// One random action of a client. Returns what it then holds.
     fn act(
         &self,
         port: &Port,
         client: &Client,
         held: Option<Held>,
-        chance: &mut StdRng,
+        rng: &mut StdRng,
         over: &AtomicBool,
     ) -> Result<Option<Held>> {
         let Some(held) = held.filter(|held| held.until > Instant::now()) else {
-            let coveted = chance.random_bool(0.5).then(|| coveted(chance));
-            return self.bind(port, client, coveted, over);
+            let contested = rng.random_bool(0.5).then(|| contested(rng));
+            return self.bind(port, client, contested, over);
         };
-        match chance.random_range(0..20) {
+        match rng.random_range(0..20) {
             0..3 => self.bind(port, client, Some(held.address), over),
             3..7 if held.at.is_some() && !self.relayed => {
-                self.more(port, client, held, Want::Renew)
+                self.renew(port, client, held, Intent::Renew)
             }
-            3..12 => self.more(port, client, held, Want::Rebind),
-            12..14 => self.more(port, client, held, Want::Reboot),
-            14..18 => self.give_back(port, client, &held, Want::Release),
-            18 => self.give_back(port, client, &held, Want::Decline),
+            3..12 => self.renew(port, client, held, Intent::Rebind),
+            12..14 => self.renew(port, client, held, Intent::Reboot),
+            14..18 => self.give_up(port, client, &held, Intent::Release),
+            18 => self.give_up(port, client, &held, Intent::Decline),
             // It is switched off, and forgets.
             _ => Ok(None),
         }
     }
 
-    /// As patient as a ROM, and it begins anew when it is refused.
+    /// Gets an address with the time-outs of a ROM. Restarts after a NAK.
     fn bind(
         &self,
         port: &Port,
@@ -156,7 +156,7 @@ impl<'a> Leases<'a> {
                 options.insert(DhcpOption::RequestedIpAddress(address));
             }
             let offer = ask(port, &discover, &RETRIES, &[MessageType::Offer], over)?;
-            let mut told = Told {
+            let mut attempt = Attempt {
                 start,
                 requested: offer.requested,
                 reply: None,
@@ -165,10 +165,10 @@ impl<'a> Leases<'a> {
                 let request = client.select(&offer)?;
                 let answers = [MessageType::Ack, MessageType::Nak];
                 let answer = ask(port, &request, &RETRIES, &answers, over)?;
-                (told.requested, told.reply) = (answer.requested, answer.reply);
+                (attempt.requested, attempt.reply) = (answer.requested, answer.reply);
             }
-            let refused = told.reply.as_ref().and_then(Reply::kind) == Some(MessageType::Nak);
-            let Some(held) = self.note(client, Want::Bind, &told, None, over)? else {
+            let refused = attempt.reply.as_ref().and_then(Reply::kind) == Some(MessageType::Nak);
+            let Some(held) = self.note(client, Intent::Bind, &attempt, None, over)? else {
                 if refused && !over.load(Ordering::Relaxed) {
                     continue;
                 }
@@ -178,25 +178,31 @@ impl<'a> Leases<'a> {
         }
     }
 
-    /// Asks for more time, or whether all is as before; what it has without an answer it keeps.
-    fn more(&self, port: &Port, client: &Client, held: Held, want: Want) -> Result<Option<Held>> {
+    /// Renews or confirms a lease. Without an answer the client keeps it.
+    fn renew(
+        &self,
+        port: &Port,
+        client: &Client,
+        held: Held,
+        want: Intent,
+    ) -> Result<Option<Held>> {
         let message = match want {
-            Want::Reboot => client.reboot(held.address),
+            Intent::Reboot => client.reboot(held.address),
             _ => client.renew(held.address),
         };
         let never = AtomicBool::new(false);
         let answers = [MessageType::Ack, MessageType::Nak];
-        if let Port::Direct(wire) = port {
-            // What is sent to its address is to find it.
-            wire.hold(held.address, client.mac);
+        if let Port::Direct(packet_socket) = port {
+            // So that unicast replies reach it.
+            packet_socket.hold(held.address, client.mac);
         }
-        let told = match (want, held.at) {
-            (Want::Renew, Some(server)) => {
+        let attempt = match (want, held.at) {
+            (Intent::Renew, Some(server)) => {
                 let start = Instant::now();
                 port.send_to(&message, server)?;
                 let [_, wait] = RENEWING;
-                let reply = hear(port, &message, &answers, start + wait)?;
-                Told {
+                let reply = receive(port, &message, &answers, start + wait)?;
+                Attempt {
                     start,
                     requested: start,
                     reply,
@@ -204,66 +210,66 @@ impl<'a> Leases<'a> {
             }
             _ => ask(port, &message, &RENEWING, &answers, &never)?,
         };
-        if let Port::Direct(wire) = port {
-            wire.let_go(held.address);
+        if let Port::Direct(packet_socket) = port {
+            packet_socket.forget(held.address);
         }
-        let refused = told.reply.as_ref().and_then(Reply::kind) == Some(MessageType::Nak);
-        let more = self.note(client, want, &told, Some(held.address), &never)?;
-        Ok(more.or_else(|| (!refused).then_some(held)))
+        let refused = attempt.reply.as_ref().and_then(Reply::kind) == Some(MessageType::Nak);
+        let renewed = self.note(client, want, &attempt, Some(held.address), &never)?;
+        Ok(renewed.or_else(|| (!refused).then_some(held)))
     }
 
-    /// Nobody answers, so nothing is waited for.
-    fn give_back(
+    /// There is no answer to wait for.
+    fn give_up(
         &self,
         port: &Port,
         client: &Client,
         held: &Held,
-        want: Want,
+        want: Intent,
     ) -> Result<Option<Held>> {
         let Some(server) = held.server else {
             return Ok(None);
         };
         let now = Instant::now();
         // It has stopped using the address before it says so.
-        let told = Told {
+        let attempt = Attempt {
             start: now,
             requested: now,
             reply: None,
         };
         let never = AtomicBool::new(false);
-        self.note(client, want, &told, Some(held.address), &never)?;
+        self.note(client, want, &attempt, Some(held.address), &never)?;
         port.send(&match want {
-            Want::Decline => client.decline(held.address, server),
+            Intent::Decline => client.decline(held.address, server),
             _ => client.release(held.address, server),
         })?;
         Ok(None)
     }
 
-    /// Writes an exchange down; what the client holds by it.
+    /// Records an exchange. Returns what the client then holds.
     fn note(
         &self,
         client: &Client,
-        want: Want,
-        told: &Told,
+        want: Intent,
+        attempt: &Attempt,
         address: Option<Ipv4Addr>,
         over: &AtomicBool,
     ) -> Result<Option<Held>> {
-        let reply = told.reply.as_ref();
+        let reply = attempt.reply.as_ref();
         let said = match reply.and_then(Reply::kind) {
-            Some(MessageType::Ack) => Said::Ack,
-            Some(MessageType::Nak) => Said::Nak,
-            _ => Said::Nothing,
+            Some(MessageType::Ack) => Response::Ack,
+            Some(MessageType::Nak) => Response::Nak,
+            _ => Response::Nothing,
         };
         // It was told to stop, which is not the servers' fault.
-        if said == Said::Nothing && want == Want::Bind && over.load(Ordering::Relaxed) {
+        if said == Response::Nothing && want == Intent::Bind && over.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let given = reply.filter(|_| said == Said::Ack);
+        let given = reply.filter(|_| said == Response::Ack);
         let seconds = given.and_then(Reply::seconds);
         let end = reply.map_or_else(Instant::now, |reply| reply.at);
         self.history.add(Record::Exchange(Exchange {
-            start: self.history.at(told.start),
-            requested: self.history.at(told.requested),
+            start: self.history.at(attempt.start),
+            requested: self.history.at(attempt.requested),
             end: self.history.at(end),
             mac: mac_text(client.mac),
             relayed: self.relayed,
@@ -279,41 +285,41 @@ impl<'a> Leases<'a> {
             address: reply.address(),
             server: reply.server(),
             at: reply.from_mac.map(|mac| (mac, *reply.from.ip())),
-            until: told.requested + Duration::from_secs(u64::from(seconds)),
+            until: attempt.requested + Duration::from_secs(u64::from(seconds)),
         }))
     }
 }
 
-fn coveted(chance: &mut StdRng) -> Ipv4Addr {
-    Ipv4Addr::new(10, 77, 8, chance.random_range(0..COVETED))
+fn contested(rng: &mut StdRng) -> Ipv4Addr {
+    Ipv4Addr::new(10, 77, 8, rng.random_range(0..CONTESTED))
 }
 
-/// Sends copies of a message until it is answered or the last has been waited for. The time of a lease
-/// is counted from the first copy, as it cannot be told which was answered.
+/// Retransmits a message until it is answered or times out. The lease counts from the first copy, since any copy may be
+/// the answered one.
 fn ask(
     port: &Port,
     message: &Message,
     waits: &[Duration],
     kinds: &[MessageType],
     over: &AtomicBool,
-) -> Result<Told> {
+) -> Result<Attempt> {
     let start = Instant::now();
     let mut reply = None;
     for wait in waits {
         port.send(message)?;
-        reply = hear(port, message, kinds, Instant::now() + *wait)?;
+        reply = receive(port, message, kinds, Instant::now() + *wait)?;
         if reply.is_some() || over.load(Ordering::Relaxed) {
             break;
         }
     }
-    Ok(Told {
+    Ok(Attempt {
         start,
         requested: start,
         reply,
     })
 }
 
-fn hear(
+fn receive(
     port: &Port,
     message: &Message,
     kinds: &[MessageType],

@@ -1,19 +1,18 @@
-//! Chaos: real nodes under mixed load, while a nemesis does to them what a seed says; afterwards the
-//! history of all clients is checked.
+//! Chaos: real nodes under mixed load and random faults from a seed. Afterwards the history of all clients is checked.
 //!
-//! [`plan`] says what is done, [`nemesis`] does it to a [`site`]; [`objects`], [`leases`] and [`boots`]
-//! are the clients, who find nodes by [`seats`] and write down in a [`history`] what they saw; [`check`]
-//! looks for what must not be, and [`report`] tells.
+//! [`plan`] chooses the faults and [`nemesis`] injects them into a [`site`]. [`objects`], [`leases`] and [`boots`] are
+//! the clients: they find nodes by [`endpoints`] and record a [`history`]. [`check`] finds violations for the
+//! [`report`].
 
 pub mod boots;
 pub mod check;
+pub mod endpoints;
 pub mod history;
 pub mod leases;
 pub mod nemesis;
 pub mod objects;
 pub mod plan;
 pub mod report;
-pub mod seats;
 pub mod site;
 
 use std::collections::BTreeMap;
@@ -44,25 +43,25 @@ const API_CLIENTS: u64 = 6;
 /// Ports with DHCP clients on the segment, and behind a relay each.
 const SEGMENTS: u8 = 4;
 const RELAYS: u8 = 2;
-/// How long all goes on after the last fault was healed.
+/// How long clients go on after the last fault.
 const CALM: Duration = Duration::from_secs(3);
 
-/// What is to be done.
+/// The options of a run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// What clients draw their chance from, as the plan did.
+    /// The seed of the plan and the clients.
     pub seed: u64,
     /// Nodes of the cluster.
     pub nodes: u8,
-    /// What is done to it.
+    /// The faults.
     pub steps: Vec<Step>,
     /// What nodes are upgraded to and back from.
     pub other: Option<PathBuf>,
-    /// Where the report goes; and plan, history and logs if anything is violated.
+    /// Where the report goes, and after a violation the plan, history and logs.
     pub report: PathBuf,
 }
 
-/// Does it, and checks what came of it.
+/// Runs the plan, and checks the history.
 pub fn run(options: &Options) -> Result<Report> {
     ensure!(!options.steps.is_empty(), "there is nothing to be done");
     fs::create_dir_all(&options.report).context("making the report's directory")?;
@@ -81,7 +80,7 @@ pub fn run(options: &Options) -> Result<Report> {
         let key = (options.seed, options.nodes);
         Report::new(key, versions, &parts, digests, violations)
     });
-    // What went wrong is to be understood afterwards.
+    // Keeps what explains a failure.
     if !checked.as_ref().is_ok_and(Report::good) {
         report::lines(&options.report.join("plan.jsonl"), &options.steps)?;
         report::lines(&options.report.join("history.jsonl"), &history.all())?;
@@ -92,8 +91,7 @@ pub fn run(options: &Options) -> Result<Report> {
     Ok(report)
 }
 
-/// Checks again what clients saw in a run that left its history; what its cluster said at the end is not
-/// in that.
+/// Checks the history of an earlier run again. It does not have the final state of the cluster.
 pub fn check_again(history: &Path) -> Result<Report> {
     let what = || format!("reading {}", history.display());
     let text = fs::read_to_string(history).with_context(what)?;
@@ -104,14 +102,14 @@ pub fn check_again(history: &Path) -> Result<Report> {
     Report::new((0, 0), Vec::new(), &parts, 0, violations)
 }
 
-/// Clients work until all steps are done and healed; what the cluster says then.
+/// Runs clients until all faults are repaired. Returns the final state.
 fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result<Last> {
-    let seats = site.seats.clone();
+    let endpoints = site.endpoints.clone();
     let lab = site.cluster.lab().clone();
     let boots = Boots::install(&site.cluster, history, leases::SUBNET)?;
-    let objects = Objects::new(&seats, history);
+    let objects = Objects::new(&endpoints, history);
     let leases = (0..SEGMENTS + RELAYS)
-        .map(|number| Leases::new(&lab, &seats, history, number, number >= SEGMENTS))
+        .map(|number| Leases::new(&lab, &endpoints, history, number, number >= SEGMENTS))
         .collect::<Result<Vec<_>>>()?;
     let over = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -125,7 +123,7 @@ fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result
         }
         let done = steps
             .iter()
-            .try_for_each(|step| nemesis::carry_out(site, step, history));
+            .try_for_each(|step| nemesis::run_step(site, step, history));
         if done.is_ok() {
             thread::sleep(CALM);
         }
@@ -134,7 +132,7 @@ fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result
             let ended = client.join();
             ended.map_err(|_| anyhow!("a client broke"))?
         });
-        // What the nemesis could not do tells more than what clients made of it.
+        // An error of the nemesis explains those of the clients.
         let ended: Vec<Result<()>> = ended.collect();
         done?;
         ended.into_iter().collect::<Result<()>>()
@@ -153,8 +151,8 @@ fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result
     })
 }
 
-/// Every node has the same objects; and the same digest, of those that have come equally far when all
-/// are stopped. How many could be compared.
+/// All nodes have the same objects, and those that stop at the same revision the same digest. Returns how many were
+/// compared.
 fn same_state(site: &Site, violations: &mut Vec<Violation>) -> Result<usize> {
     let mut differ = |what: String| {
         violations.push(Violation {

@@ -1,4 +1,4 @@
-//! Does to a site what a plan says, and undoes it.
+//! Injects the faults of a plan, and repairs them.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -10,32 +10,32 @@ use anyhow::{Context, Result, anyhow};
 use nix::sys::signal::Signal;
 
 use super::history::{self, History, Record};
-use super::plan::{Blow, Kind, Step};
+use super::plan::{FaultSpec, Kind, Step};
 use super::site::Site;
 use crate::faults::disk::{Disk, Filled, Hanging};
 use crate::faults::network::{self, Fault};
 use crate::lab::wait_until;
 
-/// A slow disk stands still for so long at a time, and then writes for so long.
+/// A slow disk alternates between these two times.
 const STALL: Duration = Duration::from_millis(400);
 const FLOW: Duration = Duration::from_millis(150);
-/// How long the next node of a storm is waited for: not at all until it serves.
+/// The pauses between restarts in a storm.
 const STORM: [Duration; 3] = [
     Duration::from_millis(100),
     Duration::from_millis(700),
     Duration::from_millis(1800),
 ];
 
-/// What is in force.
-struct Struck {
+/// An active fault.
+struct Injected {
     what: String,
-    /// Who can reach no majority.
+    /// The nodes in a minority.
     alone: Vec<usize>,
-    mending: Mending,
+    repair: Repair,
 }
 
 /// What undoes it.
-enum Mending {
+enum Repair {
     Done,
     Start(Vec<usize>),
     Continue(Vec<usize>),
@@ -47,30 +47,30 @@ enum Mending {
     Clock(usize),
 }
 
-/// Does one step and waits until all is whole again; what happened is written down.
-pub fn carry_out(site: &mut Site, step: &Step, history: &History) -> Result<()> {
+/// Runs one step, waits for the cluster to recover, and records the fault.
+pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
     thread::sleep(step.rest);
     let start = history.now();
-    let struck = strike(site, &step.blow).with_context(|| format!("{step}"))?;
+    let struck = inject(site, &step.blow).with_context(|| format!("{step}"))?;
     let in_force = history.now();
     eprintln!("{:7.1} s: {}", start as f64 / 1e6, struck.what);
     thread::sleep(step.lasts);
     let healing = history.now();
     let mut troubles = Vec::new();
-    let fallen = fallen(site, &struck.mending);
-    if !fallen.is_empty() {
-        troubles.push(format!("ended by themselves: {}", fallen.join("; ")));
+    let crashed = crashed(site, &struck.repair);
+    if !crashed.is_empty() {
+        troubles.push(format!("ended by themselves: {}", crashed.join("; ")));
     }
-    mend(site, struck.mending)?;
+    undo(site, struck.repair)?;
     let whole = site.settle();
-    // Those that ended meanwhile or could not start at first; what is whole has none.
+    // Nodes that ended meanwhile or failed to start.
     let ended = site.ended()?;
     if !ended.is_empty() {
         troubles.push(format!("ended by themselves: {}", ended.join("; ")));
     }
     if let Err(error) = whole {
         troubles.push(format!("{error:#}"));
-        // Give it one more chance, so that what follows is judged by itself.
+        // Waits once more, so that the next step is judged by itself.
         if let Err(error) = site.settle() {
             troubles.push(format!("and still not: {error:#}"));
         }
@@ -94,9 +94,9 @@ pub fn carry_out(site: &mut Site, step: &Step, history: &History) -> Result<()> 
 }
 
 /// Members that do not run though nobody killed them.
-fn fallen(site: &Site, mending: &Mending) -> Vec<String> {
-    let killed: &[usize] = match mending {
-        Mending::Start(killed) => killed,
+fn crashed(site: &Site, repair: &Repair) -> Vec<String> {
+    let killed: &[usize] = match repair {
+        Repair::Start(killed) => killed,
         _ => &[],
     };
     let members = site
@@ -110,7 +110,7 @@ fn fallen(site: &Site, mending: &Mending) -> Vec<String> {
         .collect()
 }
 
-fn strike(site: &mut Site, blow: &Blow) -> Result<Struck> {
+fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
     let who = site.find(&blow.who);
     let rest = site.others(&who);
     let first = *who.first().context("nobody to strike")?;
@@ -127,34 +127,34 @@ fn strike(site: &mut Site, blow: &Blow) -> Result<Struck> {
         })
         .collect();
     let of = of.join(", ");
-    // Those that are left when so many are gone, or are apart.
+    // The other nodes, if they are no majority.
     let majority = rest.len() > site.members().len() / 2;
     let left = if majority { Vec::new() } else { rest.clone() };
-    let (what, alone, mending) = match blow.kind {
+    let (what, alone, repair) = match blow.kind {
         Kind::Kill => {
             for index in &who {
                 site.node(*index).kill()?;
             }
-            (format!("SIGKILL of {of}"), left, Mending::Start(who))
+            (format!("SIGKILL of {of}"), left, Repair::Start(who))
         }
         Kind::Pause => {
             for index in &who {
                 site.node(*index).freeze()?;
             }
-            (format!("SIGSTOP of {of}"), left, Mending::Continue(who))
+            (format!("SIGSTOP of {of}"), left, Repair::Continue(who))
         }
         Kind::Split => {
             let links = links(&who, &rest);
             let cuts = cut_all(site, &links, network::cut_between)?;
             let what = format!("{of} split from {}", names(&rest));
-            (what, who, Mending::Links(cuts))
+            (what, who, Repair::Links(cuts))
         }
         Kind::Partial => {
             let links = partial(site, &who, &rest, blow.way);
             let cuts = cut_all(site, &links, network::cut_between)?;
             let texts = links.iter().map(|(a, b)| names(&[*a, *b]));
             let what = format!("no link between {}", texts.collect::<Vec<_>>().join("; "));
-            (what, Vec::new(), Mending::Links(cuts))
+            (what, Vec::new(), Repair::Links(cuts))
         }
         Kind::OneWay => {
             let heard = blow.way.is_multiple_of(2);
@@ -169,18 +169,18 @@ fn strike(site: &mut Site, blow: &Blow) -> Result<Struck> {
                 "does not hear"
             };
             let what = format!("{of} {how}");
-            (what, Vec::new(), Mending::Links(cuts))
+            (what, Vec::new(), Repair::Links(cuts))
         }
         Kind::Cut => {
             let cut = network::cut(site.node(first).host())?;
-            (format!("{of} cut off"), who, Mending::Links(vec![cut]))
+            (format!("{of} cut off"), who, Repair::Links(vec![cut]))
         }
         Kind::DiskFull => {
             let filled = site.disk(first)?.fill()?;
             (
                 format!("disk of {of} full"),
                 Vec::new(),
-                Mending::Room(filled),
+                Repair::Room(filled),
             )
         }
         Kind::DiskHang => {
@@ -188,16 +188,12 @@ fn strike(site: &mut Site, blow: &Blow) -> Result<Struck> {
             (
                 format!("disk of {of} hangs"),
                 Vec::new(),
-                Mending::Thaw(hanging),
+                Repair::Thaw(hanging),
             )
         }
         Kind::DiskSlow => {
             let slow = Slow::begin(site.disk(first)?)?;
-            (
-                format!("disk of {of} slow"),
-                Vec::new(),
-                Mending::Flow(slow),
-            )
+            (format!("disk of {of} slow"), Vec::new(), Repair::Flow(slow))
         }
         Kind::DiskFail => {
             match blow.way.is_multiple_of(2) {
@@ -205,69 +201,69 @@ fn strike(site: &mut Site, blow: &Blow) -> Result<Struck> {
                 false => site.disk(first)?.become_read_only()?,
             }
             let what = format!("disk of {of} fails");
-            (what, Vec::new(), Mending::NewDisk(first))
+            (what, Vec::new(), Repair::NewDisk(first))
         }
         Kind::Power => {
             cut_power(site, &who)?;
-            (format!("power cut of {of}"), left, Mending::Start(who))
+            (format!("power cut of {of}"), left, Repair::Start(who))
         }
         Kind::Clock => {
             site.clock(first)?.set(blow.jump)?;
             let what = format!("clock of {of} jumps by {} s", blow.jump / 1000);
-            (what, Vec::new(), Mending::Clock(first))
+            (what, Vec::new(), Repair::Clock(first))
         }
         Kind::Storm => {
             storm(site, &who, blow.way)?;
-            (format!("restart storm of {of}"), Vec::new(), Mending::Done)
+            (format!("restart storm of {of}"), Vec::new(), Repair::Done)
         }
         Kind::Member => {
             let what = change_members(site, first, blow.way)?;
-            (what, Vec::new(), Mending::Done)
+            (what, Vec::new(), Repair::Done)
         }
         Kind::Upgrade => {
             let to = site.upgrade(first)?;
             (
                 format!("{of} restarted with {to}"),
                 Vec::new(),
-                Mending::Done,
+                Repair::Done,
             )
         }
     };
-    Ok(Struck {
+    Ok(Injected {
         what,
         alone,
-        mending,
+        repair,
     })
 }
 
-fn mend(site: &mut Site, mending: Mending) -> Result<()> {
-    match mending {
-        Mending::Done => Ok(()),
-        Mending::Start(killed) => site.start(&killed),
-        Mending::Continue(stopped) => stopped
+fn undo(site: &mut Site, repair: Repair) -> Result<()> {
+    match repair {
+        Repair::Done => Ok(()),
+        Repair::Start(killed) => site.start(&killed),
+        Repair::Continue(stopped) => stopped
             .iter()
             .try_for_each(|index| site.node(*index).signal(Signal::SIGCONT)),
-        Mending::Links(cuts) => {
+        Repair::Links(cuts) => {
             cuts.into_iter().for_each(Fault::heal);
             Ok(())
         }
-        Mending::Room(filled) => {
+        Repair::Room(filled) => {
             drop(filled);
             Ok(())
         }
-        Mending::Thaw(hanging) => {
+        Repair::Thaw(hanging) => {
             drop(hanging);
             Ok(())
         }
-        Mending::Flow(slow) => slow.end(),
-        Mending::NewDisk(index) => {
+        Repair::Flow(slow) => slow.end(),
+        Repair::NewDisk(index) => {
             if site.node(index).is_running() {
                 site.node(index).kill()?;
             }
-            site.change_disk(index, Disk::mend)?;
+            site.change_disk(index, Disk::repair)?;
             site.start(&[index])
         }
-        Mending::Clock(index) => site.clock(index)?.set(0),
+        Repair::Clock(index) => site.clock(index)?.set(0),
     }
 }
 
@@ -280,8 +276,8 @@ fn links(these: &[usize], those: &[usize]) -> Vec<(usize, usize)> {
     these.iter().flat_map(pairs).collect()
 }
 
-/// The link between the two; or with five, all but those between neighbours of a ring: everyone
-/// reaches a majority, and no two the same one.
+/// The link between the two; or with five, all but those of a ring: each node reaches a majority, and no two the same
+/// one.
 fn partial(site: &Site, who: &[usize], rest: &[usize], way: u8) -> Vec<(usize, usize)> {
     let members = site.members();
     if members.len() < 5 || way.is_multiple_of(2) {
@@ -315,7 +311,7 @@ fn cut_all(
     cuts.collect()
 }
 
-/// Stops the nodes where they stand, and goes on from what their disks hold then.
+/// Freezes the nodes, and rolls their disks back to what was synced.
 fn cut_power(site: &mut Site, who: &[usize]) -> Result<()> {
     for index in who {
         site.node(*index).freeze()?;
@@ -349,7 +345,7 @@ fn storm(site: &Site, who: &[usize], way: u8) -> Result<()> {
 
 fn change_members(site: &mut Site, old: usize, way: u8) -> Result<String> {
     let old_name = site.node(old).name().to_owned();
-    let patience = ["--timeout", "1m"];
+    let timeout = ["--timeout", "1m"];
     match way % 3 {
         0 => {
             site.node(old).kill()?;
@@ -371,7 +367,7 @@ fn change_members(site: &mut Site, old: usize, way: u8) -> Result<String> {
             });
             known?;
             let order = ["cluster", "replace", &old_name, &new_name];
-            site.order(&[old], &[&patience[..], &order].concat())?;
+            site.order(&[old], &[&timeout[..], &order].concat())?;
             site.exchange(old, Some(new))?;
             Ok(format!("{old_name} killed and replaced by {new_name}"))
         }
@@ -396,7 +392,7 @@ fn remove(site: &Site, old: usize, name: &str) -> Result<()> {
     site.order(&[old], &["--timeout", "1m", "cluster", "remove", name])
 }
 
-/// A disk that stands still again and again.
+/// A disk that stalls repeatedly.
 struct Slow {
     over: Arc<AtomicBool>,
     pulse: JoinHandle<Result<()>>,

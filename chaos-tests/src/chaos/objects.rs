@@ -1,5 +1,4 @@
-//! Clients of the API: they create, change, read and delete machines that never boot, any of them at
-//! any node, and write down what they asked and what they were told.
+//! API clients that create, change, read and delete machines at random nodes, and record requests and answers.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -13,14 +12,14 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 
+use super::endpoints::{Endpoint, Endpoints};
 use super::history::{Call, History, Record};
-use super::seats::{Seat, Seats};
 use crate::lab::socket;
 
 /// Objects that are written at a time.
 const SLOTS: u64 = 4;
-/// An object is left for a new one after so many operations, or so many of unknown outcome: the search
-/// for an order that explains its history is as long as these allow.
+/// An object is replaced after so many operations, or so many of unknown outcome. This bounds the search for a linear
+/// order.
 const OPERATIONS_MAX: u64 = 250;
 const UNKNOWN_MAX: u64 = 8;
 /// How long a client waits for an answer.
@@ -29,7 +28,7 @@ const ANSWER: Duration = Duration::from_secs(5);
 /// The objects that clients write.
 #[derive(Debug)]
 pub struct Objects<'a> {
-    seats: &'a Seats,
+    endpoints: &'a Endpoints,
     history: &'a History,
     slots: Vec<Mutex<Slot>>,
     values: AtomicU64,
@@ -41,39 +40,39 @@ struct Slot {
     serial: u64,
     operations: u64,
     unknown: u64,
-    /// Its revision with the value that it has there, as clients read them.
+    /// Its revisions and their values, as clients read them.
     known: Option<(String, u64)>,
 }
 
 impl<'a> Objects<'a> {
     /// None yet.
-    pub fn new(seats: &'a Seats, history: &'a History) -> Self {
+    pub fn new(endpoints: &'a Endpoints, history: &'a History) -> Self {
         Self {
-            seats,
+            endpoints,
             history,
             slots: (0..SLOTS).map(|_| Mutex::default()).collect(),
             values: AtomicU64::new(1),
         }
     }
 
-    /// One client, until it is over.
+    /// Runs one client until `over`.
     pub fn run(&self, client: u64, seed: u64, over: &AtomicBool) -> Result<()> {
-        let mut chance = StdRng::seed_from_u64(seed);
+        let mut rng = StdRng::seed_from_u64(seed);
         let name = format!("api-{client}");
         while !over.load(Ordering::Relaxed) {
-            let seat = self.seats.pick(chance.random()).context("no node")?;
-            let told = self.operate(&name, &seat, &mut chance)?;
+            let endpoint = self.endpoints.pick(rng.random()).context("no node")?;
+            let told = self.operate(&name, &endpoint, &mut rng)?;
             let pause = match told {
-                Told::Unknown => chance.random_range(200..500),
-                _ => chance.random_range(20..160),
+                Told::Unknown => rng.random_range(200..500),
+                _ => rng.random_range(20..160),
             };
             thread::sleep(Duration::from_millis(pause));
         }
         Ok(())
     }
 
-    fn operate(&self, client: &str, seat: &Seat, chance: &mut StdRng) -> Result<Told> {
-        let slot = chance.random_range(0..SLOTS);
+    fn operate(&self, client: &str, endpoint: &Endpoint, rng: &mut StdRng) -> Result<Told> {
+        let slot = rng.random_range(0..SLOTS);
         let (serial, known) = {
             let slot = self.slot(slot)?;
             (slot.serial, slot.known.clone())
@@ -89,8 +88,8 @@ impl<'a> Objects<'a> {
             path: &path,
             ..socket::Call::default()
         };
-        // What is done, and what the answers say: done; refused by its condition.
-        let (action, refused): (Action, &[u16]) = match (chance.random_range(0..10), known) {
+        // The action, and the statuses for success and for a failed condition.
+        let (action, refused): (Action, &[u16]) = match (rng.random_range(0..10), known) {
             (0 | 1, _) => {
                 call.method = "POST";
                 call.path = "/api/v1/machines";
@@ -111,18 +110,18 @@ impl<'a> Objects<'a> {
                 call.body = Some(body(value).to_string());
                 (Action::Write(Condition::Is(seen), value), &[404, 412])
             }
-            (6, _) if chance.random_bool(0.4) => {
+            (6, _) if rng.random_bool(0.4) => {
                 call.method = "DELETE";
                 (Action::Delete(Condition::Exists), &[404])
             }
             _ => (Action::Read(None), &[]),
         };
         let start = self.history.now();
-        let answer = call.ask(&seat.socket, ANSWER);
+        let answer = call.ask(&endpoint.socket, ANSWER);
         let end = self.history.now();
         let (action, told) = match &answer {
             Ok(answer) => self.judge(slot, serial, action, refused, answer)?,
-            // Nobody was asked.
+            // The request was not sent.
             Err(failed) if !failed.sent => return Ok(Told::Unknown),
             Err(_) => (action, Told::Unknown),
         };
@@ -131,7 +130,7 @@ impl<'a> Objects<'a> {
             start,
             end,
             client: client.to_owned(),
-            node: seat.name.clone(),
+            node: endpoint.name.clone(),
             key,
             action,
             told,
@@ -142,7 +141,7 @@ impl<'a> Objects<'a> {
         Ok(told)
     }
 
-    /// What an answer says; what was read is put into the action.
+    /// Interprets an answer. A value that was read goes into the action.
     fn judge(
         &self,
         slot: u64,
@@ -153,7 +152,7 @@ impl<'a> Objects<'a> {
     ) -> Result<(Action, Told)> {
         let read = matches!(action, Action::Read(_));
         if answer.header("muster-stale").is_some() {
-            // It says itself that it may be old.
+            // The answer is marked as stale.
             return Ok((action, Told::Unknown));
         }
         Ok(match answer.status {
@@ -173,8 +172,8 @@ impl<'a> Objects<'a> {
             }
             404 if read => (Action::Read(None), Told::Done),
             status if refused.contains(&status) => (action, Told::Refused),
-            // Without a quorum, in a hurry, or as the node ends: it may come to be all the same. And what was
-            // created may be gone when it is to be shown.
+            // After no quorum, a time-out or a shutdown, the write may still happen. And a created object may be gone
+            // before it is returned.
             _ => (action, Told::Unknown),
         })
     }
@@ -201,15 +200,15 @@ impl<'a> Objects<'a> {
         Ok(slot.lock())
     }
 
-    /// Reads every object that was ever written once more, at one node after the other: a write that
-    /// was acknowledged is seen, or was overwritten. Nothing is in anybody's way by now.
+    /// Reads every object once more, at the nodes in turn: an acknowledged write is there, or was overwritten. No fault
+    /// is active by now.
     pub fn read_all(&self) -> Result<()> {
-        let seats = self.seats.all();
-        let mut next = seats.iter().cycle();
+        let endpoints = self.endpoints.all();
+        let mut next = endpoints.iter().cycle();
         for slot in 0..SLOTS {
             let last = self.slot(slot)?.serial;
             for serial in 0..=last {
-                let seat = next.next().context("no node")?;
+                let endpoint = next.next().context("no node")?;
                 let key = format!("object-{slot}-{serial}");
                 let path = format!("/api/v1/machines/{key}");
                 let call = socket::Call {
@@ -218,16 +217,16 @@ impl<'a> Objects<'a> {
                     ..socket::Call::default()
                 };
                 let start = self.history.now();
-                let answer = call.ask(&seat.socket, ANSWER);
+                let answer = call.ask(&endpoint.socket, ANSWER);
                 let answer = answer.map_err(|failed| failed.error)?;
                 let action = Action::Read(None);
                 let (action, told) = self.judge(slot, serial, action, &[], &answer)?;
-                ensure!(told == Told::Done, "{} does not read {key}", seat.name);
+                ensure!(told == Told::Done, "{} does not read {key}", endpoint.name);
                 self.history.add(Record::Call(Call {
                     start,
                     end: self.history.now(),
                     client: "at the end".to_owned(),
-                    node: seat.name.clone(),
+                    node: endpoint.name.clone(),
                     key,
                     action,
                     told,

@@ -1,4 +1,4 @@
-//! What is to befall a cluster, and when: a pure function of a seed.
+//! The faults of a run and their times: a pure function of a seed.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
@@ -16,23 +16,23 @@ use serde::Serialize;
 pub enum Kind {
     /// SIGKILL of one node or more, which are started again afterwards
     Kill,
-    /// SIGSTOP for longer than a lease of leadership, then SIGCONT
+    /// SIGSTOP for longer than the leader's lease, then SIGCONT
     Pause,
     /// Two parts of the cluster do not reach each other; clients reach all nodes
     Split,
     /// One link between two nodes is gone, or all but those of a ring
     Partial,
-    /// A node is heard by others that it does not hear, or the other way round
+    /// A node's packets get through in one direction only
     OneWay,
     /// A node reaches nobody, and is reached by nobody
     Cut,
-    /// A disk has no room
+    /// A disk is full
     DiskFull,
     /// Nothing can be written to a disk
     DiskHang,
     /// A disk stops writing for moments, again and again
     DiskSlow,
-    /// A disk answers with I/O errors, and is mended while its node is down
+    /// A disk returns I/O errors, and is repaired while its node is down
     DiskFail,
     /// Nodes lose power: what they had not synced is gone
     Power,
@@ -42,50 +42,50 @@ pub enum Kind {
     Storm,
     /// A node is replaced by a new one: killed and replaced, or removed before or after it
     Member,
-    /// A node is stopped in good order and started with the other binary
+    /// A node is stopped cleanly and started with the other binary
     Upgrade,
 }
 
-/// Whom a fault befalls, as the cluster is when it comes.
+/// The target of a fault, by its role at that time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Who {
+pub enum Target {
     /// The node that leads.
     Leader,
     /// The first, second … of the others.
     Follower(u8),
 }
 
-/// What is done.
+/// The fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Blow {
-    /// The kind of it.
+pub struct FaultSpec {
+    /// Its kind.
     pub kind: Kind,
-    /// Whom it befalls; the others are the rest.
-    pub who: Vec<Who>,
-    /// Which of the ways that the kind has, counted from 0.
+    /// Its targets.
+    pub who: Vec<Target>,
+    /// The variant of the kind, counted from 0.
     pub way: u8,
     /// By how many milliseconds a clock jumps.
     pub jump: i64,
 }
 
-/// One fault in its turn.
+/// One step of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Step {
-    /// Quiet before it, the cluster being whole.
+    /// The pause before it.
     pub rest: Duration,
-    /// What is done.
-    pub blow: Blow,
+    /// The fault.
+    pub blow: FaultSpec,
     /// How long it lasts.
     pub lasts: Duration,
 }
 
-/// What a plan is made for.
+/// The inputs of a plan.
 #[derive(Clone, Debug)]
 pub struct Wanted {
     /// The same seed makes the same plan.
     pub seed: u64,
-    /// How long it is to take, healing not counted.
+    /// Its length, not counting recovery.
     pub time: Duration,
     /// Nodes of the cluster.
     pub nodes: u8,
@@ -93,25 +93,24 @@ pub struct Wanted {
     pub kinds: BTreeSet<Kind>,
 }
 
-/// No majority is taken away for longer: firmware that began to ask a moment before gives up after a
-/// minute, and an election has to fit in as well.
+/// The longest loss of a majority. Firmware gives up after a minute, and an election has to fit in as well.
 pub const MAJORITY_LOST: Duration = Duration::from_secs(15);
 /// No single fault lasts longer.
 pub const FAULT: Duration = Duration::from_secs(20);
 
-/// In every round each kind has its turn, in an order of its own.
+/// Each round has every kind once, in random order.
 pub fn plan(wanted: &Wanted) -> Vec<Step> {
-    let mut chance = StdRng::seed_from_u64(wanted.seed);
+    let mut rng = StdRng::seed_from_u64(wanted.seed);
     let mut steps = Vec::new();
     let mut kinds: Vec<Kind> = Vec::new();
     let mut left = wanted.time;
     while !wanted.kinds.is_empty() {
         if kinds.is_empty() {
             kinds.extend(&wanted.kinds);
-            kinds.shuffle(&mut chance);
+            kinds.shuffle(&mut rng);
         }
         let Some(kind) = kinds.pop() else { break };
-        let step = step(kind, wanted.nodes, &mut chance);
+        let step = step(kind, wanted.nodes, &mut rng);
         match left.checked_sub(step.rest + step.lasts) {
             Some(rest) => left = rest,
             None => break,
@@ -121,24 +120,24 @@ pub fn plan(wanted: &Wanted) -> Vec<Step> {
     steps
 }
 
-fn step(kind: Kind, nodes: u8, chance: &mut StdRng) -> Step {
-    let followers = (0..nodes.saturating_sub(1)).map(Who::Follower);
-    let mut all: Vec<Who> = followers.chain([Who::Leader]).collect();
-    all.shuffle(chance);
-    // The leader is what matters most of the time.
-    if chance.random_bool(0.4) {
-        all.retain(|who| *who != Who::Leader);
-        all.insert(0, Who::Leader);
+fn step(kind: Kind, nodes: u8, rng: &mut StdRng) -> Step {
+    let followers = (0..nodes.saturating_sub(1)).map(Target::Follower);
+    let mut all: Vec<Target> = followers.chain([Target::Leader]).collect();
+    all.shuffle(rng);
+    // Faults of the leader matter most.
+    if rng.random_bool(0.4) {
+        all.retain(|who| *who != Target::Leader);
+        all.insert(0, Target::Leader);
     }
     let spared = usize::from(nodes / 2 + 1);
     let minority = all.len() - spared;
     let count = match kind {
-        Kind::Kill | Kind::Pause => match chance.random_range(0..4) {
-            0 => chance.random_range(minority + 1..=all.len()),
-            _ => chance.random_range(1..=minority),
+        Kind::Kill | Kind::Pause => match rng.random_range(0..4) {
+            0 => rng.random_range(minority + 1..=all.len()),
+            _ => rng.random_range(1..=minority),
         },
-        Kind::Split => chance.random_range(1..=minority),
-        Kind::Power | Kind::Storm => match chance.random_bool(0.5) {
+        Kind::Split => rng.random_range(1..=minority),
+        Kind::Power | Kind::Storm => match rng.random_bool(0.5) {
             true => all.len(),
             false => 1,
         },
@@ -152,36 +151,36 @@ fn step(kind: Kind, nodes: u8, chance: &mut StdRng) -> Step {
         FAULT
     };
     let lasts = match kind {
-        // It takes what it takes.
+        // These have no duration.
         Kind::Storm | Kind::Member | Kind::Upgrade => Duration::ZERO,
-        Kind::Power => Duration::from_millis(chance.random_range(0..3000)),
-        // Never shorter than a lease of leadership and the longest election.
-        _ => millis(chance, 2000, most),
+        Kind::Power => Duration::from_millis(rng.random_range(0..3000)),
+        // Longer than the leader's lease and the longest election.
+        _ => millis(rng, 2000, most),
     };
     Step {
-        rest: millis(chance, 2000, Duration::from_secs(5)),
-        blow: Blow {
+        rest: millis(rng, 2000, Duration::from_secs(5)),
+        blow: FaultSpec {
             kind,
             who: all,
-            way: chance.random_range(0..12),
-            jump: jump(chance),
+            way: rng.random_range(0..12),
+            jump: jump(rng),
         },
         lasts,
     }
 }
 
 /// Seconds to minutes, forwards and backwards.
-fn jump(chance: &mut StdRng) -> i64 {
-    let far = [5_000, 30_000, 90_000, 600_000, 7_200_000][chance.random_range(0..5)];
-    if chance.random_bool(0.5) { far } else { -far }
+fn jump(rng: &mut StdRng) -> i64 {
+    let far = [5_000, 30_000, 90_000, 600_000, 7_200_000][rng.random_range(0..5)];
+    if rng.random_bool(0.5) { far } else { -far }
 }
 
-fn millis(chance: &mut StdRng, least: u64, most: Duration) -> Duration {
+fn millis(rng: &mut StdRng, least: u64, most: Duration) -> Duration {
     let most = u64::try_from(most.as_millis()).unwrap_or(u64::MAX);
-    Duration::from_millis(chance.random_range(least..=most))
+    Duration::from_millis(rng.random_range(least..=most))
 }
 
-impl Blow {
+impl FaultSpec {
     /// Whether it leaves a cluster of so many nodes without a majority while it lasts.
     pub fn takes_majority(&self, nodes: u8) -> bool {
         match self.kind {
@@ -216,7 +215,7 @@ impl Kind {
     }
 }
 
-impl Display for Who {
+impl Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Leader => f.write_str("leader"),
@@ -270,10 +269,11 @@ mod tests {
                 let time: Duration = steps.iter().map(|step| step.rest + step.lasts).sum();
                 assert!(time <= wanted.time && time + FAULT * 2 > wanted.time);
                 for step in &steps {
-                    let who: BTreeSet<Who> = step.blow.who.iter().copied().collect();
+                    let who: BTreeSet<Target> = step.blow.who.iter().copied().collect();
                     assert_eq!(who.len(), step.blow.who.len(), "{step}");
                     assert!((1..=usize::from(nodes)).contains(&who.len()), "{step}");
-                    let known = |who: &Who| matches!(who, Who::Leader | Who::Follower(0..4));
+                    let known =
+                        |who: &Target| matches!(who, Target::Leader | Target::Follower(0..4));
                     assert!(who.iter().all(known), "{step}");
                     let most = match step.blow.takes_majority(nodes) {
                         true => MAJORITY_LOST,
@@ -310,6 +310,6 @@ mod tests {
             .collect();
         let share = |of: fn(&&Step) -> bool| steps.iter().filter(of).count() * 100 / steps.len();
         assert!((3..30).contains(&share(|step| step.blow.takes_majority(5))));
-        assert!((40..90).contains(&share(|step| step.blow.who.contains(&Who::Leader))));
+        assert!((40..90).contains(&share(|step| step.blow.who.contains(&Target::Leader))));
     }
 }

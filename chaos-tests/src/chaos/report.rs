@@ -1,4 +1,4 @@
-//! What came of it, to read and to keep.
+//! The report of a run.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -12,7 +12,7 @@ use muster_linear::{Action, Told};
 use serde::Serialize;
 
 use super::check::{Parts, Violation};
-use super::history::{Call, Exchange, Record, Said, Want};
+use super::history::{Call, Exchange, Intent, Record, Response};
 use crate::clients::dhcp::summary::Latency;
 
 /// So many violations are shown with the records that show them.
@@ -21,29 +21,29 @@ const SHOWN: usize = 20;
 /// All figures of one run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
-    /// What the plan was made from.
+    /// The seed of the plan.
     pub seed: u64,
     /// Nodes of the cluster.
     pub nodes: u8,
-    /// What ran, by its own words.
+    /// The versions that ran.
     pub versions: Vec<String>,
-    /// Seconds from the first fault's rest to the last node's being whole.
+    /// Seconds from the start to the last recovery.
     pub seconds: f64,
-    /// Operations of clients, by what was wanted and what came of it.
+    /// Operations of clients, by kind and result.
     pub operations: BTreeMap<String, BTreeMap<String, usize>>,
     /// Faults by kind.
     pub faults: BTreeMap<String, usize>,
     /// What was done, in order.
     pub done: Vec<String>,
-    /// What clients waited for answers.
+    /// The clients' latencies.
     pub waits: Vec<(String, Latency)>,
-    /// The longest time in which nobody was given what, in seconds.
+    /// The longest time without a success of each kind, in seconds.
     pub gaps: Vec<(String, f64)>,
-    /// The longest time from the end of a fault until all was whole, in seconds.
+    /// The longest recovery after a fault, in seconds.
     pub slowest_healing: f64,
     /// Nodes whose digests were compared at the end, at equal revision.
     pub digests: usize,
-    /// What must not be.
+    /// The broken rules.
     pub violations: Vec<Violation>,
 }
 
@@ -164,24 +164,24 @@ fn told(call: &Call) -> String {
 
 fn want(exchange: &Exchange) -> &'static str {
     match (exchange.want, exchange.relayed) {
-        (Want::Bind, false) => "DHCP: bind",
-        (Want::Bind, true) => "DHCP, relayed: bind",
-        (Want::Renew, _) => "DHCP: renew",
-        (Want::Rebind, false) => "DHCP: rebind",
-        (Want::Rebind, true) => "DHCP, relayed: rebind",
-        (Want::Reboot, false) => "DHCP: reboot",
-        (Want::Reboot, true) => "DHCP, relayed: reboot",
-        (Want::Release, _) => "DHCP: release",
-        (Want::Decline, _) => "DHCP: decline",
+        (Intent::Bind, false) => "DHCP: bind",
+        (Intent::Bind, true) => "DHCP, relayed: bind",
+        (Intent::Renew, _) => "DHCP: renew",
+        (Intent::Rebind, false) => "DHCP: rebind",
+        (Intent::Rebind, true) => "DHCP, relayed: rebind",
+        (Intent::Reboot, false) => "DHCP: reboot",
+        (Intent::Reboot, true) => "DHCP, relayed: reboot",
+        (Intent::Release, _) => "DHCP: release",
+        (Intent::Decline, _) => "DHCP: decline",
     }
 }
 
 fn said(exchange: &Exchange) -> &'static str {
     match (exchange.want, exchange.said) {
-        (Want::Release | Want::Decline, _) => "sent",
-        (_, Said::Ack) => "ACK",
-        (_, Said::Nak) => "NAK",
-        (_, Said::Nothing) => "no answer",
+        (Intent::Release | Intent::Decline, _) => "sent",
+        (_, Response::Ack) => "ACK",
+        (_, Response::Nak) => "NAK",
+        (_, Response::Nothing) => "no answer",
     }
 }
 
@@ -196,9 +196,9 @@ fn waits(parts: &Parts) -> Result<Vec<(String, Latency)>> {
         let done = done.filter(move |call| call.told != Told::Unknown && is_read(call) == read);
         done.map(move |call| micros(call.start, call.end))
     };
-    let acked = |want: fn(Want) -> bool| {
+    let acked = |want: fn(Intent) -> bool| {
         let acks = parts.exchanges.iter();
-        let acks = acks.filter(move |one| one.said == Said::Ack && want(one.want));
+        let acks = acks.filter(move |one| one.said == Response::Ack && want(one.want));
         acks.map(move |one| micros(one.start, one.end))
     };
     let up = parts.boots.iter().filter(|boot| boot.up);
@@ -207,11 +207,11 @@ fn waits(parts: &Parts) -> Result<Vec<(String, Latency)>> {
         ("API writes".to_owned(), Latency::of(calls(false))?),
         (
             "DISCOVER to ACK".to_owned(),
-            Latency::of(acked(|want| want == Want::Bind))?,
+            Latency::of(acked(|want| want == Intent::Bind))?,
         ),
         (
             "more time".to_owned(),
-            Latency::of(acked(|want| want != Want::Bind))?,
+            Latency::of(acked(|want| want != Intent::Bind))?,
         ),
         (
             "power-on to callback".to_owned(),
@@ -225,8 +225,11 @@ fn gaps(parts: &Parts) -> Vec<(String, f64)> {
     let writes = writes
         .filter(|call| call.told == Told::Done)
         .map(|call| call.end);
-    let acks = parts.exchanges.iter().filter(|one| one.said == Said::Ack);
-    let binds = acks.clone().filter(|one| one.want == Want::Bind);
+    let acks = parts
+        .exchanges
+        .iter()
+        .filter(|one| one.said == Response::Ack);
+    let binds = acks.clone().filter(|one| one.want == Intent::Bind);
     let up = parts
         .boots
         .iter()

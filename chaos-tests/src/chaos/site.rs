@@ -1,5 +1,4 @@
-//! The cluster that is broken: nodes on disks and with wall clocks of their own, some of which come
-//! and go.
+//! The cluster under test. Each node has its own disk and wall clock, and members change.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use super::plan::Who;
-use super::seats::Seats;
+use super::endpoints::Endpoints;
+use super::plan::Target;
 use crate::clients::fleet;
 use crate::faults::clock::WallClock;
 use crate::faults::disk::Disk;
@@ -17,8 +16,8 @@ use crate::lab::cluster::Cluster;
 use crate::lab::node::{Node, binary};
 use crate::lab::{Lab, wait_until};
 
-/// How long a cluster that nothing hinders any more may take to be whole.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+/// How long the cluster may take to recover after a fault.
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a new node may take to vote.
 const JOINING: Duration = Duration::from_secs(60);
 
@@ -35,7 +34,7 @@ pub struct Site {
     /// Nodes that belong to the cluster.
     members: Vec<usize>,
     /// The same, for clients.
-    pub seats: Arc<Seats>,
+    pub endpoints: Arc<Endpoints>,
     /// What nodes are upgraded to and back from, and whether a node runs it.
     other: Option<PathBuf>,
     on_other: Vec<bool>,
@@ -49,7 +48,7 @@ impl Site {
             disks: Vec::new(),
             clocks: Vec::new(),
             members: Vec::new(),
-            seats: Arc::default(),
+            endpoints: Arc::default(),
             other,
             on_other: Vec::new(),
         };
@@ -61,7 +60,7 @@ impl Site {
             site.equip(index)?;
             site.cluster.node(index).start()?;
             if number == 0 {
-                site.cluster.node(index).wait_serving(PATIENCE)?;
+                site.cluster.node(index).wait_serving(TIMEOUT)?;
             }
             site.members.push(index);
         }
@@ -70,7 +69,7 @@ impl Site {
         Ok(site)
     }
 
-    /// Gives a node that has never run a disk and a clock, and a way to all clients.
+    /// Gives a new node a disk, a clock and a route to all clients.
     fn equip(&mut self, index: usize) -> Result<()> {
         let lab = self.cluster.lab().clone();
         let node = self.cluster.node(index);
@@ -89,7 +88,7 @@ impl Site {
 
     /// Tells clients who the members are.
     fn show(&self) {
-        self.seats.set(&self.cluster, &self.members);
+        self.endpoints.set(&self.cluster, &self.members);
     }
 
     /// A node of the cluster.
@@ -125,16 +124,16 @@ impl Site {
         self.clocks.get(index).context("a node without a clock")
     }
 
-    /// Who that is at this moment. While nobody leads, the first is taken for the leader.
-    pub fn find(&self, who: &[Who]) -> Vec<usize> {
+    /// The nodes with these roles now. Without a leader, the first node stands in.
+    pub fn find(&self, who: &[Target]) -> Vec<usize> {
         let known = self.cluster.wait_leader(Duration::from_secs(5)).ok();
         let leader = known.filter(|index| self.members.contains(index));
         let leader = leader.or_else(|| self.members.first().copied());
         let mut followers = self.members.clone();
         followers.retain(|index| Some(*index) != leader);
         let found = who.iter().filter_map(|who| match who {
-            Who::Leader => leader,
-            Who::Follower(number) => followers.get(usize::from(*number)).copied(),
+            Target::Leader => leader,
+            Target::Follower(number) => followers.get(usize::from(*number)).copied(),
         });
         found.collect()
     }
@@ -153,7 +152,7 @@ impl Site {
         Ok(())
     }
 
-    /// Members whose process has ended though nobody ended it; they are started again.
+    /// Restarts members that ended by themselves, and returns them.
     pub fn ended(&self) -> Result<Vec<String>> {
         let mut ended = Vec::new();
         for node in self.members.iter().map(|index| self.node(*index)) {
@@ -165,9 +164,9 @@ impl Site {
         Ok(ended)
     }
 
-    /// Waits until all members serve, and are live voters in the eyes of each.
+    /// Waits until all members serve, and see each other as live voters.
     pub fn settle(&self) -> Result<()> {
-        let waited = wait_until("the cluster to be whole", PATIENCE, || {
+        let waited = wait_until("the cluster to be whole", TIMEOUT, || {
             let mut first = None;
             for node in self.members.iter().map(|index| self.node(*index)) {
                 let status = node.quick_status()?;
@@ -180,12 +179,7 @@ impl Site {
                     node.name()
                 );
                 for member in &status.nodes {
-                    ensure!(
-                        member.live,
-                        "{} holds {} for dead",
-                        node.name(),
-                        member.name
-                    );
+                    ensure!(member.live, "{} sees {} as dead", node.name(), member.name);
                     ensure!(member.role != "learner", "{} is a learner", member.name);
                 }
                 let count = status.nodes.len();
@@ -225,7 +219,7 @@ impl Site {
         Ok(index)
     }
 
-    /// One member for another, as it was done already.
+    /// Notes that one member has replaced another.
     pub fn exchange(&mut self, old: usize, new: Option<usize>) -> Result<()> {
         self.members.retain(|index| *index != old);
         self.members.extend(new);
@@ -244,7 +238,7 @@ impl Site {
         self.node(*asked).cli(arguments)?.ok().map(drop)
     }
 
-    /// Stops a node in good order and starts it with the other binary, or with the first again.
+    /// Stops a node cleanly and starts it with the binary that it did not run.
     pub fn upgrade(&mut self, index: usize) -> Result<String> {
         let other = self.other.clone().context("no other binary")?;
         let on_other = self.on_other.get_mut(index).context("an unknown node")?;
@@ -254,7 +248,7 @@ impl Site {
             false => (binary()?, "the first binary"),
         };
         let environment = self.clock(index)?.environment();
-        self.node(index).stop(PATIENCE)?;
+        self.node(index).stop(TIMEOUT)?;
         let node = self.cluster.node_mut(index);
         node.set_program(&program, &environment);
         node.start()?;

@@ -1,4 +1,4 @@
-//! What must hold whatever broke, checked from outside by what every node answers.
+//! Invariants, checked from outside by the answers of every node.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -46,7 +46,7 @@ pub fn local(node: &Node, resource: &str) -> Result<(u64, Vec<Value>)> {
     }
 }
 
-/// Fields of leases that 0.1.0 does not show. That the nodes' states are the same, digests tell.
+/// Fields of leases that 0.1.0 does not show. The digests still compare them.
 const NOT_SHOWN_BY_ALL: [&str; 2] = ["held_until", "free"];
 
 /// Bound leases by address, as (MAC, client id), as one node has them.
@@ -66,12 +66,12 @@ pub fn bound(node: &Node) -> Result<BTreeMap<Ipv4Addr, (Value, Value)>> {
     Ok(bound)
 }
 
-/// Invariants 1 and 8: every running node comes to hold the same leases, each with one owner.
+/// Invariants 1 and 8: all running nodes converge on the same leases, each with one owner.
 pub fn one_owner_everywhere(cluster: &Cluster) -> Result<()> {
     agree(cluster, "the leases", bound)
 }
 
-/// Invariant 8: all running nodes come to hold the same, object by object.
+/// Invariant 8: all running nodes converge on the same objects.
 pub fn same_everywhere(cluster: &Cluster) -> Result<()> {
     agree(cluster, "all objects", |node| {
         let lists = RESOURCES.map(|resource| local(node, resource));

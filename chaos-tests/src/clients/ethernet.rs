@@ -1,4 +1,4 @@
-//! Frames on a host's network card, with any sender: one host plays as many clients as a test likes.
+//! Raw Ethernet frames with any sender, so one host can simulate many clients.
 
 use std::collections::HashMap;
 use std::io::{self, ErrorKind};
@@ -17,10 +17,10 @@ use crate::lab::Host;
 
 /// A hardware address.
 pub type Mac = [u8; 6];
-/// What everybody on the segment hears.
-pub const EVERYBODY: Mac = [0xff; 6];
+/// The broadcast address.
+pub const BROADCAST_MAC: Mac = [0xff; 6];
 
-/// Octets that wait for a reader: a thousand answers may come at once.
+/// The receive buffer: a thousand answers may come at once.
 pub(crate) const RECEIVE_BUFFER: usize = 4 << 20;
 
 const IPV4: [u8; 2] = [0x08, 0x00];
@@ -38,9 +38,9 @@ const DATAGRAMS: [SockFilter; 7] = [
     SockFilter::new(0x06, 0, 0, 0),
 ];
 
-/// A card that hears every frame of its segment and sends what it is told.
+/// A promiscuous packet socket on one network card.
 #[derive(Debug)]
-pub struct Wire {
+pub struct PacketSocket {
     socket: Socket,
     /// Addresses that it answers ARP for, with the client that has them.
     held: Mutex<HashMap<Ipv4Addr, Mac>>,
@@ -49,23 +49,23 @@ pub struct Wire {
 /// A UDP datagram in a frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Datagram {
-    /// Hardware addresses: who sent it and whom it is for.
+    /// Source and destination MAC.
     pub macs: (Mac, Mac),
-    /// Who sent it.
+    /// The source.
     pub from: SocketAddrV4,
-    /// Whom it is for.
+    /// The destination.
     pub to: SocketAddrV4,
-    /// What is in it.
+    /// The UDP payload.
     pub payload: Vec<u8>,
 }
 
-impl Wire {
+impl PacketSocket {
     /// Opens the card of a host, which needs no address.
     pub fn open(host: &Host) -> Result<Self> {
         host.inside(|| Self::on("eth0"))
     }
 
-    /// Opens a card of this host. It hears what is for others as long as this is kept.
+    /// Opens a card of this host. It is promiscuous until this is dropped.
     pub fn on(interface: &str) -> Result<Self> {
         let all = u16::try_from(libc::ETH_P_ALL)?.to_be();
         let protocol = Protocol::from(i32::from(all));
@@ -78,14 +78,15 @@ impl Wire {
         socket
             .bind(&link_address(all, index))
             .with_context(|| format!("binding a packet socket to {interface}"))?;
-        hear_all(&socket, index).with_context(|| format!("listening to all of {interface}"))?;
+        set_promiscuous(&socket, index)
+            .with_context(|| format!("listening to all of {interface}"))?;
         Ok(Self {
             socket,
             held: Mutex::default(),
         })
     }
 
-    /// Hears nothing but ARP and UDP over IPv4 from now on: others on the host may fetch files.
+    /// Receives only ARP and UDP over IPv4: others on the host may fetch files.
     pub fn only_datagrams(self) -> Result<Self> {
         self.socket
             .attach_filter(&DATAGRAMS)
@@ -98,8 +99,8 @@ impl Wire {
         self.held.lock().insert(address, mac);
     }
 
-    /// Answers ARP for `address` no more.
-    pub fn let_go(&self, address: Ipv4Addr) {
+    /// Stops answering ARP for `address`.
+    pub fn forget(&self, address: Ipv4Addr) {
         self.held.lock().remove(&address);
     }
 
@@ -183,7 +184,7 @@ impl Datagram {
         Ok(frame)
     }
 
-    /// None for what is no whole UDP datagram over IPv4.
+    /// None unless it is a whole UDP datagram over IPv4.
     fn parse(frame: &[u8]) -> Option<Self> {
         let ip = frame.get(14..)?;
         if frame[12..14] != IPV4 || *ip.get(9)? != UDP || ip[0] >> 4 != 4 {
@@ -217,8 +218,7 @@ fn checksum(header: &[u8]) -> u16 {
     !((folded & 0xffff) as u16 + (folded >> 16) as u16)
 }
 
-/// Receives until `deadline`; None when it has passed. Does not ask for the time while there is
-/// something to receive.
+/// Receives until `deadline`; None when it has passed. Does not read the clock while data is waiting.
 pub(crate) fn receive_by<T>(
     socket: &Socket,
     deadline: Instant,
@@ -236,14 +236,14 @@ pub(crate) fn receive_by<T>(
         if left.is_zero() {
             return Ok(None);
         }
-        // A time-out of zero would be none at all.
+        // A time-out of zero would mean none.
         socket.set_read_timeout(Some(left.max(Duration::from_millis(1))))?;
         flags = 0;
     }
 }
 
-/// Has a packet socket hear what is for others too, until it is closed.
-fn hear_all(socket: &Socket, index: i32) -> io::Result<()> {
+/// Makes a packet socket promiscuous until it is closed.
+fn set_promiscuous(socket: &Socket, index: i32) -> io::Result<()> {
     let request = libc::packet_mreq {
         mr_ifindex: index,
         mr_type: libc::PACKET_MR_PROMISC as libc::c_ushort,
@@ -301,7 +301,7 @@ mod tests {
     #[test]
     fn a_datagram_survives_its_frame() -> Result<()> {
         let sent = Datagram {
-            macs: (mac("02:00:00:00:00:01")?, EVERYBODY),
+            macs: (mac("02:00:00:00:00:01")?, BROADCAST_MAC),
             from: SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 68),
             to: SocketAddrV4::new(Ipv4Addr::BROADCAST, 67),
             payload: b"hello".to_vec(),

@@ -1,5 +1,4 @@
-//! HTTP as firmware does it: one request at a time, and no more patience than the client that is
-//! played has.
+//! An HTTP client like that of firmware: one request at a time, with the firmware's time-outs.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
@@ -8,12 +7,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use socket2::{Domain, Socket, Type};
 
-/// More is no head of an answer.
+/// The longest response head.
 const HEAD_MAX: usize = 8192;
 
-/// How long a client waits for a server that says nothing.
+/// How long a client waits for a silent server.
 #[derive(Clone, Copy, Debug)]
-pub struct Patience {
+pub struct Timeouts {
     /// For a connection.
     pub connect: Duration,
     /// For the next octet on one.
@@ -23,9 +22,9 @@ pub struct Patience {
 /// What a URL names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Url {
-    /// Where.
+    /// The server.
     pub server: SocketAddr,
-    /// What, with its query.
+    /// The path, with its query.
     pub path: String,
 }
 
@@ -54,7 +53,7 @@ impl Url {
 pub struct Connection {
     stream: TcpStream,
     server: SocketAddr,
-    patience: Patience,
+    timeouts: Timeouts,
 }
 
 /// An answer: its length as the head says, and its body.
@@ -67,35 +66,35 @@ pub struct Answer {
 }
 
 /// Fetches a file whole.
-pub fn get(from: Ipv4Addr, url: &str, patience: Patience) -> Result<Vec<u8>> {
+pub fn get(from: Ipv4Addr, url: &str, timeouts: Timeouts) -> Result<Vec<u8>> {
     let url = Url::parse(url)?;
-    let mut connection = Connection::open(from, url.server, patience)?;
+    let mut connection = Connection::open(from, url.server, timeouts)?;
     Ok(connection.ask("GET", &url.path, b"")?.body)
 }
 
 /// Sends a body.
-pub fn post(from: Ipv4Addr, url: &str, body: &[u8], patience: Patience) -> Result<()> {
+pub fn post(from: Ipv4Addr, url: &str, body: &[u8], timeouts: Timeouts) -> Result<()> {
     let url = Url::parse(url)?;
-    Connection::open(from, url.server, patience)?
+    Connection::open(from, url.server, timeouts)?
         .ask("POST", &url.path, body)
         .map(drop)
 }
 
 impl Connection {
     /// Connects from an address of this host.
-    pub fn open(from: Ipv4Addr, server: SocketAddr, patience: Patience) -> Result<Self> {
+    pub fn open(from: Ipv4Addr, server: SocketAddr, timeouts: Timeouts) -> Result<Self> {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, None).context("opening a socket")?;
         let own = SocketAddr::from((from, 0));
         socket
             .bind(&own.into())
             .with_context(|| format!("binding {from}"))?;
         socket
-            .connect_timeout(&server.into(), patience.connect)
+            .connect_timeout(&server.into(), timeouts.connect)
             .with_context(|| format!("connecting to {server}"))?;
         Ok(Self {
             stream: socket.into(),
             server,
-            patience,
+            timeouts,
         })
     }
 
@@ -143,11 +142,11 @@ impl Connection {
         Ok(Answer { length, body })
     }
 
-    /// Reads what there is, waiting for as long as the client does.
+    /// Reads what has arrived, within the time-out.
     fn read(&mut self, into: &mut Vec<u8>) -> Result<()> {
         let server = self.server;
         let mut buffer = [0; 16 * 1024];
-        let end = Instant::now() + self.patience.silence;
+        let end = Instant::now() + self.timeouts.silence;
         loop {
             let left = end.saturating_duration_since(Instant::now());
             self.stream
@@ -162,7 +161,7 @@ impl Connection {
                     ErrorKind::Interrupted => {}
                     ErrorKind::WouldBlock | ErrorKind::TimedOut if left.is_zero() => bail!(
                         "{server} has said nothing for {:.1} s",
-                        self.patience.silence.as_secs_f64()
+                        self.timeouts.silence.as_secs_f64()
                     ),
                     ErrorKind::WouldBlock | ErrorKind::TimedOut => {}
                     _ => return Err(error).with_context(|| format!("reading from {server}")),

@@ -1,4 +1,4 @@
-//! Clients and an operator who write without a pause, and what they were told is safe.
+//! Clients and an operator that write without a pause, and the writes that were acknowledged.
 
 use std::fmt::{self, Display};
 use std::net::Ipv4Addr;
@@ -8,14 +8,14 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, ensure};
 
 use crate::checks::invariant;
-use crate::clients::dhcp::load::{self, Given};
+use crate::clients::dhcp::load::{self, Binding};
 use crate::clients::dhcp::{Client, Port};
 use crate::clients::ethernet::mac_text;
 use crate::lab::cluster::Cluster;
 use crate::lab::node::Node;
 use crate::lab::wait_until;
 
-/// How many clients are on their way at any time.
+/// How many clients are in flight at any time.
 const AT_ONCE: usize = 16;
 /// More than can be served in the time of a test.
 const CLIENTS: u32 = 40_000;
@@ -33,13 +33,13 @@ pub struct Load {
 #[derive(Debug, Default)]
 pub struct Acknowledged {
     /// Leases, by the ACK that the client got.
-    pub leases: Vec<Given>,
+    pub leases: Vec<Binding>,
     /// Names of profiles, by the command line's success.
     pub objects: Vec<String>,
 }
 
-/// Writes without a pause while something happens; what was acknowledged, and what came of it. Each
-/// `round` has clients and names of its own.
+/// Writes without a pause while `happens` runs. Returns the acknowledged writes and its result. Each `round` has its
+/// own clients and names.
 pub fn during<T>(
     cluster: &Cluster,
     round: u8,
@@ -51,15 +51,15 @@ pub fn during<T>(
         let happened = happens(&load);
         load.stop();
         let acknowledged = running.join().map_err(|_| anyhow!("the load broke"))?;
-        // What went wrong meanwhile tells more than that the load suffered from it.
+        // This error explains that of the writer, so it comes first.
         let happened = happened?;
         Ok((acknowledged?, happened))
     })
 }
 
 impl Load {
-    /// Has clients get addresses and an operator make profiles, until [`Load::stop`]. Writes that
-    /// fail are not acknowledged, which is all they are.
+    /// Clients get addresses and an operator creates profiles, until [`Load::stop`]. Failed writes are just not
+    /// counted.
     fn run(&self, cluster: &Cluster, round: u8) -> Result<Acknowledged> {
         let host = cluster.lab().host(&format!("load{round}"), None)?;
         let port = Port::direct(&host)?;
@@ -68,7 +68,7 @@ impl Load {
             .collect();
         let acknowledged = std::thread::scope(|scope| {
             let operator = scope.spawn(|| self.create_profiles(cluster, round));
-            let served = load::seek(&port, &clients, AT_ONCE, |served| {
+            let served = load::acquire(&port, &clients, AT_ONCE, |served| {
                 self.leases.store(served.given.len(), Ordering::Relaxed);
                 self.stop.load(Ordering::Relaxed)
             })?;
@@ -79,7 +79,7 @@ impl Load {
             })
         })?;
         drop(port);
-        // The next one is as fast: every host hears every broadcast.
+        // Each host gets every broadcast, which would slow later rounds.
         cluster.lab().remove_host(host)?;
         Ok(acknowledged)
     }

@@ -1,6 +1,5 @@
-//! Wall clocks that can be set, one for each node: `libfaketime` stands before the C library in its
-//! process and moves `CLOCK_REALTIME` by what a file says. Clocks that nobody can set (monotonic,
-//! boot time) are left as they are, and so is the host's own clock.
+//! A settable wall clock for each node: `libfaketime` is preloaded and shifts `CLOCK_REALTIME` by an offset in a file.
+//! Monotonic clocks and the host's clock stay as they are.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -14,7 +14,7 @@ use nix::sys::statvfs::statvfs;
 
 use crate::lab::{Lab, run};
 
-/// Room for a node of a test; the file is sparse.
+/// The size of a node's disk; the file is sparse.
 const SIZE: u64 = 1 << 30;
 
 /// What a full disk has left.
@@ -83,12 +83,12 @@ impl Disk {
         Ok(())
     }
 
-    /// Another program takes all of the disk but next to nothing, until the answer is dropped.
+    /// Fills the disk almost completely, until the result is dropped.
     pub fn fill(&self) -> Result<Filled> {
         self.fill_but(LEFT)
     }
 
-    /// Another program takes all of the disk but so many octets, until the answer is dropped.
+    /// Fills the disk but for so many octets, until the result is dropped.
     pub fn fill_but(&self, octets: u64) -> Result<Filled> {
         let found = statvfs(&self.at).context("looking at the disk")?;
         let left = found.blocks_available() * found.fragment_size();
@@ -101,7 +101,7 @@ impl Disk {
         Ok(Filled(path))
     }
 
-    /// Stops every write and sync until the answer is dropped: a disk that is as slow as can be.
+    /// Blocks every write and sync until the result is dropped.
     pub fn hang(&self) -> Result<Hanging> {
         hang(&self.at)
     }
@@ -112,10 +112,9 @@ impl Disk {
         move || hang(&at)
     }
 
-    /// A disk that failed, mended: a copy of it, since whatever was started beside the old one may hold
-    /// that one, and as long as anything does a mount of it may bring it back as it is. Its node may not
-    /// run.
-    pub fn mend(self) -> Result<Self> {
+    /// Replaces a failed disk by a copy. Other processes may hold the old mount, and mounting it again would keep the
+    /// failure. Its node must not run.
+    pub fn repair(self) -> Result<Self> {
         let image = self.image.clone();
         self.restore(&image)
     }
@@ -137,7 +136,7 @@ impl Disk {
         Ok(snapshot)
     }
 
-    /// Goes on from a snapshot: what was not in it is gone. Nothing may use the disk meanwhile.
+    /// Rolls back to a snapshot. Nothing may use the disk meanwhile.
     pub fn restore(self, snapshot: &Path) -> Result<Self> {
         let (image, at) = (self.image.clone(), self.at.clone());
         // The kernel may still write to the file of the old one.
@@ -160,12 +159,12 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        // Detached at once, whoever still looks at it.
+        // Detached at once, even if it is in use.
         let _ = umount2(&self.at, MntFlags::MNT_DETACH);
     }
 }
 
-/// A disk with no room for now.
+/// A full disk.
 #[derive(Debug)]
 pub struct Filled(PathBuf);
 
@@ -177,7 +176,7 @@ impl Drop for Filled {
     }
 }
 
-/// A disk on which nothing is written for now.
+/// A frozen disk.
 #[derive(Debug)]
 pub struct Hanging(PathBuf);
 

@@ -1,4 +1,4 @@
-//! Faults of the network, made on the switch: nothing on a host can see past them.
+//! Network faults. They are made on the switch, so no host can bypass them.
 //!
 //! A fault holds until its [`Fault`] is healed or dropped.
 
@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use crate::lab::{Host, Lab};
 
-/// A fault in force.
+/// An active fault.
 #[derive(Debug)]
 #[must_use = "a fault is healed when it is dropped"]
 pub struct Fault {
@@ -14,7 +14,7 @@ pub struct Fault {
     table: String,
 }
 
-/// Loses every frame from and to `host`; its link stays up, as with a dead switch further away.
+/// Drops every frame from and to `host`; its link stays up, as with a dead switch further away.
 pub fn cut(host: &Host) -> Result<Fault> {
     let port = host.name();
     Fault::new(
@@ -26,7 +26,7 @@ pub fn cut(host: &Host) -> Result<Fault> {
     )
 }
 
-/// Loses every frame between two hosts; both still reach everything else.
+/// Drops every frame between two hosts; both still reach everything else.
 pub fn cut_between(a: &Host, b: &Host) -> Result<Fault> {
     let (one, other) = (a.name(), b.name());
     Fault::new(
@@ -38,13 +38,13 @@ pub fn cut_between(a: &Host, b: &Host) -> Result<Fault> {
     )
 }
 
-/// Loses every frame that `from` sends to `to`, and none the other way.
+/// Drops every frame that `from` sends to `to`, and none the other way.
 pub fn cut_one_way(from: &Host, to: &Host) -> Result<Fault> {
     let rule = format!("iifname {} oifname {} drop", from.name(), to.name());
     Fault::new(from.lab(), &[rule])
 }
 
-/// Loses what DHCP clients and relays say to `host`, and what it answers them.
+/// Drops DHCP from and to the server on `host`.
 pub fn silence_dhcp(host: &Host) -> Result<Fault> {
     let port = host.name();
     Fault::new(
@@ -80,7 +80,7 @@ pub fn hold_fetches(lab: &Lab, port: &str) -> Result<Fault> {
 }
 
 impl Fault {
-    /// Each fault is a table of its own in the switch's bridge hook, so that they come and go alone.
+    /// Each fault has its own table in the switch's bridge hook, so that it can be healed alone.
     fn new(lab: &Lab, rules: &[String]) -> Result<Self> {
         let table = lab.unique("fault");
         lab.nft(&format!(

@@ -1,4 +1,4 @@
-//! What befalls a cluster in a lab while clients ask: one node or the links between them.
+//! Outages of a node or of links, while DHCP clients run.
 
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,10 +17,10 @@ use crate::clients::ethernet::mac_text;
 use crate::faults::network::{self, Fault};
 use crate::lab::cluster::Cluster;
 
-/// How long a cluster may take to be whole again.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a cluster may take to recover.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What befalls it.
+/// A kind of outage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Outage {
     /// SIGKILL of the node that answered last
@@ -37,7 +37,7 @@ pub enum Outage {
     Split,
 }
 
-/// An outage that goes on.
+/// An active outage.
 #[derive(Debug)]
 #[must_use = "the links are whole again when it is dropped"]
 pub struct Ongoing {
@@ -60,7 +60,7 @@ impl Outage {
 
     /// Begins it. `answering` is the server identifier of the last ACK.
     pub fn begin(self, cluster: &Cluster, answering: Option<Ipv4Addr>) -> Result<Ongoing> {
-        let leader = cluster.wait_leader(PATIENCE)?;
+        let leader = cluster.wait_leader(TIMEOUT)?;
         let followers = || (0..cluster.nodes().len()).filter(|index| *index != leader);
         let follower = || followers().next().context("the leader is alone");
         let host = |index: usize| cluster.node(index).host();
@@ -95,9 +95,9 @@ impl Outage {
     }
 }
 
-/// Sends clients out all the time while one outage after the other befalls the cluster, each for
-/// `each`, with as long before and after. An error when a lease that was acknowledged is lost.
-pub fn rehearse(
+/// Runs clients during one outage after the other. Each lasts `each`, with as long before and after. Fails if an
+/// acknowledged lease is lost.
+pub fn run_all(
     cluster: &Cluster,
     port: &Port,
     stream: &Stream,
@@ -109,7 +109,7 @@ pub fn rehearse(
     let over = AtomicBool::new(false);
     let answering: Mutex<Option<Ipv4Addr>> = Mutex::default();
     let (outcome, phases) = std::thread::scope(|scope| {
-        let crowd = scope.spawn(|| {
+        let running = scope.spawn(|| {
             stream.run(port, clients, |outcome| {
                 watch(outcome);
                 let server = outcome.given.last().and_then(|given| given.server);
@@ -119,7 +119,7 @@ pub fn rehearse(
         });
         let phases = break_in_turn(cluster, outages, each, &answering);
         over.store(true, Ordering::Relaxed);
-        let outcome = crowd.join().map_err(|_| anyhow!("the clients broke"))??;
+        let outcome = running.join().map_err(|_| anyhow!("the clients broke"))??;
         anyhow::Ok((outcome, phases?))
     })?;
     let report = stream.report(&outcome, &phases)?;
@@ -164,12 +164,12 @@ fn break_in_turn(
 }
 
 impl Ongoing {
-    /// Ends it, and waits until the cluster is whole.
+    /// Ends it, and waits for the cluster to recover.
     pub fn end(self, cluster: &Cluster) -> Result<()> {
         self.faults.into_iter().for_each(Fault::heal);
         if let Some(index) = self.killed {
             cluster.node(index).start()?;
         }
-        cluster.wait_settled(PATIENCE)
+        cluster.wait_settled(TIMEOUT)
     }
 }

@@ -13,7 +13,7 @@ use crate::lab::{Lab, wait_until};
 /// Where nodes look for each other.
 const PEER_PORT: u16 = 8093;
 /// Long enough for a busy two-core machine; a healthy cluster needs a second or two.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Some nodes on one switch; node 0 founds, the others join.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ impl Cluster {
         Self::found_by(Lab::new()?, size, Some(binary))
     }
 
-    /// As [`Cluster::found`], in a lab that is there.
+    /// As [`Cluster::found`], in an existing lab.
     pub fn found_in(lab: Lab, size: u8) -> Result<Self> {
         Self::found_by(lab, size, None)
     }
@@ -50,7 +50,7 @@ impl Cluster {
         for _ in 1..size {
             cluster.add_joiner()?;
         }
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         Ok(cluster)
     }
 
@@ -73,11 +73,11 @@ impl Cluster {
     pub fn add_founder(&mut self) -> Result<usize> {
         let index = self.prepare_founder()?;
         self.nodes[index].start()?;
-        self.nodes[index].wait_serving(PATIENCE)?;
+        self.nodes[index].wait_serving(TIMEOUT)?;
         Ok(index)
     }
 
-    /// Starts one more node, which joins by whichever nodes there are; does not wait for it.
+    /// Starts one more node, which joins through the others; does not wait for it.
     pub fn add_joiner(&mut self) -> Result<usize> {
         let index = self.prepare_joiner()?;
         self.nodes[index].start()?;
@@ -106,7 +106,7 @@ impl Cluster {
         ])
     }
 
-    /// Starts a node that is to be refused with this token; its exit code once it has ended.
+    /// Starts a node that should be refused with this token. Returns its exit code.
     pub fn try_joiner(&mut self, token: &str, timeout: Duration) -> Result<Option<i32>> {
         let index = self.prepare_joiner_with(token)?;
         let node = self.nodes.remove(index);
@@ -114,7 +114,7 @@ impl Cluster {
         node.wait_end(timeout)
     }
 
-    /// Starts a node that is to end by itself; its exit code.
+    /// Starts a node that should end by itself. Returns its exit code.
     pub fn try_start(&mut self, flags: &[&str], timeout: Duration) -> Result<Option<i32>> {
         let index = self.add(flags)?;
         let node = self.nodes.remove(index);
@@ -166,7 +166,7 @@ impl Cluster {
         self.nodes.iter().filter(|node| node.is_running())
     }
 
-    /// Calls the command line on the first running node that is to be had.
+    /// Calls the command line on the first running node.
     pub fn cli(&self, arguments: &[&str]) -> Result<Answer> {
         self.running()
             .next()
@@ -218,15 +218,15 @@ impl Cluster {
         if self.leader().ok() != Some(to) {
             self.cli(&["cluster", "transfer", name])?.ok()?;
         }
-        wait_until(&format!("{name} to lead"), PATIENCE, || {
+        wait_until(&format!("{name} to lead"), TIMEOUT, || {
             Ok((self.leader()? == to).then_some(()))
         })
     }
 
-    /// Waits until every running node serves, all of them are live voters in the eyes of each, and
-    /// all have applied what there was when they were first asked.
+    /// Waits until all running nodes serve, see each other as live voters, and have applied what existed at the first
+    /// check.
     pub fn wait_settled(&self, timeout: Duration) -> Result<()> {
-        // Clients may go on writing: what counts is that all have what there was at the first look.
+        // Clients may go on writing, so the target is the revision of the first check.
         let mut wanted = None;
         wait_until("the cluster to settle", timeout, || {
             let running: Vec<&Node> = self.running().collect();
@@ -239,7 +239,7 @@ impl Cluster {
                     let member = status.nodes.iter().find(|member| member.name == name);
                     let member =
                         member.with_context(|| format!("{} does not know {name}", node.name()))?;
-                    ensure!(member.live, "{} holds {name} for dead", node.name());
+                    ensure!(member.live, "{} sees {name} as dead", node.name());
                     ensure!(member.role != "learner", "{name} is a learner");
                 }
                 revisions.push((node.name(), status.revision));
@@ -257,7 +257,7 @@ impl Cluster {
         .with_context(|| self.logs())
     }
 
-    /// The end of every node's log, for an error's sake.
+    /// The end of every node's log, for error messages.
     pub fn logs(&self) -> String {
         self.nodes
             .iter()

@@ -19,9 +19,9 @@ const PORT: u16 = 4318;
 /// Longest message.
 const MESSAGE_MAX: usize = 4 << 20;
 
-/// What is known of a span.
+/// A received span.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Taken {
+pub struct ReceivedSpan {
     /// The trace that it is part of, in hexadecimal digits.
     pub trace: String,
     /// Its name.
@@ -36,7 +36,7 @@ pub struct Taken {
 #[derive(Clone, Debug)]
 pub struct Collector {
     address: Ipv4Addr,
-    taken: Arc<Mutex<Vec<Taken>>>,
+    taken: Arc<Mutex<Vec<ReceivedSpan>>>,
 }
 
 impl Collector {
@@ -54,20 +54,20 @@ impl Collector {
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let taking = taking.clone();
-                // A connection that breaks is the sender's to dial anew.
+                // The sender reconnects after an error.
                 std::thread::spawn(move || taking.serve(stream));
             }
         });
         Ok(collector)
     }
 
-    /// What nodes are told to send to.
+    /// The URL that nodes send to.
     pub fn url(&self) -> String {
         format!("http://{}:{PORT}", self.address)
     }
 
     /// All spans so far.
-    pub fn taken(&self) -> Vec<Taken> {
+    pub fn taken(&self) -> Vec<ReceivedSpan> {
         let taken = self.taken.lock();
         taken.clone()
     }
@@ -113,7 +113,7 @@ impl Collector {
             let node = text(about.unwrap_or_default(), "service.instance.id");
             for span in resource.scope_spans.iter().flat_map(|scope| &scope.spans) {
                 let digits = span.trace_id.iter().map(|octet| format!("{octet:02x}"));
-                taken.push(Taken {
+                taken.push(ReceivedSpan {
                     trace: digits.collect(),
                     name: span.name.clone(),
                     node: node.clone(),

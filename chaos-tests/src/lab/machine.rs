@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use parking_lot::{Mutex, MutexGuard};
 
-use crate::clients::ethernet::Wire;
+use crate::clients::ethernet::PacketSocket;
 use crate::lab::{Lab, wait_until};
 
 /// What a machine starts with.
@@ -208,17 +208,17 @@ impl Machine {
         &self.tap
     }
 
-    /// Opens its port, to hear all that passes it.
-    pub fn listen(&self) -> Result<Wire> {
-        self.lab.inside(|| Wire::on(&self.tap))
+    /// Opens its port, to capture its traffic.
+    pub fn listen(&self) -> Result<PacketSocket> {
+        self.lab.inside(|| PacketSocket::on(&self.tap))
     }
 
-    /// Bounds how fast it can download, so that there is a middle to break things in.
+    /// Limits its download rate, so that a transfer can be interrupted.
     pub fn slow_link(&self, megabits: u32) -> Result<()> {
         self.lab.slow(&self.tap, megabits)
     }
 
-    /// The process that it is.
+    /// Its process id.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
@@ -335,7 +335,7 @@ impl Console {
                 (Escape::None, _) => {}
                 (Escape::Started, b'[') => self.escape = Escape::Parameters,
                 (Escape::Started, _) => self.escape = Escape::None,
-                // A cursor that moves to a place begins a new line for those who read only text.
+                // A cursor move counts as a new line.
                 (Escape::Parameters, b'H') => {
                     self.escape = Escape::None;
                     if !self.text.ends_with('\n') {
@@ -350,8 +350,8 @@ impl Console {
     }
 }
 
-/// Variables of an OVMF that knew HTTP Boot before it knew PXE: its boot order is that in which it
-/// came to know them. Made once for each MAC, by a machine that is not plugged in.
+/// Variables of an OVMF with HTTP Boot before PXE. OVMF orders entries as it finds them, so an unplugged machine makes
+/// them, once for each MAC.
 fn http_first(lab: &Lab, mac: &str) -> Result<PathBuf> {
     let path = lab
         .dir()

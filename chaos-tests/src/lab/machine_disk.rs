@@ -1,5 +1,5 @@
-//! Local disks: one that boots to a line on the serial port and switches the machine off, enough to tell
-//! whether firmware came to it, and one with nothing on it.
+//! Disks of emulated machines: an empty one, and one that prints a line and powers off, to show that firmware booted
+//! it.
 
 use std::fs;
 use std::path::PathBuf;
@@ -42,7 +42,7 @@ const UEFI_CODE: [u8; 0x2e] = [
     0xfd, // off, or halt
 ];
 
-/// Makes a disk and returns what QEMU needs to be told of it.
+/// Makes a disk and returns its arguments for QEMU.
 pub fn make(lab: &Lab, firmware: Firmware) -> Result<Vec<String>> {
     let place = lab.dir().join(lab.unique("disk"));
     let file = match firmware {
@@ -64,8 +64,7 @@ pub fn make(lab: &Lab, firmware: Firmware) -> Result<Vec<String>> {
     Ok(arguments(&format!("{file},format=raw,readonly=on"), VIRTIO))
 }
 
-/// An empty disk, as such a device of QEMU's, and what QEMU needs to be told of it. It keeps what is
-/// written to it.
+/// An empty, writable disk as this QEMU device. Returns its arguments for QEMU.
 pub fn empty(lab: &Lab, mebibytes: u64, device: &str) -> Result<Vec<String>> {
     let place = lab.dir().join(lab.unique("disk"));
     let file = fs::File::create(&place).context("making a disk")?;

@@ -92,13 +92,12 @@ impl Lab {
         )?;
         lab.ip(&switch, &format!("address add {ROUTER}/24 dev br0"))?;
         lab.ip(&switch, "link set br0 up")?;
-        lab.leave_frames_alone();
+        lab.disable_bridge_netfilter();
         Ok(lab)
     }
 
-    /// A switch does not hand frames to the rules of a router (`br_netfilter`). Where that module is not
-    /// there, nothing does.
-    fn leave_frames_alone(&self) {
+    /// Keeps bridged frames out of netfilter. Without `br_netfilter` there is nothing to do.
+    fn disable_bridge_netfilter(&self) {
         for what in ["iptables", "ip6tables", "arptables"] {
             let name = format!("net.bridge.bridge-nf-call-{what}=0");
             let _ = self
@@ -141,7 +140,7 @@ impl Lab {
         })
     }
 
-    /// Takes a host away. Sockets on it are closed by whoever opened them.
+    /// Removes a host. The caller closes its sockets.
     pub fn remove_host(&self, host: Host) -> Result<()> {
         self.ip(&self.switch(), &format!("link delete dev {}", host.name))?;
         run(Command::new("ip").args(["netns", "delete", &host.namespace])).map(drop)
@@ -163,7 +162,7 @@ impl Lab {
         Ok(name)
     }
 
-    /// Unplugs a host or tap without a word, or plugs it in again.
+    /// Unplugs a host or tap, or plugs it in again.
     pub fn plug(&self, name: &str, plugged: bool) -> Result<()> {
         self.ip(
             &self.switch(),
@@ -174,7 +173,7 @@ impl Lab {
         )
     }
 
-    /// Bounds how fast frames reach what is plugged into a port, so that a transfer takes its time.
+    /// Limits the rate towards a port, so that a transfer takes longer.
     pub fn slow(&self, name: &str, megabits: u32) -> Result<()> {
         let rate = format!("{megabits}mbit");
         let shape = [
@@ -188,12 +187,12 @@ impl Lab {
         self.ip(&self.switch(), &format!("link delete dev {name}"))
     }
 
-    /// A command that runs where the switch is.
+    /// A command in the switch's namespace.
     pub fn on_switch(&self, program: impl AsRef<OsStr>) -> Command {
         enter(&self.switch(), program)
     }
 
-    /// Calls `f` on a thread that is where the switch is, as [`Host::inside`] does on a host.
+    /// Calls `f` on a thread in the switch's namespace, as [`Host::inside`] does on a host.
     pub fn inside<T: Send>(&self, f: impl FnOnce() -> Result<T> + Send) -> Result<T> {
         inside(&self.switch(), f)
     }
@@ -363,7 +362,7 @@ pub fn run(command: &mut Command) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Asks `probe` until it yields something; the error names what was waited for and the last refusal.
+/// Polls `probe` until it yields something. The error names what was waited for, and the last error.
 pub fn wait_until<T>(
     what: &str,
     timeout: Duration,

@@ -35,7 +35,7 @@ pub struct Node {
     process: Mutex<Option<Child>>,
 }
 
-/// What one call of the command line came to.
+/// The result of a command-line call.
 #[derive(Debug)]
 pub struct Answer {
     /// 0 done, 1 refused or failed, 2 usage, 3 not found, 4 conflict, 5 unavailable.
@@ -56,7 +56,7 @@ pub struct Status {
     pub revision: u64,
     /// Every member.
     pub nodes: Vec<Member>,
-    /// The rest, as it came.
+    /// The other fields.
     #[serde(flatten)]
     pub rest: HashMap<String, Value>,
 }
@@ -76,7 +76,7 @@ pub struct Member {
     pub revision: Option<u64>,
     /// Whether the leader hears from it.
     pub live: bool,
-    /// The rest, as it came.
+    /// The other fields.
     #[serde(flatten)]
     pub rest: HashMap<String, Value>,
 }
@@ -102,7 +102,7 @@ impl Node {
         })
     }
 
-    /// From its next start on it is this program, and has this in its environment besides.
+    /// Sets the program and further variables for its next start.
     pub fn set_program(&mut self, binary: &Path, environment: &[(String, String)]) {
         self.set_binary(binary);
         self.environment = environment.to_vec();
@@ -129,7 +129,7 @@ impl Node {
         &self.data_dir
     }
 
-    /// Where machines and browsers of its boot tree begin.
+    /// The URL of its boot service.
     pub fn boot_url(&self) -> String {
         format!("http://{}:8091", self.address())
     }
@@ -165,7 +165,7 @@ impl Node {
         Ok(())
     }
 
-    /// What it is started with from now on, and what its command line is called by.
+    /// Sets the binary for its next start and for its command line.
     pub fn set_binary(&self, binary: &Path) {
         let mut own = self.binary.lock();
         binary.clone_into(&mut own);
@@ -183,12 +183,12 @@ impl Node {
             .is_some_and(|child| matches!(child.try_wait(), Ok(None)))
     }
 
-    /// Its process, while it runs.
+    /// Its process id.
     pub fn pid(&self) -> Option<u32> {
         self.process().as_ref().map(Child::id)
     }
 
-    /// Sends SIGKILL and returns once the process is no more; when the signal went out.
+    /// Sends SIGKILL and waits for the end. Returns when the signal was sent.
     pub fn kill(&self) -> Result<Instant> {
         let mut child = self
             .process()
@@ -231,7 +231,7 @@ impl Node {
         Ok(status)
     }
 
-    /// Sends a signal: SIGSTOP for a node that hangs, SIGCONT for one that comes to.
+    /// Sends a signal: SIGSTOP makes a node hang, SIGCONT resumes it.
     pub fn signal(&self, signal: Signal) -> Result<()> {
         let pid = self
             .pid()
@@ -240,8 +240,7 @@ impl Node {
         kill(pid, signal).with_context(|| format!("sending {signal} to {}", self.name()))
     }
 
-    /// Stops the process where it stands (SIGSTOP), until SIGCONT; waits until each of its threads has
-    /// stopped.
+    /// Sends SIGSTOP, and waits until each thread has stopped.
     pub fn freeze(&self) -> Result<()> {
         self.signal(Signal::SIGSTOP)?;
         let tasks = format!("/proc/{}/task", self.pid().context("it does not run")?);
@@ -296,7 +295,7 @@ impl Node {
         self.cli(&["--timeout", "2s", "cluster", "status"])?.json()
     }
 
-    /// The same, with or without a quorum, and without a process for the question.
+    /// The same, with or without a quorum, and without starting a process.
     pub fn quick_status(&self) -> Result<Status> {
         let (code, body) = self.get("/api/v1/cluster")?;
         ensure!(code == 200, "the status is {code}: {body}");
@@ -328,7 +327,7 @@ impl Node {
         )
     }
 
-    /// Asks its socket for a path, as root may; returns the status and the body.
+    /// A GET over its socket. Returns the status and the body.
     pub fn get(&self, path: &str) -> Result<(u16, String)> {
         let call = Call {
             method: "GET",
@@ -340,7 +339,7 @@ impl Node {
         Ok((answer.status, answer.body))
     }
 
-    /// Where root may ask it without credentials.
+    /// Its Unix socket, which needs no credentials.
     pub fn socket(&self) -> PathBuf {
         self.data_dir.join("muster.sock")
     }
@@ -410,7 +409,7 @@ impl Answer {
         }
     }
 
-    /// What a call that went well printed, parsed.
+    /// The parsed output of a successful call.
     pub fn json<T: for<'a> Deserialize<'a>>(self) -> Result<T> {
         let answer = self.ok()?;
         serde_json::from_str(&answer.stdout)
@@ -431,7 +430,7 @@ impl Status {
     }
 }
 
-/// The environment of whoever runs the tests must not configure the nodes.
+/// Removes the variables that would configure a node.
 pub fn clean(command: &mut Command) -> &mut Command {
     for (name, _) in std::env::vars_os() {
         if name

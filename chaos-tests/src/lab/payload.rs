@@ -1,5 +1,4 @@
-//! What machines boot and are installed with, assembled by the scripts in `deploy/`, which take no time
-//! once it is there.
+//! What machines boot and are installed with. Scripts build it once, in a shared cache.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,7 +14,7 @@ pub struct Payload {
 }
 
 impl Payload {
-    /// `chaos-tests/scripts/boot-payload.sh`.
+    /// Builds it, unless it is in the cache.
     pub fn assemble() -> Result<Self> {
         let dir = assemble("payload", &["vmlinuz", "initrd.img", "busybox"])?;
         Ok(Self { dir })
@@ -70,17 +69,17 @@ impl Installer {
     }
 }
 
-/// `chaos-tests/scripts/small-disk-image.sh`: a small image of a disk that boots, says whose it is, and switches the machine off.
+/// A small disk image that boots, prints its host name and powers off.
 pub fn small_image() -> Result<PathBuf> {
     Ok(assemble("disk", &["disk.img.gz"])?.join("disk.img.gz"))
 }
 
-/// `deploy/media/debian.sh`: an image of a disk with Debian on it, which takes minutes the first time.
+/// A disk image with Debian, which takes minutes the first time.
 pub fn debian_image() -> Result<PathBuf> {
     Ok(assemble("debian", &["debian.img.gz"])?.join("debian.img.gz"))
 }
 
-/// `deploy/media/grub.sh`: `grubx64.efi` and `grub.0`, in the directory that this returns.
+/// The directory with `grubx64.efi` and `grub.0`.
 pub fn grub() -> Result<PathBuf> {
     assemble("grub", &["grubx64.efi", "grub.0"])
 }
@@ -90,19 +89,17 @@ pub fn grub_dir() -> Result<PathBuf> {
     dir("grub")
 }
 
-/// `chaos-tests/scripts/newer-ipxe.sh`: the iPXE of a later Debian, `undionly.kpxe`, `snponly.efi` and `virtio.rom`, in the
-/// directory that this returns.
+/// The directory with the iPXE of a later Debian: `undionly.kpxe`, `snponly.efi` and `virtio.rom`.
 pub fn ipxe() -> Result<PathBuf> {
     assemble("ipxe", &["undionly.kpxe", "snponly.efi", "virtio.rom"])
 }
 
-/// `chaos-tests/scripts/metadata-readers.sh`: roots with the cloud-init of Debian 12 and a later one, `bookworm` and `trixie`, in the
-/// directory that this returns.
+/// The directory with two roots that have cloud-init: `bookworm` and `trixie`.
 pub fn readers() -> Result<PathBuf> {
     assemble("readers", &["bookworm", "trixie"])
 }
 
-/// `chaos-tests/scripts/stand-in-udebs.sh`: stand-ins for parts of the debian-installer with this kernel, in the directory that this returns.
+/// The directory with stand-ins for parts of the debian-installer with this kernel.
 pub fn udebs(suite: &str, kernel: &str) -> Result<PathBuf> {
     let dir = dir("udebs")?;
     make("udebs", &[suite, kernel], &dir, &["stand-ins.udeb"])?;
@@ -114,7 +111,7 @@ pub fn ipxe_dir() -> Result<PathBuf> {
     dir("ipxe")
 }
 
-/// Has `deploy/NAME.sh` make what it makes, in the directory that all share.
+/// Builds into the cache's folder of this name.
 fn assemble(name: &str, files: &[&str]) -> Result<PathBuf> {
     let dir = dir(name)?;
     make(name, &[], &dir, files)?;

@@ -33,8 +33,7 @@ pub struct Prometheus {
 }
 
 impl Prometheus {
-    /// Starts it with the example of a configuration, in which only the addresses of the nodes, the
-    /// paths of files and the pace are others.
+    /// Starts it with the example configuration, changing only addresses, paths and intervals.
     pub fn start(cluster: &Cluster, address: Ipv4Addr) -> Result<Self> {
         let host = cluster.lab().host("prometheus", Some(address))?;
         let dir = cluster.lab().dir().join("prometheus");

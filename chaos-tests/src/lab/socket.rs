@@ -1,4 +1,4 @@
-//! One request over a node's Unix socket, as root may make it, with an end in any case.
+//! One HTTP request over a node's Unix socket, with a time-out.
 
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
@@ -8,27 +8,27 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Error, Result, anyhow};
 use socket2::{Domain, SockAddr, Socket, Type};
 
-/// What is asked.
+/// A request.
 #[derive(Clone, Debug, Default)]
 pub struct Call<'a> {
     /// GET, POST …
     pub method: &'a str,
     /// With its query.
     pub path: &'a str,
-    /// Beyond what every request has.
+    /// Further headers.
     pub headers: Vec<(&'a str, String)>,
     /// JSON, if any.
     pub body: Option<String>,
 }
 
-/// What was answered.
+/// A response.
 #[derive(Clone, Debug)]
 pub struct Answer {
     /// The status.
     pub status: u16,
     /// Status line and headers, as they came.
     pub head: String,
-    /// The rest.
+    /// The body.
     pub body: String,
 }
 
@@ -42,7 +42,7 @@ pub struct Failed {
 }
 
 impl Call<'_> {
-    /// Asks, and waits for so long in all.
+    /// Sends it. The time-out covers the whole call.
     pub fn ask(&self, socket: &Path, timeout: Duration) -> Result<Answer, Failed> {
         let end = Instant::now() + timeout;
         let stream = connect(socket, timeout).map_err(|error| Failed { sent: false, error })?;
@@ -75,7 +75,7 @@ impl Call<'_> {
             if left.is_zero() {
                 return Err(anyhow!("no answer in time"));
             }
-            // A time-out of zero would be none at all.
+            // A time-out of zero would mean none.
             stream.set_read_timeout(Some(left.max(Duration::from_millis(1))))?;
             match stream.read(&mut chunk).context("reading an answer")? {
                 0 => break,

@@ -24,15 +24,15 @@ use crate::lab::cluster::Cluster;
 use crate::lab::machine::Machine;
 use crate::lab::{content, wait_until};
 pub use mode::Mode;
-use traffic::{Ear, Traffic};
+use traffic::{Sniffer, Traffic};
 
-/// How long a cluster may take to be whole.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a cluster may take to recover.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The machine's MAC.
 const MAC: &str = "52:54:00:00:00:50";
 
-/// So slow a link that there is a middle of a loader, and of a kernel.
+/// Megabits a second at which a loader, and a kernel, can be interrupted.
 const SLOW_LOADER: u32 = 1;
 const SLOW_SYSTEM: u32 = 20;
 
@@ -47,7 +47,7 @@ const MIDDLE_OF_KERNEL: usize = 4_000_000;
 pub enum Moment {
     /// Not at all
     Never,
-    /// When the firmware has its OFFER and has not been heard again
+    /// After the firmware's OFFER, before its REQUEST
     Offer,
     /// When the firmware has its ACK and nothing else
     Ack,
@@ -55,7 +55,7 @@ pub enum Moment {
     Loader,
     /// When the loader is loaded
     Loaded,
-    /// When the loader has its OFFER and has not been heard again
+    /// After the loader's OFFER, before its REQUEST
     LoaderOffer,
     /// When the loader has its ACK and nothing else
     LoaderAck,
@@ -70,10 +70,10 @@ pub enum Moment {
 /// How it dies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Blow {
-    /// SIGKILL; its host is there and refuses
+pub enum Failure {
+    /// SIGKILL; its host refuses connections
     Kill,
-    /// Its link is dead: not a word
+    /// Its link drops everything
     Cut,
     /// SIGSTOP; its host takes connections that nobody answers
     Hang,
@@ -84,17 +84,17 @@ pub enum Blow {
 /// One boot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 pub struct Case {
-    /// By what firmware.
+    /// The firmware.
     pub mode: Mode,
     /// When the node dies.
     pub moment: Moment,
     /// How.
-    pub blow: Blow,
+    pub blow: Failure,
 }
 
-/// What came of it, in seconds.
+/// The result of a boot, in seconds.
 #[derive(Clone, Debug, Serialize)]
-pub struct Ended {
+pub struct Outcome {
     /// Which boot.
     pub case: Case,
     /// From power-on until the report was committed; None: the machine did not come up.
@@ -159,7 +159,7 @@ fn loaded(mode: Mode, traffic: &Traffic) -> Option<Ipv4Addr> {
     (fetch.octets as u64 >= size).then_some(fetch.server)
 }
 
-impl Blow {
+impl Failure {
     /// For tables.
     pub fn name(self) -> &'static str {
         match self {
@@ -175,8 +175,8 @@ impl Case {
     /// Whether the moment comes at all.
     pub fn exists(self) -> bool {
         match self.moment {
-            // Of a node that does not die there are not two kinds.
-            Moment::Never => self.blow == Blow::Kill,
+            // Without a failure there is only one case.
+            Moment::Never => self.blow == Failure::Kill,
             Moment::Loader | Moment::Loaded => self.mode.loader().is_some(),
             Moment::LoaderOffer | Moment::LoaderAck => self.mode.loads_ipxe(),
             _ => true,
@@ -194,8 +194,8 @@ impl Display for Case {
     }
 }
 
-impl Ended {
-    fn spoilt(case: Case, error: &anyhow::Error) -> Self {
+impl Outcome {
+    fn cluster_failed(case: Case, error: &anyhow::Error) -> Self {
         Self {
             case,
             up: None,
@@ -206,7 +206,7 @@ impl Ended {
     }
 }
 
-impl Display for Ended {
+impl Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (case, asked) = (self.case, self.asked);
         match (self.up, self.since_death, &self.error) {
@@ -224,9 +224,9 @@ impl Display for Ended {
 pub fn run(
     cases: &[Case],
     at_once: usize,
-    patience: Duration,
-    tell: &(dyn Fn(&Ended) + Sync),
-) -> Result<Vec<Ended>> {
+    timeout: Duration,
+    show: &(dyn Fn(&Outcome) + Sync),
+) -> Result<Vec<Outcome>> {
     let next = AtomicUsize::new(0);
     let all = Mutex::new(Vec::new());
     std::thread::scope(|scope| {
@@ -235,15 +235,15 @@ pub fn run(
                 scope.spawn(|| {
                     let mut cluster = prepare()?;
                     while let Some(case) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
-                        let ended = match boot(&cluster, *case, patience) {
+                        let ended = match boot(&cluster, *case, timeout) {
                             Ok(ended) => ended,
-                            // What was not made whole is no place for the next.
+                            // The next case needs a healthy cluster.
                             Err(error) => {
                                 cluster = prepare()?;
-                                Ended::spoilt(*case, &error)
+                                Outcome::cluster_failed(*case, &error)
                             }
                         };
-                        tell(&ended);
+                        show(&ended);
                         all.lock().push(ended);
                     }
                     anyhow::Ok(())
@@ -276,8 +276,8 @@ fn machine(mode: Mode) -> String {
     format!("{machine}loaders: {}\n", mode.loaders())
 }
 
-/// Boots one case; the cluster is whole again at the end.
-pub fn boot(cluster: &Cluster, case: Case, patience: Duration) -> Result<Ended> {
+/// Boots one case; the cluster has recovered at the end.
+pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome> {
     cluster.apply(&machine(case.mode))?;
     lead_by_answering(cluster)?;
     let mut machine = Machine::with_card(
@@ -287,22 +287,22 @@ pub fn boot(cluster: &Cluster, case: Case, patience: Duration) -> Result<Ended> 
         &case.mode.card()?,
         case.mode.arguments(),
     )?;
-    let ear = Ear::new(machine.listen()?);
+    let sniffer = Sniffer::new(machine.listen()?);
     machine.slow_link(case.moment.link())?;
     let mut dead = None;
-    let ended = live_through(cluster, case, &mut machine, &ear, patience, &mut dead);
-    let since_death = dead.as_ref().map(|dead: &Dead| dead.at.elapsed());
+    let ended = boot_with_failure(cluster, case, &mut machine, &sniffer, timeout, &mut dead);
+    let since_death = dead.as_ref().map(|dead: &FailedNode| dead.at.elapsed());
     let up = ended.as_ref().ok().map(|up| up.as_secs_f64());
-    let ended = Ended {
+    let ended = Outcome {
         case,
         up,
         since_death: since_death
             .filter(|_| up.is_some())
             .map(|it| it.as_secs_f64()),
-        asked: ear.heard().asked,
+        asked: sniffer.traffic().asked,
         error: ended.err().map(|error| format!("{error:#}")),
     };
-    drop((ear, machine));
+    drop((sniffer, machine));
     if let Some(dead) = dead {
         dead.revive(cluster)?;
     }
@@ -316,7 +316,7 @@ fn lead_by_answering(cluster: &Cluster) -> Result<()> {
     let host = lab.host(&lab.unique("p"), None)?;
     let port = Port::direct(&host)?;
     let client = Client::new(ethernet::mac(MAC)?).pxe();
-    let offer = port.insist(&client.discover(), MessageType::Offer)?;
+    let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
     drop(port);
     lab.remove_host(host)?;
     let first = offer.server().and_then(|server| cluster.node_at(server));
@@ -325,90 +325,90 @@ fn lead_by_answering(cluster: &Cluster) -> Result<()> {
     if let Err(error) = cluster.transfer(first) {
         eprintln!("{}: {error:#}", cluster.node(first).name());
     }
-    cluster.wait_settled(PATIENCE)
+    cluster.wait_settled(TIMEOUT)
 }
 
-/// The dead, to be revived.
-struct Dead {
+/// A failed node.
+struct FailedNode {
     at: Instant,
-    cure: Cure,
+    repair: Repair,
 }
 
-/// What makes a cluster whole again.
-enum Cure {
+/// What repairs the cluster.
+enum Repair {
     Start(usize),
     Heal(Fault),
     Continue(usize),
     Wait,
 }
 
-impl Dead {
-    fn strike(cluster: &Cluster, node: usize, blow: Blow) -> Result<Self> {
+impl FailedNode {
+    fn inject(cluster: &Cluster, node: usize, blow: Failure) -> Result<Self> {
         let at = Instant::now();
-        let cure = match blow {
-            Blow::Kill => {
+        let repair = match blow {
+            Failure::Kill => {
                 cluster.node(node).kill()?;
-                Cure::Start(node)
+                Repair::Start(node)
             }
-            Blow::Cut => Cure::Heal(network::cut(cluster.node(node).host())?),
-            Blow::Hang => {
+            Failure::Cut => Repair::Heal(network::cut(cluster.node(node).host())?),
+            Failure::Hang => {
                 cluster.node(node).freeze()?;
-                Cure::Continue(node)
+                Repair::Continue(node)
             }
-            Blow::All => {
+            Failure::All => {
                 for node in cluster.nodes() {
                     node.kill()?;
                 }
                 for node in cluster.nodes() {
                     node.start()?;
                 }
-                Cure::Wait
+                Repair::Wait
             }
         };
-        Ok(Self { at, cure })
+        Ok(Self { at, repair })
     }
 
     fn revive(self, cluster: &Cluster) -> Result<()> {
-        match self.cure {
-            Cure::Start(node) => cluster.node(node).start()?,
-            Cure::Heal(cut) => cut.heal(),
-            Cure::Continue(node) => cluster.node(node).signal(Signal::SIGCONT)?,
-            Cure::Wait => {}
+        match self.repair {
+            Repair::Start(node) => cluster.node(node).start()?,
+            Repair::Heal(cut) => cut.heal(),
+            Repair::Continue(node) => cluster.node(node).signal(Signal::SIGCONT)?,
+            Repair::Wait => {}
         }
-        cluster.wait_settled(PATIENCE)
+        cluster.wait_settled(TIMEOUT)
     }
 }
 
 /// From power-on until the report is committed.
-fn live_through(
+fn boot_with_failure(
     cluster: &Cluster,
     case: Case,
     machine: &mut Machine,
-    ear: &Ear,
-    patience: Duration,
-    dead: &mut Option<Dead>,
+    sniffer: &Sniffer,
+    timeout: Duration,
+    dead: &mut Option<FailedNode>,
 ) -> Result<Duration> {
     if case.moment != Moment::Never {
-        *dead = Some(strike(cluster, case, machine, ear, patience)?);
+        *dead = Some(inject(cluster, case, machine, sniffer, timeout)?);
         machine.slow_link(1000)?;
     }
-    machine.wait_for("MUSTER-PAYLOAD hello m1 from", patience)?;
-    machine.wait_for("MUSTER-REPORTED", patience)
+    machine.wait_for("MUSTER-PAYLOAD hello m1 from", timeout)?;
+    machine.wait_for("MUSTER-REPORTED", timeout)
 }
 
-/// Waits for the moment, and has the node die that the machine has to do with.
-fn strike(
+/// Waits for the moment, and makes the node fail that serves the machine.
+fn inject(
     cluster: &Cluster,
     case: Case,
     machine: &mut Machine,
-    ear: &Ear,
-    patience: Duration,
-) -> Result<Dead> {
+    sniffer: &Sniffer,
+    timeout: Duration,
+) -> Result<FailedNode> {
     let (lab, port) = (cluster.lab(), machine.port().to_owned());
     let moment = case.moment;
     if matches!(moment, Moment::LoaderOffer | Moment::LoaderAck) {
-        wait_until("the loader to be loaded", patience, || {
-            Ok(loaded(case.mode, &ear.heard()))
+        wait_until("the loader to be loaded", timeout, || {
+            Ok(loaded(case.mode, &sniffer.traffic()))
         })
         .with_context(|| machine.serial())?;
     }
@@ -418,27 +418,27 @@ fn strike(
         Moment::Ack | Moment::LoaderAck => Some(network::hold_fetches(lab, &port)?),
         _ => None,
     };
-    let before = ear.heard();
+    let before = sniffer.traffic();
     let (offers, acks) = (before.offers.len(), before.acks.len());
-    let victim = wait_until("the moment to come", patience, || {
+    let victim = wait_until("the moment to come", timeout, || {
         ensure!(machine.is_on(), "the machine is off");
-        Ok(moment.victim(case.mode, &ear.heard(), offers, acks))
+        Ok(moment.victim(case.mode, &sniffer.traffic(), offers, acks))
     })
     .with_context(|| machine.serial())?;
     let node = cluster
         .node_at(victim)
         .with_context(|| format!("{victim} is no node"))?;
-    let dead = Dead::strike(cluster, node, case.blow)?;
+    let dead = FailedNode::inject(cluster, node, case.blow)?;
     drop(hold);
     Ok(dead)
 }
 
 /// The table of all that was booted, for people.
-pub fn table(ended: &[Ended]) -> String {
+pub fn table(ended: &[Outcome]) -> String {
     let mut modes: Vec<Mode> = ended.iter().map(|ended| ended.case.mode).collect();
     modes.sort_unstable();
     modes.dedup();
-    let mut rows: Vec<(Moment, Blow)> = ended
+    let mut rows: Vec<(Moment, Failure)> = ended
         .iter()
         .map(|ended| (ended.case.moment, ended.case.blow))
         .collect();
@@ -468,7 +468,7 @@ pub fn table(ended: &[Ended]) -> String {
     text
 }
 
-fn cell(ended: Option<&Ended>) -> String {
+fn cell(ended: Option<&Outcome>) -> String {
     match ended.map(|ended| (ended.up, ended.since_death)) {
         None => "–".to_owned(),
         Some((None, _)) => "**lost**".to_owned(),

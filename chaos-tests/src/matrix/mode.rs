@@ -1,4 +1,4 @@
-//! Which firmware, and by what loader it comes to its system.
+//! Combinations of firmware and loader.
 
 use std::path::PathBuf;
 
@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::lab::machine::{Firmware, VIRTIO};
 use crate::lab::payload;
 
-/// Loaders that the cluster has as artifacts, made where they are not there: (file, path).
+/// The loaders to upload as artifacts, built if needed: (file, path).
 pub fn artifacts() -> Result<Vec<(PathBuf, &'static str)>> {
     let (grub, ipxe) = (payload::grub()?, payload::ipxe()?);
     Ok(vec![
@@ -30,7 +30,7 @@ const GRUB_BIOS: &str = "grub.0";
 const CURRENT_BIOS: &str = "current/undionly.kpxe";
 const CURRENT_UEFI: &str = "current/snponly.efi";
 
-/// Which firmware, and how it comes to its system.
+/// A firmware and its loader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mode {
@@ -61,7 +61,7 @@ pub enum Mode {
 /// A first-stage loader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loader {
-    /// What it is asked for by, or a part of it.
+    /// Its requested name, or a part of it.
     pub name: &'static str,
     /// Where it is on this host.
     pub file: PathBuf,
@@ -119,15 +119,14 @@ impl Mode {
         Ok(match self {
             Self::BiosIpxeCurrent => {
                 let rom = payload::ipxe_dir()?.join("virtio.rom");
-                // The ROM is for this one; of those that QEMU brings itself it says otherwise.
+                // The ROM is for this device id, not for QEMU's default.
                 format!("{VIRTIO}-non-transitional,romfile={}", rom.display())
             }
             _ => VIRTIO.to_owned(),
         })
     }
 
-    /// The machine starts anew when it is told to; BIOS begins its boot order anew when nothing has booted,
-    /// as servers are set to.
+    /// The machine really reboots. BIOS restarts its boot order when nothing has booted, as servers do.
     pub fn arguments(self) -> &'static [&'static str] {
         match self.firmware() {
             Firmware::Bios => &["-action", "reboot=reset", "-boot", "reboot-timeout=5000"],
@@ -187,7 +186,7 @@ impl Mode {
         )
     }
 
-    /// What the script is asked for by.
+    /// The requested name of the script.
     pub fn script(self) -> &'static str {
         match self {
             Self::BiosPxelinux => "pxelinux.cfg/01-",

@@ -1,5 +1,5 @@
-//! What passes a machine's port: who offered it what, and how much of which file it has. Read from
-//! frames, so that it is known of every firmware in the same way.
+//! The traffic on a machine's port: offers, and how much of each file it has. It is read from frames, so it works for
+//! every firmware.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -10,21 +10,21 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use parking_lot::{Mutex, MutexGuard};
 
-use crate::clients::ethernet::Wire;
+use crate::clients::ethernet::PacketSocket;
 
-/// How often the listener looks whether anybody still wants to know.
-const GLANCE: Duration = Duration::from_millis(200);
+/// How often the listener checks whether to stop.
+const POLL: Duration = Duration::from_millis(200);
 
 const TFTP_PORT: u16 = 69;
 const BOOT_PORT: u16 = 8091;
 const DHCP_SERVER: u16 = 67;
 
-/// A file on its way.
+/// A file transfer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fetch {
-    /// Who was asked.
+    /// The server.
     pub server: Ipv4Addr,
-    /// For what.
+    /// The requested path.
     pub path: String,
     /// Octets that have come, headers included.
     pub octets: usize,
@@ -47,22 +47,22 @@ pub struct Traffic {
 
 /// Listens until it is dropped.
 #[derive(Debug)]
-pub struct Ear {
+pub struct Sniffer {
     traffic: Arc<Mutex<Traffic>>,
     over: Arc<AtomicBool>,
     listening: Option<JoinHandle<Result<()>>>,
 }
 
-impl Ear {
+impl Sniffer {
     /// Listens to a port of the switch.
-    pub fn new(wire: Wire) -> Self {
+    pub fn new(packet_socket: PacketSocket) -> Self {
         let traffic = Arc::<Mutex<Traffic>>::default();
         let over = Arc::<AtomicBool>::default();
         let listening = std::thread::spawn({
             let (traffic, over) = (Arc::clone(&traffic), Arc::clone(&over));
             move || {
                 while !over.load(Ordering::Relaxed) {
-                    if let Some(frame) = wire.receive_frame(Instant::now() + GLANCE)? {
+                    if let Some(frame) = packet_socket.receive_frame(Instant::now() + POLL)? {
                         lock(&traffic).take(&frame);
                     }
                 }
@@ -77,12 +77,12 @@ impl Ear {
     }
 
     /// What has passed so far.
-    pub fn heard(&self) -> Traffic {
+    pub fn traffic(&self) -> Traffic {
         lock(&self.traffic).clone()
     }
 }
 
-impl Drop for Ear {
+impl Drop for Sniffer {
     fn drop(&mut self) {
         self.over.store(true, Ordering::Relaxed);
         if let Some(listening) = self.listening.take() {
@@ -96,7 +96,7 @@ fn lock(traffic: &Mutex<Traffic>) -> MutexGuard<'_, Traffic> {
 }
 
 impl Traffic {
-    /// Takes note of a frame; of what is not known of, none.
+    /// Records a frame. Ignores unknown kinds.
     fn take(&mut self, frame: &[u8]) -> Option<()> {
         let ip = frame.get(14..)?;
         if frame.get(12..14)? != [8, 0] {

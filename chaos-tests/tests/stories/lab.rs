@@ -1,4 +1,4 @@
-//! The lab itself: faults must bite and heal, or every story told with them means nothing.
+//! Tests of the lab itself: faults must take effect and heal, or no story means anything.
 
 use std::fs;
 use std::io::{ErrorKind, Read as _};
@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::faults::network;
 use muster_chaos::lab::{Host, Lab, run, wait_until};
 
-use crate::PATIENCE;
+use crate::TIMEOUT;
 
 const A: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 11);
 const B: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 12);
@@ -34,7 +34,7 @@ fn reaches(from: &Host, to: &Host, port: u16) -> Result<bool> {
 }
 
 #[test]
-fn faults_bite_and_heal() -> Result<()> {
+fn faults_take_effect_and_heal() -> Result<()> {
     let lab = Lab::new()?;
     let (a, b, c) = (
         lab.host("a", Some(A))?,
@@ -54,7 +54,7 @@ fn faults_bite_and_heal() -> Result<()> {
     );
     split.heal();
 
-    let hush = network::silence_dhcp(&b)?;
+    let silence = network::silence_dhcp(&b)?;
     ensure!(
         !reaches(&a, &b, 67)? && !reaches(&a, &b, 4011)?,
         "a silenced server hears clients"
@@ -69,10 +69,10 @@ fn faults_bite_and_heal() -> Result<()> {
         "a host that was cut off talks"
     );
     alone.heal();
-    ensure!(reaches(&a, &c, 5000)?, "a healed cut still bites");
+    ensure!(reaches(&a, &c, 5000)?, "a healed cut still drops frames");
     ensure!(!reaches(&a, &b, 67)?, "healing one fault healed another");
-    hush.heal();
-    ensure!(reaches(&a, &b, 67)?, "a healed silence still bites");
+    silence.heal();
+    ensure!(reaches(&a, &b, 67)?, "a healed silence still drops frames");
 
     lab.plug("b", false)?;
     ensure!(!reaches(&a, &b, 5000)?, "an unplugged host hears");
@@ -128,7 +128,7 @@ fn nothing_stays_behind_a_killed_process() -> Result<()> {
         .stdout(Stdio::null())
         .spawn()?;
     let name = format!("muster-{}-0", tool.id());
-    let node = wait_until("a node to run", PATIENCE, || {
+    let node = wait_until("a node to run", TIMEOUT, || {
         let pids = run(Command::new("ip").args(["netns", "pids", &format!("{name}-n1")]))?;
         let has_started = |pid: &&str| {
             fs::read_to_string(format!("/proc/{pid}/cmdline"))
@@ -139,7 +139,7 @@ fn nothing_stays_behind_a_killed_process() -> Result<()> {
     tool.kill()?;
     tool.wait()?;
     let network = format!("/proc/{}/ns/net", node?);
-    wait_until("the lab to be gone", PATIENCE, || {
+    wait_until("the lab to be gone", TIMEOUT, || {
         let namespaces = run(Command::new("ip").args(["netns", "list"]))?;
         ensure!(!namespaces.contains(&name), "namespaces stay behind");
         ensure!(!fs::exists(&network)?, "the node still runs");

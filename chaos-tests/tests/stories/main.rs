@@ -32,8 +32,8 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, wait_until};
 
-/// Long enough for whatever a busy host delays; never what is to be proved.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Long enough for a busy host; never a limit that a story proves.
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// An emulated machine beside three nodes on two cores takes half a minute; UEFI, minutes.
 const BOOT: Duration = Duration::from_secs(300);
 
@@ -68,7 +68,7 @@ fn release_until(
 ) -> Result<()> {
     const AGAIN: Duration = Duration::from_secs(3);
     let mut due = Instant::now();
-    wait_until(what, PATIENCE, || {
+    wait_until(what, TIMEOUT, || {
         if is_done()? {
             return Ok(Some(()));
         }
@@ -80,9 +80,9 @@ fn release_until(
     })
 }
 
-/// Waits until a node knows that no quorum is behind it.
+/// Waits until a node knows that it has no quorum.
 fn wait_alone(cluster: &Cluster, node: usize) -> Result<()> {
-    wait_until("a node to know that it is alone", PATIENCE, || {
+    wait_until("a node to know that it is alone", TIMEOUT, || {
         let call = ["--timeout", "1s", "cluster", "status"];
         Ok((cluster.node(node).cli(&call)?.code == 5).then_some(()))
     })

@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::{Args, Subcommand, ValueEnum};
 use muster_chaos::clients::fleet::{self, Plan};
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::matrix::{self, Blow, Case, Ended, Mode, Moment};
+use muster_chaos::matrix::{self, Case, Failure, Mode, Moment, Outcome};
 
 use crate::Output;
 
@@ -16,27 +16,26 @@ pub enum Tool {
     /// Simulated machines by the hundred, from DISCOVER to callback, while the leader is killed, in a
     /// lab of three nodes on this machine
     Fleet(Fleet),
-    /// Real firmware in QEMU, while the node that a machine has to do with dies at every moment of its
-    /// boot, in a lab of three nodes on this machine
+    /// Real firmware in QEMU, while its node fails at each moment of the boot, in a lab of three nodes on this machine
     Matrix(Matrix),
 }
 
-/// How many, and how.
+/// The flags.
 #[derive(Args)]
 pub struct Fleet {
     /// How many machines are switched on
     #[arg(long, value_name = "N", default_value_t = 200)]
     machines: u32,
-    /// Seconds within which they are
+    /// Seconds over which they start
     #[arg(long, value_name = "SECONDS", default_value_t = 0.0)]
     spread: f64,
     /// The share of machines that have their script when the leader is killed
     #[arg(long, value_name = "SHARE", default_value_t = 0.5)]
     kill_at: f64,
-    /// Lets the leader live
+    /// Does not kill the leader
     #[arg(long, conflicts_with = "kill_at")]
     spare: bool,
-    /// Seconds after which machines that are not up are given up
+    /// Seconds after which a machine counts as lost
     #[arg(long, value_name = "SECONDS", default_value_t = 300.0)]
     patience: f64,
     /// How to write the result
@@ -54,12 +53,12 @@ pub struct Matrix {
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Moment::value_variants().to_vec())]
     moments: Vec<Moment>,
     /// How it dies
-    #[arg(long, value_delimiter = ',', value_enum, default_values_t = [Blow::Kill, Blow::Cut])]
-    blows: Vec<Blow>,
+    #[arg(long, value_delimiter = ',', value_enum, default_values_t = [Failure::Kill, Failure::Cut])]
+    blows: Vec<Failure>,
     /// How many machines boot at a time, each from a cluster of its own
     #[arg(long, value_name = "N", default_value_t = 1)]
     at_once: usize,
-    /// Seconds after which a machine that is not up is lost
+    /// Seconds after which a machine counts as lost
     #[arg(long, value_name = "SECONDS", default_value_t = 600.0)]
     patience: f64,
     /// How to write the result
@@ -67,7 +66,7 @@ pub struct Matrix {
     output: Output,
 }
 
-/// Boots; whether all came up.
+/// Boots. Returns whether all came up.
 pub fn run(tool: &Tool) -> Result<bool> {
     match tool {
         Tool::Fleet(flags) => fleet(flags),
@@ -80,7 +79,7 @@ fn fleet(flags: &Fleet) -> Result<bool> {
         machines: flags.machines,
         spread: Duration::from_secs_f64(flags.spread),
         kill_at: (!flags.spare).then_some(flags.kill_at),
-        patience: Duration::from_secs_f64(flags.patience),
+        timeout: Duration::from_secs_f64(flags.patience),
     };
     let report = fleet::boot(&Cluster::found(3)?, &plan)?;
     match flags.output {
@@ -103,8 +102,8 @@ fn matrix(flags: &Matrix) -> Result<bool> {
     }
     cases.retain(|case| case.exists());
     let patience = Duration::from_secs_f64(flags.patience);
-    let tell = |ended: &Ended| eprintln!("{ended}");
-    let ended = matrix::run(&cases, flags.at_once, patience, &tell)?;
+    let show = |ended: &Outcome| eprintln!("{ended}");
+    let ended = matrix::run(&cases, flags.at_once, patience, &show)?;
     match flags.output {
         Output::Text => println!("{}", matrix::table(&ended)),
         Output::Json => println!("{}", serde_json::to_string_pretty(&ended)?),

@@ -9,19 +9,19 @@ use muster_chaos::chaos::plan::{self, Kind, Wanted};
 use muster_chaos::chaos::report::Report;
 use muster_chaos::chaos::{self, Options};
 
-/// What to do.
+/// The flags.
 #[derive(Args)]
 pub struct Flags {
-    /// Minutes of faults; what it takes to become whole after each comes on top
+    /// Minutes of faults, not counting the time to recover
     #[arg(long, value_name = "N", default_value_t = 10.0)]
     minutes: f64,
     /// Nodes of the cluster: three or five
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=5))]
     nodes: u8,
-    /// What the plan is made from: the same seed makes the same plan
+    /// The same seed makes the same plan
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Where the report goes; and plan, history and logs of the nodes if anything is violated
+    /// Where the report goes, and after a violation the plan, history and logs
     #[arg(long, value_name = "DIR", default_value = "target/chaos")]
     report: PathBuf,
     /// Kinds of faults; all by default
@@ -30,15 +30,15 @@ pub struct Flags {
     /// Another muster, which nodes are upgraded to and back from; without it there are no upgrades
     #[arg(long, value_name = "PATH")]
     other_binary: Option<PathBuf>,
-    /// Instead: check once more what clients saw, by the history that a run left (history.jsonl)
+    /// Only checks the history of an earlier run again (history.jsonl)
     #[arg(long, value_name = "FILE", exclusive = true)]
     check: Option<PathBuf>,
 }
 
-/// Does it; whether nothing was violated.
+/// Returns whether nothing was violated.
 pub fn run(flags: &Flags) -> Result<bool> {
     if let Some(history) = &flags.check {
-        return tell(&chaos::check_again(history)?);
+        return show(&chaos::check_again(history)?);
     }
     ensure!(flags.nodes != 4, "three or five nodes make a cluster here");
     let all = match flags.nemesis.is_empty() {
@@ -62,10 +62,10 @@ pub fn run(flags: &Flags) -> Result<bool> {
         other: flags.other_binary.clone(),
         report: flags.report.clone(),
     })?;
-    tell(&report)
+    show(&report)
 }
 
-fn tell(report: &Report) -> Result<bool> {
+fn show(report: &Report) -> Result<bool> {
     println!("{report}");
     Ok(report.good())
 }

@@ -11,7 +11,7 @@ use muster_chaos::faults::outage::{self, Outage};
 use muster_chaos::lab::cluster::Cluster;
 
 use crate::Output;
-use crate::place::Place;
+use crate::clients::Clients;
 
 /// The network of the lab's clients.
 const SUBNET: &str = "kind: subnet
@@ -21,22 +21,22 @@ pools: [10.77.16.0-10.77.255.254]
 routers: [10.77.0.1]
 ";
 
-/// What to do.
+/// The flags.
 #[derive(Args)]
 pub struct Flags {
     #[command(flatten)]
-    place: Place,
+    network: Clients,
     /// New clients a second
     #[arg(long, default_value_t = 20.0)]
     rate: f64,
-    /// How long new clients set out
+    /// How long new clients start
     #[arg(long, default_value_t = 60.0, conflicts_with = "lab")]
     seconds: f64,
-    /// Seconds that a client may take beyond the first of its own timers
+    /// Seconds that a client may take beyond its first time-out
     #[arg(long, value_name = "SECONDS", default_value_t = 1.5)]
     bound: f64,
-    /// Makes a lab of three nodes on this machine, in namespaces of its own, and does this to it in
-    /// turn; else you are to break what you want to see broken
+    /// Starts three nodes in namespaces on this machine, and causes these outages in turn. Without it, you cause the
+    /// outages
     #[arg(long, value_name = "OUTAGE", value_delimiter = ',', conflicts_with_all = ["interface", "relay"])]
     lab: Vec<Outage>,
     /// Seconds before, in and after each outage of the lab
@@ -47,7 +47,7 @@ pub struct Flags {
     output: Output,
 }
 
-/// Sends clients out; whether none gave up or was late and no address had two owners.
+/// Runs clients. Returns whether all were served in time, each with its own address.
 pub fn run(flags: &Flags) -> Result<bool> {
     ensure!(flags.rate > 0.0, "nobody would ever set out");
     let report = match flags.lab.is_empty() {
@@ -65,19 +65,19 @@ impl Flags {
     fn stream(&self) -> Stream {
         Stream {
             per_second: self.rate,
-            patience: self.place.patience(),
+            timeouts: self.network.timeouts(),
             bound: Duration::from_secs_f64(self.bound),
         }
     }
 
-    /// Sends clients out on a network of the user's, who breaks things meanwhile.
+    /// Runs clients on the user's network, while the user causes outages.
     fn watch(&self) -> Result<Report> {
-        let port = self.place.open()?;
+        let port = self.network.open()?;
         let begin = Instant::now();
         let end = begin + Duration::from_secs_f64(self.seconds);
         let mut progress = Progress::new();
         let outcome = self.stream().run(&port, self.clients(), |outcome| {
-            progress.tell(outcome);
+            progress.show(outcome);
             Instant::now() >= end
         })?;
         let phase = Phase {
@@ -88,18 +88,18 @@ impl Flags {
     }
 
     fn clients(&self) -> impl Iterator<Item = Client> + Send {
-        (0..).map(|number| self.place.client(number, true))
+        (0..).map(|number| self.network.client(number, true))
     }
 
-    /// Breaks a cluster of our own, one thing after the other.
+    /// Causes outages in a lab cluster, one after the other.
     fn in_lab(&self) -> Result<Report> {
         let cluster = Cluster::found(3)?;
         cluster.apply(SUBNET)?;
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         let each = Duration::from_secs_f64(self.each);
         let mut progress = Progress::new();
-        let mut told = |outcome: &Outcome| progress.tell(outcome);
-        outage::rehearse(
+        let mut told = |outcome: &Outcome| progress.show(outcome);
+        outage::run_all(
             &cluster,
             &port,
             &self.stream(),
@@ -111,7 +111,7 @@ impl Flags {
     }
 }
 
-/// One line a second, so that whoever breaks things sees what it does.
+/// One line a second, to show the effect of an outage.
 struct Progress {
     begin: Instant,
     told: u64,
@@ -127,7 +127,7 @@ impl Progress {
         }
     }
 
-    fn tell(&mut self, outcome: &Outcome) {
+    fn show(&mut self, outcome: &Outcome) {
         let second = self.begin.elapsed().as_secs();
         if second == self.told {
             return;

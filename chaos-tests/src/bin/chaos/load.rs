@@ -9,17 +9,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Given, Outcome};
-use muster_chaos::clients::dhcp::summary::{Summary, Twice, given_twice};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Outcome, Task};
+use muster_chaos::clients::dhcp::summary::{Duplicate, Summary, given_twice};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::clients::ethernet::mac_text;
 use muster_chaos::lab::node;
 use serde::{Deserialize, Serialize};
 
 use crate::Output;
-use crate::place::Place;
+use crate::clients::Clients;
 
-/// More are told apart no more by their MACs.
+/// The number of distinct MACs.
 const CLIENTS_MAX: u32 = 1 << 24;
 
 /// RELEASEs get no answer, so they are sent slowly enough not to be dropped.
@@ -29,30 +29,30 @@ const RELEASE_ROUNDS: usize = 5;
 /// By then a node has handled or dropped all that it had received.
 const RELEASE_WAIT: Duration = Duration::from_secs(3);
 
-/// What to do.
+/// The flags.
 #[derive(Args)]
 pub struct Flags {
     #[command(flatten)]
-    place: Place,
-    /// Closed loop: so many clients are on their way at any time
+    network: Clients,
+    /// Closed loop: so many clients are in flight at any time
     #[arg(long, value_name = "N", default_value_t = 16, conflicts_with = "rate")]
     in_flight: usize,
-    /// Open loop: so many clients set out a second, however those before them fare
+    /// Open loop: so many clients start each second, served or not
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
-    /// No more clients set out than these
+    /// The most clients that start
     #[arg(long, value_name = "N", default_value_t = CLIENTS_MAX)]
     clients: u32,
-    /// The first of the family
+    /// The first client's number
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     first: u32,
-    /// No more clients set out after this time
+    /// No client starts after this time
     #[arg(long, default_value_t = 10.0)]
     seconds: f64,
     /// Seconds at the start that rates and latencies leave out
     #[arg(long, value_name = "SECONDS", default_value_t = 1.0)]
     warm: f64,
-    /// Afterwards those that were served ask for more time (REBINDING) for so many seconds
+    /// Afterwards the served clients renew (REBINDING) for so many seconds
     #[arg(long, value_name = "SECONDS")]
     renew: Option<f64>,
     /// Clients are PXE ROMs, and are told what to boot
@@ -61,7 +61,7 @@ pub struct Flags {
     /// Compares every ACK with `muster leases list`, which MUSTER_* variables configure as always
     #[arg(long)]
     audit: bool,
-    /// Gives all addresses back at the end
+    /// Releases all addresses at the end
     #[arg(long)]
     release: bool,
     /// How to write the result
@@ -69,20 +69,20 @@ pub struct Flags {
     output: Output,
 }
 
-/// What came of it.
+/// The results.
 #[derive(Serialize)]
 struct Report {
     /// DISCOVER to ACK.
     seek: Summary,
-    /// REQUEST to ACK of those that asked for more time.
+    /// REQUEST to ACK of renewals.
     renew: Option<Summary>,
     /// Addresses that two clients were given, in all.
-    given_twice: Vec<Twice>,
-    /// Leases that were acknowledged and are not recorded for their client; None: nobody looked.
+    given_twice: Vec<Duplicate>,
+    /// Acknowledged leases that are not recorded for their client; None without `--audit`.
     unrecorded: Option<Vec<String>>,
 }
 
-/// Loads; whether no address had two owners and none was lost.
+/// Returns whether no address had two owners and none was lost.
 pub fn run(flags: &Flags) -> Result<bool> {
     ensure!(
         flags.rate.is_none_or(|rate| rate > 0.0) && flags.in_flight > 0,
@@ -92,12 +92,12 @@ pub fn run(flags: &Flags) -> Result<bool> {
         flags.warm < flags.seconds,
         "all of the time is left out for warming up"
     );
-    let port = flags.place.open()?;
+    let port = flags.network.open()?;
     let last = flags.first.saturating_add(flags.clients).min(CLIENTS_MAX);
     let numbers = flags.first..last;
     let seeking = |until: Instant| {
         numbers
-            .map(|number| Errand::seek(flags.place.client(number, flags.pxe)))
+            .map(|number| Task::acquire(flags.network.client(number, flags.pxe)))
             .take_while(move |_| Instant::now() < until)
     };
     let (outcome, window) = flags.phase(&port, flags.seconds, flags.in_flight, seeking)?;
@@ -130,13 +130,13 @@ pub fn run(flags: &Flags) -> Result<bool> {
 }
 
 impl Flags {
-    /// One crowd, and the time that counts.
-    fn phase<I: Iterator<Item = Errand>>(
+    /// One run of clients, and its measured time.
+    fn phase<I: Iterator<Item = Task>>(
         &self,
         port: &Port,
         seconds: f64,
         in_flight: usize,
-        errands: impl FnOnce(Instant) -> I,
+        tasks: impl FnOnce(Instant) -> I,
     ) -> Result<(Outcome, Range<Instant>)> {
         let arrivals = match self.rate {
             Some(rate) => Arrivals::PerSecond(rate),
@@ -144,8 +144,8 @@ impl Flags {
         };
         let begin = Instant::now();
         let end = begin + Duration::from_secs_f64(seconds);
-        let patience = self.place.patience();
-        let outcome = load::run(port, errands(end), arrivals, &patience, |_| false)?;
+        let timeouts = self.network.timeouts();
+        let outcome = load::run(port, tasks(end), arrivals, &timeouts, |_| false)?;
         // All may have been served before the time was over.
         let end = end.min(Instant::now());
         let start = begin + Duration::from_secs_f64(self.warm);
@@ -157,14 +157,14 @@ impl Flags {
         &self,
         port: &Port,
         seconds: f64,
-        given: &[Given],
+        given: &[Binding],
     ) -> Result<(Outcome, Range<Instant>)> {
-        // None asks again before it was answered.
+        // A client has one request in flight.
         let in_flight = self.in_flight.min(given.len());
         self.phase(port, seconds, in_flight, |until| {
             let again = given.iter().cycle();
             again
-                .map(|given| Errand::renew(Client::new(given.mac), given.address))
+                .map(|given| Task::renew(Client::new(given.mac), given.address))
                 .take_while(move |_| Instant::now() < until)
         })
     }
@@ -172,7 +172,7 @@ impl Flags {
 
 /// Releases all addresses. A busy node may drop a RELEASE, or bind the address again for a renewal that it handles late.
 /// With `audit`, such addresses are found and released again.
-fn release(port: &Port, given: &[Given], audit: bool) -> Result<()> {
+fn release(port: &Port, given: &[Binding], audit: bool) -> Result<()> {
     let mut held: BTreeMap<_, _> = given.iter().map(|given| (given.mac, given)).collect();
     for _ in 0..RELEASE_ROUNDS {
         for given in held.values() {
@@ -198,7 +198,7 @@ fn release(port: &Port, given: &[Given], audit: bool) -> Result<()> {
     Ok(())
 }
 
-/// What the command line tells about a lease.
+/// A lease, as the command line lists it.
 #[derive(Deserialize)]
 struct Lease {
     address: Ipv4Addr,
@@ -207,7 +207,7 @@ struct Lease {
 }
 
 /// Lists the leases, and returns a test of whether an address is bound to its client.
-fn bound_leases() -> Result<impl Fn(&Given) -> bool> {
+fn bound_leases() -> Result<impl Fn(&Binding) -> bool> {
     let output = Command::new(node::binary()?)
         .args(["-o", "json", "leases", "list"])
         .stdin(Stdio::null())
@@ -225,11 +225,11 @@ fn bound_leases() -> Result<impl Fn(&Given) -> bool> {
         .filter(|lease| lease.state == "bound")
         .map(|lease| (lease.address, lease.mac))
         .collect();
-    Ok(move |given: &Given| bound.get(&given.address) == Some(&Some(mac_text(given.mac))))
+    Ok(move |given: &Binding| bound.get(&given.address) == Some(&Some(mac_text(given.mac))))
 }
 
 /// Acknowledged leases that the cluster does not record for their client.
-fn unrecorded(given: &[Given]) -> Result<Vec<String>> {
+fn unrecorded(given: &[Binding]) -> Result<Vec<String>> {
     let is_bound = bound_leases()?;
     let held: BTreeMap<_, _> = given.iter().map(|given| (given.mac, given)).collect();
     let lost = held.values().filter(|given| !is_bound(given));

@@ -2,16 +2,16 @@
 
 mod boot;
 mod chaos;
+mod clients;
 mod failover;
 mod load;
-mod place;
 
 use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Parser, Subcommand, ValueEnum};
 
-/// As in `muster`: what clients cost is taken from the servers when they share a machine.
+/// As in `muster`. Clients may share a machine with the servers, so they must be cheap.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -31,8 +31,7 @@ enum Tool {
     /// Machines that boot
     #[command(subcommand)]
     Boot(boot::Tool),
-    /// Real nodes in a lab on this machine, under load of all kinds, while everything breaks that can;
-    /// then what clients saw is checked
+    /// Real nodes in a lab on this machine, under mixed load and random faults; then what clients saw is checked
     Chaos(chaos::Flags),
 }
 
@@ -40,7 +39,7 @@ enum Tool {
 enum Dhcp {
     /// How many clients a second get an address, how long each takes, and whether any two get the same
     Load(load::Flags),
-    /// Clients as patient as PXE ROMs set out while servers are killed: which of them notice
+    /// Clients with the time-outs of PXE ROMs start while servers are killed: which of them notice
     Failover(failover::Flags),
 }
 

@@ -1,39 +1,39 @@
-//! Leases, by what DHCP clients were told.
+//! Checks of leases, from the answers to DHCP clients.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use super::{Last, Parts, Rule, Violation};
-use crate::chaos::history::{Exchange, Record, Said, Want};
+use crate::chaos::history::{Exchange, Intent, Record, Response};
 use crate::chaos::leases::LEASE;
 
 const SECOND: u64 = 1_000_000;
 
-/// An address in the hands of a client: from an ACK to the end of what it promised.
+/// A client's hold on an address: from an ACK to the end of the lease.
 struct Hold<'a> {
     exchange: &'a Exchange,
     address: Ipv4Addr,
     until: u64,
 }
 
-/// All of them, in the order of their ACKs. A client that has forgotten its address holds it still, as
-/// far as the servers know; one that gave it back or took another does not.
+/// All holds, in the order of their ACKs. A client that forgot its address still holds it; one that released it or took
+/// another does not.
 fn holds(exchanges: &[Exchange]) -> Vec<Hold<'_>> {
     let mut holds: Vec<Hold<'_>> = Vec::new();
-    // By client, the address that it has and all ACKs that say so.
+    // By client: its address and the ACKs for it.
     let mut held: BTreeMap<&str, (Ipv4Addr, Vec<usize>)> = BTreeMap::new();
     for exchange in exchanges {
         let ends = match (exchange.want, exchange.said) {
-            (Want::Release | Want::Decline, _) => Some(exchange.start),
-            // It was not given what it was offered: it has what it had.
-            (Want::Bind, Said::Nak) => None,
-            (_, Said::Nak) => Some(exchange.end),
-            (_, Said::Ack) => {
+            (Intent::Release | Intent::Decline, _) => Some(exchange.start),
+            // It did not get the offer, so nothing changes.
+            (Intent::Bind, Response::Nak) => None,
+            (_, Response::Nak) => Some(exchange.end),
+            (_, Response::Ack) => {
                 let before = held.get(&*exchange.mac);
                 let other = before.is_some_and(|(address, _)| Some(*address) != exchange.address);
                 other.then_some(exchange.start)
             }
-            (_, Said::Nothing) => None,
+            (_, Response::Nothing) => None,
         };
         if let Some(end) = ends
             && let Some((_, acks)) = held.remove(&*exchange.mac)
@@ -45,7 +45,7 @@ fn holds(exchanges: &[Exchange]) -> Vec<Hold<'_>> {
             }
         }
         let given = exchange.address.zip(exchange.seconds);
-        if let Some((address, seconds)) = given.filter(|_| exchange.said == Said::Ack) {
+        if let Some((address, seconds)) = given.filter(|_| exchange.said == Response::Ack) {
             let (_, acks) = held
                 .entry(&*exchange.mac)
                 .or_insert_with(|| (address, Vec::new()));
@@ -89,9 +89,8 @@ pub fn one_owner(exchanges: &[Exchange]) -> Vec<Violation> {
     found
 }
 
-/// What clients gave back lately. A node without a majority that has not heard of it may confirm it to
-/// the same client until it would have ended: nobody else can have it before that, but it is refused
-/// later.
+/// Recent releases. A node in a minority that missed one may confirm the lease to the same client until it would have
+/// ended. No other client gets it before that, but it is refused later.
 #[derive(Default)]
 struct Returned<'a>(BTreeMap<(&'a str, Ipv4Addr), u64>);
 
@@ -112,7 +111,7 @@ impl<'a> Returned<'a> {
     }
 }
 
-/// Who has an address is not told that it has none or another, and is known for its owner at the end.
+/// A client with a lease is not refused or moved, and is its owner at the end.
 pub fn kept(exchanges: &[Exchange], last: Option<&Last>) -> Vec<Violation> {
     let mut found = Vec::new();
     let mut returned = Returned::default();
@@ -121,12 +120,12 @@ pub fn kept(exchanges: &[Exchange], last: Option<&Last>) -> Vec<Violation> {
     for exchange in exchanges {
         let before = held.get(&*exchange.mac).copied();
         match (exchange.want, exchange.said) {
-            (Want::Release | Want::Decline, _) => {
+            (Intent::Release | Intent::Decline, _) => {
                 returned.note(exchange);
                 held.remove(&*exchange.mac);
             }
-            (Want::Bind, Said::Nak) => {}
-            (_, Said::Nak) => {
+            (Intent::Bind, Response::Nak) => {}
+            (_, Response::Nak) => {
                 let valid =
                     before.filter(|(ack, until)| *until > exchange.end && !returned.doubts(ack));
                 if let Some((ack, _)) = valid {
@@ -138,11 +137,11 @@ pub fn kept(exchanges: &[Exchange], last: Option<&Last>) -> Vec<Violation> {
                 }
                 held.remove(&*exchange.mac);
             }
-            (want, Said::Ack) => {
+            (want, Response::Ack) => {
                 let other = before.filter(|(ack, until)| {
                     *until > exchange.end && ack.address != exchange.address
                 });
-                if let Some((ack, _)) = other.filter(|_| want != Want::Bind) {
+                if let Some((ack, _)) = other.filter(|_| want != Intent::Bind) {
                     found.push(Violation {
                         rule: Rule::LeaseKept,
                         what: format!("{} asks for more time and is moved", exchange.mac),
@@ -158,7 +157,7 @@ pub fn kept(exchanges: &[Exchange], last: Option<&Last>) -> Vec<Violation> {
                     (exchange, exchange.requested + seconds * SECOND),
                 );
             }
-            (_, Said::Nothing) => {}
+            (_, Response::Nothing) => {}
         }
     }
     let Some(last) = last else {
@@ -184,10 +183,9 @@ pub fn kept(exchanges: &[Exchange], last: Option<&Last>) -> Vec<Violation> {
     found
 }
 
-/// A node that can reach no majority confirms what its client has, and says nothing else.
+/// A node in a minority only confirms existing leases.
 pub fn minority(parts: &Parts) -> Vec<Violation> {
-    // As committed: twice what was promised, and though its client may have given it back since, of which
-    // that node may not have heard.
+    // The committed time is twice the promised one. The node may have missed a release since.
     let committed = |ack: &Exchange| {
         let seconds = u64::from(ack.seconds.unwrap_or_default());
         ack.requested + 2 * seconds * SECOND
@@ -202,13 +200,13 @@ pub fn minority(parts: &Parts) -> Vec<Violation> {
                 continue;
             }
             let had = parts.exchanges.iter().any(|ack| {
-                ack.said == Said::Ack
+                ack.said == Response::Ack
                     && ack.mac == exchange.mac
                     && ack.address == exchange.address
                     && ack.end < exchange.requested
                     && committed(ack) > exchange.requested
             });
-            if exchange.said == Said::Nak || !had {
+            if exchange.said == Response::Nak || !had {
                 found.push(Violation {
                     rule: Rule::Minority,
                     what: format!(

@@ -1,5 +1,4 @@
-//! What must hold whatever befell the cluster, looked up in the history. Every check is a function of
-//! records alone, and is tested on histories that break it.
+//! Checks of the history. Each is a pure function of the records, and is tested on histories that break it.
 
 mod leases;
 mod objects;
@@ -9,14 +8,14 @@ use std::net::Ipv4Addr;
 
 use serde::Serialize;
 
-use super::history::{Boot, Call, Exchange, Fault, Record, Said, Want};
+use super::history::{Boot, Call, Exchange, Fault, Intent, Record, Response};
 
-/// Something that must not be.
+/// A broken rule.
 #[derive(Clone, Debug, Serialize)]
 pub struct Violation {
     /// Which rule is broken.
     pub rule: Rule,
-    /// How.
+    /// The details.
     pub what: String,
     /// The records that show it.
     pub part: Vec<Record>,
@@ -28,23 +27,23 @@ pub struct Violation {
 pub enum Rule {
     /// No address is promised to two clients at a time.
     OneOwner,
-    /// A lease that was acknowledged is there until it ends or is given back.
+    /// An acknowledged lease stays until it ends or is released.
     LeaseKept,
     /// What clients saw of each object can have happened in one order.
     Linearizable,
     /// A read shows all that was acknowledged before it began.
     Fresh,
-    /// Who can reach no majority promises nothing new, and refuses nothing.
+    /// A node in a minority promises nothing new, and refuses nothing.
     Minority,
     /// No firmware and no client gives up.
     NobodyGivesUp,
-    /// A cluster that nothing hinders any more becomes whole in time, and no node ends by itself.
+    /// After a fault the cluster recovers in time, and no node ends by itself.
     Heals,
     /// All nodes have the same state.
     SameState,
 }
 
-/// What the cluster says at the end, when all is whole again.
+/// The state of the cluster at the end, after recovery.
 #[derive(Clone, Debug, Default)]
 pub struct Last {
     /// When it was asked.
@@ -53,7 +52,7 @@ pub struct Last {
     pub bound: BTreeMap<Ipv4Addr, String>,
 }
 
-/// A history by what is in it.
+/// A history, split by kind of record.
 #[derive(Clone, Debug, Default)]
 pub struct Parts {
     /// In the order of their starts.
@@ -86,7 +85,7 @@ impl Parts {
     }
 }
 
-/// Everything that is wrong with a history, and with what the cluster said at its end, if that is known.
+/// All violations in a history, and in the final state if it is known.
 pub fn violations(parts: &Parts, last: Option<&Last>) -> Vec<Violation> {
     let mut found = objects::linearizable(&parts.calls);
     found.extend(objects::fresh(&parts.calls));
@@ -109,7 +108,7 @@ fn nobody_gives_up(parts: &Parts) -> Vec<Violation> {
     let clients = parts
         .exchanges
         .iter()
-        .filter(|exchange| exchange.want == Want::Bind && exchange.said == Said::Nothing);
+        .filter(|exchange| exchange.want == Intent::Bind && exchange.said == Response::Nothing);
     let clients = clients.map(|exchange| Violation {
         rule: Rule::NobodyGivesUp,
         what: format!(

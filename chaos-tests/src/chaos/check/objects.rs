@@ -1,4 +1,4 @@
-//! Objects, by what clients of the API were told.
+//! Checks of objects, from the answers to API clients.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::chaos::history::{Call, Record};
 /// So many operations on an object are shown before the one that cannot be explained.
 const SHOWN: usize = 30;
 
-/// Each object by itself: nothing that is done names two of them.
+/// Each object by itself: no operation touches two.
 pub fn linearizable(calls: &[Call]) -> Vec<Violation> {
     let mut histories: BTreeMap<&str, Vec<&Call>> = BTreeMap::new();
     for call in calls {
@@ -79,7 +79,7 @@ pub fn fresh(calls: &[Call]) -> Vec<Violation> {
     found
 }
 
-/// A node that can reach no majority acknowledges no write, and no read that shows the latest.
+/// A node in a minority acknowledges no write and no linearizable read.
 pub fn minority(parts: &Parts) -> Vec<Violation> {
     let mut found = Vec::new();
     for fault in &parts.faults {

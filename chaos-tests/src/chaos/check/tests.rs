@@ -1,5 +1,4 @@
-//! Histories made by hand: one that is as it must be, and for each rule some that break it and
-//! nothing else.
+//! Hand-written histories: a correct one, and for each rule some that break only that rule.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +13,7 @@ const NODE: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 11);
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 8, 1);
 const OTHER: Ipv4Addr = Ipv4Addr::new(10, 77, 8, 2);
 
-fn exchange(mac: &str, at: u64, want: Want, said: Said, address: Ipv4Addr) -> Record {
+fn exchange(mac: &str, at: u64, want: Intent, said: Response, address: Ipv4Addr) -> Record {
     Record::Exchange(Exchange {
         start: at * SECOND,
         requested: at * SECOND,
@@ -24,13 +23,13 @@ fn exchange(mac: &str, at: u64, want: Want, said: Said, address: Ipv4Addr) -> Re
         want,
         said,
         address: Some(address),
-        seconds: (said == Said::Ack).then_some(40),
+        seconds: (said == Response::Ack).then_some(40),
         from: Some(NODE),
     })
 }
 
 fn bind(mac: &str, at: u64, address: Ipv4Addr) -> Record {
-    exchange(mac, at, Want::Bind, Said::Ack, address)
+    exchange(mac, at, Intent::Bind, Response::Ack, address)
 }
 
 fn call(at: u64, action: Action, told: Told, revision: u64) -> Record {
@@ -92,7 +91,7 @@ fn boot(up: bool) -> Record {
     })
 }
 
-/// The rules that a history breaks, with nothing to be asked at the end.
+/// The rules that a history breaks, without a final state.
 fn broken(records: Vec<Record>) -> BTreeSet<Rule> {
     let last = Last {
         at: 1000 * SECOND,
@@ -117,13 +116,13 @@ fn what_may_be_is_accepted() {
         vec![bind(ONE, 1, ADDRESS), bind(TWO, 42, ADDRESS)],
         vec![
             bind(ONE, 1, ADDRESS),
-            exchange(ONE, 5, Want::Release, Said::Nothing, ADDRESS),
+            exchange(ONE, 5, Intent::Release, Response::Nothing, ADDRESS),
             bind(TWO, 6, ADDRESS),
         ],
         vec![
             bind(ONE, 1, ADDRESS),
-            exchange(ONE, 20, Want::Renew, Said::Ack, ADDRESS),
-            exchange(ONE, 25, Want::Release, Said::Nothing, ADDRESS),
+            exchange(ONE, 20, Intent::Renew, Response::Ack, ADDRESS),
+            exchange(ONE, 25, Intent::Release, Response::Nothing, ADDRESS),
             bind(TWO, 26, ADDRESS),
         ],
         // It has taken another, and is refused what it had.
@@ -134,20 +133,20 @@ fn what_may_be_is_accepted() {
         ],
         vec![
             bind(ONE, 1, ADDRESS),
-            exchange(ONE, 45, Want::Reboot, Said::Nak, ADDRESS),
+            exchange(ONE, 45, Intent::Reboot, Response::Nak, ADDRESS),
         ],
-        // What it gave back is confirmed by a node that has not heard of it, and refused later.
+        // A node that missed the release confirms the lease, which is refused later.
         vec![
             bind(ONE, 1, ADDRESS),
-            exchange(ONE, 5, Want::Decline, Said::Nothing, ADDRESS),
+            exchange(ONE, 5, Intent::Decline, Response::Nothing, ADDRESS),
             bind(ONE, 6, ADDRESS),
-            exchange(ONE, 12, Want::Rebind, Said::Nak, ADDRESS),
+            exchange(ONE, 12, Intent::Rebind, Response::Nak, ADDRESS),
         ],
-        // Alone, a node confirms, and tells nobody that a write is done.
+        // A node in a minority confirms leases, and acknowledges no write.
         vec![
             alone(),
             bind(ONE, 1, ADDRESS),
-            exchange(ONE, 12, Want::Rebind, Said::Ack, ADDRESS),
+            exchange(ONE, 12, Intent::Rebind, Response::Ack, ADDRESS),
             write(1, 1, 100),
             unknown,
             read(21, Some(3), 101),
@@ -162,7 +161,7 @@ fn what_may_be_is_accepted() {
 
 #[test]
 fn each_rule_is_broken_by_what_breaks_it() {
-    let refused = exchange(ONE, 12, Want::Rebind, Said::Nak, ADDRESS);
+    let refused = exchange(ONE, 12, Intent::Rebind, Response::Nak, ADDRESS);
     let table = [
         // Two at a time; the second after a release by another; by a renewal.
         (
@@ -174,7 +173,7 @@ fn each_rule_is_broken_by_what_breaks_it() {
             vec![
                 bind(ONE, 1, ADDRESS),
                 bind(TWO, 2, OTHER),
-                exchange(TWO, 3, Want::Release, Said::Nothing, OTHER),
+                exchange(TWO, 3, Intent::Release, Response::Nothing, OTHER),
                 bind(TWO, 4, ADDRESS),
             ],
         ),
@@ -182,7 +181,7 @@ fn each_rule_is_broken_by_what_breaks_it() {
             Rule::OneOwner,
             vec![
                 bind(ONE, 1, ADDRESS),
-                exchange(ONE, 30, Want::Renew, Said::Ack, ADDRESS),
+                exchange(ONE, 30, Intent::Renew, Response::Ack, ADDRESS),
                 bind(TWO, 50, ADDRESS),
             ],
         ),
@@ -195,16 +194,16 @@ fn each_rule_is_broken_by_what_breaks_it() {
             Rule::LeaseKept,
             vec![
                 bind(ONE, 1, ADDRESS),
-                exchange(ONE, 5, Want::Release, Said::Nothing, ADDRESS),
+                exchange(ONE, 5, Intent::Release, Response::Nothing, ADDRESS),
                 bind(ONE, 90, ADDRESS),
-                exchange(ONE, 92, Want::Rebind, Said::Nak, ADDRESS),
+                exchange(ONE, 92, Intent::Rebind, Response::Nak, ADDRESS),
             ],
         ),
         (
             Rule::LeaseKept,
             vec![
                 bind(ONE, 1, ADDRESS),
-                exchange(ONE, 5, Want::Renew, Said::Ack, OTHER),
+                exchange(ONE, 5, Intent::Renew, Response::Ack, OTHER),
             ],
         ),
         // A stale read; an acknowledged write that is gone; one that nobody made.
@@ -223,14 +222,17 @@ fn each_rule_is_broken_by_what_breaks_it() {
         (Rule::Minority, vec![alone(), bind(ONE, 12, ADDRESS)]),
         (
             Rule::Minority,
-            vec![alone(), exchange(ONE, 12, Want::Reboot, Said::Nak, ADDRESS)],
+            vec![
+                alone(),
+                exchange(ONE, 12, Intent::Reboot, Response::Nak, ADDRESS),
+            ],
         ),
         (Rule::Minority, vec![alone(), write(12, 1, 100)]),
         (Rule::Minority, vec![alone(), read(12, None, 100)]),
         (Rule::NobodyGivesUp, vec![boot(false)]),
         (
             Rule::NobodyGivesUp,
-            vec![exchange(ONE, 1, Want::Bind, Said::Nothing, ADDRESS)],
+            vec![exchange(ONE, 1, Intent::Bind, Response::Nothing, ADDRESS)],
         ),
         (Rule::Heals, vec![fault(Some("n1 ended"))]),
     ];

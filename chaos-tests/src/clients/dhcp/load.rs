@@ -1,4 +1,4 @@
-//! Many clients at once, each as patient as a PXE ROM, and what they came to hold.
+//! A load generator: many DHCP clients at once, and the leases that they get.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -12,29 +12,28 @@ use dhcproto::v4::{Message, MessageType};
 use crate::clients::dhcp::{Client, Port, RETRIES, Reply};
 use crate::clients::ethernet::{Mac, mac_text};
 
-/// How often a crowd that waits asks whether it is enough.
-const GLANCE: Duration = Duration::from_millis(50);
+/// How often the stop condition is polled.
+const POLL: Duration = Duration::from_millis(50);
 
-/// What one client is out for.
+/// What one client asks for.
 #[derive(Clone, Debug)]
-pub struct Errand {
-    /// Who.
+pub struct Task {
+    /// The client.
     pub client: Client,
-    /// None to find an address; else the address to get more time for, from whichever server
-    /// (REBINDING).
+    /// None to get an address; else the address to renew at any server (REBINDING).
     pub renewed: Option<Ipv4Addr>,
 }
 
-impl Errand {
-    /// To find an address.
-    pub fn seek(client: Client) -> Self {
+impl Task {
+    /// To get an address.
+    pub fn acquire(client: Client) -> Self {
         Self {
             client,
             renewed: None,
         }
     }
 
-    /// To keep an address.
+    /// To renew a lease.
     pub fn renew(client: Client, address: Ipv4Addr) -> Self {
         Self {
             client,
@@ -43,54 +42,53 @@ impl Errand {
     }
 }
 
-/// When clients set out.
+/// When clients start.
 #[derive(Clone, Copy, Debug)]
 pub enum Arrivals {
-    /// So many are on their way at any time: the next sets out when one has come home.
+    /// Closed loop: so many are in flight, and the next starts when one has ended.
     InFlight(usize),
-    /// So many set out a second, however those before them fare. What they took is counted from
-    /// the moment they were due.
+    /// Open loop: so many start each second. Latency counts from the moment they were due.
     PerSecond(f64),
 }
 
-/// How often clients repeat themselves.
+/// When clients retransmit.
 #[derive(Clone, Debug)]
-pub struct Patience {
-    /// How long each copy of a message waits for its answer; after the last the client gives up.
+pub struct Timeouts {
+    /// How long each attempt waits for its answer; after the last the client gives up.
     pub waits: Vec<Duration>,
-    /// After so many unanswered REQUESTs a client discovers anew. None: it never does, as firmware
-    /// that is bound to the server it chose (OVMF, most ROMs).
-    pub anew_after: Option<usize>,
+    /// After so many unanswered REQUESTs a client sends a new DISCOVER. None: never, as firmware that stays with its
+    /// server (OVMF, most ROMs).
+    pub restart_after: Option<usize>,
 }
 
-impl Patience {
-    /// 4, 8, 16 and 32 seconds (PXE 2.1 §2.2.5), bound to the server that was chosen.
+impl Timeouts {
+    /// 4, 8, 16 and 32 seconds (PXE 2.1 §2.2.5), without a restart.
     pub fn rom() -> Self {
         Self {
             waits: RETRIES.to_vec(),
-            anew_after: None,
+            restart_after: None,
         }
     }
 }
 
 /// An address that a client was given.
 #[derive(Clone, Debug)]
-pub struct Given {
-    /// To whom.
+pub struct Binding {
+    /// The client.
     pub mac: Mac,
-    /// Which.
+    /// The address.
     pub address: Ipv4Addr,
-    /// Under which server identifier.
+    /// The server identifier.
     pub server: Option<Ipv4Addr>,
     /// From its first message to its ACK.
     pub took: Duration,
-    /// The part of it that it spent on timers of its own, which ran out.
+    /// The part of it that it spent in time-outs.
     pub waited: Duration,
     /// When the ACK came.
     pub at: Instant,
 }
 
-impl Given {
+impl Binding {
     /// When its client sent its first message.
     pub fn set_out(&self) -> Instant {
         self.at.checked_sub(self.took).unwrap_or(self.at)
@@ -100,7 +98,7 @@ impl Given {
 /// A client that was not served; its machine does not boot.
 #[derive(Clone, Debug)]
 pub struct GaveUp {
-    /// Who.
+    /// The client.
     pub mac: Mac,
     /// What it had asked for last.
     pub asking: MessageType,
@@ -108,128 +106,127 @@ pub struct GaveUp {
     pub at: Instant,
 }
 
-/// What became of a crowd.
+/// The result of a run.
 #[derive(Debug, Default)]
 pub struct Outcome {
-    /// How many have set out.
+    /// How many have started.
     pub started: usize,
     /// Those that were served, in the order of their ACKs.
-    pub given: Vec<Given>,
+    pub given: Vec<Binding>,
     /// Those that gave up, as their ROM would.
     pub gave_up: Vec<GaveUp>,
-    /// How often a client was not given what it was offered and had to begin anew.
+    /// How often a client did not get its offer and restarted.
     pub refused: usize,
-    /// How many messages were sent again because no answer had come.
+    /// Retransmitted messages.
     pub repeats: usize,
 }
 
-/// One client on its way.
-struct Seeker {
+/// One client in flight.
+struct Pending {
     client: Client,
     asking: Message,
     kind: MessageType,
     tries: usize,
-    /// When the last copy was sent, and when its answer is missed.
+    /// When the last attempt was sent, and when it times out.
     sent: Instant,
     next: Instant,
     began: Instant,
     waited: Duration,
 }
 
-/// All that are on their way, through one port.
-struct Crowd<'a> {
+/// The clients in flight on one port.
+struct Generator<'a> {
     port: &'a Port,
-    patience: &'a Patience,
-    seekers: HashMap<u32, Seeker>,
-    /// When which exchange may be due; of one that was answered meanwhile it is not true any more.
+    timeouts: &'a Timeouts,
+    in_flight: HashMap<u32, Pending>,
+    /// The time-outs by transaction. Those of answered messages are stale.
     timers: BinaryHeap<Reverse<(Instant, u32)>>,
     outcome: Outcome,
 }
 
-/// Has all clients find an address, at most `at_once` of them on their way at any time, until all
-/// are served or have given up, or `until` says that it is enough.
-pub fn seek(
+/// Gets an address for each client, `at_once` at a time, until all are served or have given up, or `until` is true.
+pub fn acquire(
     port: &Port,
     clients: &[Client],
     at_once: usize,
     until: impl FnMut(&Outcome) -> bool,
 ) -> Result<Outcome> {
-    let patience = Patience {
-        // Nobody says no to a client whose offer went to another in the meantime.
-        anew_after: Some(2),
-        ..Patience::rom()
+    let timeouts = Timeouts {
+        // A client whose offer went to another gets no NAK.
+        restart_after: Some(2),
+        ..Timeouts::rom()
     };
-    let errands = clients.iter().cloned().map(Errand::seek);
-    run(port, errands, Arrivals::InFlight(at_once), &patience, until)
+    let tasks = clients.iter().cloned().map(Task::acquire);
+    run(port, tasks, Arrivals::InFlight(at_once), &timeouts, until)
 }
 
-/// Sends clients on their errands until all have come to an end, or `until` says that it is enough.
+/// Runs the tasks until all have ended, or `until` is true.
 pub fn run(
     port: &Port,
-    errands: impl Iterator<Item = Errand>,
+    tasks: impl Iterator<Item = Task>,
     arrivals: Arrivals,
-    patience: &Patience,
+    timeouts: &Timeouts,
     mut until: impl FnMut(&Outcome) -> bool,
 ) -> Result<Outcome> {
-    let mut crowd = Crowd {
+    let mut generator = Generator {
         port,
-        patience,
-        seekers: HashMap::new(),
+        timeouts,
+        in_flight: HashMap::new(),
         timers: BinaryHeap::new(),
         outcome: Outcome::default(),
     };
-    let mut errands = errands.peekable();
+    let mut tasks = tasks.peekable();
     let begin = Instant::now();
-    while !until(&crowd.outcome) {
-        let next_arrival = crowd.admit(&mut errands, arrivals, begin)?;
-        if crowd.seekers.is_empty() && next_arrival.is_none() {
+    while !until(&generator.outcome) {
+        let next_arrival = generator.admit(&mut tasks, arrivals, begin)?;
+        if generator.in_flight.is_empty() && next_arrival.is_none() {
             break;
         }
         let now = Instant::now();
-        while let Some(Reverse((due, xid))) = crowd.timers.peek().copied()
+        while let Some(Reverse((due, xid))) = generator.timers.peek().copied()
             && due <= now
         {
-            crowd.timers.pop();
-            crowd.repeat(xid, now)?;
+            generator.timers.pop();
+            generator.repeat(xid, now)?;
         }
-        let next_timer = crowd.timers.peek().map(|Reverse((due, _))| *due);
-        let soon = [Some(now + GLANCE), next_timer, next_arrival];
+        let next_timer = generator.timers.peek().map(|Reverse((due, _))| *due);
+        let soon = [Some(now + POLL), next_timer, next_arrival];
         let deadline = soon.into_iter().flatten().min().unwrap_or(now);
         if let Some(reply) = port.next(deadline)? {
-            crowd.hear(&reply)?;
+            generator.on_reply(&reply)?;
         }
     }
-    Ok(crowd.outcome)
+    Ok(generator.outcome)
 }
 
-impl Crowd<'_> {
-    /// Sends out whoever may go now; when the next one does, if that is a matter of time.
+impl Generator<'_> {
+    /// Starts the clients that are due. Returns when the next one is due.
     fn admit(
         &mut self,
-        errands: &mut Peekable<impl Iterator<Item = Errand>>,
+        tasks: &mut Peekable<impl Iterator<Item = Task>>,
         arrivals: Arrivals,
         begin: Instant,
     ) -> Result<Option<Instant>> {
         match arrivals {
             Arrivals::InFlight(most) => {
-                while self.seekers.len() < most
-                    && let Some(errand) = errands.next()
+                while self.in_flight.len() < most
+                    && let Some(task) = tasks.next()
                 {
                     self.outcome.started += 1;
-                    self.start(errand, Instant::now())?;
+                    self.start(task, Instant::now())?;
                 }
                 Ok(None)
             }
             Arrivals::PerSecond(rate) => {
-                while errands.peek().is_some() {
+                while tasks.peek().is_some() {
                     let after = Duration::from_secs_f64(self.outcome.started as f64 / rate);
                     let due = begin + after;
                     if due > Instant::now() {
                         return Ok(Some(due));
                     }
-                    if let Some(errand) = errands.next() {
+                    if let Some(task) = tasks.next() {
                         self.outcome.started += 1;
-                        self.start(errand, due)?;
+                        self.start(task, due)?;
                     }
                 }
                 Ok(None)
@@ -237,14 +234,14 @@ impl Crowd<'_> {
         }
     }
 
-    fn start(&mut self, errand: Errand, began: Instant) -> Result<()> {
-        let Errand { client, renewed } = errand;
+    fn start(&mut self, task: Task, began: Instant) -> Result<()> {
+        let Task { client, renewed } = task;
         let (asking, kind) = match renewed {
             None => (client.discover(), MessageType::Discover),
             Some(address) => (client.renew(address), MessageType::Request),
         };
         let now = Instant::now();
-        self.ask(Seeker {
+        self.ask(Pending {
             client,
             asking,
             kind,
@@ -256,85 +253,85 @@ impl Crowd<'_> {
         })
     }
 
-    /// Sends what a client asks; it has not waited for as long as it can.
-    fn ask(&mut self, mut seeker: Seeker) -> Result<()> {
-        let (now, xid) = (Instant::now(), seeker.asking.xid());
-        let Some(wait) = self.patience.waits.get(seeker.tries) else {
+    /// Sends a client's message, or gives up after the last attempt.
+    fn ask(&mut self, mut pending: Pending) -> Result<()> {
+        let (now, xid) = (Instant::now(), pending.asking.xid());
+        let Some(wait) = self.timeouts.waits.get(pending.tries) else {
             self.outcome.gave_up.push(GaveUp {
-                mac: seeker.client.mac,
-                asking: seeker.kind,
+                mac: pending.client.mac,
+                asking: pending.kind,
                 at: now,
             });
             return Ok(());
         };
-        let seconds = now.duration_since(seeker.began).as_secs();
-        seeker
+        let seconds = now.duration_since(pending.began).as_secs();
+        pending
             .asking
             .set_secs(u16::try_from(seconds).unwrap_or(u16::MAX));
-        self.port.send(&seeker.asking)?;
-        seeker.tries += 1;
-        seeker.sent = now;
-        seeker.next = now + *wait;
-        self.timers.push(Reverse((seeker.next, xid)));
-        self.seekers.insert(xid, seeker);
+        self.port.send(&pending.asking)?;
+        pending.tries += 1;
+        pending.sent = now;
+        pending.next = now + *wait;
+        self.timers.push(Reverse((pending.next, xid)));
+        self.in_flight.insert(xid, pending);
         Ok(())
     }
 
     /// No answer has come in time.
     fn repeat(&mut self, xid: u32, now: Instant) -> Result<()> {
-        let due = |seeker: &Seeker| seeker.next <= now;
-        if !self.seekers.get(&xid).is_some_and(due) {
+        let due = |pending: &Pending| pending.next <= now;
+        if !self.in_flight.get(&xid).is_some_and(due) {
             return Ok(());
         }
-        let Some(mut seeker) = self.seekers.remove(&xid) else {
+        let Some(mut pending) = self.in_flight.remove(&xid) else {
             return Ok(());
         };
-        seeker.waited += seeker.next.duration_since(seeker.sent);
+        pending.waited += pending.next.duration_since(pending.sent);
         let selecting =
-            seeker.kind == MessageType::Request && seeker.asking.ciaddr().is_unspecified();
-        if selecting && self.patience.anew_after == Some(seeker.tries) {
-            return self.begin_anew(seeker);
+            pending.kind == MessageType::Request && pending.asking.ciaddr().is_unspecified();
+        if selecting && self.timeouts.restart_after == Some(pending.tries) {
+            return self.restart(pending);
         }
-        if seeker.tries < self.patience.waits.len() {
+        if pending.tries < self.timeouts.waits.len() {
             self.outcome.repeats += 1;
         }
-        self.ask(seeker)
+        self.ask(pending)
     }
 
-    fn begin_anew(&mut self, mut seeker: Seeker) -> Result<()> {
+    fn restart(&mut self, mut pending: Pending) -> Result<()> {
         self.outcome.refused += 1;
-        seeker.asking = seeker.client.discover();
-        seeker.kind = MessageType::Discover;
-        seeker.tries = 0;
-        self.ask(seeker)
+        pending.asking = pending.client.discover();
+        pending.kind = MessageType::Discover;
+        pending.tries = 0;
+        self.ask(pending)
     }
 
-    fn hear(&mut self, reply: &Reply) -> Result<()> {
-        let Some(mut seeker) = self.seekers.remove(&reply.message.xid()) else {
+    fn on_reply(&mut self, reply: &Reply) -> Result<()> {
+        let Some(mut pending) = self.in_flight.remove(&reply.message.xid()) else {
             return Ok(());
         };
-        match (seeker.kind, reply.kind()) {
+        match (pending.kind, reply.kind()) {
             // The first offer wins; later ones find the client requesting.
             (MessageType::Discover, Some(MessageType::Offer)) => {
-                seeker.asking = seeker.client.select(reply)?;
-                seeker.kind = MessageType::Request;
-                seeker.tries = 0;
-                self.ask(seeker)
+                pending.asking = pending.client.select(reply)?;
+                pending.kind = MessageType::Request;
+                pending.tries = 0;
+                self.ask(pending)
             }
             (MessageType::Request, Some(MessageType::Ack)) => {
-                self.outcome.given.push(Given {
-                    mac: seeker.client.mac,
+                self.outcome.given.push(Binding {
+                    mac: pending.client.mac,
                     address: reply.address(),
                     server: reply.server(),
-                    took: reply.at.duration_since(seeker.began),
-                    waited: seeker.waited,
+                    took: reply.at.duration_since(pending.began),
+                    waited: pending.waited,
                     at: reply.at,
                 });
                 Ok(())
             }
-            (MessageType::Request, Some(MessageType::Nak)) => self.begin_anew(seeker),
+            (MessageType::Request, Some(MessageType::Nak)) => self.restart(pending),
             _ => {
-                self.seekers.insert(reply.message.xid(), seeker);
+                self.in_flight.insert(reply.message.xid(), pending);
                 Ok(())
             }
         }
@@ -342,7 +339,7 @@ impl Crowd<'_> {
 }
 
 /// Addresses that were given to two clients, with the first two of them each.
-pub fn given_twice(given: &[Given]) -> Vec<(Ipv4Addr, [Mac; 2])> {
+pub fn given_twice(given: &[Binding]) -> Vec<(Ipv4Addr, [Mac; 2])> {
     let mut owners: HashMap<Ipv4Addr, Mac> = HashMap::new();
     let mut twice = Vec::new();
     for one in given {
@@ -355,7 +352,7 @@ pub fn given_twice(given: &[Given]) -> Vec<(Ipv4Addr, [Mac; 2])> {
 }
 
 /// Invariant 1 as clients see it: no address was given to two of them.
-pub fn one_owner(given: &[Given]) -> Result<()> {
+pub fn one_owner(given: &[Binding]) -> Result<()> {
     if let Some((address, [one, other])) = given_twice(given).first() {
         ensure!(
             one == other,

@@ -1,5 +1,5 @@
-//! A DHCP client made of bytes: any MAC, any client id, any state of RFC 2131, heard directly or
-//! through a relay. It does what a test says and nothing of its own.
+//! A simulated DHCP client: any MAC, any client id, any state of RFC 2131, direct or relayed. It sends only what a test
+//! says.
 
 pub mod load;
 pub mod programs;
@@ -20,7 +20,7 @@ use dhcproto::{Decodable, Encodable};
 use socket2::{Domain, Socket, Type};
 
 use crate::clients::ethernet::{
-    Datagram, EVERYBODY, Mac, RECEIVE_BUFFER, Wire, mac_text, receive_by,
+    BROADCAST_MAC, Datagram, Mac, PacketSocket, RECEIVE_BUFFER, mac_text, receive_by,
 };
 use crate::lab::Host;
 
@@ -47,7 +47,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// The `number`th of a family of clients with MACs of their own and nothing else to tell.
+    /// A plain client, with a MAC made of a family and a number.
     pub fn numbered(family: u8, number: u32) -> Self {
         let [_, a, b, c] = number.to_be_bytes();
         Self::new([0x02, 0x6d, family, a, b, c])
@@ -78,7 +78,7 @@ impl Client {
         self
     }
 
-    /// Asks who would serve it.
+    /// A DISCOVER.
     pub fn discover(&self) -> Message {
         self.message(MessageType::Discover, next_xid())
     }
@@ -101,14 +101,14 @@ impl Client {
         request
     }
 
-    /// Asks for more time (RENEWING when it is sent to one server, REBINDING when to all).
+    /// Renews (RENEWING when it is sent to one server, REBINDING when to all).
     pub fn renew(&self, address: Ipv4Addr) -> Message {
         let mut request = self.message(MessageType::Request, next_xid());
         request.set_ciaddr(address);
         request
     }
 
-    /// Gives its address back.
+    /// A RELEASE.
     pub fn release(&self, address: Ipv4Addr, server: Ipv4Addr) -> Message {
         let mut release = self.message(MessageType::Release, next_xid());
         release.set_ciaddr(address);
@@ -118,7 +118,7 @@ impl Client {
         release
     }
 
-    /// Says that somebody else uses its address.
+    /// A DECLINE: the address is in use.
     pub fn decline(&self, address: Ipv4Addr, server: Ipv4Addr) -> Message {
         let mut decline = self.message(MessageType::Decline, next_xid());
         let options = decline.opts_mut();
@@ -127,7 +127,7 @@ impl Client {
         decline
     }
 
-    /// Has an address of its own and asks for the rest.
+    /// An INFORM: asks for options only.
     pub fn inform(&self, address: Ipv4Addr) -> Message {
         let mut inform = self.message(MessageType::Inform, next_xid());
         inform.set_ciaddr(address);
@@ -167,7 +167,7 @@ impl Display for Client {
 
 fn next_xid() -> u32 {
     static XIDS: AtomicU32 = AtomicU32::new(1);
-    // Far apart, so that a server that looked at a part of it would be found out.
+    // Far apart, to catch a server that uses only some bits.
     XIDS.fetch_add(1, Ordering::Relaxed)
         .wrapping_mul(0x9e37_79b1)
 }
@@ -177,7 +177,7 @@ fn next_xid() -> u32 {
 pub struct Reply {
     /// The message.
     pub message: Message,
-    /// Where it came from, whatever it says about itself.
+    /// The source address of the packet.
     pub from: SocketAddrV4,
     /// The sender's hardware address; None through a relay.
     pub from_mac: Option<Mac>,
@@ -206,7 +206,7 @@ impl Reply {
         }
     }
 
-    /// How long the address is promised.
+    /// The lease time.
     pub fn seconds(&self) -> Option<u32> {
         match self.option(OptionCode::AddressLeaseTime) {
             Some(DhcpOption::AddressLeaseTime(seconds)) => Some(*seconds),
@@ -233,7 +233,7 @@ impl Reply {
 #[derive(Debug)]
 pub enum Port {
     /// On the servers' segment.
-    Direct(Wire),
+    Direct(PacketSocket),
     /// Behind a relay agent.
     Relay(Relay),
 }
@@ -249,14 +249,14 @@ pub struct Relay {
 }
 
 impl Port {
-    /// Clients on the segment of a host that has no use of its own.
+    /// Clients on the segment of a dedicated host.
     pub fn direct(host: &Host) -> Result<Self> {
-        Wire::open(host).map(Self::Direct)
+        PacketSocket::open(host).map(Self::Direct)
     }
 
     /// Clients on the segment of an interface of this host.
     pub fn direct_on(interface: &str) -> Result<Self> {
-        Wire::on(interface).map(Self::Direct)
+        PacketSocket::on(interface).map(Self::Direct)
     }
 
     /// Clients behind a host that relays to `servers`.
@@ -284,8 +284,8 @@ impl Port {
         }))
     }
 
-    /// From now on a relay asks these. It keeps its socket: a new one cannot be bound as long as a program
-    /// that is just being started has the old one too.
+    /// Changes a relay's servers. It keeps its socket: a new one cannot be bound while a forked child still has the old
+    /// one.
     pub fn relay_to(&mut self, servers: &[Ipv4Addr]) {
         if let Self::Relay(relay) = self {
             relay.servers = servers.to_vec();
@@ -295,29 +295,29 @@ impl Port {
     /// Sends a message to all servers.
     pub fn send(&self, message: &Message) -> Result<()> {
         match self {
-            Self::Direct(wire) => {
-                let to = (EVERYBODY, Ipv4Addr::BROADCAST);
-                wire.send(&direct(message, Ipv4Addr::UNSPECIFIED, to)?)
+            Self::Direct(packet_socket) => {
+                let to = (BROADCAST_MAC, Ipv4Addr::BROADCAST);
+                packet_socket.send(&direct(message, Ipv4Addr::UNSPECIFIED, to)?)
             }
             Self::Relay(relay) => relay.send(message),
         }
     }
 
-    /// Sends a message from its `ciaddr` to one server, as clients do that renew or release.
+    /// Unicasts a message from its `ciaddr`, as clients do to renew or release.
     pub fn send_to(&self, message: &Message, server: (Mac, Ipv4Addr)) -> Result<()> {
-        let Self::Direct(wire) = self else {
+        let Self::Direct(packet_socket) = self else {
             anyhow::bail!("what is sent to one server passes no relay")
         };
         let mac = message.chaddr().try_into().context("a MAC")?;
-        wire.hold(message.ciaddr(), mac);
-        wire.send(&direct(message, message.ciaddr(), server)?)
+        packet_socket.hold(message.ciaddr(), mac);
+        packet_socket.send(&direct(message, message.ciaddr(), server)?)
     }
 
     /// The next reply, whoever it is for, or None when `deadline` has passed.
     pub fn next(&self, deadline: Instant) -> Result<Option<Reply>> {
         match self {
-            Self::Direct(wire) => loop {
-                let Some(datagram) = wire.receive(deadline)? else {
+            Self::Direct(packet_socket) => loop {
+                let Some(datagram) = packet_socket.receive(deadline)? else {
                     return Ok(None);
                 };
                 if datagram.to.port() != CLIENT_PORT {
@@ -359,7 +359,7 @@ impl Port {
     }
 
     /// The first reply of this kind to `message` within `window`, from now.
-    pub fn heard(
+    pub fn wait_for(
         &self,
         message: &Message,
         kind: MessageType,
@@ -374,11 +374,11 @@ impl Port {
         Ok(None)
     }
 
-    /// Sends a message as a ROM does, again and again, until a reply of this kind comes.
-    pub fn insist(&self, message: &Message, kind: MessageType) -> Result<Reply> {
+    /// Retransmits a message as a ROM does, until a reply of this kind comes.
+    pub fn retransmit_until(&self, message: &Message, kind: MessageType) -> Result<Reply> {
         for wait in RETRIES {
             self.send(message)?;
-            if let Some(reply) = self.heard(message, kind, wait)? {
+            if let Some(reply) = self.wait_for(message, kind, wait)? {
                 return Ok(reply);
             }
         }
@@ -388,8 +388,8 @@ impl Port {
 
     /// DISCOVER, OFFER, REQUEST, ACK; returns the ACK.
     pub fn bind(&self, client: &Client) -> Result<Reply> {
-        let offer = self.insist(&client.discover(), MessageType::Offer)?;
-        let ack = self.insist(&client.select(&offer)?, MessageType::Ack)?;
+        let offer = self.retransmit_until(&client.discover(), MessageType::Offer)?;
+        let ack = self.retransmit_until(&client.select(&offer)?, MessageType::Ack)?;
         ensure!(
             ack.address() == offer.address(),
             "{client} was offered {} and given {}",
@@ -415,8 +415,7 @@ impl Relay {
         }
         let bytes = encode(&message)?;
         for server in &self.servers {
-            // A dead server's host may refuse what was sent before, or not be there; the others are asked
-            // all the same.
+            // A dead server's host may be unreachable or refuse. The others are still asked.
             let server = SocketAddrV4::new(*server, SERVER_PORT).into();
             if let Err(error) = self.socket.send_to(&bytes, &server) {
                 let dead = [ErrorKind::ConnectionRefused, ErrorKind::HostUnreachable];
@@ -463,7 +462,7 @@ fn direct(message: &Message, from: Ipv4Addr, to: (Mac, Ipv4Addr)) -> Result<Data
     })
 }
 
-/// A message as it travels.
+/// Encodes a message.
 pub fn encode(message: &Message) -> Result<Vec<u8>> {
     message.to_vec().context("encoding a DHCP message")
 }

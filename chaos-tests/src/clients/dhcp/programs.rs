@@ -1,5 +1,4 @@
-//! Debian's own DHCP clients on a host of the lab. They configure an address and nothing else, and
-//! leave a note of everything that happens to them.
+//! Debian's own DHCP clients on a host of the lab. They only configure an address, and record each event.
 
 use std::collections::HashMap;
 use std::fs;
@@ -16,7 +15,7 @@ use nix::unistd::Pid;
 use crate::lab::payload::Payload;
 use crate::lab::{Host, run, wait_until};
 
-/// All that clients get of our environment: their scripts record what they find in it.
+/// The clients' whole environment, which their scripts record.
 const PATH: &str = "/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// Which client.
@@ -35,13 +34,13 @@ pub struct Lease {
     pub address: Ipv4Addr,
     /// The server identifier (option 54).
     pub server: Ipv4Addr,
-    /// How long it was promised.
+    /// The lease time.
     pub seconds: u32,
-    /// All that the client told its script, by the client's own names.
+    /// The variables that the client passed to its script.
     pub variables: HashMap<String, String>,
 }
 
-/// A client that runs until it is dropped; then it ends without a word to the server.
+/// A client that runs until it is dropped. It then sends no RELEASE.
 #[derive(Debug)]
 pub struct Running {
     kind: Kind,
@@ -93,12 +92,12 @@ impl Running {
         }
     }
 
-    /// Has udhcpc ask for more time now; dhclient does when half of its time is over.
+    /// Makes udhcpc renew now; dhclient renews after half of its lease.
     pub fn renew(&self) -> Result<()> {
         self.signal(Signal::SIGUSR1)
     }
 
-    /// Has it give its address back.
+    /// Makes it release its address.
     pub fn release(&self) -> Result<()> {
         match self.kind {
             Kind::Udhcpc => self.signal(Signal::SIGUSR2),
@@ -109,7 +108,7 @@ impl Running {
         }
     }
 
-    /// All that it said.
+    /// Its output.
     pub fn log(&self) -> String {
         fs::read_to_string(self.base.with_extension("log")).unwrap_or_default()
     }
@@ -119,7 +118,7 @@ impl Running {
         kill(pid, signal).with_context(|| format!("sending {signal} to a client"))
     }
 
-    /// What its script was told, in order.
+    /// The calls of its script, in order.
     fn events(&self) -> Vec<HashMap<String, String>> {
         let texts = (0..).map_while(|number| {
             fs::read_to_string(self.base.with_extension(format!("event{number}"))).ok()
@@ -157,7 +156,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // SIGKILL, not SIGTERM: dhclient must not say good-bye to the server.
+        // SIGKILL, not SIGTERM: dhclient must not send a RELEASE.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

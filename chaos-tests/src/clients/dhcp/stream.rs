@@ -1,4 +1,4 @@
-//! New clients all the time, each as patient as a PXE ROM, while servers die: which of them notice.
+//! A steady stream of new clients during outages, and a report of which were affected.
 
 use std::fmt::{self, Display};
 use std::time::{Duration, Instant};
@@ -6,80 +6,80 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use serde::Serialize;
 
-use crate::clients::dhcp::load::{self, Arrivals, Errand, Given, Outcome, Patience};
-use crate::clients::dhcp::summary::{Latency, Twice, given_twice};
+use crate::clients::dhcp::load::{self, Arrivals, Binding, Outcome, Task, Timeouts};
+use crate::clients::dhcp::summary::{Duplicate, Latency, given_twice};
 use crate::clients::dhcp::{Client, Port};
 use crate::clients::ethernet::mac_text;
 
-/// Who sets out.
+/// The clients.
 #[derive(Clone, Debug)]
 pub struct Stream {
     /// Clients a second.
     pub per_second: f64,
-    /// How often they repeat themselves.
-    pub patience: Patience,
-    /// How long a client may take beyond the first of its own timers.
+    /// When clients retransmit.
+    pub timeouts: Timeouts,
+    /// How long a client may take beyond its first time-out.
     pub bound: Duration,
 }
 
-/// A part of the time, by what was the matter with the servers.
+/// A period with one state of the servers.
 #[derive(Clone, Debug)]
 pub struct Phase {
-    /// What.
+    /// The state of the servers.
     pub name: String,
     /// Since when; the next phase ends it.
     pub from: Instant,
 }
 
-/// Which clients noticed.
+/// Which clients were affected.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
-    /// Clients that set out.
+    /// Clients that started.
     pub started: usize,
     /// Clients that got their ACK.
     pub served: usize,
-    /// Messages that were sent again because no answer had come.
+    /// Retransmitted messages.
     pub repeats: usize,
-    /// Times that a client was refused what it was offered.
+    /// How often a client did not get its offer and restarted.
     pub refused: usize,
     /// MACs of those that gave up, and what they asked for last.
     pub gave_up: Vec<String>,
-    /// Those that took longer than the bound and the first of their own timers together.
+    /// Those that took longer than the bound plus their first time-out.
     pub late: Vec<Late>,
     /// Addresses that two clients were given.
-    pub given_twice: Vec<Twice>,
+    pub given_twice: Vec<Duplicate>,
     /// The longest time in which nobody got an ACK, in seconds.
     pub longest_silence: f64,
-    /// By what was the matter when clients set out.
+    /// By the phase in which clients started.
     pub phases: Vec<PhaseReport>,
 }
 
 /// A client that was served late.
 #[derive(Clone, Debug, Serialize)]
 pub struct Late {
-    /// Who.
+    /// The client.
     pub mac: String,
-    /// When it set out, in seconds since the first did.
+    /// When it started, in seconds since the first did.
     pub set_out: f64,
     /// Seconds to its ACK.
     pub took: f64,
 }
 
-/// What clients took that set out in one phase.
+/// The clients that started in one phase.
 #[derive(Clone, Debug, Serialize)]
 pub struct PhaseReport {
-    /// What was the matter.
+    /// The state of the servers.
     pub name: String,
     /// Clients that were served.
     pub served: usize,
-    /// Clients that had to repeat themselves.
+    /// Clients that retransmitted.
     pub repeated: usize,
     /// From a client's first message to its ACK.
     pub latency: Latency,
 }
 
 impl Stream {
-    /// Sends clients out until `until` says so, then waits for those on their way.
+    /// Starts clients until `until` is true, then waits for those in flight.
     pub fn run(
         &self,
         port: &Port,
@@ -87,12 +87,12 @@ impl Stream {
         mut until: impl FnMut(&Outcome) -> bool,
     ) -> Result<Outcome> {
         let over = std::cell::Cell::new(false);
-        let errands = clients.map(Errand::seek).take_while(|_| !over.get());
+        let tasks = clients.map(Task::acquire).take_while(|_| !over.get());
         load::run(
             port,
-            errands,
+            tasks,
             Arrivals::PerSecond(self.per_second),
-            &self.patience,
+            &self.timeouts,
             |outcome| {
                 over.set(over.get() || until(outcome));
                 false
@@ -100,11 +100,11 @@ impl Stream {
         )
     }
 
-    /// Tells what became of them. `phases` are in order, the first from the beginning.
+    /// Makes the report. `phases` are in order, the first from the beginning.
     pub fn report(&self, outcome: &Outcome, phases: &[Phase]) -> Result<Report> {
         let begin = phases.first().map(|phase| phase.from);
         let since = |at: Instant| begin.map_or(Duration::ZERO, |begin| at.duration_since(begin));
-        let first_wait = self.patience.waits.first().copied().unwrap_or_default();
+        let first_wait = self.timeouts.waits.first().copied().unwrap_or_default();
         let late = outcome
             .given
             .iter()
@@ -136,7 +136,7 @@ impl Stream {
     }
 }
 
-fn phase_reports(given: &[Given], phases: &[Phase]) -> Result<Vec<PhaseReport>> {
+fn phase_reports(given: &[Binding], phases: &[Phase]) -> Result<Vec<PhaseReport>> {
     let ends = phases.iter().skip(1).map(|phase| Some(phase.from));
     let ends = ends.chain([None]);
     let report = |(phase, end): (&Phase, Option<Instant>)| {
@@ -144,7 +144,7 @@ fn phase_reports(given: &[Given], phases: &[Phase]) -> Result<Vec<PhaseReport>> 
             let set_out = given.set_out();
             set_out >= phase.from && end.is_none_or(|end| set_out < end)
         });
-        let inside: Vec<&Given> = inside.collect();
+        let inside: Vec<&Binding> = inside.collect();
         Ok(PhaseReport {
             name: phase.name.clone(),
             served: inside.len(),
@@ -159,7 +159,7 @@ fn phase_reports(given: &[Given], phases: &[Phase]) -> Result<Vec<PhaseReport>> 
 }
 
 impl Report {
-    /// Whether all was as it must be: all served, in time, each with an address of its own.
+    /// Whether all were served in time, each with its own address.
     pub fn good(&self) -> bool {
         self.gave_up.is_empty() && self.late.is_empty() && self.given_twice.is_empty()
     }
@@ -217,7 +217,7 @@ mod tests {
     fn late_clients_those_who_gave_up_and_silence_are_told() -> Result<()> {
         let begin = Instant::now();
         let at = |millis| begin + Duration::from_millis(millis);
-        let given = |number: u32, at, took| Given {
+        let given = |number: u32, at, took| Binding {
             mac: Client::numbered(0, number).mac,
             address: Ipv4Addr::from(number),
             server: None,
@@ -227,7 +227,7 @@ mod tests {
         };
         let stream = Stream {
             per_second: 20.0,
-            patience: Patience::rom(),
+            timeouts: Timeouts::rom(),
             bound: Duration::from_millis(1500),
         };
         let mut outcome = Outcome {

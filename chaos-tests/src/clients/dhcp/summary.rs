@@ -1,4 +1,4 @@
-//! What a crowd came to, in figures.
+//! Statistics of a run of DHCP clients.
 
 use std::fmt::{self, Display};
 use std::net::Ipv4Addr;
@@ -9,21 +9,21 @@ use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
-use crate::clients::dhcp::load::{self, Given, Outcome};
+use crate::clients::dhcp::load::{self, Binding, Outcome};
 use crate::clients::ethernet::mac_text;
 
-/// Figures of one crowd.
+/// The figures of one run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Summary {
-    /// Clients that set out.
+    /// Clients that started.
     pub started: usize,
     /// Clients that got their ACK.
     pub served: usize,
     /// Clients that gave up: their machines do not boot.
     pub gave_up: usize,
-    /// Messages that were sent again because no answer had come.
+    /// Retransmitted messages.
     pub repeats: usize,
-    /// Times that a client was refused what it was offered.
+    /// How often a client did not get its offer and restarted.
     pub refused: usize,
     /// Seconds that the figures below are of; the time before is for warming up.
     pub seconds: f64,
@@ -32,7 +32,7 @@ pub struct Summary {
     /// From a client's first message to its ACK, of the ACKs in that time.
     pub latency: Latency,
     /// Addresses that two clients were given, in the whole time.
-    pub given_twice: Vec<Twice>,
+    pub given_twice: Vec<Duplicate>,
 }
 
 /// Percentiles, in milliseconds.
@@ -40,13 +40,13 @@ pub struct Summary {
 pub struct Latency {
     /// The mean.
     pub mean_ms: f64,
-    /// Half are faster.
+    /// The median.
     pub p50_ms: f64,
-    /// 90 % are.
+    /// The 90th percentile.
     pub p90_ms: f64,
-    /// 99 % are.
+    /// The 99th percentile.
     pub p99_ms: f64,
-    /// 99.9 % are.
+    /// The 99.9th percentile.
     pub p999_ms: f64,
     /// The slowest.
     pub max_ms: f64,
@@ -54,8 +54,8 @@ pub struct Latency {
 
 /// An address with two owners.
 #[derive(Clone, Debug, Serialize)]
-pub struct Twice {
-    /// Which.
+pub struct Duplicate {
+    /// The address.
     pub address: Ipv4Addr,
     /// Two of its owners.
     pub macs: [String; 2],
@@ -64,7 +64,7 @@ pub struct Twice {
 impl Summary {
     /// Sums up; rates and latencies are of the ACKs that came in `window`.
     pub fn of(outcome: &Outcome, window: &Range<Instant>) -> Result<Self> {
-        let inside = |given: &&Given| window.contains(&given.at);
+        let inside = |given: &&Binding| window.contains(&given.at);
         let took = outcome.given.iter().filter(inside).map(|given| given.took);
         let seconds = window.end.duration_since(window.start).as_secs_f64();
         let acks = outcome.given.iter().filter(inside).count();
@@ -83,10 +83,10 @@ impl Summary {
 }
 
 /// Addresses that two clients were given.
-pub fn given_twice(given: &[Given]) -> Vec<Twice> {
+pub fn given_twice(given: &[Binding]) -> Vec<Duplicate> {
     let twice = load::given_twice(given).into_iter();
     twice
-        .map(|(address, macs)| Twice {
+        .map(|(address, macs)| Duplicate {
             address,
             macs: macs.map(mac_text),
         })
@@ -153,8 +153,8 @@ mod tests {
     use super::*;
     use crate::clients::dhcp::Client;
 
-    fn given(number: u32, last: u8, took_ms: u64, at: Instant) -> Given {
-        Given {
+    fn given(number: u32, last: u8, took_ms: u64, at: Instant) -> Binding {
+        Binding {
             mac: Client::numbered(0, number).mac,
             address: Ipv4Addr::new(10, 77, 0, last),
             server: None,

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, anyhow, bail};
 /// What every script begins with.
 const MAGIC: &[u8] = b"#!ipxe";
 
-/// More steps than these go round in circles that nobody waits in.
+/// A script with more steps is in a busy loop.
 const STEPS_MAX: usize = 10_000;
 
 /// What a script acts upon.
@@ -309,7 +309,7 @@ impl<P: Platform> Run<'_, P> {
     }
 }
 
-/// What a command that fetches is told.
+/// The arguments of a command that fetches.
 struct Wanted<'a> {
     uri: &'a str,
     name: Option<&'a str>,
@@ -373,7 +373,7 @@ fn is_label(line: &str, label: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// Files that there are, and what was done.
+    /// The available files, and a log of actions.
     #[derive(Default)]
     struct Fake {
         files: HashMap<&'static str, &'static str>,

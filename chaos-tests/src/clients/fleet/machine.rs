@@ -1,6 +1,5 @@
-//! One machine from power-on to its callback, as its firmware goes about it: which messages it sends,
-//! how often it repeats them, when it gives a server up and what it tries then. The figures are
-//! those that were measured of real firmware.
+//! One machine from power-on to its callback, with its firmware's messages, retransmissions and fallbacks. The
+//! time-outs were measured on real firmware.
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
@@ -9,11 +8,11 @@ use anyhow::{Context, Result, bail, ensure};
 use dhcproto::v4::{Architecture, DhcpOption, OptionCode, UnknownOption};
 
 use super::ipxe::{self, End, Image, Platform};
-use super::line::{self, Collects, Line, Manner};
 use super::progress::{Journal, Stage};
+use super::segment::{self, Behavior, OfferChoice, Segment};
 use crate::clients::dhcp::{Client, Reply};
 use crate::clients::ethernet::mac_text;
-use crate::clients::http::{self, Connection, Patience, Url};
+use crate::clients::http::{self, Connection, Timeouts, Url};
 use crate::clients::tftp;
 use crate::lab::Host;
 
@@ -26,47 +25,47 @@ const fn millis(millis: u64) -> Duration {
 }
 
 /// PXE 2.1 §2.2.5.
-const ROM: Manner = Manner {
+const ROM: Behavior = Behavior {
     names: ["a PXE ROM's DISCOVER", "a PXE ROM's REQUEST"],
     discover: &[secs(4), secs(8), secs(16), secs(32)],
     request: &[secs(4), secs(8), secs(16), secs(32)],
-    collects: Collects::First,
+    offer_choice: OfferChoice::First,
     broadcast: false,
-    sees_icmp: true,
+    accepts_naks: true,
 };
 
-/// Doubles from a second until more than ten would be waited.
-const IPXE: Manner = Manner {
+/// Doubles from one second, up to ten.
+const IPXE: Behavior = Behavior {
     names: ["iPXE's DISCOVER", "iPXE's REQUEST"],
     discover: &[secs(1), secs(2), secs(4), secs(8)],
     request: &[secs(1), secs(2), secs(4), secs(8)],
-    collects: Collects::Last(secs(2)),
+    offer_choice: OfferChoice::Last(secs(2)),
     broadcast: false,
-    sees_icmp: false,
+    accepts_naks: false,
 };
 
-/// OVMF: bound to the server that it chose; gives the boot entry up after a minute.
-const OVMF: Manner = Manner {
+/// OVMF stays with its server, and gives the boot entry up after a minute.
+const OVMF: Behavior = Behavior {
     names: ["OVMF's DISCOVER", "OVMF's REQUEST"],
     discover: &[secs(4), secs(8), secs(16), secs(36)],
     request: &[secs(4), secs(8), secs(17), secs(36)],
-    collects: Collects::FirstOfWait,
+    offer_choice: OfferChoice::FirstOfWait,
     broadcast: true,
-    sees_icmp: true,
+    accepts_naks: true,
 };
 
 /// `udhcpc -t 30 -T 2`, as in the payload of real machines.
-const SYSTEM: Manner = Manner {
+const SYSTEM: Behavior = Behavior {
     names: ["a system's DISCOVER", "a system's REQUEST"],
     discover: &[secs(2); 30],
     request: &[secs(2); 30],
-    collects: Collects::First,
+    offer_choice: OfferChoice::First,
     broadcast: false,
-    sees_icmp: true,
+    accepts_naks: true,
 };
 
-/// What iPXE tells of itself in option 175: the card's bus and, by tags, what it was built with (PXE
-/// extensions, iSCSI, AoE, HTTP, DNS, bzImage, multiboot, TFTP, menus).
+/// iPXE's option 175: the card's bus and the built-in features (PXE extensions, iSCSI, AoE, HTTP, DNS, bzImage,
+/// multiboot, TFTP, menus).
 const FEATURES: [u8; 39] = [
     177, 5, 1, 26, 244, 16, 0, 235, 3, 1, 0, 0, 16, 1, 2, 17, 1, 1, 18, 1, 1, 19, 1, 1, 23, 1, 1,
     24, 1, 1, 25, 1, 1, 36, 1, 1, 39, 1, 1,
@@ -80,8 +79,8 @@ const TFTP_OVMF: tftp::Settings = tftp::Settings {
     sees_icmp: true,
 };
 
-/// OVMF's HTTP. To connect it takes as long as an entry of its boot order has.
-const HTTP_OVMF: Patience = Patience {
+/// OVMF's HTTP. It tries to connect for the whole time of a boot entry.
+const HTTP_OVMF: Timeouts = Timeouts {
     connect: secs(62),
     silence: secs(5),
 };
@@ -90,7 +89,7 @@ const HTTP_OVMF: Patience = Patience {
 const CONNECT_IPXE: Duration = millis(16_100);
 
 /// How long the payload waits for one node.
-const PAYLOAD: Patience = Patience {
+const PAYLOAD: Timeouts = Timeouts {
     connect: secs(5),
     silence: secs(5),
 };
@@ -98,15 +97,15 @@ const PAYLOAD: Patience = Patience {
 /// How often the payload asks all nodes, a second apart.
 const PAYLOAD_ROUNDS: usize = 20;
 
-/// How long a BIOS with boot sequence retry waits before it begins its boot order anew.
+/// How long a BIOS with boot sequence retry waits before it restarts its boot order.
 const BIOS_RETRY: Duration = secs(5);
 
 /// What a machine starts with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Model {
-    /// BIOS whose network card has iPXE as its ROM; begins its boot order anew when nothing boots.
+    /// BIOS whose network card has iPXE as its ROM; restarts its boot order when nothing boots.
     BiosIpxe,
-    /// BIOS whose network card has a PXE ROM; begins its boot order anew when nothing boots.
+    /// BIOS whose network card has a PXE ROM; restarts its boot order when nothing boots.
     BiosPxe,
     /// UEFI that tries PXE, then HTTP Boot, then stops in its shell.
     UefiPxe,
@@ -149,7 +148,7 @@ impl Model {
         matches!(self, Self::BiosIpxe | Self::BiosPxe)
     }
 
-    /// How it names itself before its loader runs.
+    /// Its vendor class before its loader runs.
     fn class(self, entry: Entry) -> (&'static str, u16) {
         match (self.is_bios(), entry) {
             (true, _) => ("PXEClient:Arch:00000:UNDI:002001", 0),
@@ -159,7 +158,7 @@ impl Model {
     }
 }
 
-/// What machines boot: files that tell when octets are missing, doubled or of another file.
+/// What machines boot. The files reveal missing, doubled or foreign octets.
 #[derive(Debug)]
 pub struct Content {
     /// The kernel.
@@ -172,15 +171,15 @@ pub struct Content {
 pub struct Machine<'a> {
     /// What it is.
     pub model: Model,
-    /// Its MAC, and nothing else that it has in common with others.
+    /// Its DHCP identity.
     pub client: Client,
     /// The host that has its addresses.
     pub host: &'a Host,
     /// Where it asks for them.
-    pub line: &'a Line<'a>,
+    pub segment: &'a Segment<'a>,
     /// What it is to boot.
     pub content: &'a Content,
-    /// When nobody waits for it any more.
+    /// Its deadline.
     pub end: Instant,
 }
 
@@ -244,16 +243,17 @@ impl<'a> Machine<'a> {
     fn firmware(&self, entry: Entry, journal: &mut Journal) -> Result<()> {
         let (class, architecture) = self.model.class(entry);
         let mut client = self.pxe(class, architecture);
-        let manner = if self.model.is_bios() { ROM } else { OVMF };
+        let behavior = if self.model.is_bios() { ROM } else { OVMF };
         if self.model.is_bios() {
             client = client.with_id(&[&[1], &self.client.mac[..]].concat());
         }
         let acceptable = |offer: &Reply| {
-            line::boot_file(offer).is_some() && (entry != Entry::Http || line::is_for_http(offer))
+            segment::boot_file(offer).is_some()
+                && (entry != Entry::Http || segment::is_for_http(offer))
         };
-        let ack = self.acquire(&client, &manner, acceptable)?;
+        let ack = self.acquire(&client, &behavior, acceptable)?;
         journal.done(Stage::Address);
-        let (server, file) = line::boot_file(&ack).context("an ACK without a boot file")?;
+        let (server, file) = segment::boot_file(&ack).context("an ACK without a boot file")?;
         let octets = match (entry, self.model.is_bios()) {
             (Entry::Http, _) => self.load_by_http(ack.address(), &file)?,
             (_, true) => tftp::read(ack.address(), server, &file, &tftp::Settings::IPXE)?,
@@ -329,7 +329,7 @@ impl<'a> Machine<'a> {
         bail!("no node takes its callback")
     }
 
-    /// Whether all that is in memory is what was uploaded, octet by octet.
+    /// Checks that the loaded files equal the uploaded ones.
     fn check(&self, kernel: &Image, initrds: &[Image]) -> Result<()> {
         let [initrd] = initrds else {
             bail!("it boots with {} initrds", initrds.len());
@@ -359,10 +359,10 @@ impl<'a> Machine<'a> {
     fn acquire(
         &self,
         client: &Client,
-        manner: &Manner,
+        behavior: &Behavior,
         acceptable: impl Fn(&Reply) -> bool,
     ) -> Result<Reply> {
-        let ack = self.line.acquire(client, manner, acceptable)?;
+        let ack = self.segment.acquire(client, behavior, acceptable)?;
         let address = format!("{}/32", ack.address());
         self.host
             .run("ip", &["address", "replace", &address, "dev", "eth0"])?;
@@ -371,7 +371,7 @@ impl<'a> Machine<'a> {
 }
 
 impl Booting<'_, '_> {
-    /// How long a step may take that its client waits for without end.
+    /// The time left, for steps without a time-out of their own.
     fn left(&self) -> Duration {
         let left = self.machine.end.saturating_duration_since(Instant::now());
         left.max(millis(1))
@@ -396,11 +396,11 @@ impl Platform for Booting<'_, '_> {
     fn fetch(&mut self, uri: &str, silence: Option<Duration>) -> Result<Vec<u8>> {
         ensure!(Instant::now() < self.machine.end, "nobody waits any more");
         let octets = if uri.starts_with("http://") {
-            let patience = Patience {
+            let timeouts = Timeouts {
                 connect: silence.unwrap_or(CONNECT_IPXE).min(CONNECT_IPXE),
                 silence: silence.unwrap_or_else(|| self.left()),
             };
-            http::get(self.address, uri, patience)
+            http::get(self.address, uri, timeouts)
         } else {
             let (server, path) = match uri.strip_prefix("tftp://") {
                 Some(rest) => {
@@ -452,7 +452,7 @@ impl Platform for Booting<'_, '_> {
         let ack = machine.acquire(&client, &IPXE, |_| true)?;
         self.journal.done(Stage::LoaderAddress);
         self.address = ack.address();
-        let (server, file) = line::boot_file(&ack).context("an ACK without a boot file")?;
+        let (server, file) = segment::boot_file(&ack).context("an ACK without a boot file")?;
         (self.server, self.file) = (server, file);
         Ok(())
     }

@@ -1,15 +1,13 @@
-//! Many machines at once, each as its firmware would: DORA, loader, DORA of iPXE, script, initrd and
-//! kernel, DORA of the system, callback. They are made of bytes, two hundred on one host: DHCP goes
-//! out in their own names, and the host has the addresses that they were given.
+//! Many simulated machines at once: DORA, loader, DORA of iPXE, script, initrd and kernel, DORA of the system,
+//! callback. Hundreds share one host: each sends DHCP with its own MAC, and the host takes their addresses.
 //!
-//! [`machine`] is one of them, [`line`], [`tftp`], [`http`] and [`ipxe`] what it speaks, [`progress`]
-//! how far it has come.
+//! [`machine`] is one of them, [`segment`] its DHCP, [`ipxe`] its script interpreter, [`progress`] how far it has come.
 
 pub mod ipxe;
-pub mod line;
 pub mod machine;
 pub mod progress;
 pub mod report;
+pub mod segment;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,21 +17,20 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, ensure};
 
 use crate::clients::dhcp::{Client, Port};
-use crate::clients::ethernet::{Wire, mac_text};
+use crate::clients::ethernet::{PacketSocket, mac_text};
 use crate::lab::cluster::Cluster;
 use crate::lab::content::{self, BOOTENV, INITRD, KERNEL, TEMPLATE};
 use crate::lab::node::Node;
 use crate::lab::{Host, Lab, wait_until};
-use line::Line;
 use machine::{Content, Machine, Model};
 use progress::{Journal, Progress, Stage};
-use report::{Came, Report};
+use report::{MachineResult, Report};
+use segment::Segment;
 
-/// More would be a thread each too many.
+/// Each machine takes a thread.
 pub const MACHINES_MAX: u32 = 1000;
 
-/// The network of the machines, wider than that of the nodes; and most of it is free, as where
-/// machines are provisioned.
+/// The machines' network: wider than the nodes', and mostly free, as provisioning networks are.
 const NETWORK: &str = "10.77.0.0/16";
 const SUBNET: &str = "\
 kind: subnet
@@ -44,38 +41,37 @@ routers: [10.77.0.1]
 lease_secs: 3600
 ";
 
-/// Octets of the kernel and of the initrd: enough that most machines are in the middle of one at
-/// any time, and little enough for so many.
+/// Sizes of kernel and initrd: so large that most machines are in a transfer at any time, and small enough for many.
 const KERNEL_SIZE: usize = 768 * 1024;
 const INITRD_SIZE: usize = 512 * 1024;
 
 /// Hardware address of the host that all machines are on.
-const HALL: &str = "02:6d:ff:00:00:05";
+const HOST_MAC: &str = "02:6d:ff:00:00:05";
 
-/// How long a cluster may take to be whole again.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a cluster may take to recover.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What is to be done.
+/// The options of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
     /// How many machines are switched on.
     pub machines: u32,
-    /// Within which time.
+    /// Over which time.
     pub spread: Duration,
     /// The share of machines that have a script when the leader is killed; None: it lives.
     pub kill_at: Option<f64>,
-    /// When those are given up that are not up by then.
-    pub patience: Duration,
+    /// When machines that are not up count as lost.
+    pub timeout: Duration,
 }
 
-/// Switches machines on, and kills the leader in the middle. The cluster is whole again at the end.
+/// Starts machines, and kills the leader in the middle. The cluster has recovered at the end.
 pub fn boot(cluster: &Cluster, plan: &Plan) -> Result<Report> {
-    let kill = |begun: &Begun<'_>| {
+    let kill = |begun: &Started<'_>| {
         let Some(share) = plan.kill_at else {
             return Ok(None);
         };
         let enough = (f64::from(plan.machines) * share).ceil() as usize;
-        wait_until("machines to have scripts", plan.patience, || {
+        wait_until("machines to have scripts", plan.timeout, || {
             let over = (begun.over)() || begun.progress.reached(Stage::Script) >= enough;
             Ok(over.then_some(()))
         })?;
@@ -87,7 +83,7 @@ pub fn boot(cluster: &Cluster, plan: &Plan) -> Result<Report> {
 }
 
 /// Machines that boot.
-pub struct Begun<'a> {
+pub struct Started<'a> {
     /// Since when.
     pub at: Instant,
     /// How far they are.
@@ -100,7 +96,7 @@ pub struct Begun<'a> {
 pub fn boot_while<T>(
     cluster: &Cluster,
     plan: &Plan,
-    happens: impl FnOnce(&Begun<'_>) -> Result<T>,
+    happens: impl FnOnce(&Started<'_>) -> Result<T>,
 ) -> Result<(Report, T)> {
     ensure!(
         (1..=MACHINES_MAX).contains(&plan.machines),
@@ -111,39 +107,39 @@ pub fn boot_while<T>(
         .collect();
     let content = install(cluster, &clients, SUBNET)?;
     let lab = cluster.lab();
-    let hall = hall(lab)?;
+    let fleet_host = fleet_host(lab)?;
     for host in cluster.nodes().iter().map(Node::host) {
         widen(host)?;
     }
     let progress = Arc::<Progress>::default();
     let began = Instant::now();
-    let (came, happened) = std::thread::scope(|scope| {
-        let running = scope.spawn(|| run(&hall, plan, &clients, &content, &progress));
-        let happened = happens(&Begun {
+    let (results, happened) = std::thread::scope(|scope| {
+        let running = scope.spawn(|| run(&fleet_host, plan, &clients, &content, &progress));
+        let happened = happens(&Started {
             at: began,
             progress: &progress,
             over: &|| running.is_finished(),
         });
-        let came = running.join().map_err(|_| anyhow!("the machines broke"))?;
-        anyhow::Ok((came?, happened?))
+        let results = running.join().map_err(|_| anyhow!("the machines broke"))?;
+        anyhow::Ok((results?, happened?))
     })?;
-    let (came, repeats) = came;
-    let report = Report::new(&came, repeats, None, began.elapsed())?;
+    let (results, repeats) = results;
+    let report = Report::new(&results, repeats, None, began.elapsed())?;
     for node in cluster.nodes().iter().filter(|node| !node.is_running()) {
         node.start()?;
     }
-    cluster.wait_settled(PATIENCE)?;
-    lab.remove_host(hall)?;
+    cluster.wait_settled(TIMEOUT)?;
+    lab.remove_host(fleet_host)?;
     Ok((report, happened))
 }
 
 /// A host that machines are on, with all their addresses.
-pub fn hall(lab: &Lab) -> Result<Host> {
-    let hall = lab.host(&lab.unique("hall"), Some([10, 77, 0, 5].into()))?;
-    widen(&hall)?;
-    // The nodes remember whose addresses are behind it, also when they are switched on again.
-    hall.run("ip", &["link", "set", "dev", "eth0", "address", HALL])?;
-    Ok(hall)
+pub fn fleet_host(lab: &Lab) -> Result<Host> {
+    let fleet_host = lab.host(&lab.unique("hall"), Some([10, 77, 0, 5].into()))?;
+    widen(&fleet_host)?;
+    // The nodes' ARP caches stay valid when the machines start again.
+    fleet_host.run("ip", &["link", "set", "dev", "eth0", "address", HOST_MAC])?;
+    Ok(fleet_host)
 }
 
 /// Tells a host that all of the machines' network is on its segment.
@@ -152,7 +148,7 @@ pub fn widen(host: &Host) -> Result<()> {
         .map(drop)
 }
 
-/// Uploads what is to be booted, and creates the machines, with whatever other objects.
+/// Uploads the boot files, and creates the machines and further objects.
 pub fn install(cluster: &Cluster, clients: &[Client], objects: &str) -> Result<Content> {
     let content = Content {
         kernel: pattern(KERNEL_SIZE, 1),
@@ -168,7 +164,7 @@ pub fn install(cluster: &Cluster, clients: &[Client], objects: &str) -> Result<C
         content::machine(&format!("m{number}"), &mac_text(client.mac), "blue")
     }));
     cluster.apply(&documents.join("---\n"))?;
-    cluster.wait_settled(PATIENCE)?;
+    cluster.wait_settled(TIMEOUT)?;
     Ok(content)
 }
 
@@ -182,21 +178,21 @@ fn pattern(length: usize, seed: u32) -> Vec<u8> {
     std::iter::repeat_with(next).take(length).collect()
 }
 
-/// Runs all machines to their end; what became of each, and how many DHCP messages were repeated.
+/// Runs all machines to their end. Returns their results and the DHCP retransmissions.
 fn run(
-    hall: &Host,
+    fleet_host: &Host,
     plan: &Plan,
     clients: &[Client],
     content: &Content,
     progress: &Arc<Progress>,
-) -> Result<(Vec<Came>, BTreeMap<&'static str, usize>)> {
-    let port = Port::Direct(Wire::open(hall)?.only_datagrams()?);
-    let line = Line::new(&port);
-    let end = Instant::now() + plan.patience;
+) -> Result<(Vec<MachineResult>, BTreeMap<&'static str, usize>)> {
+    let port = Port::Direct(PacketSocket::open(fleet_host)?.only_datagrams()?);
+    let segment = Segment::new(&port);
+    let end = Instant::now() + plan.timeout;
     // Threads that are started on the host are on it too.
-    let came = hall.inside(|| {
+    let results = fleet_host.inside(|| {
         std::thread::scope(|scope| {
-            let listening = scope.spawn(|| line.listen());
+            let listening = scope.spawn(|| segment.listen());
             let machines: Vec<_> = clients
                 .iter()
                 .zip(Model::ALL.into_iter().cycle())
@@ -205,8 +201,8 @@ fn run(
                     let machine = Machine {
                         model,
                         client: client.clone(),
-                        host: hall,
-                        line: &line,
+                        host: fleet_host,
+                        segment: &segment,
                         content,
                         end,
                     };
@@ -217,26 +213,26 @@ fn run(
                         let mut journal = Journal::new(progress);
                         let began = Instant::now();
                         let ended = machine.run(&mut journal);
-                        Came::new(&machine, journal, began.elapsed(), ended)
+                        MachineResult::new(&machine, journal, began.elapsed(), ended)
                     })
                 })
                 .collect();
-            let came = machines
+            let results = machines
                 .into_iter()
                 .map(|machine| machine.join().map_err(|_| anyhow!("a machine broke")))
                 .collect::<Result<Vec<_>>>();
-            line.close();
+            segment.close();
             let listened = listening
                 .join()
                 .map_err(|_| anyhow!("the listener broke"))?;
-            listened.and(came)
+            listened.and(results)
         })
     })?;
-    Ok((came, line.repeats()))
+    Ok((results, segment.repeats()))
 }
 
 fn kill_leader(cluster: &Cluster, began: Instant, progress: &Progress) -> Result<report::Killed> {
-    let leader = cluster.wait_leader(PATIENCE)?;
+    let leader = cluster.wait_leader(TIMEOUT)?;
     let stages = Stage::ALL.map(|stage| (stage, progress.reached(stage)));
     cluster.node(leader).kill()?;
     Ok(report::Killed {

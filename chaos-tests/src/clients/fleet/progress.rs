@@ -1,4 +1,4 @@
-//! How far machines have come, and what they went through.
+//! How far machines have come, and what failed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Error;
 use serde::Serialize;
 
-/// What a machine has behind it.
+/// A completed stage of a boot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum Stage {
     /// DORA of the firmware.
@@ -67,7 +67,7 @@ impl Progress {
     }
 }
 
-/// What one machine went through.
+/// The log of one machine.
 #[derive(Debug)]
 pub struct Journal {
     progress: Arc<Progress>,
@@ -75,11 +75,11 @@ pub struct Journal {
     since: Instant,
     /// What each stage took, in the order in which they were passed.
     pub stages: Vec<(Stage, Duration)>,
-    /// How often a fetch failed that something else was tried after.
+    /// How often a fetch failed and a fallback was tried.
     pub fall_backs: usize,
     /// How often another entry of the boot order had to be tried.
     pub next_entries: usize,
-    /// How often the boot order was begun anew.
+    /// How often the boot order was restarted.
     pub anew: usize,
     /// What went wrong, in order.
     pub setbacks: Vec<String>,
@@ -120,7 +120,7 @@ impl Journal {
         self.since = Instant::now();
     }
 
-    /// The boot order begins anew.
+    /// The boot order restarts.
     pub fn begins_anew(&mut self) {
         self.anew += 1;
     }

@@ -1,4 +1,4 @@
-//! What became of many machines, in figures.
+//! Statistics of many machines.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -12,9 +12,9 @@ use super::progress::{Journal, Stage};
 use crate::clients::dhcp::summary::Latency;
 use crate::clients::ethernet::mac_text;
 
-/// What became of one machine.
+/// The result of one machine.
 #[derive(Debug)]
-pub struct Came {
+pub struct MachineResult {
     model: &'static str,
     mac: String,
     took: Duration,
@@ -26,7 +26,7 @@ pub struct Came {
     up: bool,
 }
 
-impl Came {
+impl MachineResult {
     /// Of a machine that has come to an end.
     pub fn new(machine: &Machine<'_>, journal: Journal, took: Duration, ended: Result<()>) -> Self {
         let up = ended.is_ok();
@@ -49,7 +49,7 @@ impl Came {
 /// How a node was killed.
 #[derive(Clone, Debug, Serialize)]
 pub struct Killed {
-    /// Which.
+    /// The node.
     pub node: String,
     /// Seconds after the first machine was switched on.
     pub after: f64,
@@ -57,7 +57,7 @@ pub struct Killed {
     pub reached: Vec<(Stage, usize)>,
 }
 
-/// All of them.
+/// The results of all machines.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
     /// Machines that were switched on.
@@ -72,26 +72,26 @@ pub struct Report {
     pub models: Vec<Figures>,
     /// By stage.
     pub stages: Vec<Figures>,
-    /// DHCP messages that were sent again because no answer had come.
+    /// Retransmitted DHCP messages.
     pub dhcp_repeats: BTreeMap<&'static str, usize>,
     /// Fetches of a script or a system that failed, after which it turned to another node.
     pub fall_backs: usize,
     /// Machines whose firmware turned to another entry of its boot order, or to its first again.
     pub next_entries: usize,
-    /// Those of them whose BIOS began its boot order anew.
+    /// Those of them whose BIOS restarted its boot order.
     pub anew: usize,
     /// How often one machine at most turned to another entry of its boot order.
     pub most_entries: usize,
     /// What went wrong, with how often.
     pub setbacks: BTreeMap<String, usize>,
-    /// Machines that are not up, and what they went through.
+    /// Machines that are not up, and their failures.
     pub lost: Vec<String>,
 }
 
 /// Times of one kind.
 #[derive(Clone, Debug, Serialize)]
 pub struct Figures {
-    /// Of what.
+    /// The kind.
     pub name: &'static str,
     /// How many.
     pub count: usize,
@@ -102,7 +102,7 @@ pub struct Figures {
 impl Report {
     /// Sums up.
     pub fn new(
-        came: &[Came],
+        results: &[MachineResult],
         dhcp_repeats: BTreeMap<&'static str, usize>,
         killed: Option<Killed>,
         took: Duration,
@@ -110,7 +110,7 @@ impl Report {
         let mut by_model: BTreeMap<&'static str, Vec<Duration>> = BTreeMap::new();
         let mut by_stage: BTreeMap<Stage, Vec<Duration>> = BTreeMap::new();
         let mut setbacks = BTreeMap::new();
-        for one in came {
+        for one in results {
             by_model.entry(one.model).or_default().push(one.took);
             for (stage, took) in &one.stages {
                 by_stage.entry(*stage).or_default().push(*took);
@@ -127,15 +127,15 @@ impl Report {
             })
         };
         let stages = by_stage.into_iter();
-        let lost = came.iter().filter(|one| !one.up).map(|one| {
+        let lost = results.iter().filter(|one| !one.up).map(|one| {
             let stages: Vec<&str> = one.stages.iter().map(|(stage, _)| stage.name()).collect();
             let (model, mac, setbacks) = (one.model, &one.mac, one.setbacks.join("; "));
             format!("{mac} ({model}) after {stages:?}: {setbacks}")
         });
-        let sum = |of: fn(&Came) -> usize| came.iter().map(of).sum();
-        let count = |of: fn(&Came) -> bool| came.iter().filter(|one| of(one)).count();
+        let sum = |of: fn(&MachineResult) -> usize| results.iter().map(of).sum();
+        let count = |of: fn(&MachineResult) -> bool| results.iter().filter(|one| of(one)).count();
         Ok(Self {
-            started: came.len(),
+            started: results.len(),
             up: count(|one| one.up),
             seconds: took.as_secs_f64(),
             killed,
@@ -147,7 +147,11 @@ impl Report {
             fall_backs: sum(|one| one.fall_backs),
             next_entries: count(|one| one.next_entries > 0),
             anew: count(|one| one.anew > 0),
-            most_entries: came.iter().map(|one| one.next_entries).max().unwrap_or(0),
+            most_entries: results
+                .iter()
+                .map(|one| one.next_entries)
+                .max()
+                .unwrap_or(0),
             setbacks,
             lost: lost.collect(),
         })
@@ -158,8 +162,8 @@ impl Report {
         self.up == self.started
     }
 
-    /// Whether one death made no machine give up more than one entry of its boot order: from then on each
-    /// was served within the limits of its firmware.
+    /// Whether no machine gave up more than one boot entry: after one death each was served within its firmware's
+    /// limits.
     pub fn within_limits(&self) -> bool {
         self.most_entries <= 1
     }

@@ -1,10 +1,10 @@
-//! New clients all the time, each as patient as a PXE ROM, while nodes die and links fail: none
-//! gives up, and none is late by more than an election.
+//! A steady stream of clients with the time-outs of PXE ROMs, while nodes die and links fail: none gives up, and none
+//! is late by more than an election.
 
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use muster_chaos::clients::dhcp::load::Patience;
+use muster_chaos::clients::dhcp::load::Timeouts;
 use muster_chaos::clients::dhcp::stream::Stream;
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::faults::outage::{self, Outage};
@@ -15,7 +15,7 @@ use crate::with_logs;
 /// How long each outage lasts, and the time after it.
 const EACH: Duration = Duration::from_secs(5);
 
-/// More addresses than clients set out.
+/// More addresses than clients.
 const SUBNET: &str = "kind: subnet
 name: lab
 cidr: 10.77.0.0/16
@@ -34,11 +34,11 @@ fn serve_through(outages: &[Outage]) -> Result<()> {
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         let stream = Stream {
             per_second: 20.0,
-            patience: Patience::rom(),
+            timeouts: Timeouts::rom(),
             bound: Duration::from_millis(1500),
         };
         let clients = (0..).map(|number| Client::numbered(1, number).pxe());
-        let report = outage::rehearse(
+        let report = outage::run_all(
             &cluster,
             &port,
             &stream,

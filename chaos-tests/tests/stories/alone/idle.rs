@@ -7,20 +7,20 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::node::Member;
 use muster_chaos::lab::wait_until;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
-/// Shares of a processor and of seconds are taken over this time.
+/// The time over which rates are measured.
 const WINDOW: Duration = Duration::from_secs(10);
 
 #[test]
 fn an_idle_leader_with_a_dead_follower_rests() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
-        let leader = cluster.wait_leader(PATIENCE)?;
+        let leader = cluster.wait_leader(TIMEOUT)?;
         let follower = (leader + 1) % 3;
         cluster.node(follower).kill()?;
         let (node, dead) = (cluster.node(leader), cluster.node(follower).name());
-        wait_until("the death to be noticed", PATIENCE, || {
+        wait_until("the death to be noticed", TIMEOUT, || {
             let status = node.quick_status()?;
             let gone = |member: &Member| member.name == dead && !member.live;
             Ok(status.nodes.iter().any(gone).then_some(()))
@@ -45,6 +45,6 @@ fn an_idle_leader_with_a_dead_follower_rests() -> Result<()> {
             "{worked:?} in {seconds} s: it is not idle"
         );
         cluster.node(follower).start()?;
-        cluster.wait_settled(PATIENCE).context("after its return")
+        cluster.wait_settled(TIMEOUT).context("after its return")
     })
 }

@@ -1,5 +1,5 @@
-//! Garbage on every port: random octets, real messages that were bent, and paths that nobody would
-//! ask for. Nothing ends, what is refused is counted, and clients are served as before.
+//! Garbage on every port: random octets, mutated messages and odd paths. No node crashes, refusals are counted, and
+//! clients are still served.
 
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddrV4, TcpStream, UdpSocket};
@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use muster_chaos::clients::dhcp::{Client, Port, encode};
-use muster_chaos::clients::ethernet::{Datagram, EVERYBODY, Wire};
+use muster_chaos::clients::ethernet::{BROADCAST_MAC, Datagram, PacketSocket};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, content, wait_until};
 
-use crate::{MAC, PATIENCE, curl, with_logs};
+use crate::{MAC, TIMEOUT, curl, with_logs};
 
 /// Datagrams to each port.
 const DATAGRAMS: u32 = 3000;
@@ -51,7 +51,7 @@ fn tftp_refusals(cluster: &Cluster, host: &Host) -> Result<()> {
         let before = node.metric(&counter)?;
         let socket = host.inside(|| Ok(UdpSocket::bind("0.0.0.0:0")?))?;
         socket.send_to(request, (node.address(), 69))?;
-        wait_until("a refusal to be counted", PATIENCE, || {
+        wait_until("a refusal to be counted", TIMEOUT, || {
             Ok((node.metric(&counter)? > before).then_some(()))
         })?;
     }
@@ -102,7 +102,7 @@ fn counted(cluster: &Cluster, names: &[&str]) -> Result<Vec<f64>> {
 
 fn datagrams(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> {
     let clients = cluster.lab().host("bent", None)?;
-    let wire = Wire::open(&clients)?;
+    let packet_socket = PacketSocket::open(&clients)?;
     let dhcp = encode(&Client::numbered(0, 0).pxe().discover())?;
     let tftp = b"\x00\x01undionly.kpxe\x00octet\x00blksize\x001432\x00tsize\x000\x00".to_vec();
     let socket = host.inside(|| Ok(UdpSocket::bind("0.0.0.0:0")?))?;
@@ -110,7 +110,7 @@ fn datagrams(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> 
         for (port, good) in [(67, &dhcp), (4011, &dhcp), (69, &tftp)] {
             let bytes = match number % 3 {
                 0 => random.octets(1400),
-                1 => random.bend(good),
+                1 => random.mutate(good),
                 _ => good[..random.below(good.len())].to_vec(),
             };
             for node in cluster.nodes() {
@@ -118,8 +118,8 @@ fn datagrams(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> 
                 socket.send_to(&bytes, (node.address(), port))?;
             }
             if port != 69 && number % 10 == 0 {
-                wire.send(&Datagram {
-                    macs: ([2, 0, 0, 0, 0, 1], EVERYBODY),
+                packet_socket.send(&Datagram {
+                    macs: ([2, 0, 0, 0, 0, 1], BROADCAST_MAC),
                     from: SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 68),
                     to: SocketAddrV4::new(Ipv4Addr::BROADCAST, port),
                     payload: bytes,
@@ -171,7 +171,7 @@ fn requests(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> {
     }
     for _ in 0..100 {
         let good = heads[random.below(13)].clone();
-        heads.push(random.bend(&good));
+        heads.push(random.mutate(&good));
     }
     heads.extend((0..100).map(|_| random.octets(600)));
     for (number, head) in heads.iter().enumerate() {
@@ -179,7 +179,7 @@ fn requests(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> {
         for port in [8091, 8092] {
             ask(host, (node.address(), port), head)?;
         }
-        // The same over the socket, where no TLS stands before it.
+        // The same over the socket, without TLS.
         if let Ok(text) = std::str::from_utf8(head)
             && let Some(path) = text.split(' ').nth(1)
             && path.starts_with('/')
@@ -194,7 +194,7 @@ fn requests(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> {
     Ok(())
 }
 
-/// Sends octets and reads until the server has had enough of it; what it says does not matter.
+/// Sends octets and reads until the server closes. The answer does not matter.
 fn ask(host: &Host, to: (Ipv4Addr, u16), octets: &[u8]) -> Result<()> {
     host.inside(|| {
         let mut stream = TcpStream::connect(to)?;
@@ -228,7 +228,7 @@ impl Random {
     }
 
     /// A message with some octets changed, removed or put in.
-    fn bend(&mut self, good: &[u8]) -> Vec<u8> {
+    fn mutate(&mut self, good: &[u8]) -> Vec<u8> {
         let mut bent = good.to_vec();
         for _ in 0..=self.below(8) {
             let at = self.below(bent.len());

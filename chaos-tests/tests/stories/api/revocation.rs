@@ -1,4 +1,4 @@
-//! A person reads leases and a robot installs one rack. Both are taken away, and are out on every node.
+//! A person reads leases and a robot installs one rack. Both are revoked, on every node.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use muster_chaos::lab::socket::{Answer, Call};
 use muster_chaos::lab::{content, wait_until};
 use nix::sys::signal::Signal;
 
-use crate::{PATIENCE, wait_alone, with_logs};
+use crate::{TIMEOUT, wait_alone, with_logs};
 
 /// After this time no node may act as if it knew nothing of a revocation.
 const PROMISED: Duration = Duration::from_secs(1);
@@ -74,7 +74,7 @@ impl Guests {
         Ok(Self { eve, robot })
     }
 
-    /// Each answer says that they are out, or that the node cannot know. In the end all say the first.
+    /// Each answer is a refusal, or says that the node cannot know. In the end all refuse.
     fn are_out(&self, node: &Node) -> Result<()> {
         for (by, request) in [
             (self.eve.as_str(), "GET /leases?consistency=local"),
@@ -82,7 +82,7 @@ impl Guests {
             (&self.robot, "GET /machines/m1"),
             (PASSWORD, "GET /leases"),
         ] {
-            let answer = wait_until("a node to know", PATIENCE, || {
+            let answer = wait_until("a node to know", TIMEOUT, || {
                 Ok(Some(ask(node, by, request)?).filter(|it| it.status != 503 && !is_marked(it)))
             })?;
             ensure!(
@@ -115,7 +115,7 @@ fn take_away(node: &Node) -> Result<Instant> {
     Ok(Instant::now())
 }
 
-/// Lets the time pass that the promise allows.
+/// Waits for the time that a revocation may take.
 fn let_promise_begin(taken: Instant) {
     std::thread::sleep(PROMISED.saturating_sub(taken.elapsed()));
 }
@@ -128,7 +128,7 @@ fn ask(node: &Node, by: &str, request: &str) -> Result<Answer> {
         headers: vec![("Authorization", by.to_owned())],
         body: (method == "POST").then(|| r#"{"bootenv": "setup"}"#.to_owned()),
     };
-    call.ask(&node.socket(), PATIENCE)
+    call.ask(&node.socket(), TIMEOUT)
         .map_err(|failed| failed.error)
 }
 
@@ -167,7 +167,7 @@ fn they_are_out_on_all_nodes_while_the_leader_dies() -> Result<()> {
         let admin = token(leader, "admin")?;
         let taken = take_away(leader)?;
         leader.kill()?;
-        // A write by somebody who is still in outlasts the election.
+        // A write by a valid user outlasts the election.
         expect(
             cluster.running().next().context("a node")?,
             &admin,

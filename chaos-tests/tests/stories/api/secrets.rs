@@ -4,13 +4,13 @@ use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::lab::cluster::Cluster;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 #[test]
 fn a_secret_outlives_the_node_that_took_it() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
-        let taker = cluster.wait_leader(PATIENCE)?;
+        let taker = cluster.wait_leader(TIMEOUT)?;
         cluster
             .node(taker)
             .cli_with(
@@ -29,12 +29,12 @@ fn a_secret_outlives_the_node_that_took_it() -> Result<()> {
         }
         cluster.cli(&["cluster", "rotate-keys"])?.ok()?;
         cluster.node(taker).kill()?;
-        cluster.wait_leader(PATIENCE)?;
+        cluster.wait_leader(TIMEOUT)?;
         for node in (0..3).filter(|node| *node != taker) {
             ensure!(text(node)? == "password hush", "n{}", node + 1);
         }
         cluster.node(taker).start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         ensure!(text(taker)? == "password hush", "after its return");
         invariant::same_everywhere(&cluster)
     })

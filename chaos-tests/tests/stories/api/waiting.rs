@@ -9,7 +9,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::node::{binary, clean};
 use muster_chaos::lab::wait_until;
 
-use crate::PATIENCE;
+use crate::TIMEOUT;
 
 fn outlast(is_killed: bool) -> Result<()> {
     let cluster = Cluster::found(3)?;
@@ -37,11 +37,11 @@ fn outlast(is_killed: bool) -> Result<()> {
         anyhow::Ok(command.spawn()?)
     };
     let count = |word| anyhow::Ok(fs::read_to_string(&printed)?.matches(word).count());
-    let shown = |word| wait_until(word, PATIENCE, || Ok((count(word)? > 0).then_some(())));
+    let shown = |word| wait_until(word, TIMEOUT, || Ok((count(word)? > 0).then_some(())));
     let mut wait = start("machines wait m1 --for labels.done=yes --timeout 2m")?;
     let mut watch = start("machines watch -l rack=r1 --list -o json")?;
     shown("synced")?;
-    wait_until("the wait to begin", PATIENCE, || {
+    wait_until("the wait to begin", TIMEOUT, || {
         Ok(
             (first.metric(r#"muster_api_requests_total{method="GET",status="409"}"#)? > 0.0)
                 .then_some(()),

@@ -1,7 +1,6 @@
-//! A file is uploaded to one node and fetched from every node, by HTTP and TFTP, whole and in part;
-//! also from one that has not got its octets yet. Where a disk gets full artifacts stop long before
-//! the log has to. An upload goes on where it broke off; what is damaged on a disk is repaired, and what
-//! nothing names any more is removed.
+//! A file is uploaded to one node and fetched from every node, by HTTP and TFTP, whole and in part; also from one that
+//! lacks it. A filling disk refuses artifacts long before the log. Uploads resume, damaged files are repaired, and
+//! unused ones removed.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -15,9 +14,9 @@ use muster_chaos::lab::node::Node;
 use muster_chaos::lab::{Host, Lab, run, wait_until};
 use serde::Deserialize;
 
-use crate::{PATIENCE, curl, with_logs};
+use crate::{TIMEOUT, curl, with_logs};
 
-/// Odd, more than one TFTP block number's worth of 512, and large enough to be under way a while.
+/// Odd, above 65,535 TFTP blocks of 512, and large enough to take a while.
 const SIZE: usize = 40_000_003;
 /// Small enough for a client that waits for each block.
 const SMALL: usize = 300_007;
@@ -28,7 +27,7 @@ fn every_node_serves_what_one_was_given() -> Result<()> {
     with_logs(&cluster, || {
         let host = cluster.lab().host("client", Some([10, 77, 0, 20].into()))?;
         let dir = cluster.lab().dir().to_owned();
-        let leader = cluster.wait_leader(PATIENCE)?;
+        let leader = cluster.wait_leader(TIMEOUT)?;
         let (follower, away) = ((leader + 1) % 3, (leader + 2) % 3);
         let (big, small) = (pattern(&dir, "big", SIZE)?, pattern(&dir, "small", SMALL)?);
         upload(&cluster, follower, &small, "files/small")?;
@@ -42,7 +41,7 @@ fn every_node_serves_what_one_was_given() -> Result<()> {
         upload(&cluster, follower, &big, "files/big")?;
         let revision = cluster.node(follower).status()?.revision;
         cluster.node(away).start()?;
-        cluster.node(away).wait_applied(revision, PATIENCE)?;
+        cluster.node(away).wait_applied(revision, TIMEOUT)?;
         for node in [away, leader, follower] {
             by_http(&cluster, node, &host, &big, "files/big")?;
         }
@@ -78,7 +77,7 @@ fn a_disk_that_gets_full_takes_no_artifacts_and_its_node_goes_on() -> Result<()>
         let [one, two] = files.map(|(name, size)| pattern(&dir, name, size));
         let (one, two) = (one?, two?);
         refused(full, &one, "make room")?;
-        // The others are a quorum; this one waits, and gives what it has not got all the same.
+        // The others are a quorum. This node stores nothing, but still serves the file.
         upload(&cluster, 0, &one, "files/one")?;
         wait_missing(full, 1)?;
         wait_holders(&cluster, "files/one", 2)?;
@@ -110,7 +109,7 @@ fn an_upload_goes_on_after_its_node_was_killed() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
         let host = cluster.lab().host("client", Some([10, 77, 0, 20].into()))?;
-        let leader = cluster.wait_leader(PATIENCE)?;
+        let leader = cluster.wait_leader(TIMEOUT)?;
         let node = cluster.node((leader + 1) % 3);
         cluster.lab().slow(node.name(), UPLINK_MEGABITS)?;
         let big = pattern(cluster.lab().dir(), "big", SIZE)?;
@@ -119,7 +118,7 @@ fn an_upload_goes_on_after_its_node_was_killed() -> Result<()> {
         let longer_than = |least| {
             let what = format!("more than {least} octets of it to be there");
             let found = || Ok(part(&partial).filter(|(_, length)| *length > least));
-            wait_until(&what, PATIENCE, found)
+            wait_until(&what, TIMEOUT, found)
         };
         let (name, _) = longer_than(1 << 20)?;
         node.kill()?;
@@ -180,7 +179,7 @@ fn artifacts_are_placed_repaired_and_forgotten() -> Result<()> {
         upload(&cluster, 0, &one, "files/it")?;
         wait_holders(&cluster, "files/it", 3)?;
 
-        // An octet of it changes on a disk: found, put aside, told, and pulled again.
+        // An octet changes on a disk: it is found, set aside, reported and pulled again.
         let old = shown(&cluster, 0, "files/it")?.sha256;
         let damaged = cluster.node(1);
         let stored = damaged
@@ -192,11 +191,11 @@ fn artifacts_are_placed_repaired_and_forgotten() -> Result<()> {
         octets[SMALL / 2] ^= 1;
         fs::write(&stored, &octets)?;
         set(&cluster, "{verify_secs: 1}")?;
-        wait_until("the damage to be found", PATIENCE, || {
+        wait_until("the damage to be found", TIMEOUT, || {
             let found = damaged.metric("muster_artifacts_damaged_total")?;
             Ok((found >= 1.0).then_some(()))
         })?;
-        wait_until("it to be whole again", PATIENCE, || {
+        wait_until("it to be whole again", TIMEOUT, || {
             Ok((fs::read(&stored).ok() == Some(fs::read(&one)?)).then_some(()))
         })?;
         let aside = damaged
@@ -204,7 +203,7 @@ fn artifacts_are_placed_repaired_and_forgotten() -> Result<()> {
             .join(format!("artifacts/damaged/{old}.damaged"));
         ensure!(fs::read(aside)? == octets, "the damaged file is gone");
         by_http(&cluster, 1, &host, &one, "files/it")?;
-        wait_until("everybody to be told", PATIENCE, || {
+        wait_until("everybody to be told", TIMEOUT, || {
             let events = cluster
                 .node(2)
                 .cli(&["events", "list", "--kind", "alert"])?;
@@ -216,7 +215,7 @@ fn artifacts_are_placed_repaired_and_forgotten() -> Result<()> {
         })?;
         wait_holders(&cluster, "files/it", 3)?;
 
-        // What was replaced is there for those who were told of it, for a while.
+        // A replaced file stays for a while, for clients that have its hash.
         upload(&cluster, 2, &two, "files/it")?;
         let pinned = format!("files/it?sha256={old}");
         for node in 0..3 {
@@ -225,7 +224,7 @@ fn artifacts_are_placed_repaired_and_forgotten() -> Result<()> {
         set(&cluster, "{grace_secs: 1}")?;
         for node in cluster.nodes() {
             let stored = node.data_dir().join("artifacts").join(&old[..2]).join(&old);
-            wait_until("it to be removed", PATIENCE, || {
+            wait_until("it to be removed", TIMEOUT, || {
                 Ok((!stored.exists()).then_some(()))
             })?;
         }
@@ -257,7 +256,7 @@ fn shown(cluster: &Cluster, node: usize, path: &str) -> Result<Shown> {
 /// Waits until every node knows that so many hold it.
 fn wait_holders(cluster: &Cluster, path: &str, count: usize) -> Result<()> {
     for node in 0..cluster.nodes().len() {
-        wait_until(&format!("{count} holders of {path}"), PATIENCE, || {
+        wait_until(&format!("{count} holders of {path}"), TIMEOUT, || {
             let shown = shown(cluster, node, path)?;
             Ok((shown.holders.len() == count).then_some(()))
         })?;
@@ -274,21 +273,17 @@ fn refused(node: &Node, file: &Path, why: &str) -> Result<()> {
 }
 
 fn wait_missing(node: &Node, count: u32) -> Result<()> {
-    wait_until(
-        &format!("{count} artifacts to be missing"),
-        PATIENCE,
-        || {
-            let missing = node.metric("muster_raft_artifacts_missing")?;
-            Ok((missing == f64::from(count)).then_some(()))
-        },
-    )
+    wait_until(&format!("{count} artifacts to be missing"), TIMEOUT, || {
+        let missing = node.metric("muster_raft_artifacts_missing")?;
+        Ok((missing == f64::from(count)).then_some(()))
+    })
 }
 
 fn turned_away(node: &Node) -> Result<f64> {
     node.metric("muster_raft_artifacts_without_room_total")
 }
 
-/// A file whose octets tell their place.
+/// A file whose octets depend on their offset.
 fn pattern(dir: &Path, name: &str, size: usize) -> Result<std::path::PathBuf> {
     let path = dir.join(name);
     let octets: Vec<u8> = (0..size.div_ceil(4))

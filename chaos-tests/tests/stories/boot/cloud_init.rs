@@ -1,5 +1,4 @@
-//! cloud-init applies what a machine is told about itself: whole runs of it, each in a root of its own, as on
-//! a machine that has booted what the manual recommends.
+//! cloud-init applies a machine's metadata: whole runs, each in its own root, with the kernel arguments of the manual.
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::clients::dhcp::{Client, Port};
@@ -9,7 +8,7 @@ use muster_chaos::lab::{Host, content, payload, run};
 
 use crate::{MAC, curl, with_logs};
 
-/// Where it is said what to write.
+/// The manual.
 const MANUAL: &str = include_str!("../../../../docs/operate/metadata.md");
 
 /// What a start of the system does, by the units of cloud-init and ifupdown in their order; at the end also

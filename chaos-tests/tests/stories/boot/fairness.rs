@@ -1,5 +1,4 @@
-//! A node that many machines fetch from at once gives each its share, and one that comes late is served
-//! among them.
+//! A node serves many concurrent downloads fairly, and also a client that comes late.
 
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -11,24 +10,24 @@ use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{content, wait_until};
 
-use crate::{MAC, PATIENCE, curl, with_logs};
+use crate::{MAC, TIMEOUT, curl, with_logs};
 
-/// An initrd, for one that is fetched by HTTP.
+/// The size of an initrd, fetched by HTTP.
 const LARGE: usize = 4 << 20;
-/// A loader, for one that waits for each block of it. A block that is lost takes a second.
+/// The size of a loader, fetched block by block. A lost block takes a second.
 const SMALL: usize = 1 << 20;
 
 const BY_HTTP: usize = 64;
 /// From one address no more than 32 run, and one that was read may still run.
 const BY_TFTP: usize = 16;
 
-/// Files that each is to have come to before the crowd goes home.
+/// Files that each client must fetch before the end.
 const ENOUGH: usize = 10;
-/// How much more the luckiest of those who ask alike may have come to than the unluckiest.
-const LUCK: usize = 8;
+/// The largest ratio between the fastest and the slowest client.
+const MAX_RATIO: usize = 8;
 
-/// As patient: nothing is given up for a slow host.
-const HTTP: http::Patience = http::Patience {
+/// Long enough for a slow host.
+const HTTP: http::Timeouts = http::Timeouts {
     connect: Duration::from_secs(30),
     silence: Duration::from_secs(30),
 };
@@ -45,42 +44,42 @@ fn nobody_starves_while_many_fetch_at_once() -> Result<()> {
             let upload = ["artifacts", "upload", &file, "--path", &path];
             cluster.node(0).cli(&upload)?.ok()?;
         }
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         let node = cluster.node(1);
         let (server, boot) = (node.address(), node.boot_url());
         let large = format!("{boot}/artifacts/share/large");
         let at: Ipv4Addr = [10, 77, 0, 20].into();
-        let crowd = cluster.lab().host("crowd", Some(at))?;
+        let clients_host = cluster.lab().host("crowd", Some(at))?;
         let newcomer = cluster
             .lab()
             .host("newcomer", Some([10, 77, 0, 21].into()))?;
 
-        let by_http = Crowd::new(BY_HTTP);
-        let by_tftp = Crowd::new(BY_TFTP);
+        let by_http = Downloads::new(BY_HTTP);
+        let by_tftp = Downloads::new(BY_TFTP);
         let fetch_large = || Ok(http::get(at, &large, HTTP)?.len() == LARGE);
         let fetch_small = || {
             Ok(tftp::read(at, server, "artifacts/share/small", &Settings::PATIENT)?.len() == SMALL)
         };
         std::thread::scope(|scope| {
             let running = [
-                scope.spawn(|| crowd.inside(|| by_http.run(fetch_large))),
-                scope.spawn(|| crowd.inside(|| by_tftp.run(fetch_small))),
+                scope.spawn(|| clients_host.inside(|| by_http.run(fetch_large))),
+                scope.spawn(|| clients_host.inside(|| by_tftp.run(fetch_small))),
             ];
             let served = (|| {
-                wait_until("all to be served", PATIENCE, || {
+                wait_until("all to be served", TIMEOUT, || {
                     Ok((by_http.least() > 0 && by_tftp.least() > 0).then_some(()))
                 })?;
                 let loader = format!("tftp://{server}/undionly.kpxe");
                 curl(&newcomer, &["--output", "/dev/null", &loader]).context("the loader")?;
                 let script = format!("{boot}/boot.ipxe?mac={MAC}");
                 curl(&newcomer, &[&script]).context("the script")?;
-                wait_until("all to have come to enough", PATIENCE, || {
+                wait_until("all to have come to enough", TIMEOUT, || {
                     let least = by_http.least().min(by_tftp.least());
                     Ok((least >= ENOUGH).then_some(()))
                 })
             })();
-            by_http.go_home();
-            by_tftp.go_home();
+            by_http.stop();
+            by_tftp.stop();
             for thread in running {
                 thread.join().map_err(|_| anyhow!("a crowd panicked"))??;
             }
@@ -92,12 +91,12 @@ fn nobody_starves_while_many_fetch_at_once() -> Result<()> {
 }
 
 /// Clients that fetch the same again and again.
-struct Crowd {
+struct Downloads {
     fetched: Vec<AtomicUsize>,
     is_over: AtomicBool,
 }
 
-impl Crowd {
+impl Downloads {
     fn new(clients: usize) -> Self {
         Self {
             fetched: (0..clients).map(|_| AtomicUsize::new(0)).collect(),
@@ -105,7 +104,7 @@ impl Crowd {
         }
     }
 
-    /// Returns when it is to go home; `fetch` tells whether what came is whole.
+    /// Runs until it is stopped. `fetch` returns whether the file is whole.
     fn run(&self, fetch: impl Fn() -> Result<bool> + Sync) -> Result<()> {
         std::thread::scope(|scope| {
             let clients: Vec<_> = self
@@ -127,7 +126,7 @@ impl Crowd {
         })
     }
 
-    fn go_home(&self) {
+    fn stop(&self) {
         self.is_over.store(true, Ordering::Relaxed);
     }
 
@@ -145,7 +144,7 @@ impl Crowd {
         let (least, most) = (self.least(), self.counts().max().unwrap_or_default());
         println!("by {by}: {least} to {most} files");
         ensure!(
-            most <= LUCK * least,
+            most <= MAX_RATIO * least,
             "by {by} one has {least} files, another {most}"
         );
         Ok(())

@@ -21,7 +21,7 @@ fn all_machines_come_up_while_the_leader_dies() -> Result<()> {
                 machines: 200,
                 spread: Duration::ZERO,
                 kill_at: Some(kill_at),
-                patience: Duration::from_secs(300),
+                timeout: Duration::from_secs(300),
             };
             let report = fleet::boot(&cluster, &plan)?;
             println!("{report}");

@@ -12,7 +12,7 @@ use muster_chaos::lab::node::Node;
 use muster_chaos::lab::{Host, content, wait_until};
 use serde_json::Value;
 
-use crate::{MAC, PATIENCE, curl, wait_alone, with_logs};
+use crate::{MAC, TIMEOUT, curl, wait_alone, with_logs};
 
 const OBJECTS: &str = r#"kind: bootenv
 name: deb
@@ -36,7 +36,7 @@ struct Machine {
 }
 
 impl Machine {
-    /// Writes what it needs, and gives it its address as its ROM is.
+    /// Creates its objects, and gets its address as its ROM would.
     fn new(cluster: &Cluster) -> Result<Self> {
         for name in ["vmlinuz", "initrd.img"] {
             let file = cluster.lab().dir().join(name);
@@ -93,8 +93,8 @@ fn facts(node: &Node) -> Result<Vec<Value>> {
     node.cli(&["machines", "timeline", "m1"])?.json()
 }
 
-/// Whether a node tells people of this.
-fn is_told(node: &Node, alert: &str) -> Result<bool> {
+/// Whether a node lists this alert.
+fn has_alert(node: &Node, alert: &str) -> Result<bool> {
     let alerts: Vec<Value> = node.cli(&["events", "list", "--kind", "alert"])?.json()?;
     Ok(alerts.iter().any(|it| it.get("key") == Some(&alert.into())))
 }
@@ -112,7 +112,7 @@ fn order(node: &Node, attempts: &str) -> Result<()> {
 /// Waits until a node shows this of the install.
 fn wait_install(node: &Node, member: &str, expected: &Value) -> Result<()> {
     let path = format!("/install/{member}");
-    wait_until(&format!("{member} to be {expected}"), PATIENCE, || {
+    wait_until(&format!("{member} to be {expected}"), TIMEOUT, || {
         Ok((shown(node)?.pointer(&path) == Some(expected)).then_some(()))
     })
 }
@@ -122,21 +122,21 @@ fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
         let machine = Machine::new(&cluster)?;
-        let leader = cluster.wait_leader(PATIENCE)?;
+        let leader = cluster.wait_leader(TIMEOUT)?;
         let [a, b, c] = [0, 1, 2].map(|step| cluster.node((leader + step) % 3));
         order(a, "3")?;
         let token = machine.begin(b)?;
         // What a node saw last goes with it.
-        wait_until("what was seen to be written", PATIENCE, || {
+        wait_until("what was seen to be written", TIMEOUT, || {
             Ok(facts(b)?.iter().any(|it| is(it, "bound")).then_some(()))
         })?;
         a.kill()?;
         // At once, while there is no leader: the node keeps the machine until there is one, or has
         // it ask again.
-        let again = wait_until("a script", PATIENCE, || Ok(machine.begin(c).ok()))?;
+        let again = wait_until("a script", TIMEOUT, || Ok(machine.begin(c).ok()))?;
         ensure!(again == token, "it is the same attempt");
         machine.load(c)?;
-        wait_until("the callback to be taken", PATIENCE, || {
+        wait_until("the callback to be taken", TIMEOUT, || {
             Ok(machine.report(&cluster, b, &token).ok())
         })?;
         let done = shown(c)?;
@@ -146,9 +146,9 @@ fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
             ensure!(script.contains("sanboot"), "{}: {script}", node.name());
         }
         a.start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
 
-        // One story, told by every node, of what different nodes did.
+        // Every node shows one timeline of what different nodes did.
         wait_install(a, "phase", &"installed".into())?;
         let facts = facts(a)?;
         let by = |fact: &str| {
@@ -166,12 +166,12 @@ fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
         }
         ensure!(!by("bound").is_empty(), "{facts:#?}");
 
-        // Another time nothing more is seen of it, and people are told.
+        // The next time the machine falls silent, which is reported.
         cluster.apply("kind: settings\nname: cluster\nboot_stall_secs: 1\n")?;
         order(c, "3")?;
         machine.begin(a)?;
-        wait_until("the stall to be told of", PATIENCE, || {
-            Ok(is_told(b, "boot_stalled")?.then_some(()))
+        wait_until("the stall to be told of", TIMEOUT, || {
+            Ok(has_alert(b, "boot_stalled")?.then_some(()))
         })?;
         invariant::same_everywhere(&cluster)
     })
@@ -196,7 +196,7 @@ fn a_loop_of_installs_is_broken_on_whichever_node_it_turns() -> Result<()> {
         );
         second.start()?;
         third.start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
 
         let mut tokens = Vec::new();
         for (node, next) in [(first, second), (second, third)] {
@@ -209,7 +209,7 @@ fn a_loop_of_installs_is_broken_on_whichever_node_it_turns() -> Result<()> {
         ensure!(script.contains("sanboot"), "{script}");
         for node in cluster.nodes() {
             wait_install(node, "phase", &"failed".into())?;
-            let told = is_told(node, "install_failed")?;
+            let told = has_alert(node, "install_failed")?;
             ensure!(told, "{} does not tell of it", node.name());
         }
         let late = machine.report(&cluster, first, &tokens[1]);

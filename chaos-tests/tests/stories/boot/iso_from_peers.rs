@@ -10,7 +10,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::node::Node;
 use muster_chaos::lab::{Host, Lab, run, wait_until};
 
-use crate::{PATIENCE, curl, wait_alone, with_logs};
+use crate::{TIMEOUT, curl, wait_alone, with_logs};
 
 /// So many that their folder takes several requests to a peer.
 const PACKAGES: usize = 1200;
@@ -43,7 +43,7 @@ fn a_node_without_the_iso_serves_its_files() -> Result<()> {
         serves(&host, node)?;
 
         drop(filled);
-        wait_until("the node to have the ISO", PATIENCE, || {
+        wait_until("the node to have the ISO", TIMEOUT, || {
             Ok(pulled().then_some(()))
         })?;
         cluster.node(1).kill()?;

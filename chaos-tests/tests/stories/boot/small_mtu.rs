@@ -1,4 +1,4 @@
-//! Machines behind a link that is narrower than Ethernet, as a tunnel to another site is.
+//! Machines behind a link with a smaller MTU than Ethernet, such as a tunnel.
 
 use std::net::Ipv4Addr;
 
@@ -13,8 +13,7 @@ const BEHIND: Ipv4Addr = Ipv4Addr::new(10, 78, 0, 2);
 /// The network behind the router, and the router's own address in it.
 const NARROW: [&str; 2] = ["10.78.0.0/24", "10.78.0.1"];
 
-/// Blocks fill an Ethernet frame, which is more than the link takes at a time. The first is lost, and its
-/// router says why; sent again, it arrives in parts.
+/// Blocks are larger than the link's MTU. The first is lost and the router says why; the retransmission is fragmented.
 #[test]
 fn a_loader_comes_through_a_narrow_link() -> Result<()> {
     let cluster = Cluster::found(1)?;

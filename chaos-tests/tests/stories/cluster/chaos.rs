@@ -4,34 +4,34 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use muster_chaos::chaos::plan::{Blow, Kind, Step, Who};
+use muster_chaos::chaos::plan::{FaultSpec, Kind, Step, Target};
 use muster_chaos::chaos::{self, Options};
 
-/// Kind, whom it befalls, in which way, for how many seconds.
-const STEPS: [(Kind, &[Who], u8, u64); 11] = [
-    (Kind::Kill, &[Who::Leader], 0, 3),
-    (Kind::Pause, &[Who::Leader], 0, 3),
-    (Kind::Split, &[Who::Leader], 0, 4),
-    (Kind::OneWay, &[Who::Leader], 0, 3),
-    (Kind::Partial, &[Who::Follower(0), Who::Leader], 0, 3),
-    (Kind::Kill, &[Who::Leader, Who::Follower(1)], 0, 3),
-    (Kind::DiskSlow, &[Who::Leader], 0, 3),
-    (Kind::Clock, &[Who::Leader], 0, 4),
+/// Kind, targets, variant, seconds.
+const STEPS: [(Kind, &[Target], u8, u64); 11] = [
+    (Kind::Kill, &[Target::Leader], 0, 3),
+    (Kind::Pause, &[Target::Leader], 0, 3),
+    (Kind::Split, &[Target::Leader], 0, 4),
+    (Kind::OneWay, &[Target::Leader], 0, 3),
+    (Kind::Partial, &[Target::Follower(0), Target::Leader], 0, 3),
+    (Kind::Kill, &[Target::Leader, Target::Follower(1)], 0, 3),
+    (Kind::DiskSlow, &[Target::Leader], 0, 3),
+    (Kind::Clock, &[Target::Leader], 0, 4),
     (
         Kind::Power,
-        &[Who::Leader, Who::Follower(0), Who::Follower(1)],
+        &[Target::Leader, Target::Follower(0), Target::Follower(1)],
         0,
         1,
     ),
-    (Kind::Storm, &[Who::Follower(0)], 1, 0),
-    (Kind::Member, &[Who::Follower(1)], 0, 0),
+    (Kind::Storm, &[Target::Follower(0)], 1, 0),
+    (Kind::Member, &[Target::Follower(1)], 0, 0),
 ];
 
 #[test]
 fn a_minute_of_chaos_breaks_no_promise() -> Result<()> {
     let steps = STEPS.map(|(kind, who, way, seconds)| Step {
         rest: Duration::from_millis(500),
-        blow: Blow {
+        blow: FaultSpec {
             kind,
             who: who.to_vec(),
             way,

@@ -1,6 +1,5 @@
-//! The leader's disk becomes read-only or fails: it stops taking part and says why, the others go on
-//! and show it, and once the disk is mended it has all that it missed. A disk that hangs or is full
-//! holds up nobody else for long, and its node goes on by itself when the disk does.
+//! The leader's disk becomes read-only or fails: it drops out and says why, the others go on and show it, and after a
+//! repair it catches up. A hanging or full disk holds up no other node for long, and its node recovers with the disk.
 
 use std::fs::{self, File};
 
@@ -13,7 +12,7 @@ use muster_chaos::lab::node::{Member, Node};
 use muster_chaos::lab::{Lab, content, wait_until};
 use serde_json::Value;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 const SIZE: u64 = 192 << 20;
 /// The node whose disk fails.
@@ -53,7 +52,7 @@ fn site(size: u64) -> Result<(Disk, Cluster)> {
 
 /// All nodes are back, and have all that was acknowledged.
 fn all_is_well(cluster: &Cluster, acknowledged: &Acknowledged) -> Result<()> {
-    cluster.wait_settled(PATIENCE)?;
+    cluster.wait_settled(TIMEOUT)?;
     acknowledged.find_everywhere(cluster)?;
     invariant::same_everywhere(cluster)?;
     println!("{acknowledged}, all found");
@@ -65,9 +64,9 @@ fn hanging(leader: usize) -> Result<()> {
     with_logs(&cluster, || {
         cluster.transfer(leader)?;
         let (acknowledged, ()) = writers::during(&cluster, 0, |load| {
-            load.wait(LEASES, OBJECTS, PATIENCE)?;
+            load.wait(LEASES, OBJECTS, TIMEOUT)?;
             let _hanging = disk.hang()?;
-            load.wait(3 * LEASES, 3 * OBJECTS, PATIENCE)?;
+            load.wait(3 * LEASES, 3 * OBJECTS, TIMEOUT)?;
             wait_shown(&cluster, "check the disk")?;
             let leads = cluster.node(0).status()?.leader_name().map(str::to_owned);
             let kept = leads.as_deref() == Some(cluster.node(leader).name());
@@ -86,24 +85,24 @@ fn a_disk_that_is_full() -> Result<()> {
         cluster.transfer(VICTIM)?;
 
         let (acknowledged, ()) = writers::during(&cluster, 0, |load| {
-            load.wait(LEASES, OBJECTS, PATIENCE)?;
+            load.wait(LEASES, OBJECTS, TIMEOUT)?;
             let filled = disk.fill()?;
             wait_shown(&cluster, "make room")?;
-            load.wait(2 * LEASES, 2 * OBJECTS, PATIENCE)?;
+            load.wait(2 * LEASES, 2 * OBJECTS, TIMEOUT)?;
             drop(filled);
             // Nobody restarts it.
-            wait_until("it to go on by itself", PATIENCE, || {
+            wait_until("it to go on by itself", TIMEOUT, || {
                 Ok(shown_on(cluster.node(0), &cluster)?.live.then_some(()))
             })?;
-            load.wait(3 * LEASES, 3 * OBJECTS, PATIENCE)
+            load.wait(3 * LEASES, 3 * OBJECTS, TIMEOUT)
         })?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         acknowledged.find_everywhere(&cluster)?;
 
         let filled = disk.fill()?;
         victim.kill()?;
         victim.start()?;
-        let code = victim.wait_end(PATIENCE)?;
+        let code = victim.wait_end(TIMEOUT)?;
         ensure!(code == Some(1), "the node ends with {code:?}");
         ensure!(victim.log().contains("make room"), "{}", victim.log());
         drop(filled);
@@ -118,7 +117,7 @@ fn a_log_that_was_cut_while_the_node_was_stopped() -> Result<()> {
     with_logs(&cluster, || {
         cluster.apply(content::WIDE_SUBNET)?;
         let node = cluster.node(0);
-        node.stop(PATIENCE)?;
+        node.stop(TIMEOUT)?;
         let check = || node.cli(&["node", "check"]);
         check()?.ok()?;
         let log = node.data_dir().join("log");
@@ -137,33 +136,33 @@ fn a_log_that_was_cut_while_the_node_was_stopped() -> Result<()> {
             checked.stderr
         );
         node.start()?;
-        let code = node.wait_end(PATIENCE)?;
+        let code = node.wait_end(TIMEOUT)?;
         ensure!(code == Some(1), "the node ends with {code:?}");
         ensure!(node.log().contains("join again"), "{}", node.log());
         Ok(())
     })
 }
 
-/// `strike` happens to the leader's disk under load.
-fn story(strike: impl Fn(&Disk) -> Result<()> + Sync) -> Result<()> {
+/// `inject` breaks the leader's disk under load.
+fn story(inject: impl Fn(&Disk) -> Result<()> + Sync) -> Result<()> {
     let (disk, cluster) = site(SIZE)?;
     with_logs(&cluster, || {
         let victim = cluster.node(VICTIM);
         cluster.transfer(VICTIM)?;
 
         let (acknowledged, ()) = writers::during(&cluster, 0, |load| {
-            load.wait(LEASES, OBJECTS, PATIENCE)?;
-            strike(&disk)?;
+            load.wait(LEASES, OBJECTS, TIMEOUT)?;
+            inject(&disk)?;
             wait_shown(&cluster, "check the disk")?;
-            load.wait(2 * LEASES, 2 * OBJECTS, PATIENCE)
+            load.wait(2 * LEASES, 2 * OBJECTS, TIMEOUT)
         })?;
         ensure!(victim.is_running(), "the node ended");
         ensure!(victim.metric("muster_raft_fault")? > 0.0, "no alarm");
         victim.kill()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         acknowledged.find_everywhere(&cluster)?;
 
-        let _disk = disk.mend()?;
+        let _disk = disk.repair()?;
         victim.start()?;
         all_is_well(&cluster, &acknowledged)
     })
@@ -172,7 +171,7 @@ fn story(strike: impl Fn(&Disk) -> Result<()> + Sync) -> Result<()> {
 /// Waits until the others show the victim's fault, with what to do.
 fn wait_shown(cluster: &Cluster, what_to_do: &str) -> Result<()> {
     let name = cluster.node(VICTIM).name();
-    wait_until("the fault to be shown", PATIENCE, || {
+    wait_until("the fault to be shown", TIMEOUT, || {
         for node in cluster.nodes().iter().filter(|node| node.name() != name) {
             let shown = shown_on(node, cluster)?;
             let fault = shown.rest.get("fault").and_then(Value::as_str);

@@ -1,6 +1,5 @@
-//! The state of a node is altered on its disk while it is stopped, in a way that no checksum tells:
-//! it finds that it differs from the others, answers nothing any more, says what to do, and is well
-//! again when that was done.
+//! The state of a stopped node is altered on disk, with valid checksums. It finds that it differs from the others,
+//! stops serving, says what to do, and recovers when that is done.
 
 use std::fs;
 use std::path::Path;
@@ -17,11 +16,11 @@ use muster_storage::engine::{Engine, digest_of};
 use muster_storage::state::RowWrite;
 use serde_json::Value;
 
-use crate::{MAC, PATIENCE, curl, with_logs};
+use crate::{MAC, TIMEOUT, curl, with_logs};
 
-/// How long to listen before it is said that nobody answers.
+/// How long to wait before concluding that nobody answers.
 const SILENCE: Duration = Duration::from_secs(2);
-/// A param of a machine, and what stands there afterwards.
+/// A param of a machine, before and after.
 const WAS: &[u8] = b"mauve";
 const IS: &[u8] = b"green";
 /// The node whose disk is altered.
@@ -37,10 +36,10 @@ fn a_node_with_altered_rows_is_out_until_it_has_joined_anew() -> Result<()> {
         let clients = cluster.lab().host("clients", None)?;
         let port = Port::direct(&clients)?;
         let lease = port.bind(&Client::numbered(1, 0))?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
 
         let wrong = cluster.node(WRONG);
-        wrong.stop(PATIENCE)?;
+        wrong.stop(TIMEOUT)?;
         alter(wrong.data_dir())?;
         wrong
             .cli(&["node", "check"])?
@@ -64,29 +63,29 @@ fn a_node_with_altered_rows_is_out_until_it_has_joined_anew() -> Result<()> {
         // The others are enough.
         cluster.apply("kind: profile\nname: written-meanwhile\n")?;
 
-        // A restart makes nothing better.
-        wrong.stop(PATIENCE)?;
+        // A restart does not help.
+        wrong.stop(TIMEOUT)?;
         wrong.start()?;
-        let code = wrong.wait_end(PATIENCE)?;
+        let code = wrong.wait_end(TIMEOUT)?;
         ensure!(code == Some(1), "the node ends with {code:?}");
 
-        // What it said is to be done.
+        // Follows its advice.
         cluster.cli(&["cluster", "remove", wrong.name()])?.ok()?;
         fs::remove_dir_all(wrong.data_dir())?;
         wrong.start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         invariant::same_everywhere(&cluster)?;
         let script = curl(&host, &[&script]).context("the script")?;
         ensure!(script.contains(content::KERNEL), "{script}");
         ensure!(readiness(&cluster)? == 200, "it is not ready");
         let _others = silence_others(&cluster)?;
         let confirmed = Client::numbered(1, 0).reboot(lease.address());
-        port.insist(&confirmed, MessageType::Ack).map(drop)
+        port.retransmit_until(&confirmed, MessageType::Ack)
+            .map(drop)
     })
 }
 
-/// Changes rows as a bit flip in memory before they were written would: checksums and the digest
-/// that is kept with them are those of what stands there.
+/// Changes rows as a bit flip in memory would: the checksums and the stored digest match the altered data.
 fn alter(dir: &Path) -> Result<()> {
     let engine = Engine::open(dir).context("opening the stores")?;
     let rows = &engine.rows;
@@ -122,10 +121,10 @@ fn alter(dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Waits until all others show that the node is out; why it is.
+/// Waits until all others show that the node is out. Returns why.
 fn wait_out(cluster: &Cluster) -> Result<String> {
     let name = cluster.node(WRONG).name();
-    wait_until("the node to be out", PATIENCE, || {
+    wait_until("the node to be out", TIMEOUT, || {
         let mut why = None;
         for node in &cluster.nodes()[..WRONG] {
             let nodes = node.status()?.nodes;
@@ -153,7 +152,7 @@ fn silence_others(cluster: &Cluster) -> Result<Vec<network::Fault>> {
 
 fn serves_nothing(cluster: &Cluster, port: &Port, bound: std::net::Ipv4Addr) -> Result<()> {
     let node = cluster.node(WRONG);
-    wait_until("it to say that it is not ready", PATIENCE, || {
+    wait_until("it to say that it is not ready", TIMEOUT, || {
         Ok((readiness(cluster)? == 503).then_some(()))
     })?;
     for path in ["/api/v1/machines", "/api/v1/machines?consistency=local"] {

@@ -8,7 +8,7 @@ use muster_chaos::lab::node::{binary, clean};
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 /// Of the synthetic client.
 const MAC: &str = "02:4d:55:53:54:52";
@@ -39,7 +39,7 @@ fn a_drill_measures_a_failure_and_leaves_nothing_but_its_report() -> Result<()> 
 
 /// A RELEASE has no answer, so the last one may be applied after the command has ended.
 fn wait_released(cluster: &Cluster) -> Result<()> {
-    wait_until("the client's address to be released", PATIENCE, || {
+    wait_until("the client's address to be released", TIMEOUT, || {
         let mut own: Vec<Value> = cluster.cli(&["leases", "list"])?.json()?;
         own.retain(|lease| lease["mac"] == MAC);
         ensure!(!own.is_empty(), "the client had no address");
@@ -51,13 +51,13 @@ fn wait_released(cluster: &Cluster) -> Result<()> {
     })
 }
 
-/// Carries out a drill from a node's host; the exit code, and what it printed.
+/// Runs a drill from a node's host. Returns the exit code and the output.
 fn drill(cluster: &Cluster, on: usize, arguments: &[&str]) -> Result<(i32, String, String)> {
     let all = [arguments, &["--yes", "--minutes", "0.1"]].concat();
     on_host(cluster, on, &all)
 }
 
-/// Gives an order about drills on a node's host, which reaches all nodes.
+/// Runs a drill command on a node's host, which reaches all nodes.
 fn on_host(cluster: &Cluster, on: usize, arguments: &[&str]) -> Result<(i32, String, String)> {
     let node = cluster.node(on);
     let output = clean(&mut node.host().command(binary()?))
@@ -91,30 +91,30 @@ fn report(drilled: (i32, String, String)) -> Result<Value> {
 
 /// A node falls silent, and comes back by itself.
 fn loss(cluster: &Cluster) -> Result<Value> {
-    let leader = cluster.wait_leader(PATIENCE)?;
+    let leader = cluster.wait_leader(TIMEOUT)?;
     let (on, lost) = ((leader + 1) % 3, (leader + 2) % 3);
     let name = cluster.node(lost).name();
     let report = report(drill(cluster, on, &["node-loss", "--node", name])?)?;
     ensure!(report["node"] == name && report["led"] == false);
-    cluster.wait_settled(PATIENCE)?;
+    cluster.wait_settled(TIMEOUT)?;
     ensure!(cluster.node(lost).log().contains("this node is back"));
     Ok(report)
 }
 
 /// The leader kills itself, and is started again as its service manager would.
 fn kill(cluster: &Cluster) -> Result<Value> {
-    let leader = cluster.wait_leader(PATIENCE)?;
+    let leader = cluster.wait_leader(TIMEOUT)?;
     let node = cluster.node(leader);
     let report = std::thread::scope(|scope| {
         let on = (leader + 1) % 3;
         let drilled = scope.spawn(move || drill(cluster, on, &["leader-kill", "--force"]));
-        wait_until("the leader to end", PATIENCE, || {
+        wait_until("the leader to end", TIMEOUT, || {
             Ok((!node.is_running() || drilled.is_finished()).then_some(()))
         })?;
         if !drilled.is_finished() {
-            ensure!(node.wait_end(PATIENCE)?.is_none(), "it was not killed");
+            ensure!(node.wait_end(TIMEOUT)?.is_none(), "it was not killed");
             // Started at once it might lead again before anyone else does.
-            cluster.wait_leader(PATIENCE)?;
+            cluster.wait_leader(TIMEOUT)?;
             node.start()?;
         }
         report(
@@ -126,16 +126,16 @@ fn kill(cluster: &Cluster) -> Result<Value> {
     ensure!(report["node"] == node.name() && report["led"] == true);
     ensure!(report["new_leader_ms"].is_u64(), "{report:#}");
     ensure!(report["leader"].is_string(), "{report:#}");
-    cluster.wait_settled(PATIENCE)?;
+    cluster.wait_settled(TIMEOUT)?;
     Ok(report)
 }
 
-/// When one more failure would be one too many, nothing fails.
+/// A drill that would lose the quorum is refused.
 fn refused(cluster: &Cluster) -> Result<()> {
-    let leader = cluster.wait_leader(PATIENCE)?;
+    let leader = cluster.wait_leader(TIMEOUT)?;
     let (on, down) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.node(down).kill()?;
-    wait_until("it to be missed", PATIENCE, || {
+    wait_until("it to be missed", TIMEOUT, || {
         let status = cluster.node(on).status()?;
         Ok(status.nodes.iter().any(|node| !node.live).then_some(()))
     })?;
@@ -146,5 +146,5 @@ fn refused(cluster: &Cluster) -> Result<()> {
     );
     ensure!(cluster.node(leader).is_running(), "the leader is gone");
     cluster.node(down).start()?;
-    cluster.wait_settled(PATIENCE)
+    cluster.wait_settled(TIMEOUT)
 }

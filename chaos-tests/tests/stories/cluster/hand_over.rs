@@ -10,7 +10,7 @@ use muster_chaos::lab::node::Node;
 use muster_chaos::lab::wait_until;
 use nix::sys::signal::Signal;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 /// Writes on either side of a hand-over, so that one could fail.
 const WRITES: usize = 3;
@@ -27,14 +27,14 @@ fn a_leader_that_is_stopped_hands_over() -> Result<()> {
 }
 
 fn hand_over(cluster: &Cluster, round: usize) -> Result<()> {
-    let leader = cluster.wait_leader(PATIENCE)?;
+    let leader = cluster.wait_leader(TIMEOUT)?;
     let writer = (leader + 1) % 3;
     let (stop, written) = (AtomicBool::new(false), AtomicUsize::new(0));
     std::thread::scope(|scope| {
         let writes = scope.spawn(|| write(cluster, writer, round, &stop, &written));
         let some_more = || {
             let before = written.load(Ordering::Relaxed);
-            wait_until("a few writes", PATIENCE, || {
+            wait_until("a few writes", TIMEOUT, || {
                 ensure!(!writes.is_finished(), "the writer has ended");
                 let made = written.load(Ordering::Relaxed) - before;
                 Ok((made >= WRITES).then_some(()))
@@ -49,7 +49,7 @@ fn hand_over(cluster: &Cluster, round: usize) -> Result<()> {
     })?;
     println!("{written:?} writes, none failed");
     cluster.node(leader).start()?;
-    cluster.wait_settled(PATIENCE)
+    cluster.wait_settled(TIMEOUT)
 }
 
 /// Stops a leader and waits until it is gone. Another leads at that moment: an election without
@@ -59,7 +59,7 @@ fn watch(cluster: &Cluster, leader: usize) -> Result<()> {
     let others = [(leader + 1) % 3, (leader + 2) % 3].map(|other| cluster.node(other));
     node.signal(Signal::SIGTERM)?;
     let began = Instant::now();
-    wait_until("the leader to end", PATIENCE, || {
+    wait_until("the leader to end", TIMEOUT, || {
         Ok((!node.is_running()).then_some(()))
     })?;
     let took = began.elapsed();
@@ -75,10 +75,10 @@ fn watch(cluster: &Cluster, leader: usize) -> Result<()> {
         has_successor(one)? || has_successor(other)?,
         "nobody took over"
     );
-    wait_until("both to know the new leader", PATIENCE, || {
+    wait_until("both to know the new leader", TIMEOUT, || {
         Ok((has_successor(one)? && has_successor(other)?).then_some(()))
     })?;
-    let status = node.stop(PATIENCE)?;
+    let status = node.stop(TIMEOUT)?;
     ensure!(status.success(), "it ended with {status}");
     println!("{} was gone after {took:?}", node.name());
     Ok(())

@@ -1,5 +1,4 @@
-//! Who may become a node: not one with a wrong token, not an erased disk by itself; one that comes
-//! late gets all that there is.
+//! Who may join: not a node with a wrong token, nor an erased disk by itself. A late node gets all data.
 
 use std::fs;
 
@@ -9,7 +8,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
-use crate::{MAC, PATIENCE, curl, with_logs};
+use crate::{MAC, TIMEOUT, curl, with_logs};
 
 #[test]
 fn a_late_node_gets_everything_and_a_false_one_nothing() -> Result<()> {
@@ -19,7 +18,7 @@ fn a_late_node_gets_everything_and_a_false_one_nothing() -> Result<()> {
     wrong_token(&mut cluster)?;
     erased(&mut cluster)?;
     with_logs(&cluster, || {
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         invariant::same_everywhere(&cluster)?;
         has_the_octets(&cluster, late)
     })
@@ -32,7 +31,7 @@ fn has_the_octets(cluster: &Cluster, late: usize) -> Result<()> {
     let (_, artifacts) = invariant::local(node, "artifacts")?;
     let size = |artifact: &Value| artifact["size"].as_u64().context("no size");
     let all: u64 = artifacts.iter().map(size).sum::<Result<_>>()?;
-    wait_until("the octets to be pulled", PATIENCE, || {
+    wait_until("the octets to be pulled", TIMEOUT, || {
         let pulled = node.metric("muster_raft_artifact_pulled_bytes_total")?;
         Ok((pulled as u64 >= all).then_some(()))
     })?;
@@ -54,17 +53,17 @@ fn has_the_octets(cluster: &Cluster, late: usize) -> Result<()> {
 
 fn wrong_token(cluster: &mut Cluster) -> Result<()> {
     let token = cluster.cli(&["cluster", "join-token"])?.ok()?.stdout;
-    // One character of the secret, which comes first; behind it is what tells the cluster.
+    // Changes one character of the secret, which comes before the cluster's identity.
     let mut wrong: Vec<char> = token.trim().chars().collect();
     wrong[20] = if wrong[20] == 'a' { 'b' } else { 'a' };
-    let code = cluster.try_joiner(&String::from_iter(wrong), PATIENCE)?;
+    let code = cluster.try_joiner(&String::from_iter(wrong), TIMEOUT)?;
     ensure!(code == Some(1), "a wrong token: exit {code:?}");
     Ok(())
 }
 
-/// An empty directory and no word about founding or joining.
+/// An empty directory, and no flag to found or join.
 fn erased(cluster: &mut Cluster) -> Result<()> {
-    let code = cluster.try_start(&[], PATIENCE)?;
+    let code = cluster.try_start(&[], TIMEOUT)?;
     ensure!(code == Some(2), "an erased disk: exit {code:?}");
     Ok(())
 }

@@ -1,5 +1,5 @@
-//! All nodes lose power at once: what is left is what was synced. And with syncing switched off
-//! leases are lost, so that it is known that this story can fail.
+//! All nodes lose power at once, and only synced data is left. Without syncing leases are lost, which shows that this
+//! story can fail.
 //!
 //! Every round starts from the same state, and is cut at another moment.
 
@@ -14,9 +14,9 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Lab, content};
 use nix::sys::signal::Signal;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
-/// So much is worth losing.
+/// Writes before the failure.
 const LEASES: usize = 200;
 const OBJECTS: usize = 1;
 /// The cut comes within so many more.
@@ -76,7 +76,7 @@ impl Site {
         let cluster = Cluster::found_in(lab, 3)?;
         cluster.apply(content::WIDE_SUBNET)?;
         for node in cluster.nodes() {
-            node.stop(PATIENCE)?;
+            node.stop(TIMEOUT)?;
         }
         for disk in &disks {
             disk.settle()?;
@@ -96,10 +96,10 @@ impl Site {
         for node in self.cluster.nodes() {
             node.start_with(flags)?;
         }
-        self.cluster.wait_settled(PATIENCE)?;
+        self.cluster.wait_settled(TIMEOUT)?;
         let leases = LEASES + usize::try_from(random() % LEASES_MORE)?;
         let (acknowledged, left) = writers::during(&self.cluster, round, |load| {
-            load.wait(leases, OBJECTS, PATIENCE)?;
+            load.wait(leases, OBJECTS, TIMEOUT)?;
             self.freeze()
         })?;
         ensure!(
@@ -110,7 +110,7 @@ impl Site {
         for node in self.cluster.nodes() {
             node.start()?;
         }
-        self.cluster.wait_settled(PATIENCE)?;
+        self.cluster.wait_settled(TIMEOUT)?;
         Ok(acknowledged)
     }
 

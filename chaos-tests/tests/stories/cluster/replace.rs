@@ -1,5 +1,4 @@
-//! A dead node is replaced, and whoever leads dies in the midst of it: the same command at another
-//! node goes on from there.
+//! A dead node is replaced, and the leader dies meanwhile. The same command at another node completes it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -11,7 +10,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::node::{Answer, Node, Status};
 use muster_chaos::lab::{content, wait_until};
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 /// One may be dead and another die, and the rest is a majority, also beside a sixth.
 const VOTERS: usize = 5;
@@ -19,8 +18,8 @@ const VOTERS: usize = 5;
 const LEASES: usize = 50;
 const OBJECTS: usize = 1;
 
-/// When the leader dies, by what it has just written to its log: it has the order, and may have to
-/// wait until the new node votes; it has begun to take the dead node out.
+/// When the leader dies, by its last log line: it has the order and may wait for the new node to vote; or it has begun
+/// to remove the dead node.
 const MOMENTS: [&str; 2] = [
     "muster_api::rest::cluster: replacing a node",
     "muster_raft::membership::replace: replacing a node",
@@ -31,7 +30,7 @@ fn another_node_completes_what_a_dead_leader_began() -> Result<()> {
     let mut cluster = Cluster::found(u8::try_from(VOTERS)?)?;
     cluster.apply(content::WIDE_SUBNET)?;
     for (round, moment) in (0..).zip(MOMENTS) {
-        let leader = cluster.wait_leader(PATIENCE)?;
+        let leader = cluster.wait_leader(TIMEOUT)?;
         let mut others = (0..cluster.nodes().len())
             .filter(|index| *index != leader && cluster.node(*index).is_running());
         let dead = others.next().context("nobody to die")?;
@@ -50,7 +49,7 @@ fn another_node_completes_what_a_dead_leader_began() -> Result<()> {
     Ok(())
 }
 
-/// Positions of nodes by what becomes of them.
+/// Indexes of the nodes by their role.
 struct Roles {
     leader: usize,
     dead: usize,
@@ -73,11 +72,11 @@ fn replace(cluster: &Cluster, roles: &Roles, round: u8, moment: &str) -> Result<
     };
     dead.kill()?;
     let (acknowledged, ()) = writers::during(cluster, round, |load| {
-        load.wait(LEASES, OBJECTS, PATIENCE)?;
+        load.wait(LEASES, OBJECTS, TIMEOUT)?;
         let most = while_watching(cluster, || {
             new.start()?;
             thread::scope(|scope| {
-                wait_until("the new node to be known", PATIENCE, || {
+                wait_until("the new node to be known", TIMEOUT, || {
                     let status = leader.quick_status()?;
                     ensure!(!is_live(&status, dead), "the dead node is held for live");
                     Ok(status
@@ -88,7 +87,7 @@ fn replace(cluster: &Cluster, roles: &Roles, round: u8, moment: &str) -> Result<
                 })?;
                 let log = leader.log().len();
                 let first = scope.spawn(|| order(leader));
-                wait_until(moment, PATIENCE, || {
+                wait_until(moment, TIMEOUT, || {
                     let log = leader.log().split_off(log);
                     Ok(log.contains(moment).then_some(()))
                 })?;
@@ -99,7 +98,7 @@ fn replace(cluster: &Cluster, roles: &Roles, round: u8, moment: &str) -> Result<
             })
         })?;
         ensure!(most <= VOTERS + 1, "{most} nodes voted at a time");
-        load.wait(2 * LEASES, 2 * OBJECTS, PATIENCE)
+        load.wait(2 * LEASES, 2 * OBJECTS, TIMEOUT)
     })?;
     // Without the leader that was killed, which is down still.
     let status = asked.status()?;
@@ -112,13 +111,13 @@ fn replace(cluster: &Cluster, roles: &Roles, round: u8, moment: &str) -> Result<
         status.nodes.len()
     );
     leader.start()?;
-    cluster.wait_settled(PATIENCE)?;
-    // Done is done, wherever it is asked.
+    cluster.wait_settled(TIMEOUT)?;
+    // Repeating it on any node changes nothing.
     order(leader)?.ok()?;
     for node in cluster.running() {
         // On a busy host another leader may just be elected.
         let status = || Ok(Some(node.status()?));
-        let voters = voters(&wait_until("a node to see a leader", PATIENCE, status)?);
+        let voters = voters(&wait_until("a node to see a leader", TIMEOUT, status)?);
         ensure!(voters == VOTERS, "{} sees {voters} voters", node.name());
     }
     acknowledged.find_everywhere(cluster)?;

@@ -6,9 +6,9 @@ use muster_chaos::clients::writers;
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::content;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
-/// So much is worth losing.
+/// Writes before the failure.
 const LEASES: usize = 200;
 const OBJECTS: usize = 4;
 
@@ -19,13 +19,13 @@ fn nothing_acknowledged_is_lost_by_sigkill_of_all() -> Result<()> {
         cluster.apply(content::WIDE_SUBNET)?;
         for round in 0..2 {
             let (acknowledged, ()) = writers::during(&cluster, round, |load| {
-                load.wait(LEASES, OBJECTS, PATIENCE)?;
+                load.wait(LEASES, OBJECTS, TIMEOUT)?;
                 kill_all(&cluster)
             })?;
             for node in cluster.nodes() {
                 node.start()?;
             }
-            cluster.wait_settled(PATIENCE)?;
+            cluster.wait_settled(TIMEOUT)?;
             acknowledged.find_everywhere(&cluster)?;
             invariant::same_everywhere(&cluster)?;
             println!("round {round}: {acknowledged}, all found");

@@ -1,4 +1,4 @@
-//! A host has an address by its own will that is in the pool.
+//! A host has a static address that is in the pool.
 
 use std::net::Ipv4Addr;
 
@@ -10,7 +10,7 @@ use muster_chaos::lab::node::Node;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 const SUBNET: &str = "\
 kind: subnet
@@ -20,10 +20,10 @@ pools: [10.77.0.150-10.77.0.151]
 lease_secs: 3600
 ";
 
-/// Two addresses for two clients: one of them is offered this one, again and again, until nobody is.
+/// Two addresses for two clients: they ask until this one is no longer offered.
 fn ask_until_declined(cluster: &Cluster, port: &Port, address: &str) -> Result<Value> {
     let mut number = 0;
-    wait_until("the address to be quarantined", PATIENCE, || {
+    wait_until("the address to be quarantined", TIMEOUT, || {
         number = 3 - number.max(1);
         port.send(&Client::numbered(1, number).discover())?;
         let leases: Vec<Value> = cluster.cli(&["leases", "list", "-o", "json"])?.json()?;
@@ -51,7 +51,7 @@ fn an_address_that_is_in_use_behind_a_relay_is_quarantined() -> Result<()> {
         let link = RelayInfo::LinkSelection([10, 78, 0, 1].into());
         let port = Port::relay(&relay, &servers, vec![link])?;
         ask_until_declined(&cluster, &port, "10.78.0.150")?;
-        let bound = wait_until("the other address to be had", PATIENCE, || {
+        let bound = wait_until("the other address to be had", TIMEOUT, || {
             port.bind(&Client::numbered(1, 1)).map(Some)
         })?;
         ensure!(
@@ -78,7 +78,7 @@ fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
             declined.get("subnet") == Some(&"lab".into()),
             "{declined:#}"
         );
-        let event = wait_until("an event", PATIENCE, || {
+        let event = wait_until("an event", TIMEOUT, || {
             let call = ["events", "list", "--kind", "alert", "-o", "json"];
             let told: Vec<Value> = cluster.node(0).cli(&call)?.json()?;
             let about = |event: &Value| event.get("key") == Some(&"address_in_use".into());
@@ -89,9 +89,9 @@ fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
             text("/object/address") == Some("10.77.0.150") && text("/object/by").is_some(),
             "{event:#}"
         );
-        // The other one is nobody's and is had; it is not taken for one in use.
+        // The other address is free, and is not taken for one in use.
         let client = Client::numbered(1, 1);
-        let bound = wait_until("the other address to be had", PATIENCE, || {
+        let bound = wait_until("the other address to be had", TIMEOUT, || {
             port.bind(&client).map(Some)
         })?;
         ensure!(
@@ -108,8 +108,7 @@ fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
     })
 }
 
-/// An address that is the only one left is offered by whichever node, also by one to which it does not
-/// fall; each offer is probed.
+/// Any node may offer the last free address, also outside its share. Each offer is probed.
 #[test]
 fn the_last_address_of_a_pool_is_probed() -> Result<()> {
     let cluster = Cluster::found(3)?;
@@ -126,12 +125,12 @@ fn the_last_address_of_a_pool_is_probed() -> Result<()> {
             }
             let pool = format!("[{address}]");
             cluster.apply(&SUBNET.replace("[10.77.0.150-10.77.0.151]", &pool))?;
-            cluster.wait_settled(PATIENCE)?;
+            cluster.wait_settled(TIMEOUT)?;
             let discover = Client::numbered(2, last).discover();
             port.send(&discover)?;
-            let offer = port.first(&discover, PATIENCE)?.context("an offer")?;
+            let offer = port.first(&discover, TIMEOUT)?.context("an offer")?;
             ensure!(offer.address().to_string() == address, "{offer:?}");
-            wait_until("the address to be quarantined", PATIENCE, || {
+            wait_until("the address to be quarantined", TIMEOUT, || {
                 let get = ["leases", "get", &address, "-o", "json"];
                 let lease: Value = cluster.cli(&get)?.json()?;
                 Ok((lease.get("state") == Some(&"declined".into())).then_some(()))

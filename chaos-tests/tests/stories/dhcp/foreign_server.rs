@@ -7,21 +7,21 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 #[test]
 fn a_foreign_server_is_told_of() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
         content::install(&cluster, &[])?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         let host = cluster.lab().host("clients", None)?;
         let port = Port::direct(&host)?;
-        // Clients take its offers, each by a broadcast that all nodes hear.
+        // Clients take its offers, by broadcasts that all nodes receive.
         for number in 0..5 {
             let client = Client::numbered(1, number);
-            // One that is not heard asks again, as clients do.
-            let offer = port.insist(&client.discover(), MessageType::Offer)?;
+            // Retransmits, as clients do.
+            let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
             let mut taken = client.select(&offer)?;
             let foreign = DhcpOption::ServerIdentifier([10, 77, 0, 9].into());
             taken.opts_mut().insert(foreign);
@@ -36,10 +36,10 @@ fn a_foreign_server_is_told_of() -> Result<()> {
             let counts = nodes.map(|node| node.metric("muster_dhcp_foreign_servers_total"));
             anyhow::Ok(counts.collect::<Result<Vec<f64>>>()?.iter().sum::<f64>())
         };
-        wait_until("each choice to be counted once", PATIENCE, || {
+        wait_until("each choice to be counted once", TIMEOUT, || {
             Ok((counted()? >= 5.0).then_some(()))
         })?;
-        let told = wait_until("an event", PATIENCE, || {
+        let told = wait_until("an event", TIMEOUT, || {
             let told = alerts()?;
             Ok((!told.is_empty()).then_some(told))
         })?;

@@ -7,7 +7,7 @@ use muster_chaos::clients::dhcp::{Client, Port, Reply};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, wait_until};
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 const SUBNETS: &str = "\
 kind: subnet
@@ -53,7 +53,7 @@ fn interfaces_are_followed() -> Result<()> {
 /// Waits until clients are served under an address of the node.
 fn served(port: &Port, family: u8, server: &str) -> Result<()> {
     let mut number = 0;
-    let offer: Reply = wait_until(&format!("offers of {server}"), PATIENCE, || {
+    let offer: Reply = wait_until(&format!("offers of {server}"), TIMEOUT, || {
         number += 1;
         let discover = Client::numbered(family, number).discover();
         port.send(&discover)?;

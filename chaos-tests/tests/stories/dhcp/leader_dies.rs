@@ -9,7 +9,7 @@ use muster_chaos::clients::dhcp::{Client, Port, RETRIES, Reply};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::content;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 #[test]
 fn between_offer_and_request() -> Result<()> {
@@ -25,18 +25,18 @@ fn between_offer_and_request() -> Result<()> {
 }
 
 fn between(cluster: &Cluster, port: &Port, family: u8) -> Result<()> {
-    let leader = cluster.wait_leader(PATIENCE)?;
+    let leader = cluster.wait_leader(TIMEOUT)?;
     let dead = cluster.node(leader).address();
-    // Which node offers is a matter of the client's hash: one that hears the leader is found soon.
+    // The client's hash decides which node offers, so one for the leader is found soon.
     let (client, offer) = offered_by(port, family, dead)?;
     cluster.node(leader).kill()?;
 
     let request = client.select(&offer)?;
     let asked = Instant::now();
     port.send(&request)?;
-    // Whoever has heard it keeps it until there is a new leader: no copy is needed.
+    // Nodes hold the REQUEST until there is a new leader: no retransmission is needed.
     let ack = port
-        .heard(&request, MessageType::Ack, RETRIES[0])?
+        .wait_for(&request, MessageType::Ack, RETRIES[0])?
         .context("the client has to send its REQUEST again")?;
     println!("ACK {:?} after the death of its server", asked.elapsed());
     ensure!(
@@ -50,14 +50,14 @@ fn between(cluster: &Cluster, port: &Port, family: u8) -> Result<()> {
     );
     ensure!(*ack.from.ip() != dead, "the dead node answered");
     cluster.node(leader).start()?;
-    cluster.wait_settled(PATIENCE)?;
+    cluster.wait_settled(TIMEOUT)?;
     invariant::one_owner_everywhere(cluster)
 }
 
 fn offered_by(port: &Port, family: u8, server: std::net::Ipv4Addr) -> Result<(Client, Reply)> {
     for number in 0..50 {
         let client = Client::numbered(family, number);
-        let offer = port.insist(&client.discover(), MessageType::Offer)?;
+        let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
         if offer.server() == Some(server) {
             return Ok((client, offer));
         }

@@ -8,7 +8,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 #[test]
 fn any_node_tells_the_story_of_a_lease() -> Result<()> {
@@ -20,8 +20,8 @@ fn any_node_tells_the_story_of_a_lease() -> Result<()> {
         let client = Client::numbered(1, 0);
         let lease = port.bind(&client)?;
         let (mac, address) = (mac_text(client.mac), lease.address().to_string());
-        // A client that moved: of all nodes the one that says no remembers it, and all tell of it.
-        port.insist(&client.reboot([192, 168, 9, 9].into()), MessageType::Nak)?;
+        // A client that moved: only the node that sent the NAK remembers it, but all show it.
+        port.retransmit_until(&client.reboot([192, 168, 9, 9].into()), MessageType::Nak)?;
         for node in cluster.nodes() {
             for key in [&mac, &address] {
                 let story: Value = node.cli(&["leases", "why", key, "-o", "json"])?.json()?;
@@ -42,7 +42,7 @@ fn any_node_tells_the_story_of_a_lease() -> Result<()> {
                     node.name()
                 );
             }
-            let refused = wait_until("the NAK to be told of", PATIENCE, || {
+            let refused = wait_until("the NAK to be told of", TIMEOUT, || {
                 let story: Value = node.cli(&["leases", "why", &mac, "-o", "json"])?.json()?;
                 Ok(story.pointer("/refusals/0").cloned())
             })?;
@@ -55,8 +55,8 @@ fn any_node_tells_the_story_of_a_lease() -> Result<()> {
         let people = cluster.node(0).cli(&["leases", "why", &address])?.ok()?;
         ensure!(people.stdout.contains(&mac), "{}", people.stdout);
 
-        // Exactly one node writes each change down.
-        let logged = wait_until("the lease to be logged", PATIENCE, || {
+        // Exactly one node logs each change.
+        let logged = wait_until("the lease to be logged", TIMEOUT, || {
             let logs: Vec<String> = cluster.nodes().iter().map(|node| node.log()).collect();
             let lines = logs.iter().flat_map(|log| log.lines());
             let bound: Vec<String> = lines

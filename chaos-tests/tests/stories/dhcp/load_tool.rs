@@ -6,7 +6,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::wait_until;
 use serde_json::Value;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 const SUBNET: &str = "\
 kind: subnet
@@ -16,8 +16,7 @@ pools: [10.77.64.0-10.77.127.255]
 lease_secs: 3600
 ";
 
-/// Addresses are sought and renewed through a relay, every ACK is compared with what is recorded,
-/// and all are given back.
+/// Clients get and renew addresses through a relay, every ACK is audited, and all are released.
 #[test]
 fn a_staging_network_is_loaded_and_audited() -> Result<()> {
     let cluster = Cluster::found(3)?;
@@ -49,7 +48,7 @@ fn a_staging_network_is_loaded_and_audited() -> Result<()> {
             let list = report.pointer(nothing).and_then(Value::as_array);
             ensure!(list.is_some_and(Vec::is_empty), "{nothing}: {report:#}");
         }
-        wait_until("all addresses to be given back", PATIENCE, || {
+        wait_until("all addresses to be given back", TIMEOUT, || {
             let left = invariant::bound(cluster.node(0))?;
             Ok(left.is_empty().then_some(()))
         })

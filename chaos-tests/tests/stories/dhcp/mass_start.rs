@@ -1,19 +1,19 @@
-//! The power of a whole hall comes back: nodes and machines start at once.
+//! Power returns to a data centre: nodes and machines start at once.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Patience};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Task, Timeouts};
 use muster_chaos::clients::dhcp::summary::Latency;
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::wait_until;
 use nix::sys::signal::Signal;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
-const HALL: &str = "\
+const SUBNET: &str = "\
 kind: subnet
 name: hall
 cidr: 10.77.0.0/16
@@ -28,7 +28,7 @@ const SPREAD_SECS: u32 = 5;
 const STALE: &str =
     "muster_dhcp_outcomes_total{type=\"discover\",outcome=\"silence\",reason=\"stale\"}";
 
-/// As patient as ROMs, which do not discover anew: not one gives up.
+/// With the time-outs of ROMs, which do not restart: none gives up.
 #[test]
 fn all_machines_are_served_after_a_power_cut() -> Result<()> {
     start_at_once(2_000)
@@ -37,8 +37,8 @@ fn all_machines_are_served_after_a_power_cut() -> Result<()> {
 fn start_at_once(machines: u32) -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
-        cluster.apply(HALL)?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.apply(SUBNET)?;
+        cluster.wait_settled(TIMEOUT)?;
         let port = Port::direct(&cluster.lab().host("hall", None)?)?;
         for node in cluster.nodes() {
             node.kill()?;
@@ -46,9 +46,9 @@ fn start_at_once(machines: u32) -> Result<()> {
         for node in cluster.nodes() {
             node.start()?;
         }
-        let errands = (0..machines).map(|number| Errand::seek(Client::numbered(1, number)));
+        let tasks = (0..machines).map(|number| Task::acquire(Client::numbered(1, number)));
         let arrivals = Arrivals::PerSecond(f64::from(machines / SPREAD_SECS));
-        let outcome = load::run(&port, errands, arrivals, &Patience::rom(), |_| false)?;
+        let outcome = load::run(&port, tasks, arrivals, &Timeouts::rom(), |_| false)?;
         let took = Latency::of(outcome.given.iter().map(|one| one.took))?;
         println!(
             "{} of {machines} served, {} repeats, {took}",
@@ -62,14 +62,13 @@ fn start_at_once(machines: u32) -> Result<()> {
     })
 }
 
-/// Nodes that were stopped for a while do not answer what nobody waits for any more, and answer
-/// what is asked now.
+/// Nodes that were stopped for a while drop stale requests, and answer new ones.
 #[test]
 fn what_waited_for_too_long_is_not_answered() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
-        cluster.apply(HALL)?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.apply(SUBNET)?;
+        cluster.wait_settled(TIMEOUT)?;
         let port = Port::direct(&cluster.lab().host("hall", None)?)?;
         for node in cluster.nodes() {
             node.freeze()?;
@@ -83,7 +82,7 @@ fn what_waited_for_too_long_is_not_answered() -> Result<()> {
         for node in cluster.nodes() {
             node.signal(Signal::SIGCONT)?;
         }
-        wait_until("all nodes to have seen the old packet", PATIENCE, || {
+        wait_until("all nodes to have seen the old packet", TIMEOUT, || {
             for node in cluster.nodes() {
                 if node.metric(STALE)? < 1.0 {
                     return Ok(None);

@@ -1,4 +1,4 @@
-//! A node that is cut off from the others goes on with what cannot do harm, and with nothing else.
+//! A node that is cut off from the others does only what is safe.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -14,12 +14,12 @@ use muster_chaos::lab::node::Node;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
-use crate::{MAC, PATIENCE, curl, release_until, wait_alone, with_logs};
+use crate::{MAC, TIMEOUT, curl, release_until, wait_alone, with_logs};
 
 /// Machines that load GRUB at a time.
 const RACK: u8 = 24;
 
-/// How long to listen before it is said that nobody answers.
+/// How long to wait before concluding that nobody answers.
 const SILENCE: Duration = Duration::from_secs(2);
 
 #[test]
@@ -33,13 +33,14 @@ fn a_node_alone_confirms_and_serves_but_promises_nothing_new() -> Result<()> {
             let family = u8::try_from(alone)?;
             let client = Client::numbered(family, 0);
             let lease = port.bind(&client)?;
-            cluster.wait_settled(PATIENCE)?;
+            cluster.wait_settled(TIMEOUT)?;
             {
                 let _cut = cut_off(&cluster, alone)?;
                 wait_alone(&cluster, alone)?;
                 knows_its_mode(&cluster, alone, true)?;
                 promises_nothing(&cluster, &port, alone, family)?;
-                let confirmed = port.insist(&client.reboot(lease.address()), MessageType::Ack)?;
+                let confirmed =
+                    port.retransmit_until(&client.reboot(lease.address()), MessageType::Ack)?;
                 ensure!(confirmed.address() == lease.address(), "another address");
                 ensure!(
                     confirmed.seconds() <= lease.seconds(),
@@ -49,7 +50,7 @@ fn a_node_alone_confirms_and_serves_but_promises_nothing_new() -> Result<()> {
                 );
                 serves(&cluster, alone)?;
             }
-            cluster.wait_settled(PATIENCE)?;
+            cluster.wait_settled(TIMEOUT)?;
             knows_its_mode(&cluster, alone, false)?;
             let newcomer = port.bind(&Client::numbered(family, 9))?;
             ensure!(newcomer.address() != lease.address(), "given twice");
@@ -59,8 +60,8 @@ fn a_node_alone_confirms_and_serves_but_promises_nothing_new() -> Result<()> {
     })
 }
 
-/// A client gives its address back, and asks a node for it again that has not heard of that: nobody
-/// else gets the address when all nodes have heard, for as long as the client counts on it.
+/// A client releases its address, and a node that missed that confirms it again. No other client gets the address while
+/// that lease lasts.
 #[test]
 fn what_a_node_alone_confirmed_after_its_release_is_not_given_to_others() -> Result<()> {
     let cluster = Cluster::found(3)?;
@@ -73,7 +74,7 @@ fn what_a_node_alone_confirmed_after_its_release_is_not_given_to_others() -> Res
         let other = cluster.node(cluster.leader()?).address();
         let (returner, leaver) = (Client::numbered(1, 0), Client::numbered(1, 1));
         let (kept, left) = (port.bind(&returner)?, port.bind(&leaver)?);
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         {
             let cut = |index: usize| {
                 network::cut_between(cluster.node(alone).host(), cluster.node(index).host())
@@ -89,16 +90,17 @@ fn what_a_node_alone_confirmed_after_its_release_is_not_given_to_others() -> Res
             }
             let silence = |index: usize| network::silence_dhcp(cluster.node(index).host());
             let _silence: Vec<_> = others().map(silence).collect::<Result<_>>()?;
-            let confirmed = port.insist(&returner.reboot(kept.address()), MessageType::Ack)?;
+            let confirmed =
+                port.retransmit_until(&returner.reboot(kept.address()), MessageType::Ack)?;
             ensure!(confirmed.address() == kept.address(), "another address");
         }
-        cluster.wait_settled(PATIENCE)?;
-        // What was given back before it goes to others at once, as always.
+        cluster.wait_settled(TIMEOUT)?;
+        // An address that was released earlier goes to others at once.
         let node = cluster.node(cluster.leader()?);
         let free = |lease: &Value| lease["free"] == true;
         wait_lease(node, &left, "to be free", free)?;
         ensure!(!free(&lease(node, &kept)?), "it may go to another client");
-        let again = port.insist(&returner.reboot(kept.address()), MessageType::Ack)?;
+        let again = port.retransmit_until(&returner.reboot(kept.address()), MessageType::Ack)?;
         ensure!(again.address() == kept.address(), "another address");
         wait_lease(node, &kept, "to be bound anew", |it| it["state"] == "bound")?;
         // Its node vouches for the rest again.
@@ -116,7 +118,7 @@ fn lease(node: &Node, granted: &Reply) -> Result<Value> {
 }
 
 fn wait_lease(node: &Node, granted: &Reply, what: &str, is: impl Fn(&Value) -> bool) -> Result<()> {
-    wait_until(&format!("{} {what}", granted.address()), PATIENCE, || {
+    wait_until(&format!("{} {what}", granted.address()), TIMEOUT, || {
         Ok(is(&lease(node, granted)?).then_some(()))
     })
 }
@@ -125,7 +127,7 @@ fn wait_lease(node: &Node, granted: &Reply, what: &str, is: impl Fn(&Value) -> b
 /// and afterwards as an event of the cluster.
 fn knows_its_mode(cluster: &Cluster, alone: usize, in_minority: bool) -> Result<()> {
     let node = cluster.node(alone);
-    wait_until("the mode to be known", PATIENCE, || {
+    wait_until("the mode to be known", TIMEOUT, || {
         let status = node.quick_status()?;
         let since = status.rest.get("minority_since").and_then(Value::as_str);
         let metric = node.metric("muster_minority")? > 0.0;
@@ -143,7 +145,7 @@ fn knows_its_mode(cluster: &Cluster, alone: usize, in_minority: bool) -> Result<
     if in_minority {
         return Ok(());
     }
-    wait_until("an event of it", PATIENCE, || {
+    wait_until("an event of it", TIMEOUT, || {
         let call = ["events", "list", "--kind", "alert", "-o", "json"];
         let events: Vec<Value> = node.cli(&call)?.json()?;
         let text = |event: &Value, pointer: &str| {
@@ -218,8 +220,8 @@ fn serves(cluster: &Cluster, alone: usize) -> Result<()> {
     client.inside(|| serves_a_rack(address, node))
 }
 
-/// GRUB's configuration waits for a quorum, in vain here, and one after the other: that keeps nobody from
-/// his loader for as long as firmware asks for it.
+/// GRUB's configuration waits in vain for a quorum, one request after the other. That must not delay loaders beyond the
+/// firmware's time-out.
 fn serves_a_rack(own: Ipv4Addr, node: &Node) -> Result<()> {
     std::thread::scope(|scope| {
         let mut configurations: Vec<_> = (0..RACK)

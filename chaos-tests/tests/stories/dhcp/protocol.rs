@@ -1,5 +1,4 @@
-//! What RFC 2131 says beyond the common way: INFORM, DECLINE, addresses of other networks, and who
-//! is told what to boot.
+//! The rarer parts of RFC 2131: INFORM, DECLINE, addresses of other networks, and who gets a boot file.
 
 use std::collections::HashSet;
 use std::net::Ipv4Addr;
@@ -13,9 +12,9 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
-/// How long to listen before it is said that nobody answers.
+/// How long to wait before concluding that nobody answers.
 const SILENCE: Duration = Duration::from_secs(2);
 
 #[test]
@@ -23,7 +22,7 @@ fn three_nodes_speak_as_one_server() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
         cluster.apply(content::SUBNET)?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         let port = Port::direct(&cluster.lab().host("clients", None)?)?;
         one_answer_to_each(&port)?;
         inform(&cluster, &port)?;
@@ -35,13 +34,13 @@ fn three_nodes_speak_as_one_server() -> Result<()> {
     })
 }
 
-/// However many nodes hear it, a client hears one of them while all are well.
+/// All nodes receive a DISCOVER, but only one answers while all are healthy.
 fn one_answer_to_each(port: &Port) -> Result<()> {
     let mut replies = Vec::new();
     for number in 0..20 {
         let discover = Client::numbered(0, number).discover();
         port.send(&discover)?;
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while !replies
             .iter()
             .any(|reply: &Reply| reply.message.xid() == discover.xid())
@@ -79,12 +78,12 @@ fn inform(cluster: &Cluster, port: &Port) -> Result<()> {
     port.send_to(
         &inform,
         (
-            muster_chaos::clients::ethernet::EVERYBODY,
+            muster_chaos::clients::ethernet::BROADCAST_MAC,
             Ipv4Addr::BROADCAST,
         ),
     )?;
     let ack = port
-        .first(&inform, PATIENCE)?
+        .first(&inform, TIMEOUT)?
         .context("no ACK to an INFORM")?;
     ensure!(ack.kind() == Some(MessageType::Ack), "{:?}", ack.kind());
     ensure!(ack.to == address, "the ACK went to {}", ack.to);
@@ -112,9 +111,7 @@ fn renew_and_rebind(port: &Port) -> Result<()> {
     let server = *ack.from.ip();
     let renew = client.renew(ack.address());
     port.send_to(&renew, (ack.from_mac.context("a MAC")?, server))?;
-    let renewed = port
-        .first(&renew, PATIENCE)?
-        .context("no answer to RENEW")?;
+    let renewed = port.first(&renew, TIMEOUT)?.context("no answer to RENEW")?;
     ensure!(
         renewed.kind() == Some(MessageType::Ack),
         "{:?}",
@@ -136,12 +133,12 @@ fn renew_and_rebind(port: &Port) -> Result<()> {
     port.send_to(
         &rebind,
         (
-            muster_chaos::clients::ethernet::EVERYBODY,
+            muster_chaos::clients::ethernet::BROADCAST_MAC,
             Ipv4Addr::BROADCAST,
         ),
     )?;
     let rebound = port
-        .first(&rebind, PATIENCE)?
+        .first(&rebind, TIMEOUT)?
         .context("no answer to REBIND")?;
     ensure!(
         rebound.kind() == Some(MessageType::Ack),
@@ -167,7 +164,7 @@ fn decline(cluster: &Cluster, port: &Port) -> Result<()> {
     let ack = port.bind(&client)?;
     let (address, server) = (ack.address(), ack.server().context("no identifier")?);
     port.send(&client.decline(address, server))?;
-    wait_until("a declined address to be put aside", PATIENCE, || {
+    wait_until("a declined address to be put aside", TIMEOUT, || {
         let lease: Value = cluster
             .cli(&["leases", "get", &address.to_string()])?
             .json()?;
@@ -193,7 +190,7 @@ fn release(cluster: &Cluster, port: &Port) -> Result<()> {
     let ack = port.bind(&client)?;
     let (address, server) = (ack.address(), ack.server().context("no identifier")?);
     let state = |wanted: &str| {
-        wait_until(&format!("{address} to be {wanted}"), PATIENCE, || {
+        wait_until(&format!("{address} to be {wanted}"), TIMEOUT, || {
             let lease: Value = cluster
                 .cli(&["leases", "get", &address.to_string()])?
                 .json()?;
@@ -219,15 +216,15 @@ fn release(cluster: &Cluster, port: &Port) -> Result<()> {
 fn remembered(port: &Port) -> Result<()> {
     let client = Client::numbered(5, 0);
     let ack = port.bind(&client)?;
-    let right = port.insist(&client.reboot(ack.address()), MessageType::Ack)?;
+    let right = port.retransmit_until(&client.reboot(ack.address()), MessageType::Ack)?;
     ensure!(right.address() == ack.address(), "{}", right.address());
     for wrong in [[10, 77, 0, 198], [192, 168, 9, 9]] {
-        let nak = port.insist(&client.reboot(wrong.into()), MessageType::Nak)?;
+        let nak = port.retransmit_until(&client.reboot(wrong.into()), MessageType::Nak)?;
         ensure!(nak.address().is_unspecified(), "a NAK with an address");
         ensure!(nak.to == Ipv4Addr::BROADCAST, "a NAK to {}", nak.to);
     }
     let stranger = Client::numbered(5, 1);
-    port.insist(&stranger.reboot([192, 168, 9, 9].into()), MessageType::Nak)?;
+    port.retransmit_until(&stranger.reboot([192, 168, 9, 9].into()), MessageType::Nak)?;
     let unknown = stranger.reboot([10, 77, 0, 197].into());
     port.send(&unknown)?;
     let replies = port.replies(&unknown, SILENCE)?;
@@ -241,12 +238,12 @@ fn remembered(port: &Port) -> Result<()> {
 
 fn who_boots(port: &Port) -> Result<()> {
     let plain = Client::numbered(6, 0);
-    let offer = port.insist(&plain.discover(), MessageType::Offer)?;
+    let offer = port.retransmit_until(&plain.discover(), MessageType::Offer)?;
     ensure!(!offer.boots(), "an operating system is told what to boot");
-    let ack = port.insist(&plain.select(&offer)?, MessageType::Ack)?;
+    let ack = port.retransmit_until(&plain.select(&offer)?, MessageType::Ack)?;
     ensure!(!ack.boots(), "an operating system is told what to boot");
     let rom = Client::numbered(6, 1).pxe();
-    let offer = port.insist(&rom.discover(), MessageType::Offer)?;
+    let offer = port.retransmit_until(&rom.discover(), MessageType::Offer)?;
     ensure!(offer.boots(), "a ROM is not told what to boot");
     Ok(())
 }

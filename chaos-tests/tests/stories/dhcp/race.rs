@@ -1,16 +1,16 @@
-//! Crowds of clients race for addresses, some directly and some through relays to all nodes. No two
-//! of them get one address, and none gives up.
+//! Many clients race for addresses, some directly and some through relays to all nodes. No two get one address, and
+//! none gives up.
 
 use anyhow::{Result, anyhow, ensure};
 use dhcproto::v4::relay::RelayInfo;
 use muster_chaos::checks::invariant;
-use muster_chaos::clients::dhcp::load::{self, Given, Outcome};
+use muster_chaos::clients::dhcp::load::{self, Binding, Outcome};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::clients::ethernet::mac_text;
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::wait_until;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 /// 254 addresses for 240 clients.
 const SMALL: &str = "\
@@ -42,21 +42,21 @@ fn no_address_has_two_owners() -> Result<()> {
     with_logs(&cluster, || {
         cluster.apply(SMALL)?;
         let ports = places(&cluster)?;
-        let leader = cluster.wait_leader(PATIENCE)?;
+        let leader = cluster.wait_leader(TIMEOUT)?;
         let given = race(&ports, [80, 80, 80], 24, || {
-            wait_until("the first clients to be served", PATIENCE, || {
+            wait_until("the first clients to be served", TIMEOUT, || {
                 let bound = invariant::bound(cluster.node(leader))?;
                 Ok((bound.len() >= 24).then_some(()))
             })?;
             cluster.node(leader).kill().map(|_| ())
         })?;
         cluster.node(leader).start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         recorded(&cluster, leader, &given)
     })
 }
 
-/// A hall is switched on: a thousand clients at once for a pool that has ten addresses more.
+/// A thousand clients start at once, for a pool with ten addresses to spare.
 #[test]
 fn the_last_addresses_are_found() -> Result<()> {
     let cluster = Cluster::found(3)?;
@@ -84,14 +84,14 @@ fn places(cluster: &Cluster) -> Result<Vec<Port>> {
     Ok(ports)
 }
 
-/// Has so many clients at each port find an address, `at_once` of them at any time, while
-/// something happens. All must be served, each with an address of its own.
+/// Gets addresses for so many clients at each port, `at_once` at a time, while something happens. Each must get its
+/// own.
 fn race(
     ports: &[Port],
     counts: [u32; 3],
     at_once: usize,
     meanwhile: impl FnOnce() -> Result<()>,
-) -> Result<Vec<Given>> {
+) -> Result<Vec<Binding>> {
     let outcomes = std::thread::scope(|scope| {
         let crowds: Vec<_> = (0u8..)
             .zip(ports)
@@ -107,7 +107,7 @@ fn race(
     })?;
     let gave_up: usize = outcomes.iter().map(|outcome| outcome.gave_up.len()).sum();
     let refused: usize = outcomes.iter().map(|outcome| outcome.refused).sum();
-    let given: Vec<Given> = outcomes
+    let given: Vec<Binding> = outcomes
         .into_iter()
         .flat_map(|outcome| outcome.given)
         .collect();
@@ -125,11 +125,11 @@ fn run(port: &Port, family: u8, count: u32, at_once: usize) -> Result<Outcome> {
     let clients: Vec<Client> = (0..count)
         .map(|number| Client::numbered(family, number))
         .collect();
-    load::seek(port, &clients, at_once, |_| false)
+    load::acquire(port, &clients, at_once, |_| false)
 }
 
 /// All nodes agree, and what clients were given is recorded for them.
-fn recorded(cluster: &Cluster, node: usize, given: &[Given]) -> Result<()> {
+fn recorded(cluster: &Cluster, node: usize, given: &[Binding]) -> Result<()> {
     invariant::one_owner_everywhere(cluster)?;
     let bound = invariant::bound(cluster.node(node))?;
     for one in given {

@@ -1,4 +1,4 @@
-//! Debian's own DHCP clients obtain, renew and give back their addresses.
+//! Debian's own DHCP clients obtain, renew and release their addresses.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use muster_chaos::clients::dhcp::programs::{Kind, Running};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::wait_until;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 /// Short leases: dhclient renews when half of its time is over.
 const SUBNET: &str = "\
@@ -38,7 +38,7 @@ fn through(kind: Kind, mac: &str, domain: &str) -> Result<()> {
         cluster.apply(SUBNET)?;
         let host = cluster.lab().client(mac)?;
         let mut client = Running::start(kind, &host, &[])?;
-        let first = client.wait_given(1, PATIENCE)?;
+        let first = client.wait_given(1, TIMEOUT)?;
         ensure!(first.seconds == 20, "a lease of {} s", first.seconds);
         ensure!(
             first
@@ -72,7 +72,7 @@ fn through(kind: Kind, mac: &str, domain: &str) -> Result<()> {
         );
 
         client.release()?;
-        wait_until("the address to be free on every node", PATIENCE, || {
+        wait_until("the address to be free on every node", TIMEOUT, || {
             for node in 0..3 {
                 ensure!(held(node)?.is_none(), "n{} holds it", node + 1);
             }

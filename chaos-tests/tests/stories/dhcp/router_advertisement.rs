@@ -1,5 +1,4 @@
-//! On a link whose subnet says so, who solicits a router is told at once that there is none here, and
-//! takes nothing from it.
+//! Where the subnet says so, a router solicitation is answered at once, without a route or an address.
 
 use std::net::{Ipv6Addr, SocketAddrV6};
 use std::time::Duration;
@@ -9,7 +8,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, content, wait_until};
 use socket2::{Domain, Protocol, Socket, Type};
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 /// A node looks at its subnets every two seconds.
 const FOLLOWED: Duration = Duration::from_secs(10);
@@ -22,7 +21,7 @@ fn solicitations_are_answered_where_the_subnet_says_so() -> Result<()> {
         let host = cluster.lab().client("52:54:00:00:00:60")?;
         // The kernel solicits three times, four seconds apart; the second time the first one would
         // have been answered.
-        wait_until("two solicitations", PATIENCE, || {
+        wait_until("two solicitations", TIMEOUT, || {
             Ok((count(&host, "Icmp6OutRouterSolicits")? >= 2).then_some(()))
         })?;
         ensure!(
@@ -46,7 +45,7 @@ fn solicitations_are_answered_where_the_subnet_says_so() -> Result<()> {
             "an address was given: {addresses}"
         );
 
-        // What a router has passed on is not answered: it would be answered before the next.
+        // A routed solicitation is not answered: its answer would come before the next.
         wait_until("all answers", FOLLOWED, || quiet(&host))?;
         let before = advertisements(&host)?;
         solicit(&host, 64)?;
@@ -78,7 +77,7 @@ fn advertisements(host: &Host) -> Result<u64> {
     count(host, "Icmp6InRouterAdvertisements")
 }
 
-/// Whether nothing has come in between two looks.
+/// Whether no earlier answer is still on its way.
 fn quiet(host: &Host) -> Result<Option<()>> {
     let before = advertisements(host)?;
     solicit(host, 255)?;

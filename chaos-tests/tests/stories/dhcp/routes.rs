@@ -1,5 +1,4 @@
-//! Clients behind routers: what nodes say to them goes the way that the node's routes say, from the
-//! address that was asked.
+//! Clients behind routers: replies follow the node's routes, and come from the address that was asked.
 
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::Duration;
@@ -11,7 +10,7 @@ use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, run, wait_until};
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 /// The clients' network, with the relay's address in it.
 const SUBNET: &str = "\
@@ -70,7 +69,7 @@ fn served_by(relay: &Host, server: Ipv4Addr) -> Result<()> {
     let (answer, from) = relay.inside(|| {
         let socket = UdpSocket::bind(SocketAddrV4::new(address, 68))?;
         socket.set_read_timeout(Some(Duration::from_secs(1)))?;
-        wait_until("a renewal", PATIENCE, || {
+        wait_until("a renewal", TIMEOUT, || {
             socket.send_to(&renewal, SocketAddrV4::new(server, 67))?;
             let mut buffer = [0; 1500];
             let (length, from) = socket.recv_from(&mut buffer)?;

@@ -40,7 +40,7 @@ fn boot_through(cluster: &Cluster, node: usize, firmware: Firmware) -> Result<()
     let reported = machine.wait_for("MUSTER-REPORTED", BOOT)?;
     let address = cluster.node(node).address();
     let serial = machine.serial();
-    // Who gave the lease gave the script, and the script names itself first.
+    // The node that gave the lease gave the script, which names that node first.
     for expected in [
         format!("http://{address}:8091/boot.ipxe"),
         format!("from {address}"),

@@ -1,20 +1,20 @@
-//! Real firmware comes up when the node that it has to do with dies, and nobody touches it.
+//! Real firmware comes up without help when the node that serves it dies.
 
 use anyhow::{Result, ensure};
 use muster_chaos::matrix::mode::Mode;
-use muster_chaos::matrix::{self, Blow, Case, Moment};
+use muster_chaos::matrix::{self, Case, Failure, Moment};
 
 use crate::BOOT;
 
 /// Each firmware, GRUB and a current iPXE, and each kind of death: refused and silent, in DHCP, in TFTP and in
 /// HTTP. All moments are for `make test-firmware`.
-const CASES: [(Mode, Moment, Blow); 6] = [
-    (Mode::BiosGrub, Moment::Initrd, Blow::Kill),
-    (Mode::BiosIpxe, Moment::Kernel, Blow::Cut),
-    (Mode::BiosUndionly, Moment::Loader, Blow::Kill),
-    (Mode::UefiPxe, Moment::Loader, Blow::Cut),
-    (Mode::UefiPxeCurrent, Moment::Script, Blow::Kill),
-    (Mode::UefiHttp, Moment::Offer, Blow::Kill),
+const CASES: [(Mode, Moment, Failure); 6] = [
+    (Mode::BiosGrub, Moment::Initrd, Failure::Kill),
+    (Mode::BiosIpxe, Moment::Kernel, Failure::Cut),
+    (Mode::BiosUndionly, Moment::Loader, Failure::Kill),
+    (Mode::UefiPxe, Moment::Loader, Failure::Cut),
+    (Mode::UefiPxeCurrent, Moment::Script, Failure::Kill),
+    (Mode::UefiHttp, Moment::Offer, Failure::Kill),
 ];
 
 #[test]

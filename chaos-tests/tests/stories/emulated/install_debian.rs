@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::install_disk::for_servers;
 use crate::{MAC, with_logs};
 
-/// Of every step. An emulated machine writes an image of 900 MiB in a few minutes.
+/// For each step. An emulated machine writes an image of 900 MiB in a few minutes.
 const STEP: Duration = Duration::from_secs(600);
 
 /// Outside the pool: only the rendered file can have told the machine.

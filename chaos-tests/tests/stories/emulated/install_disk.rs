@@ -1,5 +1,5 @@
-//! A machine is ordered to be installed: it boots the installer, which writes an image to its disk, calls
-//! back and starts anew; then its own disk boots, and nothing writes over it again.
+//! A machine is installed: the installer writes an image to its disk, calls back and reboots. Then the disk boots, and
+//! is not overwritten again.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -12,9 +12,9 @@ use muster_chaos::lab::payload::{self, Installer};
 use muster_chaos::lab::{content, machine_disk, wait_until};
 use serde_json::Value;
 
-use crate::{BOOT, MAC, PATIENCE, with_logs};
+use crate::{BOOT, MAC, TIMEOUT, with_logs};
 
-/// So slow that there is a middle to the image of 13 MB, which is fetched in pieces of 4 MiB.
+/// Slow enough to interrupt the image of 13 MB, which is fetched in pieces of 4 MiB.
 const SLOW: u32 = 20;
 
 /// Enough for the small image.
@@ -40,7 +40,7 @@ fn a_machine_is_installed_and_boots_its_disk() -> Result<()> {
     })
 }
 
-/// Which of several disks is written over, people say: an install that was not told ends.
+/// With several disks and none named, the install fails.
 #[test]
 fn no_disk_is_written_over_by_guess() -> Result<()> {
     let cluster = prepare()?;
@@ -95,7 +95,7 @@ fn the_node_that_sends_the_image_dies() -> Result<()> {
         finish(&cluster, &mut machine)?;
         drop(machine);
         cluster.node(node).start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         boots_its_disk(&mut start(&cluster, Firmware::Bios, &disk)?)?;
         invariant::same_everywhere(&cluster)
     })
@@ -131,7 +131,7 @@ fn start(cluster: &Cluster, firmware: Firmware, disk: &[String]) -> Result<Machi
     Machine::start(cluster.lab(), firmware, MAC, &disk)
 }
 
-/// Waits until the machine has called back and wants to start anew, which switches it off here.
+/// Waits until the machine has called back and reboots, which switches it off here.
 fn finish(cluster: &Cluster, machine: &mut Machine) -> Result<()> {
     machine.wait_for("MUSTER-REPORTED", BOOT)?;
     machine.wait_off(BOOT)?;
@@ -144,7 +144,7 @@ fn finish(cluster: &Cluster, machine: &mut Machine) -> Result<()> {
     Ok(())
 }
 
-/// It asks the network first, which has it boot its disk, where its own name is.
+/// It asks the network first, and then boots its disk, which has its name.
 fn boots_its_disk(machine: &mut Machine) -> Result<()> {
     let booted = machine.wait_for("MUSTER-DISK m1", BOOT)?;
     let asked = machine.seen("boots its local disk");

@@ -6,13 +6,13 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{content, wait_until};
 
-use crate::{BOOT, MAC, PATIENCE, with_logs};
+use crate::{BOOT, MAC, TIMEOUT, with_logs};
 
 /// What a machine says on its serial port about something that it fetches.
 struct Transfer {
     begin: &'static str,
     end: &'static str,
-    /// So slow that there is a middle.
+    /// Slow enough to interrupt.
     megabits: u32,
 }
 
@@ -75,7 +75,7 @@ fn kill_sender(cluster: &Cluster, firmware: Firmware, transfer: &Transfer) -> Re
     );
     drop(machine);
     cluster.node(server).start()?;
-    cluster.wait_settled(PATIENCE)?;
+    cluster.wait_settled(TIMEOUT)?;
     invariant::same_everywhere(cluster)
 }
 
@@ -89,7 +89,7 @@ fn server_of(cluster: &Cluster, machine: &Machine) -> Result<usize> {
             .filter_map(|(index, node)| Some((serial.rfind(&node.address().to_string())?, index)));
         places.max().map(|(_, index)| index)
     };
-    wait_until("the machine to name its server", PATIENCE, || {
+    wait_until("the machine to name its server", TIMEOUT, || {
         Ok(named(&machine.serial()))
     })
     .with_context(|| machine.serial())

@@ -15,7 +15,7 @@ use muster_chaos::lab::{Lab, wait_until};
 use serde_json::{Value, json};
 
 use crate::upgrade::{Binaries, finalize};
-use crate::{PATIENCE, release_until, with_logs};
+use crate::{TIMEOUT, release_until, with_logs};
 
 const SITE: &str = "\
 {kind: subnet, name: lab, cidr: 10.77.0.0/16, pools: [10.77.64.0-10.77.127.255], lease_secs: 3600}
@@ -24,7 +24,7 @@ const SITE: &str = "\
 ";
 
 /// How many clients have a lease at the same time.
-const CROWD: u32 = 50;
+const AT_ONCE: u32 = 50;
 
 #[test]
 fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
@@ -53,17 +53,17 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
     let head = with_logs(&cluster, || {
         cluster.apply(SITE)?;
         for node in cluster.nodes() {
-            node.stop(PATIENCE)?;
+            node.stop(TIMEOUT)?;
             node.set_binary(&new);
             node.start()?;
-            cluster.wait_settled(PATIENCE)?;
+            cluster.wait_settled(TIMEOUT)?;
         }
         finalize(&cluster)?;
         if let Some(settings) = settings {
             cluster.apply(settings)?;
         }
         cluster.transfer(0)?;
-        cluster.node(3).stop(PATIENCE)?;
+        cluster.node(3).stop(TIMEOUT)?;
         remove_as_alice(cluster.node(1))?;
         let report: Value = cluster.cli(&["audit", "verify"])?.json()?;
         let head = report["head"].as_str().context("no head")?.to_owned();
@@ -74,7 +74,7 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
         for node in &cluster.nodes()[..3] {
             node.kill()?;
             node.start()?;
-            cluster.wait_settled(PATIENCE)?;
+            cluster.wait_settled(TIMEOUT)?;
         }
         cluster
             .running()
@@ -90,14 +90,14 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
         let damaged = cluster.node(0);
         check_remover(damaged)?;
         with_backup(damaged, "backup")?;
-        cluster.node(2).stop(PATIENCE)?;
+        cluster.node(2).stop(TIMEOUT)?;
         let (status, body) = damaged.get("/api/v1/audit?kind=node")?;
         ensure!(
             status == 503 && body.contains("n3 may have the file"),
             "{body}"
         );
         cluster.node(2).start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         let found = damaged.cli(&["audit", "verify"])?;
         ensure!(
             found.code == 1 && found.stderr.contains("was changed on node n1"),
@@ -112,15 +112,15 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
     let founder = cluster.prepare_founder()?;
     with_backup(cluster.node(founder), "restore")?;
     cluster.node(founder).start()?;
-    cluster.node(founder).wait_serving(PATIENCE)?;
+    cluster.node(founder).wait_serving(TIMEOUT)?;
     cluster.add_joiner()?;
     cluster.add_joiner()?;
     with_logs(&cluster, || {
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         cluster.running().try_for_each(wait_files)?;
         the_only_copy_stays(&cluster)?;
-        cluster.node(founder).stop(PATIENCE)?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.node(founder).stop(TIMEOUT)?;
+        cluster.wait_settled(TIMEOUT)?;
         cluster
             .running()
             .try_for_each(|node| check(node, &head, leases))
@@ -131,7 +131,7 @@ fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()>
 fn the_only_copy_stays(cluster: &Cluster) -> Result<()> {
     let (first, mut blocked) = (cluster.node(0), BTreeSet::new());
     for node in &cluster.nodes()[1..] {
-        node.stop(PATIENCE)?;
+        node.stop(TIMEOUT)?;
         for file in blobs(node)? {
             let folder = file.parent().context("no folder")?;
             if blocked.insert(folder.to_owned()) {
@@ -140,9 +140,9 @@ fn the_only_copy_stays(cluster: &Cluster) -> Result<()> {
             }
         }
         node.start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
     }
-    wait_until("the doctor to miss the files", PATIENCE, || {
+    wait_until("the doctor to miss the files", TIMEOUT, || {
         let findings = first.cli(&["doctor"])?.stdout;
         Ok((findings.matches("the node lacks").count() == 2).then_some(()))
     })?;
@@ -176,12 +176,12 @@ fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
     let relay = cluster.lab().host("relay", Some([10, 77, 0, 2].into()))?;
     // A second, slow node could bind an address again after its release, which would be one more lease.
     let port = Port::relay(&relay, &[cluster.node(1).address()], Vec::new())?;
-    for round in 0..leases / CROWD {
+    for round in 0..leases / AT_ONCE {
         // 10,000 machines take turns.
-        let clients: Vec<Client> = (0..CROWD)
-            .map(|n| Client::numbered(7, (round * CROWD + n) % 10_000))
+        let clients: Vec<Client> = (0..AT_ONCE)
+            .map(|n| Client::numbered(7, (round * AT_ONCE + n) % 10_000))
             .collect();
-        let given = load::seek(&port, &clients, 32, |_| false)?.given;
+        let given = load::acquire(&port, &clients, 32, |_| false)?.given;
         ensure!(
             given.len() == clients.len(),
             "only {} clients were served",
@@ -193,7 +193,7 @@ fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
             .collect::<Result<Vec<u64>>>()?;
         cluster
             .node(0)
-            .wait_applied(applied.into_iter().max().unwrap_or_default(), PATIENCE)?;
+            .wait_applied(applied.into_iter().max().unwrap_or_default(), TIMEOUT)?;
         let release = || {
             given.iter().try_for_each(|it| {
                 port.send(&Client::new(it.mac).release(it.address, it.server.context("no server")?))
@@ -218,7 +218,7 @@ fn write_profiles(node: &Node, count: u32, version: u32) -> Result<()> {
         ..Call::default()
     };
     let answer = call
-        .ask(&node.socket(), PATIENCE)
+        .ask(&node.socket(), TIMEOUT)
         .map_err(|failed| failed.error)?;
     ensure!(answer.status == 200, "{}", answer.body);
     Ok(())
@@ -235,7 +235,7 @@ fn blobs(node: &Node) -> Result<Vec<PathBuf>> {
 }
 
 fn wait_files(node: &Node) -> Result<()> {
-    wait_until("a node to have the files of the journal", PATIENCE, || {
+    wait_until("a node to have the files of the journal", TIMEOUT, || {
         let is_sealed = node.metric("muster_journal_bytes{stream=\"leases\"}")? > 0.0;
         Ok((is_sealed && node.metric("muster_journal_files_missing")? == 0.0).then_some(()))
     })
@@ -287,7 +287,7 @@ fn memory_growth(warm_up: u32, rounds: u32) -> Result<f64> {
                     samples.push(megabytes()?);
                 }
             }
-            wait_until("the tail to be sealed", PATIENCE, || {
+            wait_until("the tail to be sealed", TIMEOUT, || {
                 Ok((node.metric("muster_journal_tail_bytes")? < f64::from(1 << 20)).then_some(()))
             })?;
             samples.sort_by(f64::total_cmp);

@@ -12,7 +12,7 @@ use muster_chaos::lab::prometheus::{self, CLUSTER, Prometheus};
 use muster_chaos::lab::{run, wait_until};
 use serde_json::Value;
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 #[test]
 fn alerts_are_sound_and_each_is_shown() -> Result<()> {
@@ -40,7 +40,7 @@ fn dashboard_and_alerts_are_of_what_nodes_measure() -> Result<()> {
             machines: 4,
             spread: Duration::ZERO,
             kill_at: None,
-            patience: PATIENCE,
+            timeout: TIMEOUT,
         };
         let prometheus = Prometheus::start(&cluster, [10, 77, 0, 60].into())?;
         promtool(&[
@@ -51,7 +51,7 @@ fn dashboard_and_alerts_are_of_what_nodes_measure() -> Result<()> {
         let report = fleet::boot(&cluster, &plan)?;
         ensure!(report.good(), "{report}");
         let before = samples(&prometheus)?;
-        wait_until("all nodes to be scraped", PATIENCE, || {
+        wait_until("all nodes to be scraped", TIMEOUT, || {
             Ok((samples(&prometheus)? >= before + 3.0).then_some(()))
         })
         .with_context(|| prometheus.log())?;
@@ -61,7 +61,7 @@ fn dashboard_and_alerts_are_of_what_nodes_measure() -> Result<()> {
         alerts_can_be_evaluated(&prometheus)?;
 
         cluster.node(2).kill()?;
-        wait_until("an alert for the dead node", PATIENCE, || {
+        wait_until("an alert for the dead node", TIMEOUT, || {
             let alerts = "ALERTS{alertname=\"MusterNodeDown\",instance=\"10.77.0.13:8092\"}";
             Ok((!prometheus.query(alerts)?.is_empty()).then_some(()))
         })
@@ -83,7 +83,7 @@ fn samples(prometheus: &Prometheus) -> Result<f64> {
     value.map_or(Ok(0.0), |value| value.parse().context("a count"))
 }
 
-/// What nodes are scraped for, the catalogue explains.
+/// The catalogue explains every scraped metric.
 fn every_name_is_in_the_catalogue(prometheus: &Prometheus) -> Result<()> {
     let names = prometheus.ask(&["label/__name__/values"])?;
     let names = names.as_array().context("names")?;
@@ -137,7 +137,7 @@ fn alerts_can_be_evaluated(prometheus: &Prometheus) -> Result<()> {
         let waits = rules.iter().any(|rule| rule["health"] == "unknown");
         Ok((!waits).then_some(rules))
     };
-    let rules = wait_until("all alerts to be evaluated", PATIENCE, evaluated)?;
+    let rules = wait_until("all alerts to be evaluated", TIMEOUT, evaluated)?;
     ensure!(rules.len() > 25, "{} rules", rules.len());
     for rule in rules {
         ensure!(rule["health"] == "ok", "{rule}");

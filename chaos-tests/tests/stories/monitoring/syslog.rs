@@ -13,7 +13,7 @@ use muster_chaos::lab::{Host, wait_until};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use serde_json::{Value, json};
 
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 const RECEIVERS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 9);
 
@@ -70,8 +70,8 @@ fn certify(dir: &Path) -> Result<String> {
 
 /// The next event that is posted, and the connection that waits for the answer.
 fn posted(listener: &TcpListener) -> Result<(Value, TcpStream)> {
-    let (stream, _) = wait_until("a webhook", PATIENCE, || Ok(Some(listener.accept()?)))?;
-    stream.set_read_timeout(Some(PATIENCE))?;
+    let (stream, _) = wait_until("a webhook", TIMEOUT, || Ok(Some(listener.accept()?)))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
     let mut reader = BufReader::new(stream);
     let head: Vec<String> = reader
         .by_ref()
@@ -103,7 +103,7 @@ fn accept(listener: &TcpListener, events: &mut Vec<Value>, count: usize) -> Resu
 }
 
 fn wait_logged(dir: &Path, events: &[Value]) -> Result<()> {
-    wait_until("rsyslog to have the same entries", PATIENCE, || {
+    wait_until("rsyslog to have the same entries", TIMEOUT, || {
         let log = fs::read_to_string(dir.join("muster-audit.jsonl"))?;
         let entries = log
             .lines()
@@ -158,10 +158,10 @@ fn receivers_miss_nothing_when_the_leader_dies() -> Result<()> {
         drop(rsyslog);
         create("during")?;
         let _unanswered = posted(&listener)?;
-        let leader = cluster.wait_leader(PATIENCE)?;
+        let leader = cluster.wait_leader(TIMEOUT)?;
         cluster.node(leader).kill()?;
         let _rsyslog = Rsyslog::start(&host, dir)?;
-        cluster.wait_leader(PATIENCE)?;
+        cluster.wait_leader(TIMEOUT)?;
         create("after")?;
         accept(&listener, &mut events, 3)?;
         let keys: Vec<_> = events.iter().map(|it| it["data"]["key"].clone()).collect();
@@ -169,7 +169,7 @@ fn receivers_miss_nothing_when_the_leader_dies() -> Result<()> {
         wait_logged(dir, &events)?;
 
         cluster.node(leader).start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         invariant::same_everywhere(&cluster)
     })
 }

@@ -7,13 +7,13 @@ use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::clients::ethernet::mac_text;
 use muster_chaos::faults::network;
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::collector::{Collector, Taken};
+use muster_chaos::lab::collector::{Collector, ReceivedSpan};
 use muster_chaos::lab::node::Node;
 use muster_chaos::lab::{Host, content, wait_until};
 
-use crate::{PATIENCE, curl, with_logs};
+use crate::{TIMEOUT, curl, with_logs};
 
-/// What a boot through three nodes comes to: DHCP by the first, TFTP by the second, HTTP by the third.
+/// The spans of a boot through three nodes: DHCP by the first, TFTP by the second, HTTP by the third.
 const STEPS: [(&str, &str); 7] = [
     ("dhcp offered", "n1"),
     ("dhcp bound", "n1"),
@@ -31,9 +31,9 @@ fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
         let host = cluster.lab().host("traces", Some([10, 77, 0, 70].into()))?;
         let collector = Collector::start(&host)?;
         for node in cluster.nodes() {
-            node.stop(PATIENCE)?;
+            node.stop(TIMEOUT)?;
             node.start_with(&["--otlp-endpoint", &collector.url()])?;
-            cluster.wait_settled(PATIENCE)?;
+            cluster.wait_settled(TIMEOUT)?;
         }
         let client = Client::numbered(1, 0).pxe();
         content::install(&cluster, &[("m1", &mac_text(client.mac), "blue")])?;
@@ -46,7 +46,7 @@ fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
             for node in cluster.nodes() {
                 wait_known(node, "reported", boots)?;
             }
-            let spans = wait_until("all spans", PATIENCE, || {
+            let spans = wait_until("all spans", TIMEOUT, || {
                 let spans = collector.taken();
                 Ok((spans.len() >= boots * STEPS.len()).then_some(spans))
             })
@@ -56,10 +56,10 @@ fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
         }
         ensure!(traces.len() == 2, "two boots are one trace: {traces:?}");
 
-        // Nobody takes spans any more: machines boot all the same, and it is counted.
+        // Without a collector machines still boot, and lost spans are counted.
         cluster.lab().plug(host.name(), false)?;
         boot(&cluster, 3, &machine, &port, &client)?;
-        wait_until("dropped spans to be counted", PATIENCE, || {
+        wait_until("dropped spans to be counted", TIMEOUT, || {
             let dropped = cluster.node(2).metric("muster_trace_spans_dropped_total")?;
             Ok((dropped > 0.0).then_some(()))
         })
@@ -69,14 +69,14 @@ fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
 /// Waits until a node knows of so many facts of a kind.
 fn wait_known(node: &Node, fact: &str, count: usize) -> Result<()> {
     let told = format!("\"fact\":\"{fact}\"");
-    wait_until(&format!("{fact} to be known"), PATIENCE, || {
+    wait_until(&format!("{fact} to be known"), TIMEOUT, || {
         let (status, body) = node.get("/api/v1/machines/m1/timeline?consistency=local")?;
         ensure!(status == 200, "{status}: {body}");
         Ok((body.matches(&told).count() >= count).then_some(()))
     })
 }
 
-/// Plays a machine for the so manieth time, from its ROM's DISCOVER to its callback.
+/// Simulates one more boot of a machine, from its ROM's DISCOVER to its callback.
 fn boot(
     cluster: &Cluster,
     boots: usize,
@@ -123,12 +123,12 @@ fn boot(
 }
 
 /// The trace that all these spans are part of. All nodes' logs have it as well.
-fn one_trace(cluster: &Cluster, spans: &[Taken]) -> Result<String> {
+fn one_trace(cluster: &Cluster, spans: &[ReceivedSpan]) -> Result<String> {
     let trace = &spans.first().context("no span")?.trace;
     let others = spans
         .iter()
         .filter(|span| span.trace != *trace || span.machine != "m1");
-    let others: Vec<&Taken> = others.collect();
+    let others: Vec<&ReceivedSpan> = others.collect();
     ensure!(others.is_empty(), "not of {trace}: {others:#?}");
     let done: BTreeSet<(&str, &str)> = spans
         .iter()

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{node, run, wait_until};
 
-use crate::PATIENCE;
+use crate::TIMEOUT;
 
 /// The binaries of both versions.
 pub struct Binaries {
@@ -33,7 +33,7 @@ impl Binaries {
 
 /// A node that has just started announces its version a moment later. Any other refusal is a failure.
 pub fn finalize(cluster: &Cluster) -> Result<()> {
-    let answer = wait_until("all nodes to announce their version", PATIENCE, || {
+    let answer = wait_until("all nodes to announce their version", TIMEOUT, || {
         let answer = cluster.cli(&["cluster", "finalize"])?;
         Ok((!answer.stderr.contains("do not support schema")).then_some(answer))
     })?;

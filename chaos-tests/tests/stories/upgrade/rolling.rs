@@ -1,7 +1,6 @@
-//! A cluster of the last released version becomes one of the present version, one node at a time, half
-//! way back and forward again, while machines boot and an operator writes: no boot fails, nothing that
-//! was acknowledged is lost, and nobody has to try more than once again. Backups and snapshots of one are
-//! read by the other.
+//! A cluster is upgraded from the last release, one node at a time, half way back and forward again, while machines
+//! boot and an operator writes. No boot fails, no acknowledged write is lost, and no write needs more than one retry.
+//! Each version reads the other's backups and snapshots.
 
 use std::fs;
 use std::path::Path;
@@ -18,7 +17,7 @@ use muster_chaos::lab::node::Node;
 use serde_json::Value;
 
 use super::{Binaries, finalize};
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 /// How a node is taken down.
 #[derive(Clone, Copy, Debug)]
@@ -77,7 +76,7 @@ mod long {
     }
 }
 
-/// The log of a restored cluster begins after what was restored: who joins is sent a snapshot first.
+/// The log of a restored cluster begins after the backup, so a joining node gets a snapshot.
 #[test]
 fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
@@ -101,7 +100,7 @@ fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
             let node = cluster.node(joiner);
             node.set_binary(taker);
             node.start()?;
-            cluster.wait_settled(PATIENCE)?;
+            cluster.wait_settled(TIMEOUT)?;
             call(node, &["profiles", "get", "kept"])?;
             let log = node.log();
             ensure!(log.contains("installed a snapshot"), "{log}");
@@ -117,7 +116,7 @@ fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
     Ok(())
 }
 
-/// A cluster of one, of what a call of this binary restores.
+/// Restores a cluster of one with this binary.
 fn restored(binary: &Path, restore: &[String]) -> Result<Cluster> {
     let mut cluster = Cluster::empty(Lab::new()?);
     let founder = cluster.prepare_founder()?;
@@ -125,7 +124,7 @@ fn restored(binary: &Path, restore: &[String]) -> Result<Cluster> {
     node.set_binary(binary);
     call(node, restore)?;
     node.start()?;
-    node.wait_serving(PATIENCE)?;
+    node.wait_serving(TIMEOUT)?;
     Ok(cluster)
 }
 
@@ -145,7 +144,7 @@ fn upgrade(variant: Variant) -> Result<()> {
             machines: 60,
             spread: Duration::from_secs(30),
             kill_at: None,
-            patience: Duration::from_secs(300),
+            timeout: Duration::from_secs(300),
         };
         let (report, written) = fleet::boot_while(&cluster, &plan, |_| {
             writing(&cluster, || {
@@ -175,7 +174,7 @@ fn upgrade(variant: Variant) -> Result<()> {
     })
 }
 
-/// Takes a node down and starts it with another binary; the cluster is whole again at the end.
+/// Takes a node down, starts it with another binary, and waits for the cluster.
 fn swap(cluster: &Cluster, node: usize, binary: &Path, how: Swap) -> Result<()> {
     let it = cluster.node(node);
     match how {
@@ -184,7 +183,7 @@ fn swap(cluster: &Cluster, node: usize, binary: &Path, how: Swap) -> Result<()> 
             other
                 .cli(&["cluster", "drain", it.name(), "--wait", "10s"])?
                 .ok()?;
-            it.stop(PATIENCE)?;
+            it.stop(TIMEOUT)?;
         }
         Swap::Killed => {
             it.kill()?;
@@ -192,7 +191,7 @@ fn swap(cluster: &Cluster, node: usize, binary: &Path, how: Swap) -> Result<()> 
     }
     it.set_binary(binary);
     it.start()?;
-    cluster.wait_settled(PATIENCE)
+    cluster.wait_settled(TIMEOUT)
 }
 
 /// Writes without a pause while something happens. A write that fails is tried once more, on another
@@ -216,7 +215,7 @@ fn writing(cluster: &Cluster, happens: impl FnOnce() -> Result<()>) -> Result<Ac
         let happened = happens();
         stop.store(true, Ordering::Relaxed);
         let objects = writes.join().map_err(|_| anyhow!("the writer broke"))?;
-        // What went wrong meanwhile tells more than that the writer suffered from it.
+        // This error explains that of the writer, so it comes first.
         happened?;
         Ok(Acknowledged {
             objects: objects?,
@@ -250,7 +249,7 @@ fn raise(cluster: &Cluster, old_schema: u64, back: usize, binaries: &Binaries) -
     ensure!(before == [old_schema; 3], "{before:?} before `finalize`");
     cluster.cli(&["cluster", "upgrade", "check"])?.ok()?;
     finalize(cluster)?;
-    cluster.wait_settled(PATIENCE)?;
+    cluster.wait_settled(TIMEOUT)?;
     let (_, progress) = cluster.node(0).get("/api/v1/cluster/upgrade")?;
     let newest = serde_json::from_str::<Value>(&progress)?["supported_schema"].as_u64();
     let (after, newest) = (schemas()?, newest.context(progress)?);
@@ -273,14 +272,14 @@ fn raise(cluster: &Cluster, old_schema: u64, back: usize, binaries: &Binaries) -
     );
 
     let node = cluster.node(back);
-    node.stop(PATIENCE)?;
+    node.stop(TIMEOUT)?;
     node.set_binary(&binaries.old);
     node.start()?;
-    let code = node.wait_end(PATIENCE)?;
+    let code = node.wait_end(TIMEOUT)?;
     ensure!(code.is_some_and(|code| code != 0), "it ended with {code:?}");
     let said = node.log_tail(20);
     ensure!(said.contains("start a newer muster"), "{said}");
     node.set_binary(&binaries.new);
     node.start()?;
-    cluster.wait_settled(PATIENCE)
+    cluster.wait_settled(TIMEOUT)
 }

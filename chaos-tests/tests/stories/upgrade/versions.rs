@@ -8,7 +8,7 @@ use muster_chaos::checks::invariant;
 use muster_chaos::lab::cluster::Cluster;
 
 use super::Binaries;
-use crate::{PATIENCE, with_logs};
+use crate::{TIMEOUT, with_logs};
 
 const SITE: &str = "\
 kind: template
@@ -103,7 +103,7 @@ fn both_versions_work_in_one_cluster() -> Result<()> {
     cluster.node(joiner).set_binary(&new);
     with_logs(&cluster, || {
         cluster.node(joiner).start()?;
-        cluster.wait_settled(PATIENCE)?;
+        cluster.wait_settled(TIMEOUT)?;
         for (leader, asked) in [(0, joiner), (joiner, 0)] {
             cluster.transfer(leader)?;
             for caller in [&old, &new] {
@@ -117,7 +117,7 @@ fn both_versions_work_in_one_cluster() -> Result<()> {
 
 fn all_work(cluster: &Cluster, node: usize, caller: &Path) -> Result<()> {
     let node = cluster.node(node);
-    // It runs on; what is called from here on may be the other.
+    // The node keeps running; only the command line changes.
     node.set_binary(caller);
     let mut failed = Vec::new();
     for (call, stdin) in CALLS {

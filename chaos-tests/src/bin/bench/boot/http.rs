@@ -14,15 +14,14 @@ use super::servers::BOOT_PORT;
 /// Longest head of an answer.
 const HEAD_MAX: usize = 8192;
 
-/// Octets taken from the kernel at a time.
+/// Octets read from the kernel at a time.
 const PIECE: usize = 1 << 20;
 
-/// So long without an octet, and the benchmark fails.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The benchmark fails after this long without data.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Fetches files of known sizes on one connection until the time is over. What is in them is thrown away in
-/// the kernel.
-pub fn fetch_again_and_again<'a>(
+/// Fetches files of known sizes on one connection until the time is over. The kernel discards their contents.
+pub fn fetch_repeatedly<'a>(
     client: &Client,
     (server, port): (Ipv4Addr, u16),
     files: impl Iterator<Item = &'a (String, usize)>,
@@ -38,7 +37,7 @@ pub fn fetch_again_and_again<'a>(
         client.took(beginning.len());
         let mut left = length - beginning.len();
         while left > 0 && !client.is_over() {
-            let taken = throw_away(&stream, left.min(PIECE))?;
+            let taken = discard(&stream, left.min(PIECE))?;
             ensure!(taken > 0, "the connection ended {left} octets early");
             client.took(taken);
             left -= taken;
@@ -47,9 +46,9 @@ pub fn fetch_again_and_again<'a>(
     Ok(())
 }
 
-/// Fetches one path after the other, each on a new connection, as machines do that boot.
-pub fn ask_again_and_again(client: &mut Client, server: Ipv4Addr, paths: &[String]) -> Result<()> {
-    // Clients begin at places that are apart, so that all machines have their turn.
+/// Fetches one path after the other, each on a new connection, as booting machines do.
+pub fn get_repeatedly(client: &mut Client, server: Ipv4Addr, paths: &[String]) -> Result<()> {
+    // Clients start at different offsets, so that all machines are covered.
     let mut paths = paths.iter().cycle().skip(client.number * 17);
     while !client.is_over() {
         let path = paths.next().context("there is no machine")?;
@@ -61,7 +60,7 @@ pub fn ask_again_and_again(client: &mut Client, server: Ipv4Addr, paths: &[Strin
     Ok(())
 }
 
-/// What is at a path.
+/// Fetches a path.
 pub fn get(from: Ipv4Addr, server: Ipv4Addr, port: u16, path: &str) -> Result<Vec<u8>> {
     let mut stream = connect(from, server, port)?;
     ask(&mut stream, server, path, "close")?;
@@ -82,7 +81,7 @@ fn connect(from: Ipv4Addr, server: Ipv4Addr, port: u16) -> Result<TcpStream> {
     socket
         .connect(&server.into())
         .with_context(|| format!("connecting to {server}"))?;
-    socket.set_read_timeout(Some(PATIENCE))?;
+    socket.set_read_timeout(Some(TIMEOUT))?;
     Ok(socket.into())
 }
 
@@ -92,7 +91,7 @@ fn ask(stream: &mut TcpStream, server: Ipv4Addr, path: &str, connection: &str) -
     stream.write_all(request.as_bytes()).context("asking")
 }
 
-/// Reads the head of an answer: the length of its body, and what of it came already.
+/// Reads a response's head. Returns the body's length and its first part.
 fn head(stream: &mut TcpStream) -> Result<(usize, Vec<u8>)> {
     let mut taken = Vec::new();
     let mut buffer = [0; 4096];
@@ -118,7 +117,7 @@ fn head(stream: &mut TcpStream) -> Result<(usize, Vec<u8>)> {
 }
 
 /// Has the kernel drop what came, without copying it.
-fn throw_away(stream: &TcpStream, most: usize) -> Result<usize> {
+fn discard(stream: &TcpStream, most: usize) -> Result<usize> {
     // With MSG_TRUNC nothing is written to the buffer (tcp(7)): its length is all that matters.
     thread_local! {
         static BUFFER: std::cell::RefCell<Vec<MaybeUninit<u8>>> =
@@ -129,7 +128,7 @@ fn throw_away(stream: &TcpStream, most: usize) -> Result<usize> {
         match socket.recv_with_flags(&mut buffer[..most], nix::libc::MSG_TRUNC) {
             Ok(taken) => Ok(taken),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                bail!("nothing came for {PATIENCE:?}")
+                bail!("nothing came for {TIMEOUT:?}")
             }
             Err(error) => Err(error).context("reading a body"),
         }

@@ -1,5 +1,5 @@
-//! Clients that fetch at once, each a thread on the clients' host: what they fetch is counted and
-//! thrown away, so that servers are measured and not clients.
+//! Concurrent clients, each a thread on the clients' host. They count and discard data, so that only servers are
+//! measured.
 
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -14,17 +14,17 @@ use super::servers::client_address;
 /// Where clients are, and for how long they fetch.
 pub struct Load<'a> {
     pub host: &'a Host,
-    /// Before it counts.
+    /// The warm-up.
     pub warm: Duration,
-    /// While it counts.
+    /// The measurement.
     pub measured: Duration,
 }
 
-/// One client, as it sees itself.
+/// One client.
 pub struct Client<'a> {
     /// From 0.
     pub number: usize,
-    /// Its own.
+    /// Its address.
     pub address: Ipv4Addr,
     shared: &'a Shared,
     answered: Vec<(Instant, Duration)>,
@@ -37,7 +37,7 @@ struct Shared {
     over: AtomicBool,
 }
 
-/// What came in the time that counts.
+/// The results of the measurement.
 pub struct Outcome {
     pub octets: u64,
     /// How long each answer took.
@@ -49,12 +49,12 @@ pub struct Outcome {
 }
 
 impl Client<'_> {
-    /// Whether it is to begin nothing more.
+    /// Whether it should stop.
     pub fn is_over(&self) -> bool {
         self.shared.over.load(Ordering::Relaxed)
     }
 
-    /// Some octets have come.
+    /// Counts received octets.
     pub fn took(&self, octets: usize) {
         let octets = octets as u64;
         self.shared.octets.fetch_add(octets, Ordering::Relaxed);
@@ -65,7 +65,7 @@ impl Client<'_> {
         self.shared.repeats.fetch_add(count, Ordering::Relaxed);
     }
 
-    /// What was asked for at `since` is here.
+    /// Records a latency from `since`.
     pub fn answered(&mut self, since: Instant) {
         let now = Instant::now();
         self.answered.push((now, now.duration_since(since)));
@@ -73,7 +73,7 @@ impl Client<'_> {
 }
 
 impl Load<'_> {
-    /// Runs so many clients; each calls `fetch`, which returns when the time is over.
+    /// Runs the clients. Each calls `fetch`, which returns when the time is over.
     pub fn run(
         &self,
         clients: usize,
@@ -116,7 +116,7 @@ impl Load<'_> {
             std::thread::sleep(self.measured);
             let (end, after) = (Instant::now(), count());
             shared.over.store(true, Ordering::Relaxed);
-            // The clocks of this thread are not exact: what counts is what was measured.
+            // Sleep is not exact, so this scales to the planned time.
             let share = self.measured.as_secs_f64() / end.duration_since(start).as_secs_f64();
             let octets = ((after - before) as f64 * share) as u64;
             let inside = |at: Instant| at >= start && at < start + self.measured;

@@ -10,7 +10,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{run, wait_until};
 
 use super::http;
-use super::servers::{PATIENCE, client_address};
+use super::servers::{TIMEOUT, client_address};
 
 /// The sizes that [`size`] gives, for the table.
 pub const SIZES: &str = "2 to 256 KiB (median 23, mean 52)";
@@ -52,7 +52,7 @@ pub fn provide(cluster: &Cluster, root: &Path, count: usize, large: &[u8]) -> Re
         .ok()?;
     fs::remove_file(iso)?;
     cluster.apply("kind: medium\nname: bench\niso: bench/iso\n")?;
-    wait_until("all nodes to have the ISO", PATIENCE * 4, || {
+    wait_until("all nodes to have the ISO", TIMEOUT * 4, || {
         let shown: serde_json::Value = cluster.cli(&["artifacts", "get", "bench/iso"])?.json()?;
         Ok(shown["holders"].get(2).map(drop))
     })

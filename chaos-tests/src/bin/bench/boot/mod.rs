@@ -21,25 +21,25 @@ use crate::table::progress;
 
 #[derive(Args)]
 pub struct Flags {
-    /// Some seconds in all, Muster alone: shows that the benchmark works, measures nothing.
+    /// A run of seconds with Muster alone, to test the benchmark.
     #[arg(long)]
     quick: bool,
-    /// Only these.
+    /// Only these parts.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Part::ALL)]
     parts: Vec<Part>,
     /// Only these servers.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Kind::ALL)]
     servers: Vec<Kind>,
-    /// Times that everything is measured, in turns.
+    /// How often everything is measured.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
-    /// Seconds that one figure is measured for.
+    /// Seconds of each measurement.
     #[arg(long, default_value_t = 3.0)]
     seconds: f64,
     /// Clients of HTTP artifacts and of TFTP, at a time.
     #[arg(long, value_delimiter = ',', default_value = "1,32")]
     clients: Vec<usize>,
-    /// Blocks that a TFTP client lets come before it acknowledges.
+    /// TFTP window sizes, in blocks.
     #[arg(long, value_delimiter = ',', default_value = "1,4,16,64")]
     windows: Vec<u16>,
     /// Octets of a TFTP block.
@@ -51,7 +51,7 @@ pub struct Flags {
     /// Small packages in the ISO.
     #[arg(long, default_value_t = 10_000)]
     packages: usize,
-    /// Machines that there are.
+    /// Number of machines.
     #[arg(long, default_value_t = 1000)]
     machines: usize,
     /// Machines that fetch scripts and rendered files at a time.
@@ -162,7 +162,7 @@ impl Work {
     }
 }
 
-/// One figure.
+/// One measurement.
 struct Cell {
     kind: Kind,
     work: Work,
@@ -198,7 +198,7 @@ pub fn run(flags: Flags) -> Result<()> {
     Ok(())
 }
 
-/// Who is first in one round is last in the next.
+/// Rotates the order of servers in each round.
 fn turn(kinds: &[Kind], round: usize) -> impl Iterator<Item = Kind> {
     let count = kinds.len();
     let from = if count == 0 { 0 } else { round % count };
@@ -217,7 +217,7 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
     let fetch = |clients: usize, files: Vec<(String, usize)>| {
         load.run(clients, |client| {
             let first = client.number * files.len() / clients;
-            http::fetch_again_and_again(client, (server, port), files.iter().cycle().skip(first))
+            http::fetch_repeatedly(client, (server, port), files.iter().cycle().skip(first))
         })
     };
     let outcome = match work {
@@ -234,10 +234,10 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
             })
         }
         Work::Scripts { clients } => load.run(clients, |client| {
-            http::ask_again_and_again(client, server, &servers.scripts)
+            http::get_repeatedly(client, server, &servers.scripts)
         }),
         Work::Files { clients } => load.run(clients, |client| {
-            http::ask_again_and_again(client, server, &servers.files)
+            http::get_repeatedly(client, server, &servers.files)
         }),
     }?;
     let counted = match work {

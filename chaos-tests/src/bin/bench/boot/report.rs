@@ -1,4 +1,4 @@
-//! What was measured, as Markdown.
+//! The results, as Markdown.
 
 use anyhow::Result;
 
@@ -47,7 +47,7 @@ pub fn all(flags: &Flags, cells: &[Cell]) -> Result<String> {
     Ok(text)
 }
 
-/// One figure in one line, as it is measured.
+/// One measurement as a line of progress.
 pub fn line(cell: &Cell) -> String {
     let rate = match cell.work {
         Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {

@@ -1,4 +1,4 @@
-//! Those that are measured, and their clients: each on a host of its own in one lab.
+//! The servers and their clients, each on its own host in one lab.
 
 use std::fs::{self, File};
 use std::net::Ipv4Addr;
@@ -18,13 +18,13 @@ use super::{Flags, Part, http, media};
 /// Where Muster's boot service is.
 pub const BOOT_PORT: u16 = 8091;
 
-/// Of machines, as they are created.
+/// The machines' rendered file.
 const FILE: &str = "host.cfg";
 
 /// How long a server may take to be ready.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Who answers.
+/// Which server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
     /// One of three nodes of Muster
@@ -52,7 +52,7 @@ impl Kind {
     }
 }
 
-/// All of them, running.
+/// The running servers.
 pub struct Servers {
     /// What the large file and the small file hold.
     large: Vec<u8>,
@@ -77,7 +77,7 @@ pub fn client_address(number: usize) -> Ipv4Addr {
 }
 
 impl Servers {
-    /// Starts all that are wanted, with the same files in each.
+    /// Starts the chosen servers, all with the same files.
     pub fn start(flags: &Flags) -> Result<Self> {
         let lab = Lab::new()?;
         let octets = flags.mebibytes << 20;
@@ -151,10 +151,10 @@ impl Servers {
         self.scripts = numbers
             .map(|number| format!("/boot.ipxe?mac={}", mac(number)))
             .collect();
-        self.cluster.wait_settled(PATIENCE)
+        self.cluster.wait_settled(TIMEOUT)
     }
 
-    /// Where a server is. Of Muster a follower is asked, which is farther from the log than the leader.
+    /// A server's address. For Muster it is a follower, which is farther from the log than the leader.
     pub fn address(&self, kind: Kind) -> Ipv4Addr {
         let other = self.others.iter().find(|other| other.kind == kind);
         match other {
@@ -179,8 +179,7 @@ impl Servers {
         }
     }
 
-    /// Waits until all serve, and checks that they give what they should: all octets, the machine's own
-    /// script and file.
+    /// Waits until all serve, and checks what they send: whole files, and the machine's own script and file.
     pub fn verify(&self, flags: &Flags) -> Result<()> {
         let from = client_address(0);
         self.clients
@@ -190,7 +189,7 @@ impl Servers {
                     let wanted = |part| flags.parts.contains(&part);
                     if wanted(Part::Http) && matches!(kind, Kind::Muster | Kind::Nginx) {
                         let (port, path) = self.artifact_url(kind);
-                        let large = wait_until(kind.name(), PATIENCE, || {
+                        let large = wait_until(kind.name(), TIMEOUT, || {
                             http::get(from, server, port, path).map(Some)
                         })?;
                         ensure!(large == self.large, "{} gives other octets", kind.name());
@@ -200,7 +199,7 @@ impl Servers {
                         media::verify((server, port), flags.packages, &self.large)?;
                     }
                     if wanted(Part::Tftp) && kind != Kind::Nginx {
-                        let small = wait_until(kind.name(), PATIENCE, || {
+                        let small = wait_until(kind.name(), TIMEOUT, || {
                             tftp::read(from, server, self.tftp_path(kind), &flags.tftp(1)).map(Some)
                         })?;
                         ensure!(small == self.small, "{} gives other octets", kind.name());
@@ -330,7 +329,7 @@ fn nginx(host: &Host, dir: &Path, root: &Path) -> Result<Command> {
     let mut command = host.command("nginx");
     command.arg("-p").arg(dir).arg("-c").arg(&file);
     command.arg("-e").arg(dir.join("error.log"));
-    // Says what is wrong with it before it is started.
+    // Checks the configuration first.
     run(host
         .command("nginx")
         .args(["-t", "-q", "-p"])

@@ -23,16 +23,16 @@ mod proto {
 use proto::kv_client::KvClient;
 use proto::maintenance_client::MaintenanceClient;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How fast a lost leader is noticed.
 #[derive(Clone, Copy)]
-pub enum Pace {
-    /// As etcd comes: 100 ms between heartbeats, election after one to two seconds. Under load it
-    /// loses its leader with less.
-    Etcds,
-    /// 60 ms between heartbeats, as Muster, and the election time-out in milliseconds: a member
-    /// stands after once to twice that.
+pub enum Timing {
+    /// etcd's defaults: heartbeats every 100 ms, election after one to two seconds. With less it loses its leader under
+    /// load.
+    Default,
+    /// Heartbeats every 60 ms, as Muster, and this election time-out in milliseconds. An election starts after once to
+    /// twice that.
     Election(u16),
 }
 
@@ -49,7 +49,7 @@ struct Member {
 
 impl Cluster {
     /// Starts three members on empty directories; does not wait.
-    pub fn start(dir: &Path, pace: Pace) -> Result<Self> {
+    pub fn start(dir: &Path, timing: Timing) -> Result<Self> {
         fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
         let credentials = certify(dir)?;
         let ports: [u16; 6] = free_ports()?;
@@ -75,7 +75,7 @@ impl Cluster {
                 .args(["--initial-cluster", &initial.join(",")])
                 .args(["--logger", "zap", "--client-cert-auth"])
                 .arg("--peer-client-cert-auth");
-            if let Pace::Election(millis) = pace {
+            if let Timing::Election(millis) = timing {
                 command.args(["--heartbeat-interval", "60"]);
                 command.args(["--election-timeout", &millis.to_string()]);
             }
@@ -123,7 +123,7 @@ impl Cluster {
                 Ok(Err(error)) => error,
                 Err(late) => late.into(),
             };
-            if start.elapsed() > PATIENCE {
+            if start.elapsed() > TIMEOUT {
                 return Err(failed.context("waiting for etcd"));
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
@@ -136,10 +136,10 @@ impl Cluster {
         target.channel().await
     }
 
-    /// Who leads.
+    /// The leader.
     pub async fn leader(&self) -> Result<usize> {
         let start = Instant::now();
-        while start.elapsed() < PATIENCE {
+        while start.elapsed() < TIMEOUT {
             for member in 0..self.members.len() {
                 let Ok(channel) = self.channel(member).await else {
                     continue;

@@ -15,9 +15,9 @@ use super::{etcd, muster};
 
 /// Between two writes.
 const EVERY: Duration = Duration::from_millis(5);
-/// A cluster that does not come back by then never does.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// Between a cluster that is whole again and the next kill.
+/// The longest wait for a cluster to recover.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// Between a recovery and the next kill.
 const REST: Duration = Duration::from_secs(2);
 
 /// Gaps of one cluster, kill by kill.
@@ -69,7 +69,7 @@ fn kill_muster(runtime: &Runtime, cluster: &mut muster::Cluster) -> Result<Durat
         async move { session.write(0).await }
     }))?;
     cluster.process(leader).restart()?;
-    cluster.wait_whole()?;
+    cluster.wait_healthy()?;
     Ok(gap)
 }
 
@@ -114,7 +114,7 @@ where
     tokio::select! {
         () = probing => None,
         gap = written.recv() => gap,
-        () = tokio::time::sleep(PATIENCE) => None,
+        () = tokio::time::sleep(TIMEOUT) => None,
     }
     .context("no write succeeded after the leader was killed")
 }

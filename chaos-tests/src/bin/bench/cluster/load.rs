@@ -5,30 +5,30 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-/// One client: its calls are one after the other.
+/// One client, whose calls are sequential.
 pub trait Caller: Send + 'static {
     /// Calls once; an error is anything but a full success.
     fn call(&mut self) -> impl Future<Output = Result<()>> + Send;
 }
 
-/// For how long clients call, and from when on it counts.
+/// The warm-up and the measurement.
 #[derive(Clone, Copy)]
 pub struct Window {
-    /// Before it counts.
+    /// The warm-up.
     pub warm: Duration,
-    /// While it counts.
+    /// The measurement.
     pub measured: Duration,
 }
 
-/// What came of it.
+/// The results.
 pub struct Measured {
     /// Calls that succeeded, in the window.
     pub done: usize,
     /// Calls that did not.
     pub failed: usize,
-    /// Why the first of them did not.
+    /// The first error.
     pub failure: Option<String>,
-    /// Of the window.
+    /// The measured time.
     pub took: Duration,
     /// Microseconds of each success, sorted.
     latencies: Vec<u32>,
@@ -109,7 +109,7 @@ async fn client(mut caller: impl Caller, start: Instant, end: Instant) -> One {
             Err(error) => {
                 one.failed += 1;
                 one.failure.get_or_insert_with(|| format!("{error:#}"));
-                // Whoever is refused at once does not ask again at once.
+                // Backs off after an error.
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         }

@@ -31,16 +31,16 @@ const ETCD_ELECTIONS: [u16; 2] = [400, 300];
 
 #[derive(Args)]
 pub struct Flags {
-    /// Some seconds in all, Muster alone: shows that the benchmark works, measures nothing.
+    /// A run of seconds with Muster alone, to test the benchmark.
     #[arg(long)]
     quick: bool,
     /// Muster alone.
     #[arg(long)]
     no_etcd: bool,
-    /// Times that everything is measured, in turns.
+    /// How often everything is measured.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
-    /// Seconds that one figure is measured for.
+    /// Seconds of each measurement.
     #[arg(long, default_value_t = 3.0)]
     seconds: f64,
     /// Clients at a time.
@@ -81,7 +81,7 @@ impl Flags {
     }
 }
 
-/// What is being driven, in the order of each round.
+/// The workloads, in the order of each round.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Work {
     PeerWrites,
@@ -115,15 +115,15 @@ pub fn run(flags: Flags) -> Result<()> {
         .context("starting a runtime")?;
 
     let mut muster = muster::Cluster::start(&dir.path().join("muster"))?;
-    let start_etcd = |name: &str, pace: etcd::Pace| -> Result<Option<etcd::Cluster>> {
+    let start_etcd = |name: &str, timing: etcd::Timing| -> Result<Option<etcd::Cluster>> {
         if flags.no_etcd {
             return Ok(None);
         }
-        let etcd = etcd::Cluster::start(&dir.path().join(name), pace)?;
+        let etcd = etcd::Cluster::start(&dir.path().join(name), timing)?;
         runtime.block_on(etcd.wait_serving())?;
         Ok(Some(etcd))
     };
-    let etcd = start_etcd("etcd", etcd::Pace::Etcds)?;
+    let etcd = start_etcd("etcd", etcd::Timing::Default)?;
     println!("{}", report::header(&flags));
     let cells = throughput(&flags, &runtime, &muster, etcd.as_ref())?;
     for (section, title, ours, theirs) in [
@@ -158,7 +158,7 @@ pub fn run(flags: Flags) -> Result<()> {
         let mut others = Vec::new();
         for millis in ETCD_ELECTIONS {
             let name = format!("etcd-{millis}");
-            if let Some(etcd) = start_etcd(&name, etcd::Pace::Election(millis))? {
+            if let Some(etcd) = start_etcd(&name, etcd::Timing::Election(millis))? {
                 let name = format!("etcd, after {millis} to {} ms", 2 * millis);
                 others.push((name, etcd));
             }
@@ -169,7 +169,7 @@ pub fn run(flags: Flags) -> Result<()> {
     Ok(())
 }
 
-/// One figure: what was driven, by how many clients, in which round.
+/// One measurement: a workload, by so many clients.
 struct Cell {
     work: Work,
     clients: usize,

@@ -38,7 +38,7 @@ mod proto {
 }
 use proto::peer_client::PeerClient;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// TLS handshakes of clients at a time.
 const HANDSHAKES: usize = 32;
 
@@ -73,7 +73,7 @@ impl Cluster {
             token: String::new(),
         };
         cluster.add(dir, &["--found".to_owned()])?;
-        wait_until("the founder to serve", PATIENCE, || {
+        wait_until("the founder to serve", TIMEOUT, || {
             cluster.nodes[0].process.check()?;
             cluster.status(0).map(Some)
         })?;
@@ -89,7 +89,7 @@ impl Cluster {
             ];
             cluster.add(dir, &flags)?;
         }
-        cluster.wait_whole()?;
+        cluster.wait_healthy()?;
         let token = cluster.cli(0, &["users", "token", "admin", "--ttl", "24h"])?;
         cluster.token = token.trim().to_owned();
         Ok(cluster)
@@ -152,8 +152,8 @@ impl Cluster {
     }
 
     /// Waits until all three are up and have caught up.
-    pub fn wait_whole(&mut self) -> Result<()> {
-        wait_until("three voters", PATIENCE, || {
+    pub fn wait_healthy(&mut self) -> Result<()> {
+        wait_until("three voters", TIMEOUT, || {
             for node in &mut self.nodes {
                 node.process.check()?;
             }
@@ -168,9 +168,9 @@ impl Cluster {
         })
     }
 
-    /// Who leads.
+    /// The leader.
     pub fn leader(&self) -> Result<usize> {
-        wait_until("a leader", PATIENCE, || {
+        wait_until("a leader", TIMEOUT, || {
             let statuses = (0..self.nodes.len()).find_map(|node| self.status(node).ok());
             let status = statuses.context("no node answers")?;
             let name = status.leader_name().context("nobody leads")?;
@@ -184,8 +184,7 @@ impl Cluster {
         &mut self.nodes[node].process
     }
 
-    /// Clients that are members, as a follower is when it hands its services' writes to the leader;
-    /// one write in each message.
+    /// Clients that act as members and forward writes to the leader, as a follower does; one write in each message.
     pub async fn proposers(&self, count: usize) -> Result<Vec<Proposer>> {
         let leader = self.leader()?;
         let from = (leader + 1) % self.nodes.len();
@@ -297,7 +296,7 @@ fn body(name: &str) -> Bytes {
         .into()
 }
 
-/// Says of each call which member makes it.
+/// Adds the calling member to each call.
 #[derive(Clone)]
 struct Route {
     cluster: MetadataValue<Ascii>,
@@ -395,7 +394,7 @@ impl Work {
 /// A client of REST.
 pub struct Requester {
     target: Target,
-    /// Nothing after a connection that broke.
+    /// None after the connection broke.
     sender: Option<http1::SendRequest<Full<Bytes>>>,
     work: Work,
 }

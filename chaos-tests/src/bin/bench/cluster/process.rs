@@ -34,7 +34,7 @@ impl Process {
         })
     }
 
-    /// SIGKILL; when it was sent.
+    /// Sends SIGKILL, and returns when.
     pub fn kill(&mut self) -> Result<Instant> {
         let at = Instant::now();
         let killing = || format!("killing {}", self.name);
@@ -87,7 +87,7 @@ pub fn free_ports<const N: usize>() -> Result<[u16; N]> {
     Ok(ports)
 }
 
-/// A connection of its own for each of thousands of clients takes a file each, at both ends.
+/// Thousands of clients need a file descriptor each, at both ends.
 pub fn raise_file_limit() -> Result<()> {
     let (_, most) = getrlimit(Resource::RLIMIT_NOFILE).context("asking for the limit on files")?;
     setrlimit(Resource::RLIMIT_NOFILE, most, most).context("raising the limit on files")

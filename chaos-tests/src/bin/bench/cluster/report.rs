@@ -1,4 +1,4 @@
-//! What was measured, as Markdown.
+//! The results, as Markdown.
 
 use super::failover::Gaps;
 use super::load::Measured;
@@ -17,7 +17,7 @@ pub fn header(flags: &Flags) -> String {
     )
 }
 
-/// One figure in one line, as it is measured.
+/// One measurement as a line of progress.
 pub fn line(work: Work, measured: &Measured) -> String {
     let work = match work {
         Work::PeerWrites => "Muster, writes over the peers' gRPC",

@@ -25,7 +25,7 @@ pub struct Credentials {
 #[derive(Clone)]
 pub struct Target {
     pub address: SocketAddr,
-    /// What clients come from.
+    /// The clients' source address.
     pub from: Ipv4Addr,
     /// A name in the server's certificate.
     pub name: ServerName<'static>,

@@ -101,8 +101,8 @@ impl Drop for Server {
     }
 }
 
-/// As Kea comes, but for what is said here: several threads, and the pair's own HTTP listener, which
-/// is the fastest that Kea 2.2 has. Leases are written to a file (memfile, `persist`), as by default.
+/// Kea's defaults, but with several threads and the pair's own HTTP listener, which is the fastest in Kea 2.2. Leases
+/// go to a file (memfile, `persist`).
 fn config(host: &Host, pair: &[Host], dir: &Path) -> Result<Value> {
     let mut hooks = Vec::new();
     if pair.len() > 1 {

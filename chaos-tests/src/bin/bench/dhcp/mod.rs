@@ -12,42 +12,42 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use clap::{Args, ValueEnum};
 use muster_chaos::clients::dhcp::Client;
-use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Given, Outcome, Patience};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Outcome, Task, Timeouts};
 use muster_chaos::clients::dhcp::summary::Summary;
 
 use self::site::{Kind, Site};
 use crate::table::progress;
 
-/// What is not answered by then is a drop.
+/// A message without an answer by then is a drop.
 const DROP_AFTER: Duration = Duration::from_secs(1);
 
-/// Clients that renew, at most; each does so many times.
+/// The most clients that renew, each repeatedly.
 const RENEWING: usize = 4096;
 
 #[derive(Args)]
 pub struct Flags {
-    /// Some seconds in all, Muster alone: shows that the benchmark works, measures nothing.
+    /// A run of seconds with Muster alone, to test the benchmark.
     #[arg(long)]
     quick: bool,
-    /// Only these.
+    /// Only these parts.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Sites, Part::Scale, Part::Search])]
     parts: Vec<Part>,
     /// Only these sites.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Kind::ALL)]
     sites: Vec<Kind>,
-    /// Leases that are there already when it is measured whether they matter.
+    /// Existing leases in the part `scale`.
     #[arg(long, default_value_t = 1_000_000)]
     leases: u32,
     /// Machines that are searched.
     #[arg(long, default_value_t = 100_000)]
     machines: u32,
-    /// Times that everything is measured, in turns.
+    /// How often everything is measured.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
-    /// Seconds that one figure is measured for.
+    /// Seconds of each measurement.
     #[arg(long, default_value_t = 4.0)]
     seconds: f64,
-    /// Clients that are on their way at any time.
+    /// Clients in flight at any time.
     #[arg(long, value_delimiter = ',', default_value = "1,64,256")]
     in_flight: Vec<usize>,
 }
@@ -85,22 +85,22 @@ impl Flags {
     }
 }
 
-/// What clients are out for.
+/// What clients ask for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Work {
     /// DISCOVER, OFFER, REQUEST, ACK of a client that was never seen.
-    Seek,
+    Acquire,
     /// REQUEST, ACK of a client that got its lease a moment ago.
     Renew,
 }
 
-/// One figure.
+/// One measurement.
 struct Cell {
     kind: Kind,
     work: Work,
     in_flight: usize,
     summary: Summary,
-    /// Of the processors, as a share of one.
+    /// Processors used.
     busy: f64,
 }
 
@@ -126,7 +126,7 @@ fn sites(flags: &Flags) -> Result<()> {
     let mut cells = Vec::new();
     for round in 0..flags.rounds {
         for in_flight in &flags.in_flight {
-            for work in [Work::Seek, Work::Renew] {
+            for work in [Work::Acquire, Work::Renew] {
                 for site in &mut sites {
                     let cell = measure(flags, site, work, *in_flight)?;
                     progress(round, flags.rounds, &report::line(&cell));
@@ -137,7 +137,7 @@ fn sites(flags: &Flags) -> Result<()> {
     }
     println!("{}", report::header(flags, &sites)?);
     for (work, title) in [
-        (Work::Seek, "New clients, DISCOVER to ACK"),
+        (Work::Acquire, "New clients, DISCOVER to ACK"),
         (Work::Renew, "Renewals"),
     ] {
         println!("{}", report::section(title, work, flags, &cells));
@@ -151,21 +151,21 @@ fn measure(flags: &Flags, site: &mut Site, work: Work, in_flight: usize) -> Resu
     let end = start + Duration::from_secs_f64(flags.seconds);
     let busy = site.processor_time()?;
     let outcome = match work {
-        Work::Seek => {
+        Work::Acquire => {
             let numbers = site.next..;
-            let errands = numbers.map(|number| Errand::seek(Client::numbered(1, number)));
-            let outcome = send(site, errands, in_flight, end)?;
+            let tasks = numbers.map(|number| Task::acquire(Client::numbered(1, number)));
+            let outcome = send(site, tasks, in_flight, end)?;
             site.next += u32::try_from(outcome.started)?;
             remember(site, &outcome);
             outcome
         }
         Work::Renew => {
             let holders = site.given.clone();
-            let errands = holders
+            let tasks = holders
                 .iter()
                 .cycle()
-                .map(|given| Errand::renew(Client::new(given.mac), given.address));
-            send(site, errands, in_flight.min(holders.len()), end)?
+                .map(|given| Task::renew(Client::new(given.mac), given.address));
+            send(site, tasks, in_flight.min(holders.len()), end)?
         }
     };
     let busy = (site.processor_time()? - busy).as_secs_f64() / begin.elapsed().as_secs_f64();
@@ -185,9 +185,9 @@ fn measure(flags: &Flags, site: &mut Site, work: Work, in_flight: usize) -> Resu
     })
 }
 
-/// Those that got an address last renew it.
+/// The latest clients are the ones that renew.
 fn remember(site: &mut Site, outcome: &Outcome) {
-    let mut given: Vec<Given> = outcome.given.iter().rev().take(RENEWING).cloned().collect();
+    let mut given: Vec<Binding> = outcome.given.iter().rev().take(RENEWING).cloned().collect();
     if !given.is_empty() {
         std::mem::swap(&mut site.given, &mut given);
     }
@@ -195,15 +195,15 @@ fn remember(site: &mut Site, outcome: &Outcome) {
 
 fn send(
     site: &Site,
-    errands: impl Iterator<Item = Errand>,
+    tasks: impl Iterator<Item = Task>,
     in_flight: usize,
     end: Instant,
 ) -> Result<Outcome> {
-    let patience = Patience {
+    let timeouts = Timeouts {
         waits: vec![DROP_AFTER],
-        anew_after: None,
+        restart_after: None,
     };
-    let errands = errands.take_while(|_| Instant::now() < end);
+    let tasks = tasks.take_while(|_| Instant::now() < end);
     let arrivals = Arrivals::InFlight(in_flight);
-    load::run(&site.port, errands, arrivals, &patience, |_| false)
+    load::run(&site.port, tasks, arrivals, &timeouts, |_| false)
 }

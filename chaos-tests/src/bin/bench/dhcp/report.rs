@@ -1,4 +1,4 @@
-//! What was measured, as Markdown.
+//! The results, as Markdown.
 
 use anyhow::Result;
 
@@ -22,10 +22,10 @@ pub fn header(flags: &Flags, sites: &[Site]) -> Result<String> {
     ))
 }
 
-/// One figure in one line, as it is measured.
+/// One measurement as a line of progress.
 pub fn line(cell: &Cell) -> String {
     let work = match cell.work {
-        Work::Seek => "new clients",
+        Work::Acquire => "new clients",
         Work::Renew => "renewals",
     };
     format!(
@@ -39,7 +39,7 @@ pub fn line(cell: &Cell) -> String {
     )
 }
 
-/// One kind of work, by how many clients are on their way.
+/// One workload, by the number of clients in flight.
 pub fn section(title: &str, work: Work, flags: &Flags, cells: &[Cell]) -> String {
     let row = |in_flight: usize, kind: Kind| {
         let of = |kind: Kind| {

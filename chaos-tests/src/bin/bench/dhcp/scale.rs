@@ -1,11 +1,11 @@
-//! Whether it matters to new clients how large their pool is, and how many leases there are already.
+//! Whether the size of the pool and the number of leases slow new clients down.
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use dhcproto::v4::relay::RelayInfo;
-use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Outcome, Patience};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Outcome, Task, Timeouts};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, Lab};
@@ -14,12 +14,11 @@ use super::DROP_AFTER;
 use super::site::{LEASE_SECS, RELAY};
 use crate::table::{median, ratios, table};
 
-/// Clients on their way at any time while it is measured, and while leases are loaded.
+/// Clients in flight while measuring, and while loading leases.
 const IN_FLIGHT: usize = 64;
 const LOADING: usize = 256;
 
-/// Addresses of a small pool, how many clients share them, and how many such pools one figure is of:
-/// one alone is used up in a moment.
+/// Addresses of a small pool, and its clients. One pool is soon used up, so a figure covers several.
 const SMALL: u32 = 1000;
 const SMALL_CLIENTS: u32 = 500;
 
@@ -39,14 +38,14 @@ pub struct Plan {
 }
 
 /// A cluster with a pool of two million addresses, whose clients are behind a relay.
-pub struct Place {
+pub struct Setup {
     pub cluster: Cluster,
     relay: Host,
     /// The number of the next client that was never seen.
     next: u32,
 }
 
-impl Place {
+impl Setup {
     pub fn new(more: &str) -> Result<Self> {
         let lab = Lab::new()?;
         let relay = lab.host("relay", Some(RELAY))?;
@@ -62,12 +61,12 @@ impl Place {
         })
     }
 
-    /// Has so many new clients on a link find an address; how long it took.
-    fn seek(&mut self, link: Ipv4Addr, clients: u32, in_flight: usize) -> Result<Duration> {
+    /// New clients on a link get an address. Returns the time taken.
+    fn acquire(&mut self, link: Ipv4Addr, clients: u32, in_flight: usize) -> Result<Duration> {
         Ok(self.serve(link, clients, Arrivals::InFlight(in_flight))?.0)
     }
 
-    /// As [`Place::seek`], with what each client got.
+    /// As [`Setup::acquire`], with what each client got.
     pub fn serve(
         &mut self,
         link: Ipv4Addr,
@@ -78,15 +77,15 @@ impl Place {
         let servers: Vec<Ipv4Addr> = nodes.map(|node| node.address()).collect();
         let selection = vec![RelayInfo::LinkSelection(link)];
         let port = Port::relay(&self.relay, &servers, selection)?;
-        let patience = Patience {
+        let timeouts = Timeouts {
             waits: vec![DROP_AFTER; 4],
-            anew_after: None,
+            restart_after: None,
         };
         let numbers = self.next..self.next + clients;
         self.next = numbers.end;
-        let errands = numbers.map(|number| Errand::seek(Client::numbered(1, number)));
+        let tasks = numbers.map(|number| Task::acquire(Client::numbered(1, number)));
         let begin = Instant::now();
-        let outcome = load::run(&port, errands, arrivals, &patience, |_| false)?;
+        let outcome = load::run(&port, tasks, arrivals, &timeouts, |_| false)?;
         let took = begin.elapsed();
         ensure!(
             outcome.given.len() == clients as usize,
@@ -100,12 +99,12 @@ impl Place {
 
     /// New clients a second on the large pool.
     fn rate(&mut self, clients: u32) -> Result<f64> {
-        let took = self.seek(LARGE_LINK, clients, IN_FLIGHT)?;
+        let took = self.acquire(LARGE_LINK, clients, IN_FLIGHT)?;
         Ok(f64::from(clients) / took.as_secs_f64())
     }
 }
 
-/// Measures; the table.
+/// Measures, and returns the table.
 pub fn run(plan: &Plan) -> Result<String> {
     let row = |what: &str, beside: &str, (ours, theirs): (Vec<f64>, Vec<f64>)| {
         let ratios = ratios(ours.clone(), theirs.clone());
@@ -147,9 +146,9 @@ fn pools(plan: &Plan) -> Result<(Vec<f64>, Vec<f64>)> {
         )
     };
     let count = plan.rounds * plan.pools;
-    let mut place = Place::new(&(0..count).map(subnet).collect::<String>())?;
+    let mut setup = Setup::new(&(0..count).map(subnet).collect::<String>())?;
     // The first clients after the start find cold caches.
-    place.seek(LARGE_LINK, SMALL_CLIENTS, IN_FLIGHT)?;
+    setup.acquire(LARGE_LINK, SMALL_CLIENTS, IN_FLIGHT)?;
     let clients = f64::from(SMALL_CLIENTS * plan.pools);
     let (mut large, mut small) = (Vec::new(), Vec::new());
     for round in 0..plan.rounds {
@@ -158,8 +157,8 @@ fn pools(plan: &Plan) -> Result<(Vec<f64>, Vec<f64>)> {
             // Either comes first as often as the other.
             for is_large in [number % 2 == 0, number % 2 != 0] {
                 match is_large {
-                    true => in_large += place.seek(LARGE_LINK, SMALL_CLIENTS, IN_FLIGHT)?,
-                    false => in_small += place.seek(link(number), SMALL_CLIENTS, IN_FLIGHT)?,
+                    true => in_large += setup.acquire(LARGE_LINK, SMALL_CLIENTS, IN_FLIGHT)?,
+                    false => in_small += setup.acquire(link(number), SMALL_CLIENTS, IN_FLIGHT)?,
                 }
             }
         }
@@ -172,11 +171,11 @@ fn pools(plan: &Plan) -> Result<(Vec<f64>, Vec<f64>)> {
 
 /// Rates of a cluster that has leases, and of one that has none.
 fn leases(plan: &Plan) -> Result<(Vec<f64>, Vec<f64>)> {
-    let (mut full, mut empty) = (Place::new("")?, Place::new("")?);
-    let took = full.seek(LARGE_LINK, plan.leases, LOADING)?;
+    let (mut full, mut empty) = (Setup::new("")?, Setup::new("")?);
+    let took = full.acquire(LARGE_LINK, plan.leases, LOADING)?;
     eprintln!("{} leases loaded in {took:?}", plan.leases);
     let clients = SMALL_CLIENTS * plan.pools;
-    empty.seek(LARGE_LINK, SMALL_CLIENTS, IN_FLIGHT)?;
+    empty.acquire(LARGE_LINK, SMALL_CLIENTS, IN_FLIGHT)?;
     let (mut of_full, mut of_empty) = (Vec::new(), Vec::new());
     for round in 0..plan.rounds {
         for is_full in [round % 2 == 0, round % 2 != 0] {

@@ -11,7 +11,7 @@ use muster_chaos::lab::socket::Call;
 use serde_json::Value;
 
 use super::Flags;
-use super::scale::{LARGE_LINK, Place};
+use super::scale::{LARGE_LINK, Setup};
 use crate::table::{median, ratios, table};
 
 /// New DHCP clients a second, and searches that run at the same time.
@@ -22,7 +22,7 @@ const SEARCHES: usize = 10;
 const BUNDLE: usize = 5000;
 const REQUESTS: usize = 20;
 
-const FINDING: [(&str, &str); 5] = [
+const MATCHING: [(&str, &str); 5] = [
     ("all, in pages of 1,000", "limit=1000"),
     ("one rack of 40, by its label", "label=rack=r3"),
     (
@@ -37,7 +37,7 @@ const FINDING: [(&str, &str); 5] = [
 ];
 
 /// One for each way in which a node reads a field.
-const IN_VAIN: [(&str, &str); 3] = [
+const NO_MATCH: [(&str, &str); 3] = [
     ("nothing found, by a label", "label=rack=none"),
     (
         "nothing found, by a pattern on the description",
@@ -50,22 +50,22 @@ const IN_VAIN: [(&str, &str); 3] = [
 ];
 
 pub fn run(flags: &Flags) -> Result<String> {
-    let mut place = Place::new("")?;
+    let mut setup = Setup::new("")?;
     for first in (0..flags.machines).step_by(BUNDLE) {
-        place.cluster.apply(
+        setup.cluster.apply(
             &(first..flags.machines)
                 .take(BUNDLE)
                 .map(machine)
                 .collect::<String>(),
         )?;
     }
-    let leader = place.cluster.node(place.cluster.leader()?);
+    let leader = setup.cluster.node(setup.cluster.leader()?);
     let (socket, pid) = (
         leader.socket(),
         leader.pid().context("the leader has ended")?,
     );
     let (mut alone, mut with_dhcp) = (Vec::new(), Vec::new());
-    for (what, query) in FINDING.iter().chain(&IN_VAIN) {
+    for (what, query) in MATCHING.iter().chain(&NO_MATCH) {
         // Resets the peak of the process.
         std::fs::write(format!("/proc/{pid}/clear_refs"), "5")?;
         let (before, mut after, mut times) = (peak_mib(pid)?, String::new(), Vec::new());
@@ -85,12 +85,12 @@ pub fn run(flags: &Flags) -> Result<String> {
             "{what} | {p50_ms:.0} | {p99_ms:.0} | {before} | {most}"
         ));
     }
-    for (what, query) in IN_VAIN {
+    for (what, query) in NO_MATCH {
         let (mut with, mut without) = (Vec::new(), Vec::new());
         for _ in 0..flags.rounds {
-            without.push(dhcp_p99(&mut place, flags)?);
+            without.push(dhcp_p99(&mut setup, flags)?);
             with.push(while_searching(&socket, query, || {
-                dhcp_p99(&mut place, flags)
+                dhcp_p99(&mut setup, flags)
             })?);
         }
         let ratios = ratios(with.clone(), without.clone());
@@ -143,10 +143,10 @@ fn peak_mib(pid: u32) -> Result<u64> {
     Ok(kib.context("no VmHWM")?.parse::<u64>()? / 1024)
 }
 
-fn dhcp_p99(place: &mut Place, flags: &Flags) -> Result<f64> {
+fn dhcp_p99(setup: &mut Setup, flags: &Flags) -> Result<f64> {
     let begin = Instant::now();
     let clients = (ARRIVALS * flags.seconds) as u32;
-    let (_, outcome) = place.serve(LARGE_LINK, clients, Arrivals::PerSecond(ARRIVALS))?;
+    let (_, outcome) = setup.serve(LARGE_LINK, clients, Arrivals::PerSecond(ARRIVALS))?;
     Ok(Summary::of(&outcome, &(begin..Instant::now()))?
         .latency
         .p99_ms)

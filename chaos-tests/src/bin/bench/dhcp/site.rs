@@ -1,11 +1,11 @@
-//! One of those that are measured: its servers, and the relay that its clients are behind.
+//! One contender: its servers, and the relay of its clients.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
-use muster_chaos::clients::dhcp::load::{self, Arrivals, Errand, Given, Patience};
+use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Task, Timeouts};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::Lab;
 use muster_chaos::lab::cluster::Cluster;
@@ -22,7 +22,7 @@ pub const POOL: &str = "10.80.0.0-10.111.255.255";
 /// The same for all.
 pub const LEASE_SECS: u32 = 3600;
 
-/// Who answers.
+/// Which server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
     /// Three nodes of Muster
@@ -54,7 +54,7 @@ pub struct Site {
     /// The number of the next client that was never seen.
     pub next: u32,
     /// Leases that may be renewed.
-    pub given: Vec<Given>,
+    pub given: Vec<Binding>,
     servers: Servers,
 }
 
@@ -95,13 +95,13 @@ impl Site {
     }
 
     fn wait_serving(&self) -> Result<()> {
-        let patience = Patience {
+        let timeouts = Timeouts {
             waits: vec![Duration::from_millis(500); 240],
-            anew_after: None,
+            restart_after: None,
         };
-        let first = std::iter::once(Errand::seek(Client::numbered(1, 0)));
+        let first = std::iter::once(Task::acquire(Client::numbered(1, 0)));
         let all = Arrivals::InFlight(1);
-        let outcome = load::run(&self.port, first, all, &patience, |_| false)?;
+        let outcome = load::run(&self.port, first, all, &timeouts, |_| false)?;
         ensure!(
             outcome.gave_up.is_empty(),
             "{} does not serve: {}",

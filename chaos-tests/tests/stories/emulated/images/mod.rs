@@ -17,7 +17,7 @@ use serde_json::Value;
 
 use crate::{MAC, with_logs};
 
-/// Of every step. On a busy host, an emulated machine needs many minutes to write a gigabyte.
+/// For each step. On a busy host, an emulated machine needs many minutes to write a gigabyte.
 const STEP: Duration = Duration::from_secs(1800);
 
 /// Three nodes, the machine `web1`, and an operator whose SSH key the site has.

@@ -1,27 +1,27 @@
-//! Where the clients are, and who they are.
+//! Flags that describe the clients.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use muster_chaos::clients::dhcp::load::Patience;
+use muster_chaos::clients::dhcp::load::Timeouts;
 use muster_chaos::clients::dhcp::{Client, Port};
 
-/// Where clients are plugged in, and what they are like.
+/// The clients' network, time-outs and MACs.
 #[derive(Args)]
-pub struct Place {
+pub struct Clients {
     /// Clients are on the segment of this interface, and broadcast
     #[arg(long, value_name = "IF", conflicts_with = "relay")]
     interface: Option<String>,
-    /// Clients are behind a relay agent that is this program, by this address of this host (UDP
-    /// port 67); the servers must have a subnet with the address in it
+    /// This program relays for the clients, from this address of this host (UDP port 67); the servers need a subnet
+    /// that contains it
     #[arg(long, value_name = "ADDRESS", requires = "servers")]
     relay: Option<Ipv4Addr>,
     /// Servers that the relay sends to
     #[arg(long, value_name = "ADDRESS", value_delimiter = ',')]
     servers: Vec<Ipv4Addr>,
-    /// Seconds that each copy of a message waits for its answer; after the last a client gives up
+    /// Seconds that each attempt waits for an answer; after the last a client gives up
     #[arg(
         long,
         value_name = "SECONDS",
@@ -29,13 +29,13 @@ pub struct Place {
         default_value = "4,8,16,32"
     )]
     waits: Vec<f64>,
-    /// The clients' MACs are 02:6d:FAMILY:…: clients of a family that was here before are known
+    /// The clients' MACs are 02:6d:FAMILY:…; a family that was used before is known to the servers
     #[arg(long, default_value_t = 1)]
     family: u8,
 }
 
-impl Place {
-    /// Plugs in.
+impl Clients {
+    /// Opens the port.
     pub fn open(&self) -> Result<Port> {
         match (&self.interface, self.relay) {
             (Some(interface), _) => Port::direct_on(interface),
@@ -44,20 +44,20 @@ impl Place {
         }
     }
 
-    /// Bound to the server that was chosen, as firmware is.
-    pub fn patience(&self) -> Patience {
-        Patience {
+    /// Clients stay with the chosen server, as firmware does.
+    pub fn timeouts(&self) -> Timeouts {
+        Timeouts {
             waits: self
                 .waits
                 .iter()
                 .copied()
                 .map(Duration::from_secs_f64)
                 .collect(),
-            anew_after: None,
+            restart_after: None,
         }
     }
 
-    /// The family's `number`th.
+    /// A client of the family.
     pub fn client(&self, number: u32, pxe: bool) -> Client {
         let client = Client::numbered(self.family, number);
         if pxe { client.pxe() } else { client }

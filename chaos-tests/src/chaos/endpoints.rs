@@ -7,9 +7,9 @@ use parking_lot::RwLock;
 
 use crate::lab::cluster::Cluster;
 
-/// A member, by what clients need of it.
+/// What clients need to reach a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Seat {
+pub struct Endpoint {
     /// `n1`, `n2` …
     pub name: String,
     /// Its address.
@@ -20,37 +20,40 @@ pub struct Seat {
 
 /// All members.
 #[derive(Debug, Default)]
-pub struct Seats(RwLock<Vec<Seat>>);
+pub struct Endpoints(RwLock<Vec<Endpoint>>);
 
-impl Seats {
-    /// From now on these nodes of the cluster are its members.
+impl Endpoints {
+    /// Sets the members.
     pub fn set(&self, cluster: &Cluster, members: &[usize]) {
-        let seats = members.iter().map(|index| {
+        let endpoints = members.iter().map(|index| {
             let node = cluster.node(*index);
-            Seat {
+            Endpoint {
                 name: node.name().to_owned(),
                 address: node.address(),
                 socket: node.socket(),
             }
         });
-        *self.0.write() = seats.collect();
+        *self.0.write() = endpoints.collect();
     }
 
-    /// Who they are now.
-    pub fn all(&self) -> Vec<Seat> {
+    /// The current members.
+    pub fn all(&self) -> Vec<Endpoint> {
         self.0.read().clone()
     }
 
     /// One of them, by any number.
-    pub fn pick(&self, number: u64) -> Option<Seat> {
-        let seats = self.0.read();
-        let count = u64::try_from(seats.len()).ok()?;
+    pub fn pick(&self, number: u64) -> Option<Endpoint> {
+        let endpoints = self.0.read();
+        let count = u64::try_from(endpoints.len()).ok()?;
         let index = usize::try_from(number.checked_rem(count)?).ok()?;
-        seats.get(index).cloned()
+        endpoints.get(index).cloned()
     }
 
     /// Their addresses.
     pub fn addresses(&self) -> Vec<Ipv4Addr> {
-        self.all().into_iter().map(|seat| seat.address).collect()
+        self.all()
+            .into_iter()
+            .map(|endpoint| endpoint.address)
+            .collect()
     }
 }

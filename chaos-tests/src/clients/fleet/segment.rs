@@ -12,48 +12,47 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::clients::dhcp::{Client, Port, Reply};
 
-/// How often the listener looks whether all have gone home.
-const GLANCE: Duration = Duration::from_millis(100);
+/// How often the listener checks whether to stop.
+const POLL: Duration = Duration::from_millis(100);
 
-/// What is heard on a segment, handed to whom it is for.
+/// Dispatches the replies on a segment to their clients.
 #[derive(Debug)]
-pub struct Line<'a> {
+pub struct Segment<'a> {
     port: &'a Port,
     waiting: Mutex<HashMap<u32, Sender<Reply>>>,
     over: AtomicBool,
     repeats: Mutex<BTreeMap<&'static str, usize>>,
 }
 
-/// How a client asks for an address (`waits` in order; after the last it gives up).
+/// How a client asks for an address. After the last time-out it gives up.
 #[derive(Clone, Copy, Debug)]
-pub struct Manner {
+pub struct Behavior {
     /// What its DISCOVERs and REQUESTs are called in reports.
     pub names: [&'static str; 2],
-    /// How long each copy of a DISCOVER waits.
+    /// The time-outs of a DISCOVER.
     pub discover: &'static [Duration],
-    /// How long each copy of a REQUEST waits.
+    /// The time-outs of a REQUEST.
     pub request: &'static [Duration],
     /// How long offers are collected before one is chosen.
-    pub collects: Collects,
-    /// Whether it hears broadcasts only.
+    pub offer_choice: OfferChoice,
+    /// Whether it receives only broadcasts.
     pub broadcast: bool,
-    /// Whether it hears NAKs.
-    pub sees_icmp: bool,
+    /// Whether it acts on NAKs.
+    pub accepts_naks: bool,
 }
 
 /// Which of several offers is taken, and when.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Collects {
+pub enum OfferChoice {
     /// The first, at once.
     First,
     /// The first that came, when the time of the DISCOVER is over (OVMF).
     FirstOfWait,
-    /// The first at once if it says that no proxyDHCP server is to be waited for, else the last of so
-    /// long a time (iPXE).
+    /// The first if it says not to wait for proxyDHCP, else the last within this time (iPXE).
     Last(Duration),
 }
 
-impl<'a> Line<'a> {
+impl<'a> Segment<'a> {
     /// On this port, which nobody else reads.
     pub fn new(port: &'a Port) -> Self {
         Self {
@@ -64,10 +63,10 @@ impl<'a> Line<'a> {
         }
     }
 
-    /// Hands out what is heard until [`Line::close`].
+    /// Dispatches replies until [`Segment::close`].
     pub fn listen(&self) -> Result<()> {
         while !self.over.load(Ordering::Relaxed) {
-            let Some(reply) = self.port.next(Instant::now() + GLANCE)? else {
+            let Some(reply) = self.port.next(Instant::now() + POLL)? else {
                 continue;
             };
             if let Some(client) = self.waiting().get(&reply.message.xid()) {
@@ -78,32 +77,31 @@ impl<'a> Line<'a> {
         Ok(())
     }
 
-    /// Ends [`Line::listen`].
+    /// Ends [`Segment::listen`].
     pub fn close(&self) {
         self.over.store(true, Ordering::Relaxed);
     }
 
-    /// How many messages were sent again because no answer had come, by who sent what.
+    /// The number of retransmissions, by kind of client and message.
     pub fn repeats(&self) -> BTreeMap<&'static str, usize> {
         let repeats = self.repeats.lock();
         repeats.clone()
     }
 
-    /// DISCOVER, OFFER, REQUEST, ACK as a client does it; the ACK. Offers that are not `acceptable`
-    /// are not heard.
+    /// DISCOVER, OFFER, REQUEST, ACK. Returns the ACK. Ignores offers that are not `acceptable`.
     pub fn acquire(
         &self,
         client: &Client,
-        manner: &Manner,
+        behavior: &Behavior,
         acceptable: impl Fn(&Reply) -> bool,
     ) -> Result<Reply> {
-        let offer = self.discover(client, manner, acceptable)?;
+        let offer = self.discover(client, behavior, acceptable)?;
         let request = client.select(&offer)?;
-        let what = manner.names[1];
-        let ack = self.ask(request, what, manner, manner.request, |answers, end| {
+        let what = behavior.names[1];
+        let ack = self.ask(request, what, behavior, behavior.request, |answers, end| {
             first(answers, end, |reply| match reply.kind() {
                 Some(MessageType::Ack) => reply.server() == offer.server(),
-                Some(MessageType::Nak) => manner.sees_icmp,
+                Some(MessageType::Nak) => behavior.accepts_naks,
                 _ => false,
             })
         })?;
@@ -124,25 +122,25 @@ impl<'a> Line<'a> {
     fn discover(
         &self,
         client: &Client,
-        manner: &Manner,
+        behavior: &Behavior,
         acceptable: impl Fn(&Reply) -> bool,
     ) -> Result<Reply> {
         let wanted = |reply: &Reply| reply.kind() == Some(MessageType::Offer) && acceptable(reply);
         self.ask(
             client.discover(),
-            manner.names[0],
-            manner,
-            manner.discover,
+            behavior.names[0],
+            behavior,
+            behavior.discover,
             |answers, end| {
                 let chosen = first(answers, end, wanted)?;
-                Some(match manner.collects {
-                    Collects::First => chosen,
-                    Collects::FirstOfWait => {
+                Some(match behavior.offer_choice {
+                    OfferChoice::First => chosen,
+                    OfferChoice::FirstOfWait => {
                         std::thread::sleep(end.saturating_duration_since(Instant::now()));
                         chosen
                     }
-                    Collects::Last(_) if says_no_proxy(&chosen) => chosen,
-                    Collects::Last(window) => {
+                    OfferChoice::Last(_) if says_no_proxy(&chosen) => chosen,
+                    OfferChoice::Last(window) => {
                         let until = Instant::now() + window;
                         let more = std::iter::from_fn(|| first(answers, until, wanted));
                         more.last().unwrap_or(chosen)
@@ -152,17 +150,17 @@ impl<'a> Line<'a> {
         )
     }
 
-    /// Sends copies of a message until `choose` finds an answer within the time of one.
+    /// Retransmits a message until `choose` finds an answer before a time-out.
     fn ask(
         &self,
         mut message: Message,
         what: &'static str,
-        manner: &Manner,
+        behavior: &Behavior,
         waits: &[Duration],
         choose: impl Fn(&Receiver<Reply>, Instant) -> Option<Reply>,
     ) -> Result<Reply> {
         let xid = message.xid();
-        if manner.broadcast {
+        if behavior.broadcast {
             message.set_flags(Flags::default().set_broadcast());
         }
         let (sender, answers) = channel();
