@@ -2,8 +2,8 @@
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
-use std::time::Duration;
 
+use crate::process::workstation::until;
 use crate::process::{Node, check_private, free_port, serve, started};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 
@@ -52,15 +52,18 @@ fn a_token_that_cannot_be_read_yet_is_waited_for() {
         .args(["--join", &peer, "--join-token-file"])
         .arg(&file);
     let mut node = Node(command.spawn().unwrap());
-    std::thread::sleep(Duration::from_millis(1500));
-    assert!(node.0.try_wait().unwrap().is_none(), "ended by a bad file");
+    // The second attempt shows that the node has gone on after the first.
+    let mut tries_again = |warning: &str| {
+        until(warning, || {
+            let log = std::fs::read_to_string(data.with_extension("log")).unwrap();
+            assert!(node.0.try_wait().unwrap().is_none(), "it ended: {log}");
+            log.matches(warning).count() > 1
+        });
+    };
+    tries_again("cannot read the join token yet");
     std::fs::remove_dir(&file).unwrap();
     std::fs::write(&file, "mustertoken").unwrap();
-    std::thread::sleep(Duration::from_millis(2500));
-    assert!(
-        node.0.try_wait().unwrap().is_none(),
-        "ended by half a token"
-    );
+    tries_again("cannot join the cluster yet");
     assert_eq!(node.stop(), 0);
 }
 

@@ -5,10 +5,13 @@ pub mod workstation;
 
 use std::fs::{self, File};
 use std::net::TcpListener;
+use std::ops::Range;
+use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
@@ -32,17 +35,39 @@ impl Node {
     }
 }
 
+/// Ports below those that the kernel gives to connections, so that nobody takes one by chance.
+const PORTS: Range<u16> = 20_000..32_000;
+
+/// How many ports a process reserves at a time.
+const BLOCK: u16 = 20;
+
+/// A port that no other test gets while this process runs, in this process or another.
 pub fn free_port() -> String {
-    // Each is given out once, and is below those that the kernel gives to connections. So nobody takes it meanwhile.
-    static GIVEN: AtomicU32 = AtomicU32::new(0);
-    let next = || {
-        20_000 + (std::process::id() % 12 * 1000 + GIVEN.fetch_add(1, Ordering::Relaxed)) % 12_000
-    };
-    let mut ports = std::iter::repeat_with(next).take(12_000);
-    ports
-        .find(|port| TcpListener::bind(format!("0.0.0.0:{port}")).is_ok())
-        .unwrap()
-        .to_string()
+    static RESERVED: Mutex<Range<u16>> = Mutex::new(0..0);
+    let is_free = |port: &u16| TcpListener::bind(("0.0.0.0", *port)).is_ok();
+    let mut reserved = RESERVED.lock().unwrap();
+    loop {
+        match reserved.find(is_free) {
+            Some(port) => return port.to_string(),
+            None => *reserved = reserve_block(),
+        }
+    }
+}
+
+/// The lock of a block is an abstract socket. Like ports it belongs to the network namespace, and the kernel frees it
+/// when the process ends.
+fn reserve_block() -> Range<u16> {
+    let blocks = PORTS.step_by(BLOCK.into());
+    // Not the block that the last test has just left.
+    let skipped = std::process::id() as usize % blocks.len();
+    for first in blocks.clone().skip(skipped).chain(blocks) {
+        let name = SocketAddr::from_abstract_name(format!("muster-test-ports-{first}"));
+        if let Ok(lock) = UnixDatagram::bind_addr(&name.unwrap()) {
+            std::mem::forget(lock);
+            return first..first + BLOCK;
+        }
+    }
+    panic!("other tests have all ports in {PORTS:?}");
 }
 
 /// The program, or another version of it that `PROGRAM` names, whatever else is set where the test runs.
