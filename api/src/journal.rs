@@ -13,7 +13,7 @@ pub use reader::{Found, Reader};
 pub use seal::{describe_metrics, keep};
 pub use search::{Filter, Order, Search};
 pub use show::{reads_everything, shown, shown_tenure};
-pub use verify::{Head, verify};
+pub use verify::verify;
 
 use muster_storage::Timestamp;
 use muster_storage::journal::Stream;

@@ -1,15 +1,11 @@
-//! One node: the services that provision machines, the command line, and what wires them together.
+//! One node: the services that provision machines, and what wires them together. The program is in `bin/muster`.
 
 pub mod alert;
 pub mod boot;
-pub mod cli;
-pub mod config;
-pub mod content;
 pub mod dhcp;
 pub mod doctor;
 pub mod event_log;
 pub mod fault_injection;
-pub mod media;
 pub mod minority;
 pub mod notify;
 pub mod peers;

@@ -22,16 +22,16 @@ use create_or_join::create_or_join;
 use drain::{drain, step_out};
 use files::{make_data_dir, write_file};
 use node_api::NodeApi;
-pub(crate) use services::interfaces;
+pub use services::interfaces;
 use settings::Settings;
 
 use crate::boot::{Recorder, Tree, https};
-use crate::config::ServeOptions;
 use crate::doctor::site::Inspector;
 use crate::minority::Minority;
 use crate::notify::{feed_watchdog, notify};
 use crate::spans::Spans;
 use crate::telemetry::{self, Log};
+use muster_config::ServeOptions;
 
 /// How long running threads may take to end. A store should not be writing when the process ends, but a
 /// template that never ends must not keep the process alive.

@@ -11,8 +11,8 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::ParseError;
 use tracing_subscriber::fmt::writer::MakeWriterExt as _;
 
-use crate::config::LogFormat;
 use crate::recent_log::RecentLog;
+use muster_config::LogFormat;
 
 /// Upper bounds of the histograms, in seconds: from a read in memory to a lost leader.
 const BUCKETS: &[f64] = &[

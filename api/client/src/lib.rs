@@ -164,8 +164,9 @@ impl Client {
             .pool_idle_timeout(POOLED)
             .tcp_keepalive(SILENCE)
             .tcp_keepalive_interval(SILENCE)
-            .tcp_keepalive_retries(SILENCES)
-            .tcp_user_timeout(SILENCE * SILENCES);
+            .tcp_keepalive_retries(SILENCES);
+        #[cfg(target_os = "linux")]
+        let builder = builder.tcp_user_timeout(SILENCE * SILENCES);
         let (builder, endpoints, names) = match target {
             Target::Socket(path) => {
                 let name = path.display().to_string();

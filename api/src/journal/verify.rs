@@ -1,6 +1,5 @@
 //! Checks the journal as this node has it: every file against its row, and every entry against the one before.
 
-use std::str::FromStr;
 use std::sync::Arc;
 
 use muster_raft::Cluster;
@@ -9,6 +8,7 @@ use muster_storage::journal::{Body, JournalEntry, JournalFile, Stream, TailEntry
 use muster_storage::journal_file::{self, OnDisk, describe};
 use muster_storage::model::{Alert, Sha256, Trouble};
 use muster_types::Problem;
+use muster_types::audit::Head;
 use serde_json::{Value, json};
 
 use super::files::{self, in_turn};
@@ -16,39 +16,6 @@ use crate::audit;
 
 /// How many problems of one stream are reported. More would tell nothing new.
 const PROBLEMS_MAX: usize = 100;
-
-/// An entry and its digest, as somebody noted them. If they still fit, nothing up to this entry was changed.
-#[derive(Clone, Copy, Debug)]
-pub struct Head {
-    /// The stream of the entry.
-    pub stream: Stream,
-    number: u64,
-    digest: Sha256,
-}
-
-impl FromStr for Head {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let parse = || {
-            let (id, digest) = text.trim_start_matches('\u{feff}').trim().split_once(':')?;
-            let (word, number) = id.split_once('-')?;
-            let stream = Stream::ALL.into_iter().find(|it| it.word() == word)?;
-            Some(Self {
-                stream,
-                number: number.parse().ok()?,
-                digest: digest.to_lowercase().parse().ok()?,
-            })
-        };
-        parse().ok_or("must be ID:DIGEST, as `muster audit verify` prints it: audit-17, a colon, and 64 hexadecimal digits")
-    }
-}
-
-impl std::fmt::Display for Head {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}-{}:{}", self.stream.word(), self.number, self.digest)
-    }
-}
 
 /// Verifies these streams, and returns the report.
 pub async fn verify(

@@ -11,6 +11,7 @@ use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::journal::{Act, Ending, Stream};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Revision, Timestamp};
+use muster_types::audit::Head;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::{Problem, nearest};
 use serde::Deserialize;
@@ -21,7 +22,7 @@ use super::request::extract::Params;
 use crate::access::Access;
 use crate::cluster_error::OrProblem as _;
 use crate::delivery::event_kinds;
-use crate::journal::{self, Filter, Head, Order, RECORD, Search};
+use crate::journal::{self, Filter, Order, RECORD, Search};
 use crate::{App, Shared, audit, auth, prepare};
 
 /// The longest text in a filter. Filters go into the record.

@@ -2,7 +2,7 @@
 
 use muster_model::access::Scope::Audit;
 use muster_model::access::Verb::{Read, Write};
-use muster_model::journal;
+use muster_model::{Sha256, journal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -258,5 +258,42 @@ impl From<&journal::Origin> for Origin {
             token: origin.token.clone(),
             token_name: origin.token_name.clone(),
         }
+    }
+}
+
+/// An entry and its digest, as somebody noted them. If they still fit, nothing up to this entry was changed.
+#[derive(Clone, Copy, Debug)]
+pub struct Head {
+    /// The stream of the entry.
+    pub stream: journal::Stream,
+    /// Its number in the stream.
+    pub number: u64,
+    /// Its digest.
+    pub digest: Sha256,
+}
+
+impl std::str::FromStr for Head {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let parse = || {
+            let (id, digest) = text.trim_start_matches('\u{feff}').trim().split_once(':')?;
+            let (word, number) = id.split_once('-')?;
+            let stream = journal::Stream::ALL
+                .into_iter()
+                .find(|it| it.word() == word)?;
+            Some(Self {
+                stream,
+                number: number.parse().ok()?,
+                digest: digest.to_lowercase().parse().ok()?,
+            })
+        };
+        parse().ok_or("must be ID:DIGEST, as `muster audit verify` prints it: audit-17, a colon, and 64 hexadecimal digits")
+    }
+}
+
+impl std::fmt::Display for Head {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}-{}:{}", self.stream.word(), self.number, self.digest)
     }
 }

@@ -1,5 +1,6 @@
 //! The cluster and its nodes: status, membership, upgrades, backups and diagnosis.
 
+use muster_model::Mac;
 use muster_model::access::Scope::{Backups, Cluster as Whole, Metrics};
 use muster_model::access::Verb::{Admin, Read, Secrets};
 use schemars::JsonSchema;
@@ -18,6 +19,9 @@ const ADMIN: Needs = Right(Admin, Whole);
 
 /// Longest validity of a join token, in seconds: a year.
 pub const JOIN_TTL_SECS_MAX: u64 = 365 * 24 * 3600;
+
+/// The MAC of the test client of probes and drills. It is locally administered, so no machine has it.
+pub const SYNTHETIC: Mac = Mac([0x02, 0x4d, 0x55, 0x53, 0x54, 0x52]);
 
 endpoints! {
     /// The state of the cluster, as this node sees it.
@@ -344,5 +348,17 @@ answers! {
     pub struct NodeLog {
         /// The lines, the oldest first.
         pub lines: Vec<String> = ["INFO artifact uploaded"],
+    }
+}
+
+impl Finding {
+    /// The same finding, about this object.
+    #[must_use]
+    pub fn about(self, kind: &str, key: &str) -> Self {
+        Self {
+            kind: Some(kind.to_owned()),
+            key: Some(key.to_owned()),
+            ..self
+        }
     }
 }

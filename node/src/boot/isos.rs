@@ -18,7 +18,7 @@ use tokio::sync::OnceCell;
 
 use super::disk;
 use super::tree::{Problem, Source};
-use crate::media::{IsoError, Table};
+use muster_iso::{IsoError, Table};
 
 /// How often the node looks for media that were added or removed.
 const LOOK: Duration = Duration::from_secs(2);

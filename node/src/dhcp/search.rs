@@ -12,7 +12,7 @@ use dhcproto::v4::{
     CLIENT_PORT, DhcpOption, Flags, Message, MessageType, Opcode, OptionCode, SERVER_PORT,
 };
 use dhcproto::{Decodable as _, Encodable as _};
-use muster_storage::Mac;
+use muster_types::cluster::SYNTHETIC;
 use nix::libc;
 use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 use tokio::io::Interest;
@@ -20,9 +20,6 @@ use tokio::io::unix::AsyncFd;
 
 use super::frame::link_address;
 use super::interfaces::Interface;
-
-/// The MAC of Muster's own test client. It is locally administered, and no machine has it.
-pub const SYNTHETIC: Mac = Mac([0x02, 0x4d, 0x55, 0x53, 0x54, 0x52]);
 
 /// How long to wait for offers. Servers may first check whether an address is in use.
 const LISTENING: Duration = Duration::from_millis(1500);

@@ -12,7 +12,7 @@ use nix::unistd::{AccessFlags, access};
 use super::facts::{Disk, Host};
 use super::ports::{self, Wanted};
 use crate::boot::loaders::{STANDARD, names};
-use crate::config::ServeOptions;
+use muster_config::ServeOptions;
 
 /// How many files are counted for the size of a directory; the rest counts as nothing.
 const FILES_COUNTED: usize = 100_000;

@@ -1,7 +1,7 @@
 //! The rules that turn facts into findings: each finding says what is wrong, what that means, and
 //! what to do next.
 
-use serde::{Deserialize, Serialize};
+use muster_types::cluster::{Finding, Severity};
 
 use super::facts::Site;
 
@@ -15,52 +15,6 @@ mod objects;
 #[cfg(test)]
 mod tests;
 
-/// How bad it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Severity {
-    /// Machines are not served, or soon will not be.
-    Error,
-    /// It works, but it may not survive the next failure.
-    Warning,
-    /// Worth knowing.
-    Note,
-}
-
-/// Something that is wrong.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Finding {
-    /// How bad it is.
-    pub severity: Severity,
-    /// What was checked: `quorum`, `disk`, `relays` …; these names do not change, so that programs can
-    /// rely on them.
-    pub check: String,
-    /// On which node; absent when it concerns the cluster.
-    pub node: Option<String>,
-    /// What is wrong.
-    pub finding: String,
-    /// What that means.
-    pub meaning: String,
-    /// What to do next.
-    pub next: String,
-    /// The kind of the object that it is about. Who may not read the object does not get the finding.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub kind: Option<String>,
-    /// The key of that object.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<String>,
-}
-
-impl Finding {
-    fn about(self, kind: &str, key: &str) -> Self {
-        Self {
-            kind: Some(kind.to_owned()),
-            key: Some(key.to_owned()),
-            ..self
-        }
-    }
-}
-
 /// All findings, the worst first.
 pub fn judge(site: &Site) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -73,7 +27,7 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     for node in &site.nodes {
         findings.extend(node::findings(node));
     }
-    findings.sort_by_key(|finding| finding.severity);
+    findings.sort_by(|one, other| one.severity.cmp(&other.severity));
     findings
 }
 

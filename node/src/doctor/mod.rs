@@ -10,4 +10,4 @@ mod ports;
 pub mod site;
 
 pub use facts::{Host, Node, Site};
-pub use judge::{Finding, Severity, judge};
+pub use judge::judge;

@@ -19,9 +19,9 @@ use super::facts::{
 };
 use super::host;
 use crate::boot::loaders::names;
-use crate::config::ServeOptions;
 use crate::dhcp;
 use crate::peers;
+use muster_config::ServeOptions;
 
 /// How long a look at the host may take.
 const HOST: Duration = Duration::from_secs(5);

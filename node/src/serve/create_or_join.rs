@@ -11,7 +11,7 @@ use muster_types::bearer;
 use super::files::write_file;
 use super::settings::{Settings, peers, token_file};
 use super::{Error, system};
-use crate::config::ServeOptions;
+use muster_config::ServeOptions;
 
 /// First and longest pause between attempts to join.
 const JOIN_PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));

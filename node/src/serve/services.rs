@@ -8,11 +8,11 @@ use tokio_util::sync::CancellationToken;
 use super::Error;
 use super::settings::Settings;
 use crate::boot::Recorder;
-use crate::config::ServeOptions;
 use crate::dhcp::{self, Interfaces};
 use crate::minority::Minority;
 use crate::reconcile;
 use crate::{boot, event_log, ra, tftp, upkeep};
+use muster_config::ServeOptions;
 
 /// Services that run.
 pub struct Services(JoinSet<Result<(), Error>>);

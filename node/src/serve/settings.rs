@@ -7,7 +7,7 @@ use muster_raft::belongs_to_cluster;
 use nix::ifaddrs::getifaddrs;
 
 use super::Error;
-use crate::config::ServeOptions;
+use muster_config::ServeOptions;
 
 /// Its name, and where others reach it.
 pub(super) struct Settings {

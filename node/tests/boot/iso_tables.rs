@@ -2,7 +2,7 @@
 
 use std::io::{self, Read as _};
 
-use muster_node::media::{Entry, Iso, ReadAt, Table};
+use muster_iso::{Entry, Iso, ReadAt, Table};
 use rand::prelude::*;
 
 use crate::support::iso::{Folder, UDF, WITH_UDF, XORRISO, position};

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use muster_node::content::Catalog;
+use muster_content::Catalog;
 use muster_storage::model::{Bootenv, Content, Param};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

@@ -3,6 +3,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::process::{Operator, serve, started};
+use muster_cli::backup::check_sums;
 use serde_json::Value;
 
 fn done(dir: &Path, arguments: &[&str]) -> Value {
@@ -60,6 +61,16 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
     let names = fs::read_dir(scratch.path()).unwrap();
     let mut names = names.map(|entry| entry.unwrap().file_name());
     assert!(!names.any(|name| name.to_string_lossy().starts_with(".backup")));
+
+    // What the client alone checks before it keeps a backup.
+    assert_eq!(check_sums(&file).unwrap()["revision"], made["revision"]);
+    let mut changed = before.clone();
+    let kernel = changed.windows(7).rposition(|it| it == b"kernel\0");
+    changed[kernel.unwrap()] = b'K';
+    for damaged in [&changed[..], &before[..before.len() - 2048]] {
+        fs::write(path("damaged"), damaged).unwrap();
+        check_sums(&path("damaged")).unwrap_err();
+    }
 
     let check = ["backup", "--check", &file_text];
     assert_eq!(done(&old, &check)["digest"], made["digest"]);

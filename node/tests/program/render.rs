@@ -50,6 +50,8 @@ fn who_forces_a_write_is_told_what_it_breaks() {
     let apply = ["apply", "-f", file.to_str().unwrap()];
     let refused = operator.run(&apply);
     assert!(!refused.status.success());
+    let hint = String::from_utf8_lossy(&refused.stderr);
+    assert!(hint.contains("write with --force"), "{hint}");
     let forced = operator.run(&[&apply[..], &["--force"]].concat());
     assert!(forced.status.success());
     let told = String::from_utf8_lossy(&forced.stderr).into_owned();

@@ -1,12 +1,32 @@
 //! The reference in the repository is the one that the code writes.
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::process::Command;
+
+/// The pages as the program writes them, by their file names.
+fn pages() -> BTreeMap<String, String> {
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut program = Command::new(env!("CARGO_BIN_EXE_muster"));
+    let status = program
+        .args(["reference", "--dir"])
+        .arg(dir.path())
+        .status();
+    assert!(status.expect("the program").success());
+    let files = std::fs::read_dir(&dir).expect("the pages").flatten();
+    let read = |file: std::fs::DirEntry| {
+        let text = std::fs::read_to_string(file.path()).expect("a page");
+        (file.file_name().display().to_string(), text)
+    };
+    let pages: BTreeMap<_, _> = files.map(read).collect();
+    assert!(pages.contains_key("commands.md"));
+    pages
+}
 
 #[test]
 fn the_reference_is_not_stale() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference");
-    for (name, text) in muster_node::cli::reference::pages() {
-        let kept = std::fs::read_to_string(dir.join(name)).unwrap_or_default();
+    for (name, text) in pages() {
+        let kept = std::fs::read_to_string(dir.join(&name)).unwrap_or_default();
         assert!(
             kept == text,
             "docs/reference/{name} is stale: muster reference --dir docs/reference"
@@ -23,7 +43,7 @@ struct Row {
 }
 
 fn catalogue() -> Vec<Row> {
-    let pages = muster_node::cli::reference::pages();
+    let pages = pages();
     let page = pages.get("metrics.md").expect("a page of metrics");
     let rows = page.lines().filter(|line| line.starts_with("| `"));
     let rows: Vec<Row> = rows

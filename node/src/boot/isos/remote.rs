@@ -10,7 +10,7 @@ use muster_raft::Cluster;
 use tokio::sync::{mpsc, oneshot};
 
 use super::Blob;
-use crate::media::{IsoError, ReadAt, Table};
+use muster_iso::{IsoError, ReadAt, Table};
 
 /// How many bytes are fetched at a time. The folders of an ISO are close to each other.
 const BLOCK: u64 = 128 << 10;

@@ -13,8 +13,8 @@ use super::{CATCH_UP, Content, Problem, Requester, Tree, text_content};
 use crate::boot::isos::Blob;
 use crate::boot::target::Target;
 use crate::boot::{disk, listing};
-use crate::media::{Entry, Extent};
 use crate::spans::Protocol;
+use muster_iso::{Entry, Extent};
 
 /// Where the bytes at a path of a medium are.
 enum Holder {

@@ -196,7 +196,7 @@ fn each_fact_leads_to_its_finding() {
         ),
         (
             |cluster, _| cluster.unavailable = vec![Unavailable::default(); MANY + 7],
-            &[(Warning, "objects", None, ""); MANY + 1],
+            &[const { (Warning, "objects", None, "") }; MANY + 1],
         ),
         (
             |cluster, _| cluster.incomplete = vec![incomplete(&["a"])],
@@ -312,8 +312,8 @@ fn each_fact_leads_to_its_finding() {
         let findings = judge(&site);
         assert_eq!(findings.len(), expected.len(), "{findings:#?}");
         for (found, (severity, check, node, word)) in findings.iter().zip(*expected) {
-            let seen = (found.severity, &*found.check, found.node.as_deref());
-            assert_eq!(seen, (*severity, *check, *node), "{found:#?}");
+            let seen = (&found.severity, &*found.check, found.node.as_deref());
+            assert_eq!(seen, (severity, *check, *node), "{found:#?}");
             assert!(found.finding.contains(word), "{found:#?}");
             assert!(!found.meaning.is_empty() && !found.next.is_empty());
         }

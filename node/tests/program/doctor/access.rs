@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use muster_api::audit::propose;
 use muster_node::doctor::access::Access;
-use muster_node::doctor::{Finding, Severity, Site, judge};
+use muster_node::doctor::{Site, judge};
 use muster_raft::Cluster;
 use muster_storage::Timestamp;
 use muster_storage::command::{Command, PutMode};
@@ -12,6 +12,7 @@ use muster_storage::journal::{Act, JournalFile, Stream};
 use muster_storage::model::{
     Actor, Certificate, Object, Octets, Sealed, Settings, Sha256, Token, User,
 };
+use muster_types::cluster::{Finding, Severity};
 
 use super::{diagnosed, of};
 use crate::process::workstation::{Workstation, until};
@@ -236,7 +237,7 @@ async fn a_journal_that_is_not_on_the_disks_is_reported() {
             ..Access::default()
         });
         assert_eq!(
-            found.first().map(|it| it.severity),
+            found.first().map(|it| it.severity.clone()),
             severity,
             "{mebibytes} MiB"
         );
@@ -257,6 +258,10 @@ fn a_record_that_is_cut_short_is_reported() {
             trimmed_to,
             ..Access::default()
         });
-        assert_eq!(found.first().map(|it| it.severity), severity, "{found:?}");
+        assert_eq!(
+            found.first().map(|it| it.severity.clone()),
+            severity,
+            "{found:?}"
+        );
     }
 }

@@ -8,7 +8,7 @@ use std::ffi::OsStr;
 
 use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory as _};
-use muster_node::cli::Cli;
+use muster_cli::Cli;
 
 /// Of these every argument takes one.
 const VALUES: &[&str] = &[

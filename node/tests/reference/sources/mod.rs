@@ -11,7 +11,14 @@ pub fn all() -> Vec<(PathBuf, String)> {
         "storage/model/src",
         "raft/src",
         "api/src",
+        "api/client/src",
+        "api/input/src",
+        "api/render/src",
+        "api/types/src",
         "node/src",
+        "node/cli/src",
+        "node/content/src",
+        "node/iso/src",
     ] {
         collect(&root.join(part), &mut found);
     }

@@ -1,0 +1,185 @@
+//! `muster cluster`.
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use muster_client::{Call, Payload};
+use muster_types::cluster::{
+    CREATE_JOIN_TOKEN, Cluster, DELETE_NODE, GET_CLUSTER, NewJoinToken, NodeChoice,
+    RENEW_CERTIFICATES, REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS, Replacement,
+    TRANSFER_LEADERSHIP,
+};
+use serde_json::json;
+
+use super::drill::DrillCommand;
+use super::duration::duration;
+use super::output::table;
+use super::upgrade::UpgradeCommand;
+use super::{Context, Error, upgrade};
+
+/// `muster cluster`.
+#[derive(Debug, Subcommand)]
+pub enum ClusterCommand {
+    /// Show the nodes, the leader, and whether there is a quorum.
+    ///
+    /// The command exits with 5 if there is no quorum.
+    Status,
+    /// Print a token that lets new nodes join.
+    ///
+    /// Any number of nodes can use it until it expires.
+    JoinToken {
+        /// Make the token valid for this long.
+        #[arg(long, value_name = "TIME", default_value = "24h", value_parser = duration)]
+        ttl: Duration,
+        /// Revoke all existing join tokens instead of making one.
+        #[arg(long)]
+        revoke: bool,
+    },
+    /// Remove a node from the cluster for good, whether it is live or not.
+    Remove {
+        /// Name or id of the node.
+        node: String,
+    },
+    /// Replace a node that no longer answers with a node that has joined.
+    ///
+    /// The command waits until the new node votes, then removes the dead one for good. You can
+    /// repeat it at any time.
+    Replace {
+        /// Name or id of the dead node.
+        dead: String,
+        /// Name or id of the new node.
+        new: String,
+    },
+    /// Transfer leadership to another node.
+    Transfer {
+        /// Name or id of the new leader [default: any other node].
+        node: Option<String>,
+    },
+    /// Give one node or all nodes a new key and certificate.
+    RenewCertificates {
+        /// Name or id of the node [default: all nodes, one after the other].
+        node: Option<String>,
+    },
+    /// Seal all secrets with a new key, and delete the older keys.
+    ///
+    /// The command is refused while a machine is being installed, because that machine's token
+    /// would become invalid.
+    RotateKeys,
+    /// Prepare a node for a stop: it hands over leadership and takes no new work.
+    ///
+    /// The node still does what no other node can do, and finishes its running transfers.
+    Drain {
+        /// Name or id of the node.
+        node: String,
+        /// Wait for running transfers to finish, but not longer than this.
+        #[arg(long, value_name = "TIME", default_value = "0s", value_parser = duration)]
+        wait: Duration,
+    },
+    /// Upgrade to another version, one node at a time.
+    #[command(subcommand)]
+    Upgrade(UpgradeCommand),
+    /// Finish an upgrade. Older versions cannot be started again afterwards.
+    ///
+    /// From then on the cluster writes data that older versions do not know. The command is refused
+    /// while a node is not live, or runs a version that does not know this data.
+    Finalize,
+    /// Make a node fail on purpose, and measure how clients are affected.
+    #[command(subcommand)]
+    Drill(DrillCommand),
+}
+
+pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error> {
+    let Context {
+        client, printer, ..
+    } = context;
+    match command {
+        ClusterCommand::Status => status(context).await,
+        ClusterCommand::JoinToken { revoke: true, .. } => {
+            client.send(Call::to(&REVOKE_JOIN_TOKENS, &[])).await?;
+            printer.done("all join tokens are revoked")
+        }
+        ClusterCommand::JoinToken { ttl, revoke: false } => {
+            let ttl_secs = ttl.as_secs();
+            let call = Call::to(&CREATE_JOIN_TOKEN, &[]).body(&NewJoinToken { ttl_secs });
+            printer.text(&format!("{}\n", client.ask(call).await?.token))
+        }
+        ClusterCommand::Remove { node } => {
+            client.send(Call::to(&DELETE_NODE, &[&node])).await?;
+            printer.done(&format!("node {node} is removed"))
+        }
+        ClusterCommand::Replace { dead, new } => {
+            let done = format!("node {new} has replaced node {dead}");
+            let call = Call::to(&REPLACE_NODE, &[]).body(&Replacement { dead, new });
+            client.send(call).await?;
+            printer.done(&done)
+        }
+        ClusterCommand::Transfer { node } => {
+            let call = Call::to(&TRANSFER_LEADERSHIP, &[]).body(&NodeChoice { node });
+            client.send(call).await?;
+            printer.done("leadership is handed over")
+        }
+        ClusterCommand::RenewCertificates { node } => {
+            let choice = NodeChoice { node };
+            let call = Call::to(&RENEW_CERTIFICATES, &[]).body(&choice);
+            client.send(call).await?;
+            printer.done(&match choice.node {
+                Some(node) => format!("node {node} has a new certificate"),
+                None => "all nodes have new certificates".to_owned(),
+            })
+        }
+        ClusterCommand::RotateKeys => {
+            let call = Call::to(&ROTATE_KEYS, &[]).payload(Payload::Json(json!({})));
+            printer.object(&client.json(call).await?)
+        }
+        ClusterCommand::Drill(_) => Err(Error::Usage("drills are run elsewhere".to_owned())),
+        ClusterCommand::Drain { node, wait } => {
+            upgrade::drain(context, &node, wait).await?;
+            printer.done(&format!("node {node} is drained; you can stop it now"))
+        }
+        ClusterCommand::Upgrade(command) => upgrade::run(context, command).await,
+        ClusterCommand::Finalize => upgrade::finalize(context).await,
+    }
+}
+
+async fn status(context: &Context) -> Result<(), Error> {
+    let call = Call::to(&GET_CLUSTER, &[]);
+    let (status, json) = context.client.ask_with_json(call).await?;
+    match context.printer.for_programs() {
+        true => context.printer.object(&json)?,
+        false => context.printer.text(&for_people(&status))?,
+    }
+    status.quorum.then_some(()).ok_or(Error::NoQuorum)
+}
+
+fn for_people(status: &Cluster) -> String {
+    let mut nodes = status.nodes.iter().map(|node| &node.identity);
+    let leader = nodes.find(|node| Some(node.id) == status.leader);
+    let columns = [
+        "id",
+        "name",
+        "address",
+        "role",
+        "live",
+        "draining",
+        "revision",
+        "lag",
+        "last_contact_ms",
+        "version",
+        "fault",
+    ];
+    let minority = match &status.minority_since {
+        Some(since) => format!(
+            "\nminority mode since {since}: this node grants no new leases and writes nothing, but confirms \
+             existing leases"
+        ),
+        None => String::new(),
+    };
+    format!(
+        "cluster {}  leader {}  revision {}  quorum {}{minority}\n\n{}",
+        status.cluster_id.as_deref().unwrap_or("none"),
+        leader.map_or("none", |node| &node.name),
+        status.revision,
+        if status.quorum { "yes" } else { "no" },
+        table(&status.nodes, &columns),
+    )
+}

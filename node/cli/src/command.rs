@@ -1,0 +1,242 @@
+//! All commands of `muster`. What a command takes is defined beside the code that runs it.
+
+use std::path::PathBuf;
+
+use clap::error::ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+
+use super::audit::AuditVerb;
+use super::backup::BackupOptions;
+use super::certificates::CertificateVerb;
+use super::cluster::ClusterCommand;
+use super::completion::CompletionOptions;
+use super::connection::Connection;
+use super::content::ContentVerb;
+use super::contexts::ContextCommand;
+use super::doctor::DoctorOptions;
+use super::help;
+use super::hints::Hints;
+use super::history::{HistoryOptions, RevertOptions, UndeleteOptions};
+use super::host::HostCommand;
+use super::login::LoginOptions;
+use super::media::MediaVerb;
+use super::resource::kinds::ObjectCommand;
+use super::resource::leases::LeaseVerb;
+use super::resource::machines::MachineVerb;
+use super::resource::params::ParamVerb;
+use super::resource::sets::SetVerb;
+use super::resource::users::UserVerb;
+use super::resource::{ApplyOptions, ArtifactVerb, EventVerb, Look, SiteOptions};
+use super::support::SupportCommand;
+use super::tokens::TokenVerb;
+
+/// Provision bare-metal machines with a highly available cluster.
+#[derive(Debug, Parser)]
+#[command(
+    name = "muster",
+    version,
+    propagate_version = false,
+    max_term_width = 100
+)]
+pub struct Cli {
+    /// How to reach a node and log in.
+    #[command(flatten, next_help_heading = help::CONNECTION)]
+    pub connection: Connection,
+    /// What to do.
+    #[command(subcommand)]
+    pub command: Command,
+}
+
+impl Cli {
+    /// Reads the arguments of this process. Ends it if they are wrong or ask for help.
+    pub(crate) fn read() -> (Self, Hints) {
+        let mut root = Self::command();
+        // The whole help is put together only if something has to be shown.
+        let matches = root.try_get_matches_from_mut(std::env::args_os());
+        let matches = matches.unwrap_or_else(|error| match error.kind() {
+            DisplayHelp | DisplayHelpOnMissingArgumentOrSubcommand => {
+                help::command(None).get_matches()
+            }
+            _ => error.exit(),
+        });
+        let read = Connection::read(&matches).and_then(|connection| {
+            let command = Command::from_arg_matches(&matches)?;
+            Ok((
+                Self {
+                    connection,
+                    command,
+                },
+                Hints::of(&root, &matches),
+            ))
+        });
+        read.unwrap_or_else(|error| error.format(&mut Self::command()).exit())
+    }
+}
+
+/// What to do.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Log in to a cluster, so that later commands go to it.
+    ///
+    /// On first contact the command shows the fingerprint of the cluster's authority, and asks before
+    /// it sends any credentials. Scripts give `--ca-file` or `--fingerprint`. The endpoints, the
+    /// authority and a token become the current context, which `--context` can name.
+    Login(LoginOptions),
+    /// Switch between the sites that you have logged in to.
+    #[command(subcommand)]
+    Context(ContextCommand),
+    /// Manage the cluster: its nodes, keys and upgrades.
+    #[command(subcommand)]
+    Cluster(ClusterCommand),
+    /// Create or update machines, subnets and other objects from a file, in one step.
+    ///
+    /// Each object is a YAML document with a `kind`. The order does not matter. If one object is
+    /// refused, none is written.
+    Apply(ApplyOptions),
+    /// Show what `muster apply` would change.
+    ///
+    /// The exit code is 0 without changes, 1 with changes, and 2 or more after an error.
+    Diff(SiteOptions),
+    /// Write all objects to files that `muster apply` takes, also on an empty cluster.
+    ///
+    /// The files have no secrets, UUIDs, revisions or dates, and no bytes of artifacts.
+    Export {
+        /// Write a file for each kind into this directory [default: print all objects].
+        dir: Option<PathBuf>,
+    },
+    /// Show which objects belong to which `muster apply --set`.
+    #[command(subcommand)]
+    Sets(SetVerb),
+    /// Explain a kind of object or a field: its meaning, its values and its default.
+    ///
+    /// Without a path the command lists all kinds of objects.
+    Explain {
+        /// A kind, or a field of one, for example `subnet` or `subnet.classes.match`.
+        #[arg(value_name = "KIND[.FIELD]")]
+        path: Option<String>,
+    },
+    /// Fill in a template for a machine, and print the result.
+    Render {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        /// Name of the template.
+        template: String,
+        /// Render as if the machine booted this bootenv.
+        #[arg(long, value_name = "NAME")]
+        bootenv: Option<String>,
+        /// Render the contents of this file instead of the stored template; `-` for standard input.
+        #[arg(short, long, value_name = "FILE")]
+        file: Option<PathBuf>,
+        /// Print only what differs: from the stored template with `--file`, from the text of
+        /// another machine with `--from`.
+        #[arg(long)]
+        diff: bool,
+        /// Compare with the text of this machine: name, UUID, MAC or IP address.
+        #[arg(long, value_name = "MACHINE", requires = "diff")]
+        from: Option<String>,
+    },
+    /// Explain what a machine would boot, and why.
+    #[command(subcommand)]
+    Boot(BootCommand),
+    /// Back up the running cluster to a file, or check a backup.
+    Backup(BackupOptions),
+    /// Check the whole site, and say for each problem what it means and what to do next.
+    ///
+    /// The command asks the node on this host, and that node asks all others. If no node answers,
+    /// the command checks only this host: give it the flags or environment variables of `serve`.
+    /// The exit code is 1 if there is an error, and 0 if there are only warnings.
+    Doctor(Box<DoctorOptions>),
+    /// Collect logs, status and configuration in one file, to get help with a problem.
+    #[command(subcommand)]
+    Support(SupportCommand),
+    /// Manage machines, the servers that Muster provisions.
+    ///
+    /// The key of a machine is its name, UUID, MAC or IP address.
+    #[command(subcommand)]
+    Machines(MachineVerb),
+    /// Manage media: the ISOs and boot files of operating systems.
+    #[command(subcommand)]
+    Media(MediaVerb),
+    /// Manage content: read-only params, templates and bootenvs that install systems.
+    #[command(subcommand)]
+    Content(ContentVerb),
+    /// Manage params: named values that templates use, with their schemas and defaults.
+    #[command(subcommand)]
+    Params(ParamVerb),
+    /// Manage objects of other kinds.
+    #[command(flatten)]
+    Object(ObjectCommand),
+    /// Manage leases: which client has which IP address.
+    ///
+    /// The key of a lease is its address.
+    #[command(subcommand)]
+    Leases(LeaseVerb),
+    /// Manage artifacts: files that all nodes store and serve.
+    ///
+    /// The key of an artifact is its path.
+    #[command(subcommand)]
+    Artifacts(ArtifactVerb),
+    /// Manage users: who may use the API.
+    #[command(subcommand)]
+    Users(UserVerb),
+    /// List, create and revoke tokens.
+    #[command(subcommand)]
+    Tokens(TokenVerb),
+    /// Show who you are logged in as, and what you may do.
+    Whoami,
+    /// Manage certificates of the company's own authority for the names of the site.
+    #[command(subcommand)]
+    Certificates(CertificateVerb),
+    /// Show who did what, and check that the record is whole.
+    #[command(subcommand)]
+    Audit(AuditVerb),
+    /// Show the versions of an object, and who wrote them.
+    History(HistoryOptions),
+    /// Write an earlier version of an object again. It keeps its present secrets.
+    Revert(RevertOptions),
+    /// Create a deleted object again, without its secrets and tokens.
+    Undelete(UndeleteOptions),
+    /// List and remove the nodes of the cluster.
+    #[command(subcommand)]
+    Nodes(Look),
+    /// Show what changed in the cluster.
+    #[command(subcommand)]
+    Events(EventVerb),
+    /// Print the script with which a shell completes commands, flags and names.
+    ///
+    /// Load it by `source <(muster completion bash)`, `source <(muster completion zsh)` or
+    /// `muster completion fish | source`. The Debian package installs all three.
+    Completion(CompletionOptions),
+    /// Write the man pages.
+    #[command(hide = true)]
+    Manual {
+        /// Write the pages to this directory.
+        #[arg(long)]
+        dir: PathBuf,
+    },
+    /// The commands of the full program.
+    #[command(flatten)]
+    Host(HostCommand),
+}
+
+/// `muster boot`.
+#[derive(Debug, Subcommand)]
+pub enum BootCommand {
+    /// Explain what a machine would boot now, by which rule, and why.
+    Explain {
+        /// Name, UUID, MAC or IP address of the machine. If it is not registered, its MAC.
+        machine: String,
+    },
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory as _;
+
+    use super::Cli;
+
+    #[test]
+    fn the_command_line_is_sound() {
+        Cli::command().debug_assert();
+    }
+}

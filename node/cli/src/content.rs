@@ -1,0 +1,164 @@
+//! `muster content`: the params, templates and bootenvs that install systems.
+
+mod clashes;
+mod copy;
+mod install;
+mod plan;
+mod show;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use muster_client::Call;
+use muster_model::Content;
+use muster_types::nearest::advice;
+use muster_types::objects::{DELETE_OBJECT, LIST_OBJECTS};
+
+use super::resource::{Mode, forced, stored};
+use super::{Context, Error};
+pub use install::ensure;
+use install::{InstallOptions, UpgradeOptions};
+use muster_content::Catalog;
+
+/// What can be done with content.
+#[derive(Debug, Subcommand)]
+pub enum ContentVerb {
+    /// List the content that is installed, and the content that can be.
+    List(Source),
+    /// Show what content does, which params it takes, and which objects it has.
+    #[command(alias = "get")]
+    Show {
+        /// Name of the content.
+        name: String,
+        #[command(flatten)]
+        source: Source,
+    },
+    /// Install content, with all content that it requires.
+    ///
+    /// Content never replaces an object of the site. If names clash, the command offers others.
+    Install(InstallOptions),
+    /// Replace installed content with a newer version.
+    ///
+    /// The command shows what machines would get that differs, and asks. It changes nothing that a
+    /// running install uses.
+    Upgrade(UpgradeOptions),
+    /// Remove content with all its objects. This is refused while something needs it.
+    #[command(alias = "delete")]
+    Remove {
+        /// Name of the content.
+        name: String,
+        /// Remove it even if templates no longer render for some machines.
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Copy content into a new folder, to change it and install it as your own.
+    Copy {
+        /// Name of the content.
+        name: String,
+        /// The new folder. Its name becomes the name of the copy and of its bootenv.
+        dir: PathBuf,
+    },
+}
+
+/// Where content comes from.
+#[derive(Debug, Default, Args)]
+pub struct Source {
+    /// Take content from this folder, folder of folders, or tar archive [default: built-in content].
+    #[arg(short, long, value_name = "PATH")]
+    file: Option<PathBuf>,
+}
+
+impl Source {
+    /// The user's own content. Empty if no path is given.
+    fn own(&self) -> Result<Catalog, Error> {
+        Ok(self
+            .file
+            .as_deref()
+            .map(Catalog::read)
+            .transpose()?
+            .unwrap_or_default())
+    }
+}
+
+impl From<muster_content::Error> for Error {
+    fn from(error: muster_content::Error) -> Self {
+        Self::Usage(error.to_string())
+    }
+}
+
+/// A verb on content.
+pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
+    match verb {
+        ContentVerb::List(source) => show::list(context, &source).await,
+        ContentVerb::Show { name, source } => show::one(context, &name, &source).await,
+        ContentVerb::Install(options) => install::install(context, &options).await,
+        ContentVerb::Upgrade(options) => install::upgrade(context, &options).await,
+        ContentVerb::Copy { name, dir } => copy::run(context, &name, &dir).await,
+        ContentVerb::Remove { name, force, mode } => {
+            let call = Call::to(&DELETE_OBJECT, &["content", &name]).newer();
+            mode.write(
+                context,
+                forced(call, force),
+                &format!("content {name} is removed"),
+            )
+            .await
+        }
+    }
+}
+
+/// The content that the cluster has.
+pub async fn installed(context: &Context) -> Result<Vec<Content>, Error> {
+    stored::all(context, Call::to(&LIST_OBJECTS, &["content"])).await
+}
+
+/// Content from all places.
+struct Catalogs {
+    built_in: Catalog,
+    installed: Catalog,
+    /// From `--file`.
+    own: Catalog,
+}
+
+impl Catalogs {
+    async fn read(context: &Context, source: &Source) -> Result<Self, Error> {
+        Ok(Self {
+            own: source.own()?,
+            built_in: Catalog::built_in()?,
+            installed: installed(context).await?.into_iter().collect(),
+        })
+    }
+
+    /// Refuses to replace content that somebody has changed since it was read, for example while the user was asked.
+    async fn check_unchanged(&self, context: &Context, new: &[Content]) -> Result<(), Error> {
+        let present: Catalog = installed(context).await?.into_iter().collect();
+        let is_changed = |it: &&Content| present.get(&it.name) != self.installed.get(&it.name);
+        match new.iter().find(is_changed) {
+            Some(Content { name, .. }) => Err(Error::Conflict(format!(
+                "somebody has changed content `{name}` in the meantime; run the command again to see the new difference"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// What an install or an upgrade would take.
+    fn offered(&self, name: &str) -> Option<&Content> {
+        self.own.get(name).or_else(|| self.built_in.get(name))
+    }
+
+    /// One of each name: from the file, else as it is installed, else built in.
+    fn all(&self) -> Catalog {
+        let all = [&self.built_in, &self.installed, &self.own];
+        all.into_iter().flat_map(Catalog::iter).cloned().collect()
+    }
+
+    fn unknown(&self, name: &str) -> Error {
+        let all = self.all();
+        let names: Vec<&str> = all.iter().map(|it| it.name.as_str()).collect();
+        Error::NotFound(format!(
+            "there is no content `{name}`; {}",
+            advice(name, &names)
+        ))
+    }
+}

@@ -1,0 +1,121 @@
+//! Decides which content an install or an upgrade writes.
+
+use std::cmp::Ordering;
+
+use muster_model::Content;
+
+use super::{Catalogs, Error};
+use muster_content::Names;
+
+/// How the version of one content compares with that of another.
+pub fn age(one: &Content, other: &Content) -> Ordering {
+    let version = |it: &Content| semver::Version::parse(&it.version).ok();
+    version(one).cmp(&version(other))
+}
+
+impl Catalogs {
+    /// These names with all that they require, each after what it requires.
+    pub(super) fn with_required(&self, names: &[String]) -> Result<Vec<&Content>, Error> {
+        let mut found = Vec::new();
+        for name in names {
+            self.visit(name, &mut Vec::new(), &mut found)?;
+        }
+        Ok(found)
+    }
+
+    fn visit<'a>(
+        &'a self,
+        name: &str,
+        path: &mut Vec<&'a str>,
+        found: &mut Vec<&'a Content>,
+    ) -> Result<(), Error> {
+        if path.contains(&name) {
+            return Err(Error::Usage(format!(
+                "content requires itself: {} > {name}",
+                path.join(" > ")
+            )));
+        }
+        if found.iter().any(|it| it.name == name) {
+            return Ok(());
+        }
+        let content = self.offered(name).or_else(|| self.installed.get(name));
+        let content = content.ok_or_else(|| self.unknown(name))?;
+        path.push(&content.name);
+        for required in &content.requires {
+            self.visit(required, path, found)?;
+        }
+        path.pop();
+        found.push(content);
+        Ok(())
+    }
+
+    /// What is missing of this content. An install never changes what is installed.
+    pub(super) fn to_install(&self, names: &[String]) -> Result<Vec<&Content>, Error> {
+        let all = self.with_required(names)?.into_iter();
+        let (missing, there): (Vec<_>, Vec<_>) =
+            all.partition(|it| self.installed.get(&it.name).is_none());
+        // Content that comes together was tested together.
+        let is_own = |it: &Content| self.own.get(&it.name).is_some();
+        let is_needed = |it: &Content| missing.iter().any(|new| is_own(new) == is_own(it));
+        let is_older = |it: &Content| {
+            self.installed
+                .get(&it.name)
+                .is_some_and(|old| age(old, it).is_lt())
+        };
+        match there.into_iter().find(|it| is_needed(it) && is_older(it)) {
+            Some(Content { name, version, .. }) => Err(Error::Conflict(format!(
+                "this needs content `{name}` {version}, and an older version is installed; run `muster content upgrade` first"
+            ))),
+            None => Ok(missing),
+        }
+    }
+
+    /// What differs from the installed content.
+    pub(super) fn to_upgrade(
+        &self,
+        names: &[String],
+        chosen: &Names,
+        downgrade: bool,
+    ) -> Result<Vec<&Content>, Error> {
+        let is_from_file = self.own.iter().next().is_some();
+        let source = if is_from_file {
+            &self.own
+        } else {
+            &self.built_in
+        };
+        for name in names {
+            if self.installed.get(name).is_none() {
+                return Err(Error::NotFound(format!(
+                    "content `{name}` is not installed; run `muster content install {name}`"
+                )));
+            }
+            if source.get(name).is_none() {
+                return Err(Error::Usage(format!(
+                    "there is no other version of content `{name}`; give its folder with -f"
+                )));
+            }
+        }
+        let all = source
+            .iter()
+            .filter_map(|it| Some(self.installed.get(&it.name)?.name.clone()));
+        let names = if names.is_empty() {
+            all.collect()
+        } else {
+            names.to_vec()
+        };
+        let mut changed = Vec::new();
+        for new in self.with_required(&names)? {
+            match self.installed.get(&new.name) {
+                Some(old) if source.get(&new.name).is_none() || *old == chosen.applied_to(new) => {}
+                Some(old) if age(new, old).is_lt() && !downgrade => {
+                    return Err(Error::Conflict(format!(
+                        "content `{}` {} is installed, which is newer than {}; to go back, add --downgrade",
+                        old.name, old.version, new.version
+                    )));
+                }
+                _ => changed.push(new),
+            }
+        }
+        Ok(changed)
+    }
+}

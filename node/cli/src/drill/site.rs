@@ -1,0 +1,129 @@
+//! The addresses and ports of the nodes, and the link on which the synthetic client pretends to be.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
+
+use ipnet::Ipv4Net;
+use muster_client::Call;
+use muster_types::cluster::{DIAGNOSE, Diagnosis, GET_CLUSTER, LIST_NODES, Node};
+use muster_types::objects::LIST_OBJECTS;
+use serde_json::Value;
+
+use super::DrillOptions;
+use super::client::Server;
+use crate::resource::pages_up_to;
+use crate::{Context, Error};
+
+/// How many subnets are read.
+const SUBNETS_MAX: usize = 1000;
+
+/// The nodes of the cluster, and the link of the synthetic client.
+pub struct Site {
+    /// Names of the nodes.
+    pub names: Vec<String>,
+    /// Names by id: people may give either.
+    numbers: BTreeMap<String, String>,
+    /// Name of the leader, if there is one.
+    pub leader: Option<String>,
+    servers: Vec<Server>,
+    /// An address on the client's link, or why there is none.
+    pub link: Result<Ipv4Addr, String>,
+}
+
+impl Site {
+    /// Asks a node for all of this.
+    pub async fn look(context: &Context, options: &DrillOptions) -> Result<Self, Error> {
+        let client = &context.client;
+        let nodes = client.ask(Call::to(&LIST_NODES, &[])).await?.items;
+        let leader = client.ask(Call::to(&GET_CLUSTER, &[])).await?.leader;
+        let diagnosis = client.ask(Call::to(&DIAGNOSE, &[])).await?;
+        let identities = || nodes.iter().map(|node| &node.member.identity);
+        let numbers: BTreeMap<String, String> = identities()
+            .map(|it| (it.id.to_string(), it.name.clone()))
+            .collect();
+        let subnets = Call::to(&LIST_OBJECTS, &["subnets"]);
+        let subnets = pages_up_to(context, subnets, None, SUBNETS_MAX).await?;
+        Ok(Self {
+            names: identities().map(|it| it.name.clone()).collect(),
+            leader: leader.and_then(|leader| numbers.get(&leader.to_string()).cloned()),
+            numbers,
+            servers: nodes
+                .iter()
+                .filter_map(|node| server(node, &diagnosis))
+                .collect(),
+            link: link(&subnets, options.subnet.as_deref()),
+        })
+    }
+
+    /// The name of a node that is given by its name or id.
+    pub fn name_of(&self, node: String) -> String {
+        self.numbers.get(&node).cloned().unwrap_or(node)
+    }
+
+    /// The address of each node with one of its ports.
+    pub fn at(&self, port: impl Fn(&Server) -> Option<u16>) -> Vec<SocketAddr> {
+        let servers = self.servers.iter();
+        servers
+            .filter_map(|server| Some(SocketAddr::new(server.address, port(server)?)))
+            .collect()
+    }
+}
+
+/// Where a node serves, according to its record and its own configuration.
+fn server(Node { member, .. }: &Node, diagnosis: &Diagnosis) -> Option<Server> {
+    let mut told = diagnosis.nodes.iter().flatten();
+    let told = told.find(|it| it.name == member.identity.name);
+    let configured = |field: &str| told?.configuration.as_ref()?.get(field);
+    let port = |value: Option<&Value>| u16::try_from(value?.as_u64()?).ok();
+    let dhcp = configured("dhcp_interfaces").and_then(Value::as_str) != Some("none");
+    Some(Server {
+        address: member.identity.address.parse().ok()?,
+        api: member.api_port,
+        boot: member.boot_port,
+        tftp: port(configured("tftp_port")).unwrap_or(69),
+        dhcp: dhcp.then(|| port(configured("dhcp_port")).unwrap_or(67)),
+    })
+}
+
+/// An address on the link of the wanted subnet, or else of the first that serves all clients.
+fn link(subnets: &[Value], wanted: Option<&str>) -> Result<Ipv4Addr, String> {
+    let text = |subnet: &Value, name: &str| subnet.get(name)?.as_str().map(str::to_owned);
+    let fits = |subnet: &&Value| match wanted {
+        Some(wanted) => text(subnet, "name").as_deref() == Some(wanted),
+        None => {
+            let pools = subnet.get("pools").and_then(Value::as_array);
+            text(subnet, "mode").as_deref() == Some("full")
+                && pools.is_some_and(|it| !it.is_empty())
+        }
+    };
+    let subnet = subnets.iter().find(fits).ok_or_else(|| match wanted {
+        Some(wanted) => format!("there is no subnet `{wanted}`"),
+        None => "no subnet serves all clients from a pool".to_owned(),
+    })?;
+    let cidr = text(subnet, "cidr").unwrap_or_default();
+    let cidr: Ipv4Net = cidr
+        .parse()
+        .map_err(|_| format!("`{cidr}` is not a subnet"))?;
+    Ok(cidr.network())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_client_is_on_a_subnet_that_serves_everyone() {
+        let subnet = |name: &str, mode: &str, pools: &[&str]| json!({"name": name, "mode": mode, "pools": pools, "cidr": "10.77.0.0/24"});
+        let subnets = [
+            subnet("off", "off", &["10.77.0.1"]),
+            subnet("empty", "full", &[]),
+            json!({"name": "lab", "mode": "full", "pools": ["x"], "cidr": "10.78.0.0/16"}),
+        ];
+        assert_eq!(link(&subnets, None), Ok(Ipv4Addr::new(10, 78, 0, 0)));
+        assert_eq!(link(&subnets, Some("off")), Ok(Ipv4Addr::new(10, 77, 0, 0)));
+        assert!(link(&subnets, Some("nowhere")).is_err());
+        assert!(link(&[], None).is_err());
+    }
+}

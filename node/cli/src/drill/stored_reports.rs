@@ -1,0 +1,125 @@
+//! Reports of drills, which are stored as artifacts.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use muster_client::{Call, Error as ClientError, Payload};
+use muster_types::cluster::{LIST_NODES, Node};
+use muster_types::objects::{GET_OBJECT, LIST_OBJECTS};
+use muster_types::uploads::UPLOAD_ARTIFACT;
+use serde_json::{Value, json};
+
+use super::report::Report;
+use crate::resource::pages_up_to;
+use crate::{Context, Error};
+
+/// The path below which reports are stored.
+const PLACE: &str = "drills/";
+
+/// How many reports are listed.
+const REPORTS_MAX: usize = 1000;
+
+/// How often the command tries to save a report: the node that it asks may be the one that failed.
+const KEEPING: u32 = 30;
+
+fn path_of(name: &str) -> String {
+    format!("{PLACE}{name}.json")
+}
+
+/// Announces the upload of a report. It is then accepted even if the login expires during the
+/// drill.
+pub async fn announce(context: &Context, name: &str) -> Result<(), Error> {
+    Ok(context.client.announce(&[(path_of(name), 0)]).await?)
+}
+
+/// Stores a report as an artifact.
+pub async fn save(context: &Context, report: &Report) -> Result<(), Error> {
+    let path = path_of(&report.name);
+    for _ in 0..KEEPING {
+        let call = Call::to(&UPLOAD_ARTIFACT, &[&path]);
+        let call = call.payload(Payload::Json(json!(report)));
+        match context.client.send(call).await {
+            Ok(_) => return context.printer.done(&format!("saved as {}", report.name)),
+            Err(ClientError::Problem { status, .. }) if status < 500 => break,
+            Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
+        }
+    }
+    Err(Error::Failed(
+        "the report could not be saved; copy it from the output above".to_owned(),
+    ))
+}
+
+fn name_of(artifact: &Value) -> Option<&str> {
+    let path = artifact.get("path")?.as_str()?;
+    path.strip_prefix(PLACE)?.strip_suffix(".json")
+}
+
+/// Prints a line for each report.
+pub async fn list(context: &Context) -> Result<(), Error> {
+    let call = Call::to(&LIST_OBJECTS, &["artifacts"]);
+    // All reports come after `drills.` in the order of the paths.
+    let found = pages_up_to(context, call, Some("drills.".to_owned()), REPORTS_MAX).await?;
+    let names: Vec<&str> = found.iter().filter_map(name_of).collect();
+    let mut rows = Vec::new();
+    for name in names {
+        let report = fetch(context, name).await?;
+        let gap = |of: &str| report.services.get(of).and_then(|it| it.longest_gap_ms);
+        rows.push(json!({
+            "name": report.name,
+            "drill": report.drill,
+            "node": report.node,
+            "at": report.at,
+            "new_leader_ms": report.new_leader_ms,
+            "dhcp_gap_ms": gap("dhcp"),
+            "tftp_gap_ms": gap("tftp"),
+            "http_gap_ms": gap("http"),
+            "api_gap_ms": gap("api"),
+        }));
+    }
+    let columns = [
+        "name",
+        "node",
+        "new_leader_ms",
+        "dhcp_gap_ms",
+        "tftp_gap_ms",
+        "http_gap_ms",
+        "api_gap_ms",
+    ];
+    context.printer.list(rows, &columns)
+}
+
+/// Reads a report from the first node that gives it. Artifacts are served on the port for boot
+/// files.
+pub async fn fetch(context: &Context, name: &str) -> Result<Report, Error> {
+    let path = path_of(name);
+    context
+        .client
+        .json(Call::to(&GET_OBJECT, &["artifacts", &path]))
+        .await?;
+    let nodes = context.client.ask(Call::to(&LIST_NODES, &[])).await?.items;
+    let failed = |why: String| Error::Failed(format!("the report {name} cannot be read: {why}"));
+    let mut last = failed("no node has an address to ask".to_owned());
+    // This is plain HTTP. It needs no certificate authorities, and this host may have none.
+    let http = reqwest::Client::builder().no_proxy().tls_certs_only([]);
+    let http = http.build();
+    let http = http.map_err(|error| failed(error.to_string()))?;
+    for Node { member, .. } in nodes {
+        let Ok(address) = member.identity.address.parse() else {
+            continue;
+        };
+        let url = format!(
+            "http://{}/artifacts/{path}",
+            SocketAddr::new(address, member.boot_port)
+        );
+        let asked = http.get(url).timeout(Duration::from_secs(3)).send().await;
+        let answer = match asked.and_then(reqwest::Response::error_for_status) {
+            Ok(answer) => answer.json::<Report>().await,
+            Err(error) => Err(error),
+        };
+        match answer {
+            Ok(report) => return Ok(report),
+            Err(error) => last = failed(error.to_string()),
+        }
+    }
+    Err(last)
+}

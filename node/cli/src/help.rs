@@ -1,0 +1,166 @@
+//! What `--help` shows besides the texts of the commands: groups, examples, and the connection flags at the end.
+//! The man pages and the reference show the same.
+
+pub mod examples;
+
+use std::fmt::Write as _;
+
+use clap::builder::Styles;
+use clap::{Arg, Command, CommandFactory as _};
+
+use crate::Cli;
+
+/// The commands by task.
+#[rustfmt::skip]
+pub const GROUPS: &[(&str, &[&str])] = &[
+    ("Get started", &["serve", "login", "context", "whoami", "explain", "completion"]),
+    ("Describe the site in files", &["apply", "diff", "export", "sets"]),
+    ("Install machines", &["machines", "media", "content", "params", "profiles"]),
+    ("Choose what machines boot", &["bootenvs", "templates", "artifacts", "render", "boot"]),
+    ("Give out addresses", &["subnets", "reservations", "leases"]),
+    ("Control access", &["users", "roles", "tokens", "providers", "certificates"]),
+    ("See and undo changes", &["events", "webhooks", "audit", "history", "revert", "undelete"]),
+    ("Run the cluster", &["cluster", "nodes", "settings", "backup", "restore"]),
+    ("Find and repair faults", &["doctor", "support", "node"]),
+];
+
+/// The heading of the flags that all commands take.
+pub const CONNECTION: &str = "Connection and output";
+
+/// The command line with its whole help. `width` is for text that goes to no terminal.
+pub fn command(width: Option<usize>) -> Command {
+    let root = Cli::command();
+    let globals: Vec<Arg> = root.get_arguments().cloned().collect();
+    let names = globals.iter().filter_map(Arg::get_long);
+    let names: Vec<String> = names.map(|name| format!("--{name}")).collect();
+    let ending = format!(
+        "{} (see `muster --help`)\n  {}",
+        heading(CONNECTION),
+        names.join(", ")
+    );
+    let template = format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\n{{all-args}}",
+        listing(&root, width)
+    );
+    let root = root
+        .help_template(template)
+        .override_usage("muster [OPTIONS] <COMMAND>")
+        .disable_help_subcommand(false)
+        .mut_subcommands(|inner| {
+            // The template lists it. Its own copies of the global flags replace those that it would inherit.
+            let path = inner.get_name().to_owned();
+            with_ending(inner, &path, &ending)
+                .hide(true)
+                .args(globals.iter().map(|flag| flag.clone().hide(true)))
+        });
+    match width {
+        Some(width) => root.term_width(width),
+        None => root,
+    }
+}
+
+/// The visible commands below one, in the order of its help.
+pub fn commands_below(command: &Command) -> Vec<&Command> {
+    if command.get_name() == "muster" {
+        let names = GROUPS.iter().flat_map(|(_, names)| *names);
+        return names.filter_map(|it| command.find_subcommand(it)).collect();
+    }
+    let all = command.get_subcommands();
+    all.filter(|it| !it.is_hide_set() && it.get_name() != "help")
+        .collect()
+}
+
+fn heading(text: &str) -> String {
+    let style = *Styles::default().get_header();
+    format!("{style}{text}:{style:#}")
+}
+
+/// All commands under their headings. Clap has no headings for commands, so they are put into the list that it writes.
+fn listing(root: &Command, width: Option<usize>) -> String {
+    let names = GROUPS.iter().flat_map(|(_, names)| *names);
+    let rows = names.filter_map(|name| {
+        Some(Command::new(name).about(root.find_subcommand(name)?.get_about()?.clone()))
+    });
+    let mut list = Command::new("muster")
+        .help_template("{subcommands}")
+        .disable_help_subcommand(true)
+        .max_term_width(100)
+        .subcommands(rows);
+    if let Some(width) = width {
+        list = list.term_width(width);
+    }
+    let list = list.render_help();
+    let mut text = String::new();
+    for (plain, styled) in list
+        .to_string()
+        .lines()
+        .zip(list.ansi().to_string().lines())
+    {
+        let name = plain.strip_prefix("  ").and_then(|it| it.split(' ').next());
+        if let Some((title, _)) = GROUPS.iter().find(|(_, it)| it.first().copied() == name) {
+            let _ = write!(text, "\n{}\n", heading(title));
+        }
+        let _ = writeln!(text, "{styled}");
+    }
+    text
+}
+
+/// Adds the examples and `ending` to a command and all below it. `path` is what is typed after `muster`.
+fn with_ending(command: Command, path: &str, ending: &str) -> Command {
+    let examples = examples::of(path);
+    let lines = examples.lines().map(|line| format!("  {line}\n"));
+    let text = match lines.collect::<String>() {
+        lines if lines.is_empty() => ending.to_owned(),
+        lines => format!("{}\n{lines}\n{ending}", heading("Examples")),
+    };
+    command.after_help(text).mut_subcommands(|inner| {
+        let path = format!("{path} {}", inner.get_name());
+        with_ending(inner, &path, ending)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn help(words: &str) -> String {
+        let read = command(Some(100)).try_get_matches_from(words.split(' '));
+        read.unwrap_err().to_string()
+    }
+
+    #[test]
+    fn every_visible_command_is_in_exactly_one_group() {
+        let root = Cli::command();
+        let visible = root.get_subcommands().filter(|it| !it.is_hide_set());
+        let mut visible: Vec<&str> = visible.map(Command::get_name).collect();
+        let mut grouped: Vec<&str> = GROUPS.iter().flat_map(|it| it.1).copied().collect();
+        visible.sort_unstable();
+        grouped.sort_unstable();
+        assert_eq!(grouped, visible);
+
+        let text = help("muster --help");
+        for (title, names) in GROUPS {
+            let (_, rest) = text.split_once(&format!("\n\n{title}:\n")).expect(title);
+            let rows = rest.lines().take_while(|line| !line.is_empty());
+            let listed = rows.filter_map(|line| line.get(2..)?.split(' ').next());
+            let listed: Vec<&str> = listed.filter(|name| !name.is_empty()).collect();
+            assert_eq!(listed, *names, "{text}");
+        }
+    }
+
+    #[test]
+    fn own_flags_come_first_then_examples_then_the_connection_flags_once() {
+        command(None).debug_assert();
+        for words in [
+            "muster machines install --help",
+            "muster machines install -h",
+            "muster help machines install",
+        ] {
+            let text = help(words);
+            let parts = ["--dry-run", "Examples:", CONNECTION, "--endpoint"];
+            let places = parts.map(|part| text.find(part).expect(part));
+            assert!(places.is_sorted(), "{text}");
+            assert_eq!(text.matches("--endpoint").count(), 1, "{text}");
+        }
+    }
+}

@@ -1,0 +1,316 @@
+//! The command line. Most commands make one call to the API, and print the answer.
+//!
+//! This crate has no code of a node, so it builds without RocksDB. [`host`] has the commands that need such code.
+
+mod audit;
+pub mod backup;
+mod certificates;
+mod cluster;
+mod command;
+mod completion;
+mod confirm;
+mod connection;
+mod content;
+mod contexts;
+mod doctor;
+mod drill;
+mod duration;
+mod explain;
+mod fields;
+mod files;
+mod help;
+mod hints;
+mod history;
+pub mod host;
+mod login;
+mod manual;
+mod media;
+mod output;
+pub mod reference;
+mod render;
+mod resource;
+mod support;
+mod tokens;
+mod upgrade;
+
+use std::io;
+use std::process::ExitCode;
+
+use muster_client::{Call, Client, Error as ClientError};
+use muster_types::access::WHOAMI;
+use muster_types::machines::{BootQuery, EXPLAIN_BOOT};
+
+use cluster::ClusterCommand;
+use command::BootCommand;
+pub use command::{Cli, Command};
+use connection::Connection;
+use hints::Hints;
+use host::Host;
+pub use output::Printer;
+use render::Rendering;
+use resource::kinds::ObjectCommand;
+use support::SupportCommand;
+
+/// Why a command failed.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The flags or the input are wrong.
+    #[error("{0}")]
+    Usage(String),
+    /// The API refused, failed, or could not be reached.
+    #[error(transparent)]
+    Api(#[from] ClientError),
+    /// The command ran, and the result is an error.
+    #[error("{0}")]
+    Failed(String),
+    /// The cluster answers, but has no quorum.
+    #[error("the cluster has no quorum and accepts no writes; start the nodes that are not live")]
+    NoQuorum,
+    /// The result of `diff` if something differs, and of `users can` for no. It prints nothing.
+    #[error("the cluster differs from the file")]
+    Differs,
+    /// What the command names does not exist.
+    #[error("{0}")]
+    NotFound(String),
+    /// Others have changed the same fields.
+    #[error("{0}")]
+    Conflict(String),
+    /// Some of the work is done, and some is not.
+    #[error("{0}")]
+    PartlyDone(String),
+    /// The condition of `wait` was not met in time.
+    #[error("{0}")]
+    TimedOut(String),
+    /// Output cannot be written.
+    #[error("cannot write the output: {0}")]
+    Output(#[from] io::Error),
+}
+
+impl Error {
+    /// As in the table of `docs/operate/command-line.md`.
+    fn exit_code(&self) -> u8 {
+        match self {
+            Self::Usage(_) | Self::Api(ClientError::Setup(_) | ClientError::File { .. }) => 2,
+            Self::Api(ClientError::Problem {
+                status: 404 | 410, ..
+            })
+            | Self::NotFound(_) => 3,
+            Self::Api(ClientError::Problem {
+                status: 409 | 412 | 423,
+                ..
+            })
+            | Self::Conflict(_) => 4,
+            Self::Api(ClientError::Problem {
+                status: 503 | 504, ..
+            })
+            | Self::Api(ClientError::Unreachable { .. } | ClientError::Unknown { .. })
+            | Self::NoQuorum => 5,
+            Self::PartlyDone(_) => 6,
+            Self::TimedOut(_) => 7,
+            Self::Api(ClientError::Problem { .. } | ClientError::OlderNode(_))
+            | Self::Api(ClientError::Unreadable(_))
+            | Self::Failed(_)
+            | Self::Differs
+            | Self::Output(_) => 1,
+        }
+    }
+}
+
+/// Runs the command that the process was started with. The client alone has no `host`.
+pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
+    // One provider for TLS in the whole program; an error means that it is installed already.
+    let _ = muster_client::outbound::crypto().install_default();
+    let (
+        Cli {
+            mut connection,
+            command,
+        },
+        hints,
+    ) = Cli::read();
+    let is_diff = matches!(command, Command::Diff(_));
+    let printer = Printer::new(connection.output);
+    let result = match (command, host) {
+        (Command::Host(command), Some(host)) => host.run(printer, &connection.data_dir, command),
+        (command, _) => {
+            execute(printer, &mut connection, command, host, &hints).map(|()| ExitCode::SUCCESS)
+        }
+    };
+    result.unwrap_or_else(|error| {
+        ExitCode::from(match error {
+            Error::Differs => 1,
+            // The reader of our output has closed it, as `head` does. That is no error.
+            Error::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => u8::from(is_diff),
+            error => {
+                eprintln!(
+                    "muster: {}",
+                    hints.with_flags(&error_text(&error, &connection))
+                );
+                // For `diff`, 1 says that something differs.
+                error.exit_code().max(1 + u8::from(is_diff))
+            }
+        })
+    })
+}
+
+/// The text of an error on a terminal. If the login failed, it names flags and commands, where the
+/// API names headers.
+fn error_text(error: &Error, connection: &Connection) -> String {
+    if let Some(text) = connection.chosen.as_ref().and_then(|it| it.explain(error)) {
+        return text;
+    }
+    let Error::Api(ClientError::Problem {
+        status: 401,
+        detail,
+        ..
+    }) = error
+    else {
+        return error.to_string();
+    };
+    let name = &connection.username;
+    match (&connection.token, &connection.password) {
+        (Some(_), _) => format!(
+            "{detail}; run `muster users token NAME` on a node, and give the new token by --token or \
+             MUSTER_TOKEN"
+        ),
+        (None, Some(_)) => format!(
+            "{detail}: check --username (`{name}`) and --password; to set a new password, run `muster \
+             users passwd {name}` as root on a node"
+        ),
+        (None, None) if connection.is_local() => {
+            format!("{detail}: run this with sudo, or log in with --password or --token")
+        }
+        (None, None) => {
+            "you are not logged in: give --token or --password, or set MUSTER_TOKEN or \
+             MUSTER_PASSWORD; `muster users token NAME` on a node prints a token. Or run \
+             `muster login URL` once, and give no endpoint after that"
+                .to_owned()
+        }
+    }
+}
+
+/// Leaves in `connection` what was really used, for [`error_text`].
+fn execute(
+    printer: Printer,
+    connection: &mut Connection,
+    command: Command,
+    host: Option<&'static dyn Host>,
+    hints: &Hints,
+) -> Result<(), Error> {
+    match command {
+        Command::Host(_) => return Err(host::missing()),
+        Command::Explain { path } => return explain::run(printer, path.as_deref()),
+        Command::Backup(options) if options.check => return backup::check(printer, host, &options),
+        Command::Manual { dir } => return Ok(manual::write(&dir)?),
+        Command::Completion(options) => return completion::run(printer, &options),
+        Command::Context(command) => return contexts::run(printer, connection, &command),
+        Command::Login(options) => {
+            return runtime()?.block_on(login::run(printer, connection, &options));
+        }
+        _ => {}
+    }
+    *connection = contexts::choice::resolve(connection)?;
+    let runtime = runtime()?;
+    let context = Context {
+        client: connection.client()?,
+        printer,
+        host,
+        hints: hints.clone(),
+    };
+    match command {
+        Command::Doctor(options) => runtime.block_on(doctor::run(&context, connection, &options)),
+        Command::Cluster(ClusterCommand::Drill(command)) => {
+            runtime.block_on(drill::run(&context, connection, command))
+        }
+        Command::Support(SupportCommand::Bundle(options)) => {
+            runtime.block_on(support::bundle(&context, connection, &options))
+        }
+        command => runtime.block_on(online(&context, command)).inspect(|()| {
+            if context.client.was_stale() && !printer.for_programs() {
+                eprintln!(
+                    "muster: this answer may be out of date, because the node cannot reach a quorum"
+                );
+            }
+        }),
+    }
+}
+
+fn runtime() -> io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+}
+
+async fn online(context: &Context, command: Command) -> Result<(), Error> {
+    match command {
+        Command::Cluster(command) => cluster::run(context, command).await,
+        Command::Apply(options) => resource::apply_bundle(context, &options).await,
+        Command::Export { dir } => resource::export(context, dir.as_deref()).await,
+        Command::Sets(verb) => resource::sets::run(context, verb).await,
+        Command::Diff(site) => match resource::compare(context, site).await? {
+            true => Err(Error::Differs),
+            false => Ok(()),
+        },
+        Command::Render {
+            machine,
+            template,
+            bootenv,
+            file,
+            diff,
+            from,
+        } => {
+            let text = Rendering {
+                machine,
+                template,
+                bootenv,
+                file,
+            };
+            match (diff, from) {
+                (false, _) => text.print(context).await,
+                (true, from) => text.print_changes(context, from).await,
+            }
+        }
+        Command::Boot(BootCommand::Explain { machine }) => {
+            // Nodes of older versions read only `mac`.
+            let (mac, machine) = (machine.parse().ok(), Some(machine));
+            let call = Call::to(&EXPLAIN_BOOT, &[]).with(&BootQuery { machine, mac });
+            context.printer.object(&context.client.json(call).await?)
+        }
+        Command::Machines(verb) => resource::machines::run(context, verb).await,
+        Command::Object(ObjectCommand { kind, verb }) => resource::run(context, kind, verb).await,
+        Command::Media(verb) => media::run(context, verb).await,
+        Command::Content(verb) => content::run(context, verb).await,
+        Command::Params(verb) => resource::params::run(context, verb).await,
+        Command::Leases(verb) => resource::leases::run(context, verb).await,
+        Command::Artifacts(verb) => resource::run_artifacts(context, verb).await,
+        Command::Whoami => {
+            let account = context.client.json(Call::to(&WHOAMI, &[]).newer());
+            context.printer.object(&account.await?)
+        }
+        Command::Tokens(verb) => tokens::run(context, verb).await,
+        Command::Certificates(verb) => certificates::run(context, verb).await,
+        Command::Audit(verb) => audit::run(context, verb).await,
+        Command::History(options) => history::list(context, options).await,
+        Command::Revert(options) => history::revert(context, options).await,
+        Command::Undelete(options) => history::undelete(context, options).await,
+        Command::Users(verb) => resource::users::run(context, verb).await,
+        Command::Nodes(verb) => resource::look_at_nodes(context, verb).await,
+        Command::Events(verb) => resource::run_events(context, verb).await,
+        Command::Backup(options) => backup::make(context, &options).await,
+        Command::Host(_)
+        | Command::Login(_)
+        | Command::Context(_)
+        | Command::Completion(_)
+        | Command::Manual { .. }
+        | Command::Doctor(_)
+        | Command::Explain { .. }
+        | Command::Support(_) => Err(Error::Usage("this command needs no server".to_owned())),
+    }
+}
+
+/// What every command needs.
+pub struct Context {
+    client: Client,
+    printer: Printer,
+    host: Option<&'static dyn Host>,
+    hints: Hints,
+}

@@ -1,0 +1,88 @@
+//! The certificate authority of a cluster, and the fingerprint by which people recognise it.
+
+use std::fmt;
+use std::path::Path;
+use std::str::FromStr;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+use sha2::{Digest as _, Sha256};
+
+use crate::{Error, files};
+
+/// How many octets make a line of 64 characters (RFC 7468 §2).
+const LINE_OCTETS: usize = 48;
+
+/// What a client trusts.
+pub struct Authority {
+    /// Its certificates, and nothing else that their file had.
+    pub pem: String,
+    /// Of the first certificate. The ca.pem of a node has only one.
+    pub fingerprint: Fingerprint,
+}
+
+impl Authority {
+    /// The authority with this certificate.
+    pub fn of(certificate: &CertificateDer<'_>) -> Self {
+        let lines = certificate.chunks(LINE_OCTETS);
+        let lines: String = lines.map(|line| STANDARD.encode(line) + "\n").collect();
+        Self {
+            pem: format!("-----BEGIN CERTIFICATE-----\n{lines}-----END CERTIFICATE-----\n"),
+            fingerprint: Fingerprint(Sha256::digest(certificate).into()),
+        }
+    }
+
+    /// Reads a PEM file.
+    pub fn read(path: &Path) -> Result<Self, Error> {
+        Self::parse(&files::text(path)?).ok_or_else(|| {
+            Error::Usage(format!(
+                "{} contains no certificate; copy ca.pem from the data directory of a node",
+                path.display()
+            ))
+        })
+    }
+
+    /// Reads PEM. None if it has no certificate.
+    pub fn parse(text: &str) -> Option<Self> {
+        let certificates = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
+        let mut all = certificates.map(|certificate| Self::of(&certificate));
+        let mut first = all.next()?;
+        first.pem.extend(all.map(|other| other.pem));
+        Some(first)
+    }
+
+    /// Whether it has the certificates of another one.
+    pub fn includes(&self, other: &Self) -> bool {
+        self.pem.contains(&other.pem)
+    }
+}
+
+/// The SHA-256 of a certificate. It is printed as OpenSSL prints it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fingerprint([u8; 32]);
+
+impl fmt::Display for Fingerprint {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.0.map(|octet| format!("{octet:02X}")).join(":"))
+    }
+}
+
+impl FromStr for Fingerprint {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        // OpenSSL puts `sha256 Fingerprint=` in front.
+        let digits = text
+            .rsplit('=')
+            .next()
+            .unwrap_or(text)
+            .trim()
+            .replace(':', "");
+        let mut octets = [0; 32];
+        hex::decode_to_slice(digits, &mut octets)
+            .map_err(|_| "write 64 hexadecimal digits, with or without colons")?;
+        Ok(Self(octets))
+    }
+}

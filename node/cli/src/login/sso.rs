@@ -1,0 +1,85 @@
+//! `muster login --sso`: gets an ID token from a provider, and exchanges it for a session. Nothing of the provider is stored.
+
+mod browser;
+mod device;
+mod flow;
+
+use muster_client::{Call, Client, Error as ClientError};
+use muster_types::access::{LIST_SIGN_ON_OFFERS, SIGN_ON, Session, SignOn, SignOnOffer};
+use muster_types::nearest::advice;
+
+use super::not_a_node;
+use crate::Error;
+use flow::Flow;
+
+/// The provider that is `named`, or else that of the `last` sign-on, or else the only one.
+pub async fn choose(
+    client: &Client,
+    named: Option<&str>,
+    last: Option<&str>,
+) -> Result<SignOnOffer, Error> {
+    let listed = client
+        .ask(Call::to(&LIST_SIGN_ON_OFFERS, &[]))
+        .await
+        .map_err(|error| match error {
+            // A node of 0.2.0 asks for credentials on every path that it does not know.
+            ClientError::Problem { status: 401, .. } => {
+                ClientError::OlderNode("the node".to_owned())
+            }
+            error => error,
+        });
+    let offers = listed.map_err(not_a_node)?.items;
+    let names: Vec<&str> = offers.iter().map(|it| it.name.as_str()).collect();
+    let found = offers
+        .iter()
+        .find(|it| Some(it.name.as_str()) == named.or(last));
+    match (found, named, offers.as_slice()) {
+        (Some(offer), _, _) | (None, None, [offer]) => Ok(offer.clone()),
+        (None, _, []) => Err(Error::Failed(
+            "this site has no provider; log in with --username, or ask an administrator to add one (`muster explain provider`)".to_owned(),
+        )),
+        (None, Some(name), _) => Err(Error::Usage(format!("there is no provider `{name}`; {}", advice(name, &names)))),
+        (None, None, _) => Err(Error::Usage(format!("this site has several providers; give --sso with one of: {}", names.join(", ")))),
+    }
+}
+
+/// Lets the person sign on, in a browser on this host or on another device.
+pub async fn sign_on(
+    client: &Client,
+    offer: &SignOnOffer,
+    on_device: bool,
+) -> Result<Session, Error> {
+    let failed = |why: String| {
+        Error::Failed(format!(
+            "cannot sign on with provider `{}`: {why}",
+            offer.name
+        ))
+    };
+    let flow = Flow::begin(offer).await;
+    let flow = flow.map_err(|why| {
+        failed(format!(
+            "{why}\nLocal users can still log in, with --username."
+        ))
+    })?;
+    let id_token = match on_device {
+        true => device::id_token(&flow).await,
+        false => browser::id_token(&flow).await,
+    };
+    let id_token = id_token.map_err(failed)?;
+    let granted = match client
+        .ask(Call::to(&SIGN_ON, &[]).body(&SignOn { id_token }))
+        .await
+    {
+        // The usual advice is about passwords and tokens.
+        Err(ClientError::Problem {
+            status: 401,
+            detail,
+            ..
+        }) => return Err(failed(detail)),
+        answer => answer.map_err(not_a_node)?,
+    };
+    for warning in &granted.warnings {
+        eprintln!("muster: your groups give you no role: {warning}");
+    }
+    Ok(granted)
+}

@@ -1,0 +1,200 @@
+//! Decides which authority a login trusts. A person confirms a new one, and a changed one is refused.
+//!
+//! Where an authority is optional, none means those that the host trusts.
+
+use std::time::Duration;
+
+use muster_client::{Call, Client, Credentials, Error as ClientError, Target};
+use muster_types::service::GET_AUTHORITY;
+use muster_types::values::Raw;
+
+use super::authority::{Authority, Fingerprint};
+use super::probe;
+use crate::contexts::store::{Site, Store};
+use crate::{Error, confirm};
+
+const HOW_TO_CHECK: &str = "To see the true fingerprint, run this on a node:\n  \
+    sudo openssl x509 -noout -fingerprint -sha256 -in /var/lib/muster/ca.pem\n\
+    If the site has a certificate of your company, give that authority with --ca-file.";
+
+/// The nodes that a login talks to.
+pub struct Contact {
+    /// Their URLs.
+    pub endpoints: Vec<String>,
+    /// How long to try.
+    pub timeout: Duration,
+}
+
+impl Contact {
+    /// A client that trusts only this authority.
+    pub fn client(
+        &self,
+        authority: Option<&Authority>,
+        credentials: Option<Credentials>,
+    ) -> Result<Client, ClientError> {
+        let target = Target::Https {
+            endpoints: self.endpoints.clone(),
+            ca_pem: authority.map(|it| it.pem.clone().into_bytes()),
+        };
+        Client::new(target, credentials, self.timeout)
+    }
+
+    /// Whether the site shows a certificate from an authority that the host trusts.
+    pub async fn is_trusted_by_host(&self) -> bool {
+        let Ok(client) = self.client(None, None) else {
+            return false;
+        };
+        matches!(
+            client.send(ask_for_authority().once()).await,
+            Ok(_) | Err(ClientError::Problem { .. })
+        )
+    }
+
+    /// The authority of a cluster that no context knows. Without `ask`, the caller has to check it.
+    pub async fn first(&self, ask: bool) -> Result<Authority, Error> {
+        let authority = self.verified(self.presented().await?).await?;
+        if !ask {
+            return Ok(authority);
+        }
+        eprintln!(
+            "The authority of {} is not known yet. Its SHA-256 fingerprint is\n  {}\n{HOW_TO_CHECK}",
+            self.endpoints.join(", "),
+            authority.fingerprint
+        );
+        if !confirm::can_ask() {
+            return Err(Error::Usage(
+                "there is no terminal to confirm the authority; give --ca-file or --fingerprint"
+                    .to_owned(),
+            ));
+        }
+        match confirm::ask("Trust this authority?")? {
+            true => Ok(authority),
+            false => Err(Error::Failed(
+                "cancelled; no credentials were sent".to_owned(),
+            )),
+        }
+    }
+
+    /// The authority of a context, if the nodes still have it and `--ca-file` names no other.
+    pub async fn again(
+        &self,
+        name: &str,
+        known: Option<Authority>,
+        given: Option<Authority>,
+    ) -> Result<Option<Authority>, Error> {
+        let Some(known) = known else {
+            self.verify(given.as_ref()).await?;
+            return Ok(given);
+        };
+        if let Some(given) = given {
+            check_same(name, &known, &given)?;
+        }
+        match self.verify(Some(&known)).await {
+            Ok(()) => Ok(Some(known)),
+            Err(error) if is_foreign(&error) => {
+                if let Ok(presented) = self.presented().await {
+                    check_same(name, &known, &presented)?;
+                }
+                Err(Error::Failed(changed(name, "")))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// The same authority, once a node has proved that it has a certificate from it.
+    pub async fn verified(&self, authority: Authority) -> Result<Authority, Error> {
+        self.verify(Some(&authority)).await?;
+        Ok(authority)
+    }
+
+    /// Calls without credentials, so that nobody types a password for a connection that cannot work.
+    async fn verify(&self, authority: Option<&Authority>) -> Result<(), ClientError> {
+        match self
+            .client(authority, None)?
+            .send(ask_for_authority())
+            .await
+        {
+            Ok(_) | Err(ClientError::Problem { status: 401, .. }) => Ok(()),
+            Err(mut error) => {
+                if let ClientError::Unreachable { advice, .. } = &mut error {
+                    advice.text = advice.text.replace("--endpoint", "the URL");
+                }
+                Err(error)
+            }
+        }
+    }
+
+    async fn presented(&self) -> Result<Authority, Error> {
+        let mut last = Err(Error::Usage("give the URL of a node".to_owned()));
+        for endpoint in &self.endpoints {
+            last = probe::presented(endpoint, self.timeout).await;
+            if last.is_ok() {
+                break;
+            }
+        }
+        last
+    }
+}
+
+/// The request for the authority of the cluster. It needs no credentials.
+pub fn ask_for_authority() -> Call<Raw, ()> {
+    Call::to(&GET_AUTHORITY, &[])
+}
+
+/// The authority that a context trusts.
+pub fn stored(store: &Store, name: &str, site: &Site) -> Result<Option<Authority>, Error> {
+    let read = (!site.trusts_host).then(|| Authority::read(&store.ca_file(name)));
+    read.transpose().map_err(|error| {
+        Error::Usage(format!(
+            "{error}; to start over, run `muster context remove {name}` and log in again"
+        ))
+    })
+}
+
+/// Refuses an authority that does not have the fingerprint that the user expects.
+pub fn check_fingerprint(
+    authority: Option<&Authority>,
+    expected: Option<Fingerprint>,
+) -> Result<(), Error> {
+    match (expected, authority.map(|it| it.fingerprint)) {
+        (Some(_), None) => Err(Error::Usage(
+            "the context trusts the authorities of this host; leave out --fingerprint, or give --ca-file too".to_owned(),
+        )),
+        (Some(expected), Some(found)) if expected != found => Err(Error::Failed(format!(
+            "the authority does not match --fingerprint; no credentials were sent\n{}{HOW_TO_CHECK}",
+            compared(expected, found)
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Refuses another authority than the one that a context trusts.
+pub fn check_same(name: &str, known: &Authority, found: &Authority) -> Result<(), Error> {
+    match known.includes(found) {
+        true => Ok(()),
+        false => Err(Error::Failed(changed(
+            name,
+            &compared(known.fingerprint, found.fingerprint),
+        ))),
+    }
+}
+
+fn compared(expected: Fingerprint, found: Fingerprint) -> String {
+    format!("  expected: {expected}\n  found:    {found}\n")
+}
+
+/// Whether a server had a certificate that the trusted authority did not sign.
+pub fn is_foreign(error: &ClientError) -> bool {
+    matches!(error, ClientError::Unreachable { problem, .. }
+        if problem.contains("UnknownIssuer") || problem.contains("BadSignature"))
+}
+
+/// The warning that a server does not have the authority of a context. `details` are whole lines.
+pub fn changed(name: &str, details: &str) -> String {
+    format!(
+        "THE AUTHORITY HAS CHANGED: it is not the one that context `{name}` trusts\n{details}\
+         Somebody may be intercepting the connection. {HOW_TO_CHECK}\n\
+         If the node is still starting, try again. If this is another site, log in with another --context.\n\
+         If the cluster was created anew or got a certificate of your company, run `muster context remove {name}` and log in again."
+    )
+}

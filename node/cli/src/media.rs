@@ -1,0 +1,104 @@
+//! `muster media`: brings ISOs and boot files into the cluster. All that it knows of systems is data in their content.
+
+mod add;
+mod apt;
+mod build;
+mod cache;
+mod check;
+mod host;
+mod import;
+mod keys;
+mod list;
+mod listed;
+mod mirror;
+mod recognise;
+mod rules;
+mod signature;
+mod site;
+mod source;
+mod store;
+mod sums;
+mod unpack;
+
+use std::path::Path;
+
+use clap::Subcommand;
+use muster_client::{Call, Error as ClientError};
+use muster_types::endpoint::Endpoint;
+use muster_types::objects::GET_OBJECT;
+
+use super::resource::{ListOptions, Mode};
+use super::{Context, Error};
+
+pub use check::before_install;
+pub use rules::built_in_systems;
+
+/// What can be done with media.
+#[derive(Debug, Subcommand)]
+pub enum MediaVerb {
+    /// Fetch the installer of a system from a mirror, check its signature, and upload it.
+    ///
+    /// Only this host talks to the mirror. An interrupted download continues where it stopped.
+    Add(Box<add::AddOptions>),
+    /// Upload an ISO or a folder. Every node then serves the files in it.
+    ///
+    /// The command recognises the system and installs its content. If the upload is interrupted,
+    /// run the command again: it continues where it stopped.
+    Import(import::ImportOptions),
+    /// List the media: for which system, how large, how old, and on which nodes.
+    List(ListOptions),
+    /// Show one.
+    Get {
+        /// Name of the medium.
+        #[arg(value_name = "NAME")]
+        key: String,
+    },
+    /// Remove a medium and its files. This is refused while something needs it.
+    #[command(alias = "delete")]
+    Remove {
+        /// Name of the medium.
+        #[arg(value_name = "NAME")]
+        key: String,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Set the site's mirror for a system, or list the mirrors.
+    Mirror(site::MirrorOptions),
+    /// Check that installers still fit their mirrors.
+    ///
+    /// Installs from an outdated medium are refused. The exit code is 1 if a medium is outdated, or
+    /// if its mirror cannot be read.
+    Check(check::CheckOptions),
+}
+
+/// A verb on media.
+pub async fn run(context: &Context, verb: MediaVerb) -> Result<(), Error> {
+    match verb {
+        MediaVerb::Add(options) => add::run(context, &options).await,
+        MediaVerb::Import(options) => import::run(context, &options).await,
+        MediaVerb::List(options) => list::run(context, options).await,
+        MediaVerb::Get { key } => {
+            let medium = context.client.json(call(&GET_OBJECT, &key)).await?;
+            context.printer.object(&medium)
+        }
+        MediaVerb::Remove { key, mode } => store::remove(context, &key, mode).await,
+        MediaVerb::Mirror(options) => site::run_mirror(context, &options).await,
+        MediaVerb::Check(options) => check::run(context, &options).await,
+    }
+}
+
+/// A request about one medium.
+fn call<A, B>(endpoint: &Endpoint<A, B>, name: &str) -> Call<A, B> {
+    Call::to(endpoint, &["media", name]).newer()
+}
+
+fn unreadable(path: &Path) -> impl Fn(std::io::Error) -> Error {
+    move |source| {
+        let path = path.display().to_string();
+        ClientError::File { path, source }.into()
+    }
+}
+
+fn unwritable(path: &Path) -> impl Fn(std::io::Error) -> Error {
+    move |error| Error::Failed(format!("cannot write {}: {error}", path.display()))
+}

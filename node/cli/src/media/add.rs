@@ -1,0 +1,261 @@
+//! `muster media add`: makes a medium of what a mirror has.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use muster_model::{Arch, Medium, Sha256};
+
+use super::apt::Release;
+use super::cache::Cache;
+use super::check::{self, Fit};
+use super::listed::Folder;
+use super::mirror::{Address, Mirror};
+use super::rules::{Apt, Fetch, Listed, Rules, Systems};
+use super::signature::Trust;
+use super::source::Source;
+use super::store::{Destination, StoreOptions};
+use super::{build, host, keys, recognise, site, unwritable};
+use crate::{Context, Error};
+
+/// What `add` takes.
+#[derive(Debug, Args)]
+pub struct AddOptions {
+    /// The system, as in `muster content list`.
+    system: String,
+    /// Fetch it for this architecture: x86_64 or arm64.
+    #[arg(long, default_value = "x86_64")]
+    arch: Arch,
+    /// Fetch it from this mirror [default: that of `muster media mirror`, else that of this host's apt].
+    #[arg(long, value_name = "URL")]
+    mirror: Option<String>,
+    /// Reach the mirror through this proxy, or `DIRECT` [default: that of apt or the environment].
+    #[arg(long, value_name = "URL")]
+    proxy: Option<String>,
+    /// Accept only signatures by the keys in this file. Can be given several times.
+    #[arg(long, value_name = "FILE")]
+    keyring: Vec<PathBuf>,
+    /// Rely on this SHA-256 instead of a signature: that of the ISO, or else of the list of checksums.
+    #[arg(long, value_name = "HEX", conflicts_with = "keyring")]
+    sha256: Option<Sha256>,
+    #[command(flatten)]
+    store: StoreOptions,
+    #[command(flatten)]
+    build: build::Options,
+}
+
+pub async fn run(context: &Context, options: &AddOptions) -> Result<(), Error> {
+    let system = &options.system;
+    let systems = Systems::of(context).await?;
+    let rules = systems.rules_on(system, options.arch)?;
+    let Some(fetch) = &rules.fetch else {
+        return Err(Error::Usage(format!(
+            "`{system}` has no public mirror; get its ISO from the publisher, and run `muster media import FILE.iso`"
+        )));
+    };
+    options.check_flags(fetch)?;
+    let name = Medium::default_name(system, options.arch);
+    let destination = Destination::open(context, &systems, &options.store, name).await?;
+    let adding = Adding {
+        context,
+        options,
+        rules: &rules,
+        mirrors: site::mirrors(context, &systems).await?,
+        cache: Cache::open()?,
+        destination,
+    };
+    match fetch {
+        Fetch::Apt(apt) => adding.by_apt(apt).await,
+        Fetch::Listed(listed) => adding.by_list(listed).await,
+        Fetch::Build(recipe) => adding.by_building(recipe).await,
+    }
+}
+
+impl AddOptions {
+    /// Refuses flags that would have no effect.
+    fn check_flags(&self, fetch: &Fetch) -> Result<(), Error> {
+        let problem = match fetch {
+            Fetch::Build(_) if self.sha256.is_some() || !self.keyring.is_empty() => {
+                "is built from packages that apt checks; leave out --sha256 and --keyring"
+            }
+            Fetch::Apt(_) | Fetch::Listed(_) if self.build.any() => {
+                "is fetched as it is; leave out the flags for building"
+            }
+            _ => return Ok(()),
+        };
+        Err(Error::Usage(format!("`{}` {problem}", self.system)))
+    }
+}
+
+struct Adding<'a> {
+    context: &'a Context,
+    options: &'a AddOptions,
+    rules: &'a Rules,
+    /// The site's mirrors.
+    mirrors: BTreeMap<String, String>,
+    cache: Cache,
+    destination: Destination<'a>,
+}
+
+impl Adding<'_> {
+    async fn by_apt(self, apt: &Apt) -> Result<(), Error> {
+        let (system, proxy) = (&self.rules.system, self.options.proxy.as_deref());
+        let trust = self.trust(system, "InRelease").await?;
+        let mirror = match self.named_mirror(system) {
+            Some(url) => host::reach(apt, &url, proxy)?,
+            None => host::find(apt, proxy)
+                .await?
+                .ok_or_else(|| no_mirror(system, &format!("dists/{}", apt.suite)))?,
+        };
+        let release = Release::checked(&mirror, &apt.suite, &trust).await?;
+        let build = release.fetch(&self.cache, apt).await?;
+        let mut source = Source::new(None, build.files);
+        let mut medium = self.describe(&mut source)?;
+        medium.version = build.version.or(medium.version);
+        medium.mirror = Some(mirror.address.to_string());
+        match check::against(&mirror, apt, &medium).await {
+            Fit::Outdated(why) => {
+                return Err(Error::Failed(format!(
+                    "this installer would fail: {why}. Try again later, or use another mirror"
+                )));
+            }
+            Fit::Unknown(why) => {
+                eprintln!("muster: cannot tell whether the installer fits the mirror: {why}")
+            }
+            Fit::Current | Fit::Independent => {}
+        }
+        self.destination.store(medium, source, None).await
+    }
+
+    async fn by_list(self, listed: &Listed) -> Result<(), Error> {
+        let system = &self.rules.system;
+        let mut name = listed.mirror.as_ref().unwrap_or(system);
+        if self.named_mirror(name).is_none() && self.named_mirror(system).is_some() {
+            eprintln!(
+                "muster: trying the mirror for {system}, from which installers also take their packages; if ISOs and \
+                 packages are in different places, set that of the ISOs with `muster media mirror {name} URL`"
+            );
+            name = system;
+        }
+        let url = self
+            .named_mirror(name)
+            .ok_or_else(|| no_mirror(name, &listed.folder))?;
+        let mirror = Mirror::new(Address::parse(&url)?, self.options.proxy.as_deref())?;
+        let trust = self
+            .trust(
+                name,
+                if listed.iso.is_some() {
+                    "the ISO"
+                } else {
+                    "the list of checksums"
+                },
+            )
+            .await?;
+        let folder = Folder::open(&mirror, listed, &trust).await?;
+        let packages = listed.mirror.is_none().then(|| mirror.address.to_string());
+        let known = folder
+            .iso_digest()
+            .and_then(|it| self.destination.with_iso(it));
+        if let Some(known) = known.filter(|it| it.system.as_ref() == Some(&self.rules.system)) {
+            return self
+                .destination
+                .write(Medium {
+                    mirror: packages,
+                    ..known
+                })
+                .await;
+        }
+        let mut source = folder.fetch(&self.cache).await?;
+        let medium = Medium {
+            mirror: packages,
+            ..self.describe(&mut source)?
+        };
+        let download = source.iso.as_ref().map(|iso| iso.file.clone());
+        self.destination
+            .store(medium, source, folder.iso_digest())
+            .await?;
+        if let Some(download) = download.filter(|_| !self.options.store.mode.dry_run) {
+            // It is large, and the cluster has it now. Another run may have deleted it already.
+            let _ = std::fs::remove_file(download);
+        }
+        Ok(())
+    }
+
+    async fn by_building(self, recipe: &build::Recipe) -> Result<(), Error> {
+        let AddOptions {
+            system,
+            arch,
+            proxy,
+            build,
+            ..
+        } = self.options;
+        let mirror = self.named_mirror(system);
+        let out = tempfile::tempdir_in(self.cache.dir()).map_err(unwritable(self.cache.dir()))?;
+        build::make(
+            recipe,
+            build,
+            *arch,
+            mirror.as_deref(),
+            proxy.as_deref(),
+            out.path(),
+        )?;
+        let mut source = Source::open(out.path())?;
+        let medium = self.describe(&mut source)?;
+        self.destination.store(medium, source, None).await
+    }
+
+    fn describe(&self, source: &mut Source) -> Result<Medium, Error> {
+        recognise::as_system(source, std::slice::from_ref(self.rules))
+    }
+
+    fn named_mirror(&self, name: &str) -> Option<String> {
+        self.options
+            .mirror
+            .as_ref()
+            .or(self.mirrors.get(name))
+            .cloned()
+    }
+
+    /// The keys of `--keyring`, or else those of this host, the content and the site.
+    async fn trust(&self, mirror: &str, vouched: &'static str) -> Result<Trust, Error> {
+        let mut all: Vec<_> = self
+            .options
+            .keyring
+            .iter()
+            .map(|file| keys::read(file))
+            .collect();
+        if all.is_empty() {
+            all.extend(
+                self.rules
+                    .keyrings
+                    .iter()
+                    .map(Path::new)
+                    .filter(|it| it.exists())
+                    .map(keys::read),
+            );
+            all.extend(
+                self.rules
+                    .keys
+                    .iter()
+                    .map(|it| keys::binary(it.as_bytes(), "a file in the content's keys/")),
+            );
+            for name in BTreeSet::from([mirror, self.rules.system.as_str()]) {
+                let stored = site::stored_keys(self.context, name).await?;
+                all.extend(stored.map(|it| keys::binary(it.as_bytes(), "the site's keyring")));
+            }
+        }
+        let keys = all.into_iter().collect::<Result<Vec<_>, _>>()?.concat();
+        Ok(Trust {
+            keys,
+            sha256: self.options.sha256,
+            vouched,
+        })
+    }
+}
+
+fn no_mirror(name: &str, folder: &str) -> Error {
+    Error::Usage(format!(
+        "the site has no mirror for `{name}`; run `muster media mirror {name} URL`, with the URL of the folder that \
+         contains {folder}/"
+    ))
+}

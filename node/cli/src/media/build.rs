@@ -1,0 +1,137 @@
+//! Builds the media that no publisher offers. Only Muster's own scripts run here: content chooses a recipe, and never
+//! brings code to the operator's host.
+
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use muster_model::Arch;
+use serde::Deserialize;
+
+use crate::Error;
+
+macro_rules! scripts {
+    ($($name:literal),*) => {
+        &[$(($name, include_str!(concat!("../../../../deploy/media/", $name)))),*]
+    };
+}
+
+/// `medium.sh` and all that it runs.
+const SCRIPTS: &[(&str, &str)] = scripts![
+    "medium.sh",
+    "assemble.sh",
+    "bootstrap.sh",
+    "debian.sh",
+    "image.sh",
+    "installer.sh",
+    "netboot.sh",
+    "rescue.sh"
+];
+
+/// The exit code with which `medium.sh` refuses its input.
+const REFUSED: i32 = 2;
+
+/// What `fetch.build` of a `media.yaml` can ask for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Recipe {
+    /// Muster's installer, and a disk image with cloud-init.
+    Disk,
+    /// A system that runs in memory.
+    Live,
+}
+
+/// The flags of `media add` for media that are built.
+#[derive(Clone, Debug, Default, clap::Args)]
+#[group(id = "build")]
+pub struct Options {
+    /// Your own disk image with cloud-init: qcow2, or raw, also compressed with gzip, xz or zstd.
+    #[arg(long, value_name = "FILE")]
+    disk: Option<PathBuf>,
+    /// A further Debian package for a medium that is built, such as firmware. Can be repeated.
+    #[arg(long = "package", value_name = "NAME", value_parser = package)]
+    packages: Vec<String>,
+    /// Builds the medium from new packages, even if this host has built it before.
+    #[arg(long)]
+    rebuild: bool,
+}
+
+impl Options {
+    /// Whether one of the flags was given.
+    pub fn any(&self) -> bool {
+        self.disk.is_some() || !self.packages.is_empty() || self.rebuild
+    }
+}
+
+/// Fills the empty directory `out` with the files of a medium. The scripts show their progress on stderr.
+pub fn make(
+    recipe: &Recipe,
+    options: &Options,
+    arch: Arch,
+    mirror: Option<&str>,
+    proxy: Option<&str>,
+    out: &Path,
+) -> Result<(), Error> {
+    if arch != Arch::X86_64 {
+        let problem = format!("this medium cannot be built for {arch}; leave out --arch");
+        return Err(Error::Usage(problem));
+    }
+    let cannot_run = |error| Error::Failed(format!("cannot run the build scripts: {error}"));
+    let scripts = unpack().map_err(cannot_run)?;
+    let mut command = Command::new("bash");
+    command.arg(scripts.path().join("medium.sh"));
+    command.args(options.rebuild.then_some("--rebuild"));
+    if let Some(disk) = &options.disk {
+        command.arg("--disk").arg(own_disk(*recipe, disk)?);
+    }
+    command.arg(match recipe {
+        Recipe::Disk => "disk",
+        Recipe::Live => "live",
+    });
+    command.arg(out).args(&options.packages);
+    command.env("MIRROR", mirror.unwrap_or_default());
+    if let Some(proxy) = proxy {
+        command.env("http_proxy", proxy).env("https_proxy", proxy);
+    }
+    let status = command.stdin(Stdio::null()).stdout(io::stderr()).status();
+    let problem = "the medium was not built; the reason is above".to_owned();
+    match status.map_err(cannot_run)?.code() {
+        Some(0) => Ok(()),
+        Some(REFUSED) => Err(Error::Usage(problem)),
+        _ => Err(Error::Failed(problem)),
+    }
+}
+
+/// The absolute path of the user's image, which no tool takes for a flag or a URL.
+fn own_disk(recipe: Recipe, disk: &Path) -> Result<PathBuf, Error> {
+    let refused = |problem: &str| Error::Usage(format!("--disk {}: {problem}", disk.display()));
+    if recipe != Recipe::Disk {
+        return Err(refused("this system writes no image; leave the flag out"));
+    }
+    if !disk.is_file() {
+        return Err(refused("there is no such file; download the image first"));
+    }
+    let readable = fs::File::open(disk).and_then(|_| std::path::absolute(disk));
+    readable.map_err(|error| refused(&error.to_string()))
+}
+
+fn unpack() -> io::Result<tempfile::TempDir> {
+    let dir = tempfile::tempdir()?;
+    let mut new = OpenOptions::new();
+    new.write(true).create_new(true).mode(0o700);
+    for (name, text) in SCRIPTS {
+        new.open(dir.path().join(name))?
+            .write_all(text.as_bytes())?;
+    }
+    Ok(dir)
+}
+
+/// Debian Policy §5.6.1.
+fn package(name: &str) -> Result<String, &'static str> {
+    let plain = |it: char| it.is_ascii_lowercase() || it.is_ascii_digit();
+    let is_name = name.starts_with(plain) && name.chars().all(|it| plain(it) || "+-.".contains(it));
+    let problem = "give the name of one Debian package, such as `firmware-bnx2x`";
+    is_name.then(|| name.to_owned()).ok_or(problem)
+}

@@ -1,0 +1,129 @@
+//! `muster media import`: makes a medium of an ISO or a folder on this host.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use muster_model::{Arch, BootFiles, Medium, Sha256};
+
+use super::rules::Systems;
+use super::source::Source;
+use super::store::{self, Destination, StoreOptions};
+use super::{recognise, unreadable};
+use crate::{Context, Error};
+
+/// What `import` takes.
+#[derive(Debug, Args)]
+pub struct ImportOptions {
+    /// The ISO, or a folder.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// Take it for this system, whatever it looks like.
+    #[arg(long = "as", value_name = "SYSTEM")]
+    system: Option<String>,
+    /// Its architecture, x86_64 or arm64 [default: what it looks like].
+    #[arg(long)]
+    arch: Option<Arch>,
+    /// Import the ISO only if it has this SHA-256.
+    #[arg(long, value_name = "HEX")]
+    sha256: Option<Sha256>,
+    /// Boot this file of the medium. Then --as can name a system of your own.
+    #[arg(long, value_name = "PATH", requires = "system")]
+    kernel: Option<String>,
+    /// Load this file of the medium as an initrd. Can be given several times.
+    #[arg(long, value_name = "PATH", requires = "kernel")]
+    initrd: Vec<String>,
+    #[command(flatten)]
+    store: StoreOptions,
+}
+
+pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error> {
+    let mut source = Source::open(&options.file)?;
+    if options.sha256.is_some() && source.iso.is_none() {
+        return Err(Error::Usage(
+            "--sha256 works only for an ISO; leave it out".to_owned(),
+        ));
+    }
+    let systems = Systems::of(context).await?;
+    let medium = options.describe(&mut source, &systems)?;
+    if let Some(arch) = options.arch.filter(|arch| *arch != medium.arch) {
+        return Err(Error::Usage(format!(
+            "this medium is for {}, not for {arch}; leave out --arch",
+            medium.arch
+        )));
+    }
+    let name = match &medium.system {
+        _ if !medium.name.is_empty() => medium.name.clone(),
+        Some(system) => Medium::default_name(system, medium.arch),
+        None => options.stem(&source)?,
+    };
+    let destination = Destination::open(context, &systems, &options.store, name).await?;
+    destination.store(medium, source, options.sha256).await
+}
+
+impl ImportOptions {
+    fn describe(&self, source: &mut Source, systems: &Systems) -> Result<Medium, Error> {
+        let mut unknown = recognise::unknown(source);
+        unknown.arch = self.arch.unwrap_or(unknown.arch);
+        let Some(system) = &self.system else {
+            return Ok(recognise::among(source, &systems.all_rules())?.unwrap_or(unknown));
+        };
+        let rules = match self.arch {
+            Some(arch) => systems.rules_on(system, arch).map(|it| vec![it]),
+            None => systems.rules(system),
+        };
+        match (self.boot_files(source)?, rules) {
+            (None, Err(Error::Usage(why))) => Err(Error::Usage(format!(
+                "{why}. For a system of your own, add --kernel PATH"
+            ))),
+            (None, rules) => recognise::as_system(source, &rules?),
+            (Some(own), Ok(mut rules)) => {
+                for form in rules.iter_mut().flat_map(|it| &mut it.forms) {
+                    form.boot = BootFiles {
+                        shim: form.boot.shim.take(),
+                        grub: form.boot.grub.take(),
+                        ..own.clone()
+                    };
+                }
+                recognise::as_system(source, &rules)
+            }
+            (boot, Err(_)) => Ok(Medium {
+                system: Some(system.clone()),
+                boot,
+                ..unknown
+            }),
+        }
+    }
+
+    /// The boot files that the user has named.
+    fn boot_files(&self, source: &Source) -> Result<Option<BootFiles>, Error> {
+        let inside = |path: &String| path.trim_start_matches('/').to_owned();
+        let boot = self.kernel.as_ref().map(|kernel| BootFiles {
+            kernel: inside(kernel),
+            initrds: self.initrd.iter().map(inside).collect(),
+            ..BootFiles::default()
+        });
+        match boot
+            .as_ref()
+            .and_then(|boot| recognise::lacking(source, boot))
+        {
+            Some(path) => Err(Error::Usage(format!(
+                "{} has no file `{path}`; give a path inside it",
+                self.file.display()
+            ))),
+            None => Ok(boot),
+        }
+    }
+
+    /// The name of a medium whose system is unknown.
+    fn stem(&self, source: &Source) -> Result<String, Error> {
+        let whole = self.file.canonicalize().map_err(unreadable(&self.file))?;
+        let name = if source.iso.is_some() {
+            self.file.file_stem()
+        } else {
+            whole.file_name()
+        };
+        Ok(store::valid_name(
+            &name.unwrap_or_default().to_string_lossy(),
+        ))
+    }
+}

@@ -1,0 +1,182 @@
+//! Requests to a mirror. The user and the password of a URL are sent, but never shown.
+
+use std::fmt;
+use std::time::Duration;
+
+use muster_client::chain;
+use muster_model::Sha256;
+use reqwest::{Client, Proxy, Response, StatusCode, Url, header};
+
+use crate::Error;
+
+/// How long a mirror may take to accept a connection, and how long it may then be silent.
+const CONNECT_WAIT: Duration = Duration::from_secs(15);
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+
+/// The most bytes of a file that is read into memory.
+const SMALL_MAX: usize = 16 << 20;
+
+/// The word for no proxy, as apt has it.
+const DIRECT: &str = "DIRECT";
+
+/// Why a mirror did not give a file.
+#[derive(Debug, thiserror::Error)]
+pub enum FetchError {
+    #[error(
+        "the mirror has no {0}; check the URL of the mirror, or give another one with --mirror"
+    )]
+    Missing(String),
+    #[error(
+        "{url} has the SHA-256 {found}, not {expected}; the mirror is damaged or being updated. Try again later, or use another one"
+    )]
+    Differs {
+        url: String,
+        found: Sha256,
+        expected: Sha256,
+    },
+    #[error("cannot fetch {url}: {problem}; try again, or give another --mirror or --proxy")]
+    Broken { url: String, problem: String },
+    #[error(transparent)]
+    Other(#[from] Error),
+}
+
+impl From<FetchError> for Error {
+    fn from(error: FetchError) -> Self {
+        match error {
+            FetchError::Other(error) => error,
+            error => Self::Failed(error.to_string()),
+        }
+    }
+}
+
+/// The URL of a mirror. As text it has no credentials and no last slash.
+#[derive(Clone)]
+pub struct Address(Url);
+
+impl Address {
+    pub fn parse(text: &str) -> Result<Self, Error> {
+        let is_folder = |url: &Url| url.query().or(url.fragment()).is_none();
+        match Url::parse(text) {
+            Ok(url) if matches!(url.scheme(), "http" | "https") && is_folder(&url) => Ok(Self(url)),
+            _ => Err(Error::Usage(
+                "the URL of the mirror is not valid; write http://HOST/PATH or https://HOST/PATH"
+                    .to_owned(),
+            )),
+        }
+    }
+
+    pub fn has_credentials(&self) -> bool {
+        !self.0.username().is_empty() || self.0.password().is_some()
+    }
+
+    /// The URL with its credentials.
+    pub fn url(&self) -> &Url {
+        &self.0
+    }
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{}{}",
+            self.0.origin().ascii_serialization(),
+            self.0.path().trim_end_matches('/')
+        )
+    }
+}
+
+pub struct Mirror {
+    pub address: Address,
+    http: Client,
+}
+
+impl Mirror {
+    /// Without a proxy, that of the environment is used.
+    pub fn new(address: Address, proxy: Option<&str>) -> Result<Self, Error> {
+        let invalid = |_| {
+            Error::Usage("the URL of the proxy is not valid; write http://HOST:PORT".to_owned())
+        };
+        let through = proxy
+            .filter(|it| *it != DIRECT)
+            .map(Proxy::all)
+            .transpose()
+            .map_err(invalid)?;
+        let builder = || {
+            let builder = Client::builder()
+                .user_agent(concat!("muster/", env!("CARGO_PKG_VERSION")))
+                .connect_timeout(CONNECT_WAIT)
+                .read_timeout(SILENCE_MAX);
+            match (&through, proxy) {
+                (Some(through), _) => builder.proxy(through.clone()),
+                (None, Some(_)) => builder.no_proxy(),
+                (None, None) => builder,
+            }
+        };
+        // A host without any authorities can still use plain HTTP.
+        let http = builder()
+            .build()
+            .or_else(|_| builder().tls_certs_only([]).build());
+        let http = http.map_err(|error| Error::Failed(chain(&error)))?;
+        Ok(Self { address, http })
+    }
+
+    /// The URL of a file, for people.
+    pub fn shown(&self, path: &str) -> String {
+        format!("{}/{path}", self.address)
+    }
+
+    pub fn broken(&self, path: &str, problem: impl fmt::Display) -> FetchError {
+        FetchError::Broken {
+            url: self.shown(path),
+            problem: problem.to_string(),
+        }
+    }
+
+    /// Asks for a file from an offset on. The answer may also be the whole file, or say that it is not that long.
+    pub async fn get(&self, path: &str, from: u64) -> Result<Response, FetchError> {
+        let mut request = self.http.get(format!(
+            "{}/{path}",
+            self.address.0.as_str().trim_end_matches('/')
+        ));
+        if from > 0 {
+            request = request.header(header::RANGE, format!("bytes={from}-"));
+        }
+        let response = request
+            .send()
+            .await
+            .map_err(|error| self.broken(path, chain(&error.without_url())))?;
+        match response.status() {
+            StatusCode::NOT_FOUND | StatusCode::GONE => Err(FetchError::Missing(self.shown(path))),
+            StatusCode::OK => Ok(response),
+            StatusCode::PARTIAL_CONTENT | StatusCode::RANGE_NOT_SATISFIABLE if from > 0 => {
+                Ok(response)
+            }
+            status => Err(self.broken(path, format!("the answer is {status}"))),
+        }
+    }
+
+    /// The next bytes of an answer.
+    pub async fn chunk(
+        &self,
+        path: &str,
+        response: &mut Response,
+    ) -> Result<Option<bytes::Bytes>, FetchError> {
+        response
+            .chunk()
+            .await
+            .map_err(|error| self.broken(path, chain(&error.without_url())))
+    }
+
+    /// A small file.
+    pub async fn read(&self, path: &str) -> Result<Vec<u8>, FetchError> {
+        let (mut response, mut bytes) = (self.get(path, 0).await?, Vec::new());
+        while let Some(chunk) = self.chunk(path, &mut response).await? {
+            bytes.extend_from_slice(&chunk);
+            if bytes.len() > SMALL_MAX {
+                return Err(self.broken(path, "it is too large"));
+            }
+        }
+        Ok(bytes)
+    }
+}

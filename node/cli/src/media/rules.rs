@@ -1,0 +1,342 @@
+//! Reads `media.yaml`: how the media of a system are recognised and fetched. `docs/operate/media.md` has the format.
+
+use std::collections::BTreeMap;
+
+use muster_model::{Arch, BootFiles, Content};
+use regex::bytes::{Regex, RegexBuilder};
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use super::build::Recipe;
+use crate::{Context, Error, content};
+use muster_content::Catalog;
+
+/// How many steps of `like` are followed. More are taken for a loop.
+const LINEAGE_MAX: usize = 8;
+
+/// The rules of one system on one architecture, with all variables filled in.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Rules {
+    #[serde(skip)]
+    pub system: String,
+    #[serde(skip)]
+    pub arch: Arch,
+    pub forms: Vec<Form>,
+    pub fetch: Option<Fetch>,
+    /// Files on this host with the publisher's keys.
+    #[serde(default)]
+    pub keyrings: Vec<String>,
+    /// The keys that come with the content and its family.
+    #[serde(skip)]
+    pub keys: Vec<String>,
+}
+
+/// One shape in which a system is published.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Form {
+    /// The default name of such a medium, if it is not that of the system.
+    pub name: Option<String>,
+    pub volume: Option<Pattern>,
+    /// Files, each with the patterns that it matches.
+    #[serde(default)]
+    pub has: BTreeMap<String, Vec<Pattern>>,
+    /// Files that are added from packages in the ISO, by their new paths.
+    #[serde(default)]
+    pub extract: BTreeMap<String, Packed>,
+    pub boot: BootFiles,
+    /// The first probe that finds something gives the version.
+    #[serde(default)]
+    pub version: Vec<Probe>,
+    #[serde(default)]
+    pub facts: BTreeMap<String, Probe>,
+}
+
+/// A file in a Debian package, in whose name `*` stands for any text.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Packed {
+    pub folder: String,
+    pub package: String,
+    pub file: String,
+}
+
+/// How a text is found out about a medium.
+#[derive(Deserialize)]
+#[serde(untagged, deny_unknown_fields)]
+#[serde(
+    expecting = "expected a text, {volume: REGEX}, {file: PATH, find: REGEX} or {folders_with: PATH}"
+)]
+pub enum Probe {
+    Text(String),
+    Volume { volume: Pattern },
+    File { file: String, find: Pattern },
+    Folders { folders_with: String },
+}
+
+/// Where `media add` gets a system from.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Fetch {
+    Apt(Box<Apt>),
+    Listed(Listed),
+    Build(Recipe),
+}
+
+/// Files in an apt archive.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Apt {
+    /// A source of this host is a mirror if it has this `Origin` and one of `host_suites`.
+    pub origin: String,
+    pub host_suites: Vec<String>,
+    pub suite: String,
+    /// For each path in the medium, the path below the `folder` of `images` or `package`.
+    pub files: BTreeMap<String, String>,
+    pub images: Option<Images>,
+    pub package: Package,
+    pub needs: Option<Needs>,
+}
+
+/// Loose files, whose checksums are in a file that the release lists.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Images {
+    pub sums: String,
+    pub folder: String,
+}
+
+/// A package that has the files.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Package {
+    pub index: String,
+    pub name: String,
+    pub folder: String,
+}
+
+/// A package without which the installer fails. `*` in its name stands for the value of a fact.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Needs {
+    pub index: String,
+    pub name: String,
+    pub fact: String,
+}
+
+/// Files in a folder of a mirror. In their names, `*` stands for any text.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Listed {
+    /// The name of the mirror, if it is not the one that has the packages of the system.
+    pub mirror: Option<String>,
+    pub folder: String,
+    /// The file of checksums. Without one, each file has a signature.
+    pub sums: Option<String>,
+    /// What is appended to the name of a file to get that of its signature.
+    #[serde(default)]
+    pub signatures: Vec<String>,
+    pub iso: Option<String>,
+    #[serde(default)]
+    pub files: BTreeMap<String, String>,
+}
+
+/// A regular expression over bytes. `^` and `$` match at each line.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+pub struct Pattern(Regex);
+
+impl TryFrom<String> for Pattern {
+    type Error = regex::Error;
+
+    fn try_from(text: String) -> Result<Self, regex::Error> {
+        RegexBuilder::new(&text)
+            .multi_line(true)
+            .unicode(false)
+            .build()
+            .map(Self)
+    }
+}
+
+impl Pattern {
+    /// The groups of the first match, joined by dots.
+    pub fn find(&self, bytes: &[u8]) -> Option<String> {
+        let groups = self.0.captures(bytes)?;
+        let texts = groups
+            .iter()
+            .skip(1)
+            .flatten()
+            .map(|it| String::from_utf8_lossy(it.as_bytes()));
+        Some(texts.collect::<Vec<_>>().join("."))
+    }
+}
+
+type Variables = BTreeMap<String, String>;
+
+/// A `media.yaml` together with those that it is like.
+#[derive(Deserialize)]
+struct Written {
+    #[serde(default)]
+    vars: Variables,
+    arches: BTreeMap<Arch, Variables>,
+    #[serde(flatten)]
+    rest: Map<String, Value>,
+}
+
+/// All content: the installed one first, then what is only built in.
+pub struct Systems(Vec<Content>);
+
+impl Systems {
+    pub async fn of(context: &Context) -> Result<Self, Error> {
+        Self::with_built_in(content::installed(context).await?)
+    }
+
+    fn with_built_in(mut all: Vec<Content>) -> Result<Self, Error> {
+        let built_in = Catalog::built_in().map_err(|error| Error::Failed(error.to_string()))?;
+        // A user's own system is often a variant of a built-in one, and must be tried before it.
+        all.sort_by_key(|it| built_in.get(&it.name).is_some());
+        for content in built_in.iter() {
+            if !all.iter().any(|it| it.name == content.name) {
+                all.push(content.clone());
+            }
+        }
+        Ok(Self(all))
+    }
+
+    pub fn content(&self, name: &str) -> Option<&Content> {
+        self.0.iter().find(|it| it.name == name)
+    }
+
+    /// The name of the param that has the mirrors. Content has another one if the site had its own `mirror`.
+    pub fn mirror_param(&self) -> &str {
+        let renamed = self.0.iter().find_map(|it| it.renamed.get("param/mirror"));
+        renamed.map_or("mirror", String::as_str)
+    }
+
+    /// The systems that have rules. A family is not a system.
+    pub fn names(&self) -> Vec<&str> {
+        let is_system = |it: &&Content| {
+            it.media
+                .as_ref()
+                .is_some_and(|media| media["family"] != true)
+        };
+        self.0
+            .iter()
+            .filter(is_system)
+            .map(|it| it.name.as_str())
+            .collect()
+    }
+
+    /// The rules of all systems. One with a mistake does not keep the others from working.
+    pub fn all_rules(&self) -> Vec<Rules> {
+        let read = |name| {
+            self.rules(name)
+                .inspect_err(|error| eprintln!("muster: {error}"))
+                .ok()
+        };
+        self.names()
+            .into_iter()
+            .filter_map(read)
+            .flatten()
+            .collect()
+    }
+
+    /// The rules of a system on one architecture.
+    pub fn rules_on(&self, system: &str, arch: Arch) -> Result<Rules, Error> {
+        let found = self.rules(system)?.into_iter().find(|it| it.arch == arch);
+        found.ok_or_else(|| {
+            Error::Usage(format!(
+                "`{system}` is not available for {arch}; give another --arch"
+            ))
+        })
+    }
+
+    /// The rules of a system, for each of its architectures.
+    pub fn rules(&self, system: &str) -> Result<Vec<Rules>, Error> {
+        if !self.names().contains(&system) {
+            return Err(unknown_system(system, self.names()));
+        }
+        let mistake = |why| Error::Failed(format!("media.yaml of content `{system}`: {why}"));
+        self.read(system).map_err(mistake)
+    }
+
+    fn read(&self, system: &str) -> Result<Vec<Rules>, String> {
+        let lineage = self.lineage(system)?;
+        let mut merged = Value::Null;
+        for media in lineage.iter().rev().filter_map(|it| it.media.as_ref()) {
+            json_patch::merge(&mut merged, media);
+        }
+        let Written {
+            vars,
+            arches,
+            mut rest,
+        } = parse(merged)?;
+        rest.retain(|name, _| name != "like" && name != "family");
+        let on = |(arch, own): (Arch, Variables)| {
+            let text = Value::Object(rest.clone()).to_string();
+            let text = vars.iter().chain(&own).fold(text, fill);
+            if let Some((name, _)) = text
+                .split_once("${")
+                .and_then(|(_, after)| after.split_once('}'))
+            {
+                return Err(format!("variable `{name}` has no value; add it to `vars`"));
+            }
+            Ok(Rules {
+                system: system.to_owned(),
+                arch,
+                keys: lineage
+                    .iter()
+                    .flat_map(|it| it.keys.values().cloned())
+                    .collect(),
+                ..parse(serde_json::from_str(&text).map_err(|error| error.to_string())?)?
+            })
+        };
+        arches.into_iter().map(on).collect()
+    }
+
+    /// The content of a system, then the one that it is like, and so on.
+    fn lineage(&self, system: &str) -> Result<Vec<&Content>, String> {
+        let (mut lineage, mut next) = (Vec::new(), Some(system));
+        while let Some(name) = next {
+            if lineage.len() == LINEAGE_MAX {
+                return Err("`like` forms a loop".to_owned());
+            }
+            let content = self
+                .content(name)
+                .ok_or_else(|| format!("`like` names `{name}`, which does not exist"))?;
+            next = content
+                .media
+                .as_ref()
+                .and_then(|media| media["like"].as_str());
+            lineage.push(content);
+        }
+        Ok(lineage)
+    }
+}
+
+/// The names of the systems in this program.
+pub fn built_in_systems() -> Option<Vec<String>> {
+    let systems = Systems::with_built_in(Vec::new()).ok()?;
+    Some(systems.names().into_iter().map(str::to_owned).collect())
+}
+
+pub fn unknown_system(name: &str, mut known: Vec<&str>) -> Error {
+    known.sort_unstable();
+    known.dedup();
+    Error::Usage(format!(
+        "Muster knows no system `{name}`; use one of {}",
+        known.join(", ")
+    ))
+}
+
+fn parse<T: serde::de::DeserializeOwned>(value: Value) -> Result<T, String> {
+    serde_path_to_error::deserialize(value).map_err(|error| error.to_string())
+}
+
+/// Puts the value of a variable into the strings of a JSON text.
+fn fill(json: String, (name, value): (&String, &String)) -> String {
+    let quoted = Value::from(value.as_str()).to_string();
+    let escaped = quoted.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
+    json.replace(&format!("${{{name}}}"), escaped.unwrap_or_default())
+}

@@ -1,0 +1,173 @@
+//! The files of a medium on this host: an ISO, loose files, or both.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{self, Read as _, Seek as _, SeekFrom, Take};
+use std::path::{Path, PathBuf};
+
+use flate2::read::GzDecoder;
+use tempfile::{NamedTempFile, TempPath};
+
+use super::rules::Packed;
+use super::{sums, unpack, unreadable, unwritable};
+use crate::Error;
+use crate::resource::upload;
+use muster_iso::{Entry, Iso};
+
+/// The most files of a folder. Each is an artifact, and all are listed in the medium.
+const FILES_MAX: usize = 1000;
+
+/// The most bytes that are read of one file. Kernels are smaller.
+const READ_MAX: u64 = 256 << 20;
+
+/// An ISO in a file.
+pub struct Image {
+    pub file: PathBuf,
+    /// The name that its publisher or the user gave it.
+    pub name: String,
+    tree: Iso,
+}
+
+impl Image {
+    pub fn open(file: PathBuf, name: String) -> Result<Self, Error> {
+        let tree = Iso::open(&file)
+            .map_err(|error| Error::Usage(format!("cannot import {name}: {error}")))?;
+        Ok(Self { file, name, tree })
+    }
+}
+
+pub struct Source {
+    pub iso: Option<Image>,
+    /// Loose files, by their paths in the medium.
+    pub files: BTreeMap<String, PathBuf>,
+    /// Those among them that live only as long as this.
+    temporary: Vec<TempPath>,
+}
+
+impl Source {
+    pub fn new(iso: Option<Image>, files: BTreeMap<String, PathBuf>) -> Self {
+        Self {
+            iso,
+            files,
+            temporary: Vec::new(),
+        }
+    }
+
+    /// An ISO or a folder.
+    pub fn open(path: &Path) -> Result<Self, Error> {
+        if !path.metadata().map_err(unreadable(path))?.is_dir() {
+            let name = path
+                .file_name()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned();
+            return Ok(Self::new(
+                Some(Image::open(path.to_owned(), name)?),
+                BTreeMap::new(),
+            ));
+        }
+        let files = upload::files_in(path)?;
+        match files.len() {
+            1..=FILES_MAX => Ok(Self::new(None, files)),
+            count => Err(Error::Usage(format!(
+                "{} has {count} files, but a folder must have 1 to {FILES_MAX}; import an ISO instead",
+                path.display()
+            ))),
+        }
+    }
+
+    pub fn volume(&self) -> Option<&str> {
+        Some(self.iso.as_ref()?.tree.volume())
+    }
+
+    pub fn has(&self, path: &str) -> bool {
+        self.locate(path).is_some()
+    }
+
+    /// The file of this host that has the bytes of a path, their offset, and their largest number.
+    fn locate(&self, path: &str) -> Option<(&Path, u64, u64)> {
+        if let Some(file) = self.files.get(path) {
+            return Some((file, 0, READ_MAX));
+        }
+        let iso = self.iso.as_ref()?;
+        match iso.tree.find(path)? {
+            Entry::File(extent) => Some((&iso.file, extent.offset, extent.size.min(READ_MAX))),
+            Entry::Folder => None,
+        }
+    }
+
+    /// The bytes of a file. A missing file has none.
+    pub fn read(&self, path: &str) -> Result<Vec<u8>, Error> {
+        let mut bytes = Vec::new();
+        if let Some((file, offset, size)) = self.locate(path) {
+            let read = part(file, offset, size).and_then(|mut it| it.read_to_end(&mut bytes));
+            read.map_err(unreadable(file))?;
+        }
+        Ok(bytes)
+    }
+
+    /// The names in the top folder.
+    pub fn top(&self) -> BTreeSet<&str> {
+        let inside = self
+            .iso
+            .iter()
+            .filter_map(|iso| iso.tree.list(""))
+            .flatten();
+        let loose = self.files.keys().filter_map(|path| path.split('/').next());
+        inside.map(|(name, _)| name).chain(loose).collect()
+    }
+
+    /// Adds an unpacked copy of a gzip file, and returns its path. Other files need no copy.
+    pub fn unpack(&mut self, path: &str) -> Result<String, Error> {
+        let packed = self.read(path)?;
+        if !packed.starts_with(&[0x1f, 0x8b]) {
+            return Ok(path.to_owned());
+        }
+        let mut copy = NamedTempFile::new().map_err(unwritable(&std::env::temp_dir()))?;
+        let failed = |why: String| Error::Failed(format!("cannot unpack the kernel {path}: {why}"));
+        let size = io::copy(
+            &mut GzDecoder::new(packed.as_slice()).take(READ_MAX),
+            &mut copy,
+        );
+        if size.map_err(|error| failed(error.to_string()))? == READ_MAX {
+            return Err(failed("it is too large for a kernel".to_owned()));
+        }
+        let path = format!("{path}.unpacked");
+        self.add(&path, copy);
+        Ok(path)
+    }
+
+    /// Adds a file from a package in the ISO, if the ISO has that package.
+    pub fn extract(&mut self, path: &str, packed: &Packed) -> io::Result<()> {
+        let names = self
+            .iso
+            .iter()
+            .filter_map(|iso| iso.tree.list(&packed.folder))
+            .flatten();
+        let name = sums::newest(&packed.package, names.map(|(name, _)| name));
+        let Some((file, offset, size)) =
+            name.and_then(|name| self.locate(&format!("{}/{name}", packed.folder)))
+        else {
+            return Ok(());
+        };
+        let (mut package, member) = (NamedTempFile::new()?, NamedTempFile::new()?);
+        io::copy(&mut part(file, offset, size)?, &mut package)?;
+        unpack::package(
+            package.path(),
+            [(PathBuf::from(&packed.file), member.path().to_owned())].into(),
+        )?;
+        self.add(path, member);
+        Ok(())
+    }
+
+    fn add(&mut self, path: &str, file: NamedTempFile) {
+        self.files.insert(path.to_owned(), file.path().to_owned());
+        self.temporary.push(file.into_temp_path());
+    }
+}
+
+fn part(file: &Path, offset: u64, size: u64) -> io::Result<Take<File>> {
+    let mut file = File::open(file)?;
+    file.seek(SeekFrom::Start(offset))?;
+    Ok(file.take(size))
+}

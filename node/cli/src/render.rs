@@ -1,0 +1,89 @@
+//! `muster render`: the text of a template for a machine, or how it differs from another text.
+
+use std::path::PathBuf;
+
+use muster_client::Call;
+use muster_types::machines::{DraftContents, RENDER_DRAFT, RENDER_TEMPLATE, RenderQuery};
+use similar::{Algorithm, TextDiff};
+
+use super::resource::search;
+use super::{Context, Error, files};
+
+/// A text for a machine.
+pub struct Rendering {
+    /// Name, UUID, MAC or IP address of the machine.
+    pub machine: String,
+    /// Name of the template.
+    pub template: String,
+    /// The bootenv as part of which it is rendered, if not that of the machine.
+    pub bootenv: Option<String>,
+    /// File with other contents for the template, instead of those in the cluster.
+    pub file: Option<PathBuf>,
+}
+
+impl Rendering {
+    /// Prints it.
+    pub async fn print(&self, context: &Context) -> Result<(), Error> {
+        let draft = self.draft()?;
+        let text = self.fetch(context, &self.machine, draft.as_deref()).await?;
+        context.printer.text(&text)
+    }
+
+    /// Prints a unified diff to the text: from the text of another machine, or else from the text
+    /// of the stored template for this machine.
+    pub async fn print_changes(
+        &self,
+        context: &Context,
+        from: Option<String>,
+    ) -> Result<(), Error> {
+        let draft = self.draft()?;
+        if draft.is_none() && from.is_none() {
+            return Err(Error::Usage(
+                "--diff needs something to compare with: --file FILE or --from MACHINE".to_owned(),
+            ));
+        }
+        let other = from.as_ref().unwrap_or(&self.machine);
+        let old = self.fetch(context, other, None).await?;
+        let new = self.fetch(context, &self.machine, draft.as_deref()).await?;
+        let label = |machine: &str, file: Option<&PathBuf>| match file {
+            Some(file) => format!("{machine} {} ({})", self.template, file.display()),
+            None => format!("{machine} {}", self.template),
+        };
+        let (before, after) = (label(other, None), label(&self.machine, self.file.as_ref()));
+        // The shortest difference, however long it takes.
+        let mut diff = TextDiff::configure();
+        let diff = diff.algorithm(Algorithm::RawMyers).diff_lines(&old, &new);
+        let mut unified = diff.unified_diff();
+        context
+            .printer
+            .text(&unified.header(&before, &after).to_string())
+    }
+
+    fn draft(&self) -> Result<Option<String>, Error> {
+        self.file.as_deref().map(files::text).transpose()
+    }
+
+    async fn fetch(
+        &self,
+        context: &Context,
+        machine: &str,
+        draft: Option<&str>,
+    ) -> Result<String, Error> {
+        if self.bootenv.is_some() {
+            // A node of 0.2.0 would ignore the parameter, but it refuses this request.
+            let probe = search("machines", None).query("limit", "1");
+            context.client.send(probe).await?;
+        }
+        let call = match draft.map(str::to_owned) {
+            None => Call::to(&RENDER_TEMPLATE, &[machine]).cast(),
+            Some(contents) => Call::to(&RENDER_DRAFT, &[machine]).body(&DraftContents { contents }),
+        };
+        let query = RenderQuery {
+            template: self.template.clone(),
+            bootenv: self.bootenv.clone(),
+        };
+        let response = context.client.send(call.with(&query)).await?;
+        let text = response.text().await;
+        text.map_err(|error| Error::Failed(error.to_string()))
+    }
+}

@@ -1,0 +1,241 @@
+//! `muster apply` and `muster diff`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use muster_client::{Call, Error as ClientError};
+use muster_model::Command;
+use muster_model::SetName;
+use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
+use muster_types::limits::DELETIONS_DEFAULT;
+use muster_types::objects::GET_OBJECT;
+use muster_types::writes::{ObjectKey, ProblemBody};
+use serde_json::Value;
+
+use super::requests::{Sent, forced, items, read, show, singular, tell, tell_of_trial};
+use super::write::Mode;
+use super::{applied, diff, secrets};
+use crate::files::{self, FileArgument, Written};
+use crate::{Context, Error, confirm};
+
+/// How long a node may take to plan and write the largest apply with deletions.
+const PRUNE_WAIT: Duration = Duration::from_secs(60);
+
+/// What `apply` and `diff` take.
+#[derive(Debug, Args)]
+pub struct SiteOptions {
+    #[command(flatten)]
+    file: FileArgument,
+    /// The name under which the cluster remembers these files. Give each repository or team its own set [default:
+    /// default].
+    #[arg(long, value_name = "NAME", value_parser = SetName::new)]
+    set: Option<SetName>,
+    /// Delete the objects that the set had and the files no longer have. Machines that are in use stay.
+    #[arg(long)]
+    prune: bool,
+    /// Take the secrets and files that an export leaves out from this file.
+    #[arg(long, value_name = "FILE")]
+    secrets: Option<PathBuf>,
+}
+
+/// What `apply` takes.
+#[derive(Debug, Args)]
+pub struct ApplyOptions {
+    #[command(flatten)]
+    site: SiteOptions,
+    #[command(flatten)]
+    mode: Mode,
+    /// Prune without asking, even more than ten objects.
+    #[arg(short, long)]
+    yes: bool,
+}
+
+/// `muster apply`: writes all objects or none, and prints the results or the errors.
+pub async fn apply_bundle(context: &Context, options: &ApplyOptions) -> Result<(), Error> {
+    let (items, missing) = options.read_and_send(context).await?;
+    let deletions = items
+        .iter()
+        .filter(|item| item.result == Became::Deleted)
+        .count();
+    applied::print(context.printer, items)?;
+    if deletions > DELETIONS_DEFAULT && !options.yes {
+        eprintln!("muster: to delete these {deletions} objects, the apply will need --yes");
+    }
+    options.mode.remind();
+    match missing.is_empty() {
+        true => Ok(()),
+        false => Err(Error::PartlyDone(files::lines(&missing))),
+    }
+}
+
+/// `muster diff`: prints the changes. Returns whether there are any.
+pub async fn compare(context: &Context, site: SiteOptions) -> Result<bool, Error> {
+    let options = ApplyOptions {
+        site,
+        mode: Mode { dry_run: true },
+        yes: false,
+    };
+    let (mut items, missing) = options.read_and_send(context).await?;
+    let kept = items.iter().filter(|item| item.result == Became::Kept);
+    let kept = kept.map(|item| {
+        let reason = item.reason.as_deref().unwrap_or("-");
+        format!("{} {} would be kept: {reason}", item.kind, item.key)
+    });
+    for note in kept.chain(missing.iter().cloned()) {
+        eprintln!("muster: {note}");
+    }
+    items.retain(|item| item.result != Became::Unchanged && item.result != Became::Kept);
+    let differs = !items.is_empty() || !missing.is_empty();
+    diff::print(context.printer, Sent::json_of(items)).map(|()| differs)
+}
+
+/// `muster RESOURCE apply`: as `muster apply` for objects of one kind, but prints the objects.
+pub async fn apply_kind(
+    context: &Context,
+    resource: &str,
+    file: FileArgument,
+    mode: Mode,
+) -> Result<(), Error> {
+    let mut written = files::objects(&file.file, resource.parse().ok())?;
+    for fields in written.objects.iter_mut().filter_map(Value::as_object_mut) {
+        if fields
+            .entry("kind")
+            .or_insert_with(|| singular(resource).into())
+            != singular(resource)
+        {
+            return Err(Error::Usage(format!(
+                "this command writes only {resource}; use `muster apply` for other kinds"
+            )));
+        }
+    }
+    let site = SiteOptions {
+        file,
+        set: None,
+        prune: false,
+        secrets: None,
+    };
+    let results = ApplyOptions {
+        site,
+        mode,
+        yes: false,
+    }
+    .send(context, &written)
+    .await?;
+    if mode.dry_run {
+        return applied::print(context.printer, results).map(|()| mode.remind());
+    }
+    let mut now = Vec::new();
+    for item in results {
+        let call = Call::to(&GET_OBJECT, &[resource, &item.key]);
+        now.push(context.client.json(call).await?);
+    }
+    show(context, resource, now)
+}
+
+impl ApplyOptions {
+    /// The result for each object, and a line for each file that the cluster lacks.
+    async fn read_and_send(
+        &self,
+        context: &Context,
+    ) -> Result<(Vec<Sent<AppliedObject>>, Vec<String>), Error> {
+        let site = &self.site.file.file;
+        if self.site.prune {
+            files::check_complete(site)?;
+        }
+        let secrets = self
+            .site
+            .secrets
+            .as_ref()
+            .and_then(|it| it.canonicalize().ok());
+        if secrets
+            .zip(site.canonicalize().ok())
+            .is_some_and(|(file, dir)| file.parent() == Some(&dir) && files::is_ours(&file))
+        {
+            return Err(Error::Usage(
+                "the file of --secrets is among the site files; move it out of their directory"
+                    .to_owned(),
+            ));
+        }
+        let mut written = files::objects(site, None)?;
+        let sources = match &self.site.secrets {
+            Some(path) => secrets::fill_in(&mut written, path)?,
+            None => secrets::Sources::new(),
+        };
+        let lacking = secrets::supply_files(context, &mut written, &sources, self.mode).await?;
+        if self.site.prune && !lacking.missing.is_empty() {
+            // The cluster may have the only copy, under a path that would be pruned.
+            return Err(Error::Failed(
+                files::lines(&lacking.missing)
+                    + "\nmuster: nothing is applied or pruned while files are missing",
+            ));
+        }
+        match self.send(context, &written).await {
+            Ok(items) => {
+                let uploads = Sent::all(lacking.uploads)?.into_iter();
+                Ok((uploads.chain(items).collect(), lacking.missing))
+            }
+            Err(error) => Err(secrets::with_advice(error, &lacking.missing)),
+        }
+    }
+
+    async fn send(
+        &self,
+        context: &Context,
+        written: &Written,
+    ) -> Result<Vec<Sent<AppliedObject>>, Error> {
+        let mut allowed = match (self.yes, confirm::can_ask()) {
+            (true, _) => Command::MANY_MAX,
+            (false, true) => 0,
+            (false, false) => DELETIONS_DEFAULT,
+        };
+        let objects = Bundle(written.objects.clone());
+        let (answer, json) = loop {
+            match context
+                .client
+                .ask_with_json(self.call(allowed).body(&objects))
+                .await
+            {
+                Err(ClientError::Problem { code, body, .. }) if code == "too_many_deletions" => {
+                    allowed = confirm_deletions(&read(&body)?)?;
+                }
+                answer => break answer.map_err(|error| written.explain(None, error))?,
+            }
+        };
+        tell_of_trial(&answer.told);
+        if !self.mode.dry_run {
+            applied::tell_of_others(&answer.items);
+        }
+        tell(&answer.told);
+        Sent::all(items(json))
+    }
+
+    fn call(&self, deletions: usize) -> Call<Applied, Bundle, Pruning> {
+        let set = self.site.set.clone().unwrap_or_default();
+        let of_set = Call::to(&APPLY_SET, &[&set.to_string()]).newer();
+        let call = match (self.site.prune, set.is_default()) {
+            (true, _) => of_set
+                .with(&Pruning {
+                    prune: true,
+                    max_deletions: Some(deletions),
+                })
+                .patience(PRUNE_WAIT),
+            (false, false) => of_set,
+            (false, true) => Call::to(&APPLY, &[]).cast(),
+        };
+        self.mode.of(forced(call, self.site.file.force))
+    }
+}
+
+/// Asks about the deletions that a node has refused. Returns how many are allowed now.
+fn confirm_deletions(problem: &ProblemBody) -> Result<usize, Error> {
+    let name = |it: &ObjectKey| format!("{} {}", it.kind, it.key);
+    let names: Vec<String> = problem.deletions.iter().map(name).collect();
+    let (count, some) = (names.len(), confirm::some_of(&names));
+    if count > DELETIONS_DEFAULT {
+        return Err(Error::Usage(format!(
+            "this would delete {count} objects: {some}. Nothing was done; add --yes to delete more than {DELETIONS_DEFAULT}"
+        )));
+    }
+    confirm::require(&format!("This will delete {some}. Continue?")).map(|()| count)
+}

@@ -1,0 +1,70 @@
+//! Prints what a write would change, line by line.
+
+use clap::builder::styling::Style;
+use muster_types::fields::lookup;
+use muster_types::values::to_json;
+use muster_types::writes::{Change, Difference, Sides};
+use serde_json::Value;
+use similar::TextDiff;
+
+use super::read;
+use crate::Error;
+use crate::output::style::{BAD, BOLD, GOOD, painted};
+use crate::output::{Printer, yaml};
+
+/// Prints the items of a dry run.
+pub fn print(printer: Printer, changes: Vec<Value>) -> Result<(), Error> {
+    match printer.for_programs() {
+        true => printer.list(changes, &[]),
+        false => printer.text(
+            &read::<Vec<_>>(&changes.into())?
+                .iter()
+                .map(lines)
+                .collect::<String>(),
+        ),
+    }
+}
+
+/// The lines of an object that change.
+pub fn lines(item: &Difference) -> String {
+    let name = format!("{} {}", item.kind, item.key);
+    let Sides { before, after } = item.sides.clone().unwrap_or_default();
+    let (before, after) = (&to_json(&before), &to_json(&after));
+    let note = match item.result {
+        Change::Created => " (created)",
+        Change::Deleted => " (deleted)",
+        Change::Changed | Change::Other(_) => "",
+    };
+    let [old, new] = [before, after].map(|side| {
+        if side.is_null() {
+            String::new()
+        } else {
+            yaml(side)
+        }
+    });
+    let mut text = of_texts(&name, note, &old, &new);
+    // Secrets are hidden, so their lines are the same.
+    let fields = item.fields.iter();
+    for field in fields.filter(|field| lookup(before, field) == lookup(after, field)) {
+        text += &format!(" changed: {field}\n");
+    }
+    text
+}
+
+/// The lines in which two versions of a text differ, below its name.
+pub fn of_texts(name: &str, note: &str, old: &str, new: &str) -> String {
+    let mut text = painted(BOLD, &format!("--- {name}\n+++ {name}{note}")) + "\n";
+    for line in TextDiff::from_lines(old, new)
+        .unified_diff()
+        .to_string()
+        .lines()
+    {
+        let style = match line.chars().next() {
+            Some('+') => GOOD,
+            Some('-') => BAD,
+            _ => Style::new(),
+        };
+        text += &(painted(style, line) + "\n");
+    }
+    text
+}

@@ -1,0 +1,204 @@
+//! `muster leases`, with `why`, which explains them, and `at`, which looks back.
+
+use std::net::Ipv4Addr;
+
+use clap::Subcommand;
+use muster_client::{Call, Error as ClientError};
+use muster_types::leases::{EXPLAIN_LEASE, GET_PAST_LEASE, LeaseStory, When};
+use muster_types::objects::GET_OBJECT;
+use muster_types::values::Fields;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::Look;
+use crate::audit::moment;
+use crate::output::{plain, shown, table};
+use crate::{Context, Error};
+
+/// What can be done with leases.
+#[derive(Debug, Subcommand)]
+pub enum LeaseVerb {
+    /// List, get, delete, watch.
+    #[command(flatten)]
+    Look(Look),
+    /// Explain the leases of an address or a client.
+    ///
+    /// The command shows who had which address and by which rule, what DHCP would answer now, and
+    /// what it refused recently.
+    Why {
+        /// IPv4 address or MAC, or the name or UUID of a machine.
+        #[arg(value_name = "ADDRESS|MAC|MACHINE")]
+        key: String,
+    },
+    /// Show who had an address at a time.
+    ///
+    /// The exit code is 3 if the record does not go back so far.
+    At {
+        /// When, in your time zone: `2026-12-22 03:14`, `last tuesday 03:14`, or `2h` for two
+        /// hours ago.
+        #[arg(required = true)]
+        time: Vec<String>,
+        /// IPv4 address.
+        address: String,
+    },
+}
+
+/// A verb on leases.
+pub async fn run(context: &Context, verb: LeaseVerb) -> Result<(), Error> {
+    match verb {
+        LeaseVerb::Look(verb) => super::look(context, "leases", verb).await,
+        LeaseVerb::At { time, address } => at(context, [time, vec![address]].concat()).await,
+        LeaseVerb::Why { key } => {
+            let ask = |key: &str| {
+                context
+                    .client
+                    .ask_with_json(Call::to(&EXPLAIN_LEASE, &[key]))
+            };
+            let (story, json) = match ask(&key).await {
+                // A node of 0.2.0 does not accept a machine here: ask for its first MAC.
+                Err(ClientError::Problem { status: 400, .. }) => {
+                    ask(&first_card(context, &key).await?).await?
+                }
+                story => story?,
+            };
+            match context.printer.for_programs() {
+                true => context.printer.object(&json),
+                false => context.printer.text(&for_people(&key, &story)),
+            }
+        }
+    }
+}
+
+/// The address may stand before or after the words of the time.
+async fn at(context: &Context, words: Vec<String>) -> Result<(), Error> {
+    let (addresses, time): (Vec<_>, Vec<_>) = words
+        .into_iter()
+        .partition(|it| it.parse::<Ipv4Addr>().is_ok());
+    let [address] = addresses.as_slice() else {
+        let usage = "give a time and one IPv4 address, as in `muster leases at 2h 10.77.0.50`";
+        return Err(Error::Usage(usage.to_owned()));
+    };
+    let time = moment::parse(&time.join(" ")).map_err(Error::Usage)?;
+    let call = Call::to(&GET_PAST_LEASE, &[address]).with(&When { time: Some(time) });
+    let (answer, json) = context.client.ask_with_json(call.newer()).await?;
+    if context.printer.for_programs() {
+        return context.printer.object(&json);
+    }
+    let at = shown("at", &answer.at);
+    context.printer.text(&match &answer.lease {
+        None if answer.partial => format!("No client that you may see had {address} at {at}.\n"),
+        None => format!("Nobody had {address} at {at}.\n"),
+        Some(lease) => {
+            let columns = [
+                "mac", "hostname", "machine", "subnet", "since", "until", "state", "client",
+            ];
+            let lease = table(std::slice::from_ref(lease), &columns);
+            format!("This client had {address} at {at}:\n{lease}")
+        }
+    })
+}
+
+async fn first_card(context: &Context, key: &str) -> Result<String, Error> {
+    let call = Call::to(&GET_OBJECT, &["machines", key]);
+    let machine = context.client.json(call).await?;
+    let mac = machine.pointer("/macs/0").and_then(Value::as_str);
+    Ok(mac.unwrap_or(key).to_owned())
+}
+
+/// A title, and below it a line for each item; nothing if there are no items.
+fn lines(
+    title: &str,
+    items: &[Fields],
+    line: impl Fn(&dyn Fn(&str) -> String) -> String,
+) -> String {
+    let lines = items.iter().map(|item| {
+        let field = |name: &str| plain(item.get(name).unwrap_or(&Value::Null));
+        format!("  {}\n", line(&field))
+    });
+    match items {
+        [] => String::new(),
+        _ => format!("{title}\n{}\n", lines.collect::<String>()),
+    }
+}
+
+/// A title, and below it a table; nothing if there are no items.
+fn section(title: &str, items: &[impl Serialize], columns: &[&str]) -> String {
+    match items {
+        [] => String::new(),
+        items => format!("{title}\n{}\n", table(items, columns)),
+    }
+}
+
+fn for_people(key: &str, story: &LeaseStory) -> String {
+    let mut text = match (&story.leases[..], &story.reservations[..]) {
+        ([], []) => format!("There is no lease and no reservation for {key}.\n\n"),
+        (leases, reservations) => {
+            section(
+                "Leases",
+                leases,
+                &[
+                    "address",
+                    "subnet",
+                    "mac",
+                    "client_id",
+                    "hostname",
+                    "machine",
+                    "state",
+                    "rule",
+                    "node",
+                    "bound_at",
+                    "promised_until",
+                ],
+            ) + &section(
+                "Reservations",
+                reservations,
+                &[
+                    "address",
+                    "mac",
+                    "client_id",
+                    "machine",
+                    "uuid",
+                    "circuit_id",
+                    "remote_id",
+                ],
+            )
+        }
+    };
+    let since = shown("history_since", &story.history_since);
+    text += &section(
+        &format!("History since {since}"),
+        &story.history,
+        &[
+            "at", "revision", "what", "address", "mac", "machine", "node", "rule", "actor",
+        ],
+    );
+    text += &lines("A DISCOVER now", &story.dhcp.now, |it| {
+        format!(
+            "{} (answers first: {}), subnet {}, client {}: {} {}; {}",
+            it("node"),
+            it("first"),
+            it("subnets"),
+            it("mac"),
+            it("outcome"),
+            it("address"),
+            it("why")
+        )
+    });
+    text += &lines("Refused lately", &story.dhcp.refusals, |it| {
+        format!(
+            "{}, {} s ago, {} times: {} for {} from {}: {}; {}",
+            it("node"),
+            it("secs_ago"),
+            it("times"),
+            it("type"),
+            it("address"),
+            it("mac"),
+            it("outcome"),
+            it("why")
+        )
+    });
+    if let names @ [_, ..] = &story.dhcp.unheard[..] {
+        text += &format!("These nodes did not answer: {}.\n", names.join(", "));
+    }
+    text
+}

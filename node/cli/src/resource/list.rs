@@ -1,0 +1,121 @@
+//! `muster RESOURCE list`: the node filters, sorts and counts.
+
+use std::time::Duration;
+
+use clap::Args;
+use muster_client::{Call, Error as ClientError};
+use muster_types::limits::PAGE_MAX;
+use muster_types::objects::{LIST_OBJECTS, Match, Matches, SEARCH, SearchQuery};
+use muster_types::values::to_json;
+use serde_json::Value;
+
+use super::requests::{columns, pages, stored_columns};
+use super::select::Selector;
+use crate::output::yaml;
+use crate::{Context, Error};
+
+/// How long a node may search for one page. Searches give way to all other work.
+const SEARCH_WAIT: Duration = Duration::from_secs(60);
+
+/// What `list` takes.
+#[derive(Debug, Default, Args)]
+pub struct ListOptions {
+    #[command(flatten)]
+    pub selector: Selector,
+    /// Sort by these fields, separated by commas. `-FIELD` puts the largest value first.
+    #[arg(long, value_name = "FIELD", allow_hyphen_values = true)]
+    pub sort: Option<String>,
+    /// Print only these fields, as in `name,labels.rack`.
+    #[arg(long, value_name = "A,B", value_delimiter = ',')]
+    pub fields: Vec<String>,
+    /// Print only how many there are.
+    #[arg(long)]
+    pub count: bool,
+}
+
+/// A request for a page of a list or a search.
+pub type Listing = Call<Matches, (), SearchQuery>;
+
+/// A search for the items that meet a condition.
+pub fn search(resource: &str, condition: Option<&str>) -> Listing {
+    let call = Call::to(&SEARCH, &[resource]).newer();
+    match condition {
+        Some(condition) => call.query("where", condition).patience(SEARCH_WAIT),
+        None => call,
+    }
+}
+
+pub async fn run(context: &Context, resource: &str, options: &ListOptions) -> Result<(), Error> {
+    let condition = options.selector.condition();
+    let mut call = search(resource, condition.as_deref());
+    if let Some(sort) = &options.sort {
+        // Each page of a sorted list costs a whole search.
+        call = call.query("sort", sort).patience(SEARCH_WAIT);
+        if !options.count {
+            call = call.query("limit", PAGE_MAX.to_string());
+        }
+    }
+    if options.count {
+        let call = call.query("count", "true").query("limit", "1");
+        let page = context.client.ask(call.patience(SEARCH_WAIT)).await?;
+        return context.printer.text(&format!("{}\n", to_json(&page.count)));
+    }
+    if !options.fields.is_empty() {
+        let fields: Vec<&str> = options.fields.iter().map(|name| name.trim()).collect();
+        return print(context, &call.query("fields", fields.join(",")), &fields).await;
+    }
+    let is_plain = condition.is_none() && options.sort.is_none();
+    let plain = is_plain.then(|| Call::to(&LIST_OBJECTS, &[resource]).cast());
+    print_usual(context, resource, call, plain).await
+}
+
+/// Prints the usual fields. `plain` is a request for the same items that nodes of 0.2.0 understand too.
+pub async fn print_usual(
+    context: &Context,
+    resource: &str,
+    search: Listing,
+    plain: Option<Listing>,
+) -> Result<(), Error> {
+    if context.printer.for_programs() {
+        return print(context, &plain.unwrap_or(search), &[]).await;
+    }
+    let columns = columns(resource);
+    match (
+        print(context, &search.query("fields", columns.join(",")), columns).await,
+        plain,
+    ) {
+        (Err(Error::Api(ClientError::OlderNode(_))), Some(plain)) => {
+            print(context, &plain, &stored_columns(resource)).await
+        }
+        (printed, _) => printed,
+    }
+}
+
+/// A table needs all rows for its widths. JSON and YAML are printed page by page.
+async fn print(context: &Context, call: &Listing, columns: &[&str]) -> Result<(), Error> {
+    let printer = context.printer;
+    if !printer.for_programs() {
+        return printer.list(pages(context, call.clone(), None).await?, columns);
+    }
+    let (mut next, mut is_empty) = (Some(call.clone()), true);
+    while let Some(asked) = next {
+        let page = context.client.ask(asked).await?.page;
+        next = page.next.map(|after| call.clone().query("after", after));
+        let mut text = String::new();
+        for Match(item) in page.items {
+            if printer.is_json() {
+                text += if is_empty { "[" } else { "," };
+                text += &format!("\n{item:#}").replace('\n', "\n  ");
+            } else {
+                text += &yaml(&Value::Array(vec![item]));
+            }
+            is_empty = false;
+        }
+        printer.text(&text)?;
+    }
+    printer.text(match (is_empty, printer.is_json()) {
+        (true, _) => "[]\n",
+        (false, true) => "\n]\n",
+        (false, false) => "",
+    })
+}

@@ -1,0 +1,290 @@
+//! `muster machines`: objects, installs, locks, labels, params, secrets and timelines.
+
+use std::collections::BTreeMap;
+use std::io::{IsTerminal as _, stdout};
+
+use clap::Subcommand;
+use muster_client::Call;
+use muster_model::ObjectKind;
+use muster_types::bulk::{BULK_INSTALL_MACHINES, BULK_LABEL_MACHINES, InstallAll, LabelAll};
+use muster_types::machines::{
+    CANCEL_INSTALL, GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, GET_REPORT, GET_TIMELINE,
+    INSTALL_MACHINE, InstallOrder, LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, SecretQuery,
+    UNLOCK_MACHINE,
+};
+use muster_types::objects::LIST_OBJECTS;
+use serde_json::Value;
+
+use super::boot::{boot, provide};
+use super::bulk::Many;
+use super::write::Mode;
+use super::{Verb, list, requests};
+use crate::{Context, Error, media};
+
+/// What can be done with machines.
+#[derive(Debug, Subcommand)]
+pub enum MachineVerb {
+    /// What can be done with objects.
+    #[command(flatten)]
+    Object(Verb),
+    /// Install a machine, or all that meet a condition.
+    ///
+    /// The machine boots a bootenv with `installs: true` until it reports that it is installed.
+    Install {
+        /// Name, UUID, MAC or IP address of the machine.
+        #[arg(required_unless_present = "selector", conflicts_with = "selector")]
+        machine: Option<String>,
+        /// Install the machine with this bootenv.
+        #[arg(long, value_name = "NAME")]
+        bootenv: String,
+        /// Allow this many boots for the install [default: the setting `install_attempts`].
+        #[arg(long, value_name = "N")]
+        attempts: Option<u32>,
+        /// Order the install even if the machine cannot boot the bootenv as it is now.
+        #[arg(long)]
+        force: bool,
+        /// With -l or --where: also install machines that this bootenv has installed already.
+        #[arg(long)]
+        reinstall: bool,
+        #[command(flatten)]
+        many: Many,
+    },
+    /// Set what a machine boots from now on, for example `rescue` or `memtest`; `local` is its disk.
+    Boot {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        /// Boot this bootenv. It must not be one that installs.
+        #[arg(long, value_name = "NAME")]
+        bootenv: String,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Cancel the install of a machine. It then boots from its disk.
+    Cancel {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Lock a machine, so that it cannot be changed, installed or deleted.
+    Lock {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        /// Store this reason with the lock.
+        #[arg(long, value_name = "TEXT", default_value = "")]
+        reason: String,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Unlock a machine, so that it can be changed again.
+    Unlock {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Set or remove labels of a machine, or of all that meet a condition.
+    Label {
+        /// Name, UUID, MAC or IP address of the machine. Leave it out with -l or --where.
+        machine: String,
+        /// NAME=VALUE to set, NAME- to remove.
+        #[arg(required_unless_present = "selector", value_name = "LABEL", value_parser = label)]
+        labels: Vec<(String, Option<String>)>,
+        #[command(flatten)]
+        many: Many,
+    },
+    /// List the machines that have a label.
+    Labelled {
+        /// NAME or NAME=VALUE.
+        label: String,
+    },
+    /// Print the params of a machine, with their values and where these come from.
+    Params {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+    },
+    /// Print the secure params of a machine with their values. The audit record notes who read them.
+    Secrets {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        /// Print only the value of this param.
+        param: Option<String>,
+    },
+    /// Print the last report of a machine, for example why its install failed.
+    Report {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+    },
+    /// Print the last boot steps of a machine, as the nodes saw them.
+    Timeline {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+    },
+}
+
+/// What a table shows of a timeline.
+const FACTS: &[&str] = &[
+    "at", "node", "fact", "boots", "attempt", "address", "name", "path", "phase", "why", "times",
+];
+
+/// What a table shows of params.
+const PARAMS: &[&str] = &["name", "value", "from", "problem"];
+
+/// A verb on machines.
+pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
+    match verb {
+        MachineVerb::Object(verb) => super::run(context, ObjectKind::Machine, verb).await,
+        MachineVerb::Install {
+            machine,
+            bootenv,
+            attempts,
+            force,
+            reinstall,
+            many,
+        } => {
+            provide(context, &bootenv, many.mode).await?;
+            media::before_install(context, &bootenv, many.mode).await?;
+            let Some(machine) = machine else {
+                let call = requests::forced(Call::to(&BULK_INSTALL_MACHINES, &[]), force);
+                let order = InstallAll {
+                    bootenv,
+                    attempts,
+                    reinstall,
+                };
+                return many
+                    .run(context, ("machines", "install"), call, order, !reinstall)
+                    .await;
+            };
+            let call =
+                Call::to(&INSTALL_MACHINE, &[&machine]).body(&InstallOrder { bootenv, attempts });
+            many.mode
+                .write(context, requests::forced(call, force), "")
+                .await
+        }
+        MachineVerb::Boot {
+            machine,
+            bootenv,
+            mode,
+        } => boot(context, &machine, &bootenv, mode).await,
+        MachineVerb::Cancel { machine, mode } => {
+            let done = format!("the install of {machine} is cancelled");
+            mode.write(context, Call::to(&CANCEL_INSTALL, &[&machine]), &done)
+                .await
+        }
+        MachineVerb::Lock {
+            machine,
+            reason,
+            mode,
+        } => {
+            let call = Call::to(&LOCK_MACHINE, &[&machine]).body(&NewLock { reason });
+            mode.write(context, call, "").await
+        }
+        MachineVerb::Unlock { machine, mode } => {
+            let done = format!("{machine} is unlocked");
+            mode.write(context, Call::to(&UNLOCK_MACHINE, &[&machine]), &done)
+                .await
+        }
+        MachineVerb::Label {
+            machine,
+            mut labels,
+            many,
+        } if many.selects() => {
+            // There is no machine, so the first word is a label too.
+            labels
+                .push(label(&machine).map_err(|why| Error::Usage(format!("`{machine}`: {why}")))?);
+            let labels = each_once(labels)?;
+            let call = Call::to(&BULK_LABEL_MACHINES, &[]);
+            many.run(
+                context,
+                ("machines", "label"),
+                call,
+                LabelAll { labels },
+                true,
+            )
+            .await
+        }
+        MachineVerb::Label {
+            machine,
+            labels,
+            many,
+        } => {
+            let call = Call::to(&LABEL_MACHINE, &[&machine]).body(&each_once(labels)?);
+            many.mode
+                .write(
+                    context,
+                    call,
+                    &format!("the labels of {machine} are changed"),
+                )
+                .await
+        }
+        MachineVerb::Labelled { label } => {
+            let plain = Call::to(&LIST_OBJECTS, &["machines"])
+                .query("label", &label)
+                .cast();
+            let search = list::search("machines", None).query("label", label);
+            list::print_usual(context, "machines", search, Some(plain)).await
+        }
+        MachineVerb::Params { machine } => {
+            let page = context
+                .client
+                .json(Call::to(&GET_MACHINE_PARAMS, &[&machine]));
+            context.printer.list(requests::items(page.await?), PARAMS)
+        }
+        MachineVerb::Secrets { machine, param } => secrets(context, &machine, param).await,
+        MachineVerb::Report { machine } => {
+            let report = context
+                .client
+                .json(Call::to(&GET_REPORT, &[&machine]).newer());
+            context.printer.object(&report.await?)
+        }
+        MachineVerb::Timeline { machine } => {
+            let page = context.client.json(Call::to(&GET_TIMELINE, &[&machine]));
+            context.printer.list(requests::items(page.await?), FACTS)
+        }
+    }
+}
+
+/// Prints all secrets as a list, or the value of one. A text is quoted only if it could control the terminal.
+async fn secrets(context: &Context, machine: &str, param: Option<String>) -> Result<(), Error> {
+    let call = Call::to(&GET_MACHINE_SECRETS, &[machine]).newer();
+    let printer = context.printer;
+    if param.is_none() {
+        let page = context.client.json(call).await?;
+        return printer.list(requests::items(page), &["name", "value", "from"]);
+    }
+    let page = context
+        .client
+        .ask(call.with(&SecretQuery { param }))
+        .await?;
+    let is_unsafe =
+        |text: &str| stdout().is_terminal() && text.contains(|c: char| c.is_control() && c != '\n');
+    match page.items.first().map_or(&Value::Null, |it| &it.value) {
+        value if printer.for_programs() => printer.object(value),
+        Value::String(text) if !is_unsafe(text) => {
+            printer.text(&format!("{}\n", text.strip_suffix('\n').unwrap_or(text)))
+        }
+        value => printer.text(&format!("{value}\n")),
+    }
+}
+
+/// The labels as a map.
+fn each_once(labels: Vec<(String, Option<String>)>) -> Result<LabelChanges, Error> {
+    let mut changes = BTreeMap::new();
+    for (name, value) in labels {
+        if changes.insert(name.clone(), value).is_some() {
+            return Err(Error::Usage(format!(
+                "label `{name}` is given twice; give it only once"
+            )));
+        }
+    }
+    Ok(LabelChanges(changes))
+}
+
+/// Reads `NAME=VALUE`, or `NAME-` for a label to remove.
+fn label(text: &str) -> Result<(String, Option<String>), String> {
+    match (text.split_once('='), text.strip_suffix('-')) {
+        (Some((name, value)), _) => Ok((name.to_owned(), Some(value.to_owned()))),
+        (None, Some(name)) => Ok((name.to_owned(), None)),
+        (None, None) => Err("write NAME=VALUE to set a label, or NAME- to remove it".to_owned()),
+    }
+}

@@ -1,0 +1,328 @@
+//! `muster params`: declarations, and the values of one param in a machine or a profile.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use muster_client::{Call, Error as ClientError};
+use muster_input::read;
+use muster_model::ObjectKind;
+use muster_model::state::GLOBAL;
+use muster_types::headers::JSON_PATCH;
+use muster_types::machines::GET_MACHINE_PARAMS;
+use muster_types::nearest::nearest;
+use muster_types::objects::{CREATE_OBJECT, Item, ObjectBody, PATCH_OBJECT, PatchBody};
+use serde_json::{Value, json};
+use sha_crypt::{PasswordHasher as _, ShaCrypt};
+
+use super::{Mode, Verb, forced, stored};
+use crate::{Context, Error, confirm, content, files};
+use muster_content::Catalog;
+
+/// What can be done with params.
+#[derive(Debug, Subcommand)]
+pub enum ParamVerb {
+    /// What can be done with their declarations.
+    #[command(flatten)]
+    Declaration(Verb),
+    /// Set the value of a param: for all machines, for one machine or for a profile.
+    #[command(override_usage = "muster params set [OPTIONS] <NAME> <VALUE|--file <FILE>|--ask>")]
+    Set {
+        #[command(flatten)]
+        place: Place,
+        #[command(flatten)]
+        given: Given,
+    },
+    /// Remove the value of a param.
+    Unset(Place),
+}
+
+/// A param in a machine or a profile.
+#[derive(Debug, Args)]
+pub struct Place {
+    /// Name of the param.
+    name: String,
+    /// For this machine: name, UUID, MAC or IP address.
+    #[arg(long, value_name = "MACHINE", conflicts_with = "profile")]
+    machine: Option<String>,
+    /// For the machines with this profile.
+    #[arg(long, value_name = "NAME", default_value = GLOBAL)]
+    profile: String,
+    /// Even if templates no longer render for some machines, or the name looks like a mistake.
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+/// Where a value comes from.
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+pub struct Given {
+    /// The value: a text, or YAML as in '[vim, git]' or '{serial: S123}'.
+    value: Option<String>,
+    /// Read the value from this file; `-` for standard input. A list may have one item a line.
+    #[arg(short, long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// Ask for a secret without showing it. For a password hash, type the password.
+    #[arg(long)]
+    ask: bool,
+}
+
+/// A verb on params.
+pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
+    match verb {
+        ParamVerb::Declaration(verb) => super::run(context, ObjectKind::Param, verb).await,
+        ParamVerb::Set { place, given } => {
+            let declaration = place.declaration(context).await?;
+            if given.ask && declaration["secure"] != true {
+                return Err(Error::Usage(format!(
+                    "param `{}` is not declared as secure, or you may not read it; so it may not keep a secret",
+                    place.name
+                )));
+            }
+            place
+                .set(context, given.read(&declaration["schema"])?)
+                .await
+        }
+        ParamVerb::Unset(place) => {
+            let patch = json!({"params": {&place.name: null}});
+            place.send(context, place.patch(patch), "not set").await?;
+            place.tell_of_inherited(context).await
+        }
+    }
+}
+
+impl Place {
+    fn owner(&self) -> (ObjectKind, &str) {
+        match &self.machine {
+            Some(machine) => (ObjectKind::Machine, machine),
+            None => (ObjectKind::Profile, &self.profile),
+        }
+    }
+
+    /// The declaration of the param, or null. That of a secret in built-in content is installed first, so that the value
+    /// is never stored unencrypted.
+    async fn declaration(&self, context: &Context) -> Result<Value, Error> {
+        let may_read = match stored::find(context, &["params", &self.name]).await {
+            Ok(Some(known)) => return Ok(known),
+            Ok(None) => true,
+            // To set a value, nobody needs a right on its declaration. The node checks the value.
+            Err(Error::Api(ClientError::Problem { status: 403, .. })) => false,
+            Err(error) => return Err(error),
+        };
+        let catalog = Catalog::built_in()?;
+        for content in catalog.iter() {
+            if let Some(param) = content.declares.iter().find(|it| it.name == self.name) {
+                if param.secure && !self.mode.dry_run {
+                    content::ensure(context, &content.name).await?;
+                    self.check_not_renamed(context, &content.name).await?;
+                }
+                return Ok(json!(param));
+            }
+        }
+        if !may_read {
+            return Ok(Value::Null);
+        }
+        let known = catalog
+            .iter()
+            .flat_map(|it| &it.declares)
+            .map(|it| &it.name);
+        if let Some(meant) = nearest(&self.name, known).filter(|_| !self.force) {
+            return Err(Error::Usage(format!(
+                "param `{}` is not declared; did you mean `{meant}`? If not, add --force",
+                self.name
+            )));
+        }
+        eprintln!(
+            "muster: param `{}` is not declared; `muster params list` shows those that are",
+            self.name
+        );
+        Ok(Value::Null)
+    }
+
+    /// Under its old name, the value of a renamed secret would be stored in plain text, and no installer would get it.
+    async fn check_not_renamed(&self, context: &Context, content: &str) -> Result<(), Error> {
+        let installed = match stored::find(context, &["content", content]).await {
+            Err(Error::Api(ClientError::Problem { status: 403, .. })) => None,
+            found => found?,
+        };
+        match installed.unwrap_or_default()["renamed"][format!("param/{}", self.name)].as_str() {
+            Some(new) if !self.force => Err(Error::Usage(format!(
+                "on this site the secure param is called `{new}`; to store `{}` in plain text, add --force",
+                self.name
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Says if the machine still has a value, from one of its profiles.
+    async fn tell_of_inherited(&self, context: &Context) -> Result<(), Error> {
+        let Some(machine) = self.machine.as_ref().filter(|_| !self.mode.dry_run) else {
+            return Ok(());
+        };
+        let params = context
+            .client
+            .ask(Call::to(&GET_MACHINE_PARAMS, &[machine]))
+            .await?;
+        if let Some(param) = params.items.iter().find(|it| it.name == self.name) {
+            eprintln!("muster: {machine} still has a value from: {}", param.from);
+        }
+        Ok(())
+    }
+
+    fn patch(&self, patch: Value) -> Patch {
+        let (kind, key) = self.owner();
+        Call::to(&PATCH_OBJECT, &[kind.plural(), key]).body(&PatchBody(patch))
+    }
+
+    async fn set(&self, context: &Context, value: Value) -> Result<(), Error> {
+        let params = json!({&self.name: value});
+        // A merge patch would mix a map with the stored one.
+        let call = if value.is_object() {
+            let path = format!(
+                "/params/{}",
+                self.name.replace('~', "~0").replace('/', "~1")
+            );
+            self.patch(json!([{"op": "add", "path": path, "value": value}]))
+                .header("content-type", JSON_PATCH)
+        } else {
+            self.patch(json!({"params": params}))
+        };
+        match self.owner() {
+            (ObjectKind::Profile, GLOBAL) => {
+                write_global(call, params, async |call| {
+                    self.send(context, call, "set").await
+                })
+                .await
+            }
+            _ => self.send(context, call, "set").await,
+        }
+    }
+
+    async fn send(&self, context: &Context, call: Patch, result: &str) -> Result<(), Error> {
+        let (kind, key) = self.owner();
+        let done = format!("{} is {result} in {kind} {key}", self.name);
+        self.mode
+            .write_briefly(context, forced(call, self.force), &done)
+            .await
+    }
+}
+
+type Patch = Call<Item, PatchBody>;
+
+/// Patches the profile `global`. A new site does not have it yet, so the first write creates it with these params.
+pub async fn write_global<T>(
+    patch: Patch,
+    params: Value,
+    send: impl AsyncFn(Patch) -> Result<T, Error>,
+) -> Result<T, Error> {
+    match send(patch.clone()).await {
+        Err(Error::Api(ClientError::Problem { status: 404, .. })) => {}
+        done => return done,
+    }
+    // A PUT would replace a profile that somebody has just created.
+    let profile = ObjectBody(json!({"name": GLOBAL, "params": params}));
+    match send(
+        Call::to(&CREATE_OBJECT, &["profiles"])
+            .body(&profile)
+            .cast(),
+    )
+    .await
+    {
+        Err(Error::Api(ClientError::Problem { status: 409, .. })) => send(patch).await,
+        done => done,
+    }
+}
+
+impl Given {
+    fn read(self, schema: &Value) -> Result<Value, Error> {
+        let text = match (self.value, self.file) {
+            (Some(value), _)
+                if value.ends_with(".pub") && !value.contains(' ') && takes(schema, "array") =>
+            {
+                return Err(Error::Usage(format!(
+                    "this looks like a file; to read it, write `-f {value}`"
+                )));
+            }
+            (Some(value), _) => value,
+            (None, Some(file)) => files::text(&file)?
+                .trim_end_matches(['\r', '\n'])
+                .to_owned(),
+            (None, None) if schema["format"] == "crypt" => crypt(&ask()?)?,
+            (None, None) => ask()?,
+        };
+        if text.contains("PRIVATE KEY-----") && takes(schema, "array") {
+            return Err(Error::Usage(
+                "this is a private key; give the public one, whose file ends in .pub".to_owned(),
+            ));
+        }
+        typed(&text, schema)
+    }
+}
+
+/// Whether a schema names this type for its values.
+fn takes(schema: &Value, kind: &str) -> bool {
+    let listed = |name: &str| schema[name].as_array().into_iter().flatten();
+    schema["type"] == kind
+        || listed("type").any(|it| it == kind)
+        || listed("oneOf")
+            .chain(listed("anyOf"))
+            .any(|it| takes(it, kind))
+}
+
+/// A text as the value that the schema of its param asks for.
+fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
+    if schema["type"] == "string" {
+        return Ok(text.into());
+    }
+    let lines = text.lines().map(str::trim);
+    let lines: Vec<_> = lines
+        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+        .collect();
+    let is_yaml = lines
+        .first()
+        .is_some_and(|line| line.starts_with(['[', '{', '-']));
+    if takes(schema, "array") && !takes(schema, "object") && !is_yaml {
+        return Ok(lines.into());
+    }
+    let documents = read::documents(text.as_bytes()).map_err(|faults| {
+        let why = faults
+            .into_iter()
+            .map(|it| it.problem)
+            .next()
+            .unwrap_or_default();
+        Error::Usage(format!("the value is not valid YAML: {why}"))
+    })?;
+    Ok(documents
+        .into_iter()
+        .find(|it| !it.is_nothing())
+        .map_or_else(|| text.into(), Value::from))
+}
+
+/// A secret from the terminal, or else from standard input.
+fn ask() -> Result<String, Error> {
+    let secret = match confirm::can_ask() {
+        true => rpassword::prompt_password("Secret: ")?,
+        false => files::secret("-".as_ref())?,
+    };
+    if secret.is_empty() {
+        return Err(Error::Usage(
+            "the secret is empty; nothing was done".to_owned(),
+        ));
+    }
+    if confirm::can_ask() && rpassword::prompt_password("Once more: ")? != secret {
+        return Err(Error::Usage(
+            "the two entries differ; nothing was done".to_owned(),
+        ));
+    }
+    Ok(secret)
+}
+
+/// The hash of a password in the form that all systems read, SHA-512 crypt.
+fn crypt(password: &str) -> Result<String, Error> {
+    // Twelve bytes give the 16 characters that a salt may have.
+    let salt: [u8; 12] = rand::random();
+    let hash = ShaCrypt::default().hash_password_with_salt(password.as_bytes(), &salt);
+    let hash = hash.map_err(|error| Error::Failed(format!("cannot hash the password: {error}")))?;
+    Ok(hash.as_str().to_owned())
+}

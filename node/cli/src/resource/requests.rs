@@ -1,0 +1,212 @@
+//! What the commands for resources share: pages, warnings and columns.
+
+use muster_client::{Call, Error as ClientError};
+use muster_model::ObjectKind;
+use muster_types::fields::DERIVED;
+use muster_types::objects::{GET_OBJECT, Item, LIST_OBJECTS, ListQuery};
+use muster_types::values::Page;
+use muster_types::writes::Told;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::{Context, Error};
+
+/// A part of an answer as its type.
+pub fn read<T: DeserializeOwned>(json: &Value) -> Result<T, Error> {
+    Ok(T::deserialize(json).map_err(ClientError::Unreadable)?)
+}
+
+/// An item as its type, and as it was sent. Programs get the JSON, which also has what only newer nodes know.
+pub struct Sent<T> {
+    typed: T,
+    pub json: Value,
+}
+
+impl<T: DeserializeOwned> Sent<T> {
+    pub fn all(items: Vec<Value>) -> Result<Vec<Self>, Error> {
+        let both = |json| {
+            Ok(Self {
+                typed: read(&json)?,
+                json,
+            })
+        };
+        items.into_iter().map(both).collect()
+    }
+
+    pub fn json_of(items: Vec<Self>) -> Vec<Value> {
+        items.into_iter().map(|it| it.json).collect()
+    }
+}
+
+impl<T> std::ops::Deref for Sent<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.typed
+    }
+}
+
+/// The warnings of any answer to a write, which may be empty.
+pub fn told_in(answer: &Value) -> Result<Told, Error> {
+    Ok(read::<Option<Told>>(answer)?.unwrap_or_default())
+}
+
+/// Prints the warnings of an answer on standard error.
+pub fn tell(told: &Told) {
+    for warning in told.warnings.iter().flatten() {
+        eprintln!("muster: {warning}");
+    }
+}
+
+/// Says on standard error for which machines templates no longer render after the write, and
+/// whether only some of the affected machines were checked.
+pub fn tell_of_trial(told: &Told) {
+    let Some(trial) = &told.trial else {
+        return;
+    };
+    for warning in &trial.warnings {
+        eprintln!("muster: {warning}");
+    }
+    for it in &trial.failures {
+        eprintln!(
+            "muster: machine `{}`, {}: {}",
+            it.machine, it.place, it.message
+        );
+    }
+    if !trial.complete {
+        let (tried, concerned) = (trial.machines, trial.of);
+        eprintln!(
+            "muster: templates were checked for {tried} of the {concerned} machines that this \
+             change affects"
+        );
+    }
+}
+
+/// With `force`, the write is made even if templates no longer render for some machines.
+pub fn forced<A, B, Q>(call: Call<A, B, Q>, force: bool) -> Call<A, B, Q> {
+    match force {
+        true => call.query("force", "true"),
+        false => call,
+    }
+}
+
+/// All pages of a list.
+pub async fn pages<A, B, Q>(
+    context: &Context,
+    call: Call<A, B, Q>,
+    after: Option<String>,
+) -> Result<Vec<Value>, Error> {
+    pages_up_to(context, call, after, usize::MAX).await
+}
+
+/// The request that lists all objects of a kind. Nodes of 0.2.0 lack some kinds.
+pub fn list_of(kind: ObjectKind) -> Call<Page<Item>, (), ListQuery> {
+    let call = Call::to(&LIST_OBJECTS, &[kind.plural()]);
+    match muster_model::schema::needs(&kind) {
+        ..=2 => call,
+        _ => call.newer(),
+    }
+}
+
+/// Pages of a list, until there are `enough` items or no more pages.
+pub async fn pages_up_to<A, B, Q>(
+    context: &Context,
+    call: Call<A, B, Q>,
+    after: Option<String>,
+    enough: usize,
+) -> Result<Vec<Value>, Error> {
+    let call: Call<Page<Value>> = call.cast();
+    let mut all = Vec::new();
+    let mut next = after;
+    loop {
+        let page = match &next {
+            Some(after) => call.clone().query("after", after),
+            None => call.clone(),
+        };
+        let page = context.client.ask(page).await?;
+        next = page.next;
+        all.extend(page.items);
+        if next.is_none() || all.len() >= enough {
+            return Ok(all);
+        }
+    }
+}
+
+pub fn items(mut page: Value) -> Vec<Value> {
+    match page.get_mut("items").map(Value::take) {
+        Some(Value::Array(items)) => items,
+        _ => Vec::new(),
+    }
+}
+
+pub async fn get(context: &Context, resource: &str, key: &str) -> Result<(), Error> {
+    let call = Call::to(&GET_OBJECT, &[resource, key]);
+    context.printer.object(&context.client.json(call).await?)
+}
+
+/// One object as one object, several as a list.
+pub fn show(context: &Context, resource: &str, mut objects: Vec<Value>) -> Result<(), Error> {
+    match (objects.pop(), objects.is_empty()) {
+        (Some(object), true) => context.printer.object(&object),
+        (last, _) => {
+            objects.extend(last);
+            context.printer.list(objects, &stored_columns(resource))
+        }
+    }
+}
+
+pub fn matching<A, B, Q>(call: Call<A, B, Q>, revision: Option<u64>) -> Call<A, B, Q> {
+    match revision {
+        Some(revision) => call.header("if-match", format!("\"{revision}\"")),
+        None => call,
+    }
+}
+
+pub fn singular(resource: &str) -> &str {
+    match resource.parse::<ObjectKind>() {
+        Ok(kind) => kind.singular(),
+        Err(_) => resource.strip_suffix('s').unwrap_or(resource),
+    }
+}
+
+/// The columns for whole objects, which lack the fields that only a search derives.
+pub fn stored_columns(resource: &str) -> Vec<&'static str> {
+    let is_derived =
+        |column: &str| resource == "machines" && DERIVED.iter().any(|(name, _)| *name == column);
+    columns(resource)
+        .iter()
+        .copied()
+        .filter(|column| !is_derived(column))
+        .collect()
+}
+
+/// The columns of a table of this resource.
+pub fn columns(resource: &str) -> &'static [&'static str] {
+    if let Ok(kind) = resource.parse::<ObjectKind>() {
+        return kind.columns();
+    }
+    match resource {
+        "leases" => &[
+            "address",
+            "subnet",
+            "mac",
+            "hostname",
+            "machine",
+            "state",
+            "promised_until",
+            "node",
+        ],
+        "nodes" => &[
+            "id",
+            "name",
+            "address",
+            "role",
+            "live",
+            "applied_revision",
+            "lag",
+            "version",
+        ],
+        "events" => &["at", "revision", "actor", "action", "kind", "key"],
+        _ => &["name", "created_at", "updated_at"],
+    }
+}

@@ -1,0 +1,51 @@
+//! `muster sets`: which objects each apply is responsible for.
+
+use clap::Subcommand;
+use muster_client::Call;
+use muster_model::SetName;
+use muster_types::apply::{FORGET_SET, GET_SET, LIST_SETS};
+
+use super::requests::items;
+use super::write::Mode;
+use crate::{Context, Error};
+
+/// What can be done with sets.
+#[derive(Debug, Subcommand)]
+pub enum SetVerb {
+    /// List the sets, with the number of their objects.
+    List,
+    /// List the objects of a set.
+    Get {
+        /// Name of the set.
+        #[arg(value_parser = SetName::new)]
+        set: SetName,
+    },
+    /// Forget a set that is no longer applied. Its objects stay as they are.
+    Forget {
+        /// Name of the set.
+        #[arg(value_parser = SetName::new)]
+        set: SetName,
+        #[command(flatten)]
+        mode: Mode,
+    },
+}
+
+/// A verb on sets.
+pub async fn run(context: &Context, verb: SetVerb) -> Result<(), Error> {
+    let (client, printer) = (&context.client, context.printer);
+    match verb {
+        SetVerb::List => {
+            let sets = client.json(Call::to(&LIST_SETS, &[]).newer()).await?;
+            printer.list(items(sets), &["name", "objects"])
+        }
+        SetVerb::Get { set } => {
+            let call = Call::to(&GET_SET, &[&set.to_string()]).newer();
+            printer.list(items(client.json(call).await?), &["kind", "key"])
+        }
+        SetVerb::Forget { set, mode } => {
+            let call = Call::to(&FORGET_SET, &[&set.to_string()]).newer();
+            mode.write(context, call, &format!("set {set} is forgotten"))
+                .await
+        }
+    }
+}

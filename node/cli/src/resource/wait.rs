@@ -1,0 +1,120 @@
+//! `muster RESOURCE wait`: ends when a condition holds, through whichever node is alive.
+
+use std::time::{Duration, Instant};
+
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+use muster_client::{Call, Error as ClientError};
+use muster_types::objects::{WAIT, WaitQuery};
+
+use super::requests::singular;
+use crate::{Context, Error};
+
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(30 * 60);
+
+/// How long one request waits, and how much later its answer may come. After that the node counts as frozen.
+const TURN: Duration = Duration::from_secs(20);
+const GRACE: Duration = Duration::from_secs(7);
+
+/// The pause after no node has answered.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// What `wait` takes.
+#[derive(Debug, Args)]
+pub struct WaitOptions {
+    /// Key, as in the first column of `list`.
+    key: String,
+    /// The condition, as in `phase=installed`. Anything that `list --where` takes, or `exists` or `deleted`.
+    #[arg(long = "for", value_name = "FIELD=VALUE")]
+    condition: String,
+    #[command(flatten)]
+    timeout: Timeout,
+}
+
+/// The global `--timeout`, if it was typed. Its default and its variable are meant for short commands.
+#[derive(Debug)]
+struct Timeout(Option<Duration>);
+
+impl FromArgMatches for Timeout {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let is_typed = matches.value_source("timeout") == Some(ValueSource::CommandLine);
+        Ok(Self(
+            matches.get_one("timeout").copied().filter(|_| is_typed),
+        ))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|read| *self = read)
+    }
+}
+
+impl Args for Timeout {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
+    }
+}
+
+pub async fn run(context: &Context, resource: &str, options: WaitOptions) -> Result<(), Error> {
+    let WaitOptions {
+        key,
+        condition,
+        timeout,
+    } = options;
+    let begun = Instant::now();
+    let left = || {
+        timeout
+            .0
+            .unwrap_or(TIMEOUT_DEFAULT)
+            .saturating_sub(begun.elapsed())
+    };
+    // The first request does not wait. It shows whether any node can do this at all.
+    let (mut turn, mut was_answered, mut has_warned) = (Duration::ZERO, false, false);
+    let answer = loop {
+        let query = WaitQuery {
+            r#for: condition.clone(),
+            timeout_secs: turn.as_millis().div_ceil(1000).try_into().ok(),
+        };
+        let call = Call::to(&WAIT, &[resource, &key])
+            .with(&query)
+            .newer()
+            .once();
+        match context.client.ask(call.patience(turn + GRACE)).await {
+            Ok(answer) => break answer,
+            Err(ClientError::Problem { code, detail, .. }) if code == "not_met" => {
+                if left().is_zero() {
+                    return Err(Error::TimedOut(detail));
+                }
+                (was_answered, has_warned) = (true, false);
+            }
+            Err(error) if !left().is_zero() && may_pass(&error, was_answered) => {
+                if !std::mem::replace(&mut has_warned, true) {
+                    eprintln!("muster: {error}; still waiting");
+                }
+                tokio::time::sleep(PAUSE).await;
+            }
+            Err(error) => return Err(error.into()),
+        }
+        turn = left().min(TURN);
+    };
+    match context.printer.for_programs() {
+        true => context.printer.object(&answer.object),
+        false => context
+            .printer
+            .done(&format!("{} {key}: {condition}", singular(resource))),
+    }
+}
+
+/// Whether a node may answer later.
+fn may_pass(error: &ClientError, was_answered: bool) -> bool {
+    match error {
+        ClientError::Unreachable { advice, .. } => was_answered || !advice.lasting,
+        ClientError::OlderNode(_) => was_answered,
+        ClientError::Problem { status, .. } => matches!(status, 502..=504),
+        ClientError::Unreadable(_) => false,
+        ClientError::Unknown { .. } | ClientError::Setup(_) | ClientError::File { .. } => false,
+    }
+}

@@ -1,0 +1,246 @@
+//! `create`, `patch` and `delete`, and the dry runs of all commands that write one thing.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use muster_client::Call;
+use muster_input::read;
+use muster_types::apply::{APPLY, Bundle};
+use muster_types::bulk::{BULK_DELETE, BULK_PATCH, DeleteAll, PatchAll};
+use muster_types::endpoint::Endpoint;
+use muster_types::headers::JSON_PATCH;
+use muster_types::objects::{CREATE_OBJECT, DELETE_OBJECT, ObjectBody, PATCH_OBJECT, PatchBody};
+use serde_json::Value;
+
+use super::bulk::Many;
+use super::diff;
+use super::requests::{forced, items, matching, show, singular, tell, tell_of_trial, told_in};
+use crate::files::{self, Contents, FileArgument};
+use crate::{Context, Error};
+
+/// Whether a command writes.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub struct Mode {
+    /// Only show what would change, and write nothing.
+    #[arg(long)]
+    pub dry_run: bool,
+}
+
+impl Mode {
+    /// The request in this mode.
+    pub fn of<A, B, Q>(self, call: Call<A, B, Q>) -> Call<A, B, Q> {
+        if self.dry_run { call.dry_run() } else { call }
+    }
+
+    /// Says that nothing was written, if this is a dry run.
+    pub fn remind(self) {
+        if self.dry_run {
+            eprintln!("muster: this was a dry run; nothing was written");
+        }
+    }
+
+    /// Sends a write, and prints its answer. If the answer is empty, prints `done`.
+    pub async fn write<A, B, Q>(
+        self,
+        context: &Context,
+        call: Call<A, B, Q>,
+        done: &str,
+    ) -> Result<(), Error> {
+        let answer = context.client.json(self.of(call)).await?;
+        tell(&told_in(&answer)?);
+        match answer {
+            answer if self.dry_run => self.print_changes(context, vec![answer]),
+            Value::Null => context.printer.done(done),
+            answer => context.printer.object(&answer),
+        }
+    }
+
+    /// As [`Mode::write`], but people get `done` in place of the whole object.
+    pub async fn write_briefly<A, B, Q>(
+        self,
+        context: &Context,
+        call: Call<A, B, Q>,
+        done: &str,
+    ) -> Result<(), Error> {
+        if self.dry_run || context.printer.for_programs() {
+            return self.write(context, call, done).await;
+        }
+        let told = told_in(&context.client.json(call).await?)?;
+        tell(&told);
+        tell_of_trial(&told);
+        context.printer.done(done)
+    }
+
+    /// Prints the answers of dry runs.
+    pub fn print_changes(self, context: &Context, answers: Vec<Value>) -> Result<(), Error> {
+        for answer in &answers {
+            tell_of_trial(&told_in(answer)?);
+        }
+        diff::print(
+            context.printer,
+            answers.into_iter().flat_map(items).collect(),
+        )?;
+        self.remind();
+        Ok(())
+    }
+}
+
+/// One object by its key, or many by a selector.
+#[derive(Debug, Args)]
+pub struct Target {
+    /// Key, as in the first column of `list`.
+    #[arg(required_unless_present = "selector", conflicts_with = "selector")]
+    pub key: Option<String>,
+    /// Only if the revision of the object is still this one.
+    #[arg(long, value_name = "REVISION", conflicts_with = "selector")]
+    pub if_match: Option<u64>,
+    /// Even if templates no longer render for some machines.
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    pub many: Many,
+}
+
+impl Target {
+    /// The request for the one object, if a key was given.
+    fn call<A, B>(&self, endpoint: &Endpoint<A, B>, resource: &str) -> Option<Call<A, B>> {
+        let call = Call::to(endpoint, &[resource, self.key.as_deref()?]);
+        Some(matching(forced(call, self.force), self.if_match))
+    }
+}
+
+/// What `patch` takes.
+#[derive(Debug, Args)]
+pub struct PatchOptions {
+    #[command(flatten)]
+    target: Target,
+    /// Read the changes from this YAML or JSON file; `-` for standard input.
+    #[arg(short, long, value_name = "FILE", required_unless_present = "patch")]
+    file: Option<PathBuf>,
+    /// The changes themselves, as in 'bootenv: rescue'.
+    #[arg(short, long, value_name = "YAML", conflicts_with = "file")]
+    patch: Option<String>,
+}
+
+pub async fn create(
+    context: &Context,
+    resource: &str,
+    argument: &FileArgument,
+    mode: Mode,
+) -> Result<(), Error> {
+    let print = |answers| match mode.dry_run {
+        true => mode.print_changes(context, answers),
+        false => show(context, resource, answers),
+    };
+    let mut created = Vec::new();
+    let written = files::objects(&argument.file, resource.parse().ok())?;
+    for (index, object) in written.objects.iter().enumerate() {
+        let call = Call::to(&CREATE_OBJECT, &[resource]).body(&ObjectBody(object.clone()));
+        match context
+            .client
+            .json(mode.of(forced(call, argument.force)))
+            .await
+        {
+            Ok(answer) => {
+                tell(&told_in(&answer)?);
+                created.push(answer);
+            }
+            Err(error) => {
+                // The objects before this one exist now, so print them.
+                if !created.is_empty() {
+                    print(created)?;
+                }
+                return Err(written.explain(Some(index), error));
+            }
+        }
+    }
+    if mode.dry_run && created.len() > 1 {
+        // Each one is fine alone, but they may conflict with each other.
+        let mut all = written.objects.clone();
+        all.iter_mut()
+            .for_each(|object| object["kind"] = singular(resource).into());
+        let call = Call::to(&APPLY, &[]).body(&Bundle(all));
+        let together = context
+            .client
+            .json(forced(call, argument.force).dry_run())
+            .await;
+        together.map_err(|error| written.explain(None, error))?;
+    }
+    print(created)
+}
+
+pub async fn delete(context: &Context, resource: &str, target: Target) -> Result<(), Error> {
+    match target.call(&DELETE_OBJECT, resource).zip(target.key) {
+        Some((call, key)) => {
+            target
+                .many
+                .mode
+                .write(
+                    context,
+                    call,
+                    &format!("{} {key} is deleted", singular(resource)),
+                )
+                .await
+        }
+        None => {
+            let call = forced(Call::to(&BULK_DELETE, &[resource]), target.force);
+            target
+                .many
+                .run(context, (resource, "delete"), call, DeleteAll {}, true)
+                .await
+        }
+    }
+}
+
+pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> Result<(), Error> {
+    let PatchOptions {
+        target,
+        file,
+        patch,
+    } = options;
+    let contents = match file {
+        Some(file) => files::contents(&file)?,
+        None => vec![("--patch".to_owned(), patch.unwrap_or_default().into_bytes())],
+    };
+    let (call, mode) = (target.call(&PATCH_OBJECT, resource), target.many.mode);
+    if let Some(operations) = operations(&contents) {
+        let for_one = "a list of operations cannot be repeated safely; to patch many objects, give the fields to set";
+        let call = call.ok_or_else(|| Error::Usage(for_one.to_owned()))?;
+        return mode
+            .write(
+                context,
+                call.body(&PatchBody(operations))
+                    .header("content-type", JSON_PATCH),
+                "",
+            )
+            .await;
+    }
+    let written = files::object(contents, resource.parse().ok())?;
+    let changes = written.objects.first().cloned().unwrap_or_default();
+    let Some(call) = call else {
+        let call = forced(Call::to(&BULK_PATCH, &[resource]), target.force);
+        let change = PatchAll { patch: changes };
+        return target
+            .many
+            .run(context, (resource, "patch"), call, change, true)
+            .await;
+    };
+    match mode
+        .write(context, call.body(&PatchBody(changes)), "")
+        .await
+    {
+        Err(Error::Api(error)) => Err(written.explain(Some(0), error)),
+        done => done,
+    }
+}
+
+/// The patch, if it is a list of operations (RFC 6902).
+fn operations(contents: &Contents) -> Option<Value> {
+    let [(_, bytes)] = contents.as_slice() else {
+        return None;
+    };
+    let mut documents = read::documents(bytes).ok()?;
+    documents.retain(|document| !document.is_nothing());
+    let [list] = <[_; 1]>::try_from(documents).ok()?;
+    Some(Value::from(list)).filter(|list| list[0].get("op").is_some())
+}

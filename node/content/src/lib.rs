@@ -1,0 +1,111 @@
+//! Content before it is installed: what the binary carries, and what is in a user's folder or archive.
+
+mod files;
+mod folder;
+mod names;
+mod walk;
+
+pub use names::{Names, copy};
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use muster_model::Content;
+
+/// The files of `deploy/content`, by path.
+const BUILT_IN: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/content.rs"));
+
+/// The file that makes a folder content.
+pub const MANIFEST: &str = "content.yaml";
+
+/// Why content cannot be read.
+#[derive(Debug, thiserror::Error)]
+#[error("{file}: {problem}")]
+pub struct Error {
+    file: String,
+    problem: String,
+}
+
+impl Error {
+    fn new(file: impl ToString, problem: impl ToString) -> Self {
+        Self {
+            file: file.to_string(),
+            problem: problem.to_string(),
+        }
+    }
+}
+
+/// Content that can be installed, by name.
+#[derive(Clone, Debug, Default)]
+pub struct Catalog(BTreeMap<String, Content>);
+
+impl Catalog {
+    /// The content that this binary carries.
+    pub fn built_in() -> Result<Self, Error> {
+        Self::of(BUILT_IN)
+    }
+
+    /// The content in a folder, a folder of such folders, or a tar archive of either.
+    pub fn read(path: &Path) -> Result<Self, Error> {
+        let files = files::read(path).map_err(|error| Error::new(path.display(), error))?;
+        let files: Vec<_> = files
+            .iter()
+            .map(|(path, bytes)| (&**path, &**bytes))
+            .collect();
+        let catalog = Self::of(&files)
+            .map_err(|error| Error::new(path.join(error.file).display(), error.problem))?;
+        if catalog.0.is_empty() {
+            let problem = format!(
+                "there is no {MANIFEST}; `muster content copy` makes a folder to begin with"
+            );
+            return Err(Error::new(path.display(), problem));
+        }
+        Ok(catalog)
+    }
+
+    fn of(files: &[(&str, &[u8])]) -> Result<Self, Error> {
+        let mut catalog = Self::default();
+        let folders = files
+            .iter()
+            .filter_map(|(path, _)| path.strip_suffix(MANIFEST));
+        for prefix in folders.filter(|it| {
+            (it.is_empty() || it.ends_with('/')) && !it.split('/').any(|it| it == "templates")
+        }) {
+            let content = folder::read(prefix, files)?;
+            if let Some(Content { name, .. }) = catalog.0.insert(content.name.clone(), content) {
+                let problem = format!("another folder has the name `{name}` too");
+                return Err(Error::new(format!("{prefix}{MANIFEST}"), problem));
+            }
+        }
+        Ok(catalog)
+    }
+
+    /// The content of this name.
+    pub fn get(&self, name: &str) -> Option<&Content> {
+        self.0.get(name)
+    }
+
+    /// All content, ordered by name.
+    pub fn iter(&self) -> impl Iterator<Item = &Content> {
+        self.0.values()
+    }
+}
+
+/// Of two with the same name, the later one counts.
+impl FromIterator<Content> for Catalog {
+    fn from_iter<I: IntoIterator<Item = Content>>(all: I) -> Self {
+        Self(all.into_iter().map(|it| (it.name.clone(), it)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::BUILT_IN;
+
+    #[test]
+    fn built_in_content_adds_at_most_5_mb_to_the_binary() {
+        let sizes = BUILT_IN.iter().map(|(path, file)| path.len() + file.len());
+        let size: usize = sizes.sum();
+        assert!(size <= 5_000_000, "{size} bytes");
+    }
+}

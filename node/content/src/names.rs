@@ -1,0 +1,150 @@
+//! Gives the objects of content other names: where the site has taken a name, and in copies.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use muster_model::{Content, ObjectKind, Template};
+
+use super::Catalog;
+
+/// How content avoids the names of the site.
+#[derive(Clone, Debug, Default)]
+pub struct Names {
+    /// New names, by `KIND/NAME`.
+    pub renamed: BTreeMap<String, String>,
+    /// The params for which content uses the site's declarations.
+    pub site_params: BTreeSet<String>,
+}
+
+impl Names {
+    /// What was chosen for the installed content.
+    pub fn of(installed: &Catalog) -> Self {
+        Self {
+            renamed: installed.iter().flat_map(|it| it.renamed.clone()).collect(),
+            site_params: installed
+                .iter()
+                .flat_map(|it| it.site_params.clone())
+                .collect(),
+        }
+    }
+
+    /// The content with these names, also where it refers to objects of other content.
+    pub fn applied_to(&self, original: &Content) -> Content {
+        let mut content = original.clone();
+        let own = original
+            .names()
+            .map(|(kind, name)| format!("{kind}/{name}"));
+        content.renamed = own
+            .filter_map(|key| Some((key.clone(), self.renamed.get(&key)?.clone())))
+            .collect();
+        let of_site = content
+            .declares
+            .extract_if(.., |it| self.site_params.contains(&it.name));
+        content.site_params = of_site.map(|it| it.name).collect();
+        for param in &mut content.declares {
+            self.rename(ObjectKind::Param, &mut param.name);
+        }
+        for template in &mut content.templates {
+            self.rename(ObjectKind::Template, &mut template.name);
+            self.rewrite(&mut template.contents);
+        }
+        for bootenv in &mut content.bootenvs {
+            self.rename(ObjectKind::Bootenv, &mut bootenv.name);
+            self.rewrite(&mut bootenv.kernel_args);
+            let files = bootenv.files.iter_mut().map(|file| &mut file.template);
+            for name in files.chain(&mut bootenv.checks) {
+                self.rename(ObjectKind::Template, name);
+            }
+        }
+        content
+    }
+
+    fn rename(&self, kind: ObjectKind, name: &mut String) {
+        if let Some(new) = self.renamed.get(&format!("{kind}/{name}")) {
+            name.clone_from(new);
+        }
+    }
+
+    fn rewrite(&self, text: &mut String) {
+        for (key, new) in &self.renamed {
+            let (old, forms): (_, &[&str]) = match key.split_once('/') {
+                Some(("template", old)) => (old, &["\"%\"", "'%'"]),
+                Some(("param", old)) => {
+                    *text = with_field_renamed(text, old, new);
+                    (
+                        old,
+                        &[
+                            "params[\"%\"]",
+                            "params['%']",
+                            "`%`",
+                            "params set % ",
+                            "params unset % ",
+                        ],
+                    )
+                }
+                _ => continue,
+            };
+            for form in forms {
+                *text = text.replace(&form.replace('%', old), &form.replace('%', new));
+            }
+        }
+    }
+}
+
+/// Replaces `params.OLD`, but not where a longer name only begins so.
+fn with_field_renamed(text: &str, old: &str, new: &str) -> String {
+    let (old, new) = (format!("params.{old}"), format!("params[\"{new}\"]"));
+    let mut parts = text.split(&old);
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |text, part| {
+        let goes_on = part.starts_with(|c: char| c.is_alphanumeric() || c == '_');
+        text + if goes_on { &old } else { &new } + part
+    })
+}
+
+/// New content with the bootenvs of `original`, and its own copies of all templates that they use.
+pub fn copy(original: &Content, name: &str, catalog: &Catalog) -> Content {
+    let all = catalog.iter().flat_map(|it| &it.templates);
+    let mut unused: BTreeMap<&str, _> = all.map(|it| (it.name.as_str(), it)).collect();
+    let mut open: Vec<&str> = original
+        .templates
+        .iter()
+        .map(|it| it.name.as_str())
+        .collect();
+    let mut names = Names::default();
+    for bootenv in &original.bootenvs {
+        open.extend(bootenv.templates().map(String::as_str));
+        open.extend(Template::quoted(&bootenv.kernel_args));
+        let new = match original.bootenvs.len() {
+            1 => name.to_owned(),
+            _ => format!("{name}-{}", bootenv.name),
+        };
+        names
+            .renamed
+            .insert(format!("bootenv/{}", bootenv.name), new);
+    }
+    let mut templates = Vec::new();
+    while let Some(old) = open.pop() {
+        // The names of components are global, so a second definition would clash with the first.
+        if let Some(template) = unused
+            .remove(old)
+            .filter(|it| !it.contents.contains("endcomponent"))
+        {
+            open.extend(Template::quoted(&template.contents));
+            names
+                .renamed
+                .insert(format!("template/{old}"), format!("{name}/{old}"));
+            templates.push(template.clone());
+        }
+    }
+    let mut copy = names.applied_to(&Content {
+        name: name.to_owned(),
+        description: Some(format!("A copy of {} {}", original.name, original.version)),
+        version: "1.0.0".to_owned(),
+        requires: vec![original.name.clone()],
+        bootenvs: original.bootenvs.clone(),
+        templates,
+        ..Content::default()
+    });
+    copy.renamed.clear();
+    copy
+}

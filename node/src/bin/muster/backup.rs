@@ -1,0 +1,94 @@
+//! `muster restore`, and the check of a backup.
+
+use std::path::Path;
+
+use muster_cli::Printer;
+use muster_cli::host::RestoreOptions;
+use muster_raft::Backup;
+use muster_storage::command::PutMode;
+use muster_storage::journal::JournalFile;
+use muster_storage::model::{Object, ObjectKind, Webhook};
+use muster_storage::{Command, State, journal_file};
+use serde_json::{Value, json};
+
+use crate::DataError;
+
+/// The name of the restored node until it starts with its own name.
+const NAME: &str = "restored";
+
+/// Prepares a data directory from a backup.
+pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result<(), DataError> {
+    let passphrase = options.passphrase()?;
+    super::keep_private();
+    let mut has_receivers = false;
+    let restored = muster_raft::restore(&options.file, dir, &passphrase, NAME, |state| {
+        let removals = removals_of_receivers(state);
+        has_receivers = !removals.is_empty();
+        match has_receivers && options.without_receivers {
+            true => vec![Command::Many(removals)],
+            false => Vec::new(),
+        }
+    })?;
+    if has_receivers && !options.without_receivers {
+        eprintln!(
+            "muster: once started, this cluster sends to the webhooks and the syslog server of the old one; for a test, restore with --without-receivers"
+        );
+    }
+    let missing: Vec<&String> = restored.missing.iter().map(|note| &note.path).collect();
+    printer.object(&json!({
+        "data_dir": dir,
+        "cluster_id": restored.refounded.cluster_id,
+        "revision": restored.refounded.revision.0,
+        "backup": {
+            "cluster_id": restored.header.cluster_id,
+            "revision": restored.header.revision.0,
+            "at": restored.header.at.to_string(),
+        },
+        "artifacts_missing": missing,
+        "journal_missing": report_missing(&restored.journal_missing),
+    }))?;
+    Ok(printer.done(
+        "Make sure that no node of the old cluster runs. Then start this node with `muster serve` on \
+         this directory, and let the other nodes join with empty directories.",
+)?)
+}
+
+fn removals_of_receivers(state: &State) -> Vec<Command> {
+    let webhooks = state.all::<Webhook>().map(|it| Command::Delete {
+        kind: ObjectKind::Webhook,
+        key: it.name.clone(),
+    });
+    let mut settings = state.settings();
+    let syslog = settings.syslog.take().map(|_| Command::Put {
+        object: Object::Settings(settings),
+        mode: PutMode::Apply,
+    });
+    webhooks.chain(syslog).collect()
+}
+
+/// Checks all of a backup, and describes it.
+pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Value, DataError> {
+    let backup = Backup::check(file, passphrase)?;
+    let included = backup.artifacts.iter().filter(|note| note.included);
+    Ok(json!({
+            "file": file,
+            "cluster_id": backup.header.cluster_id,
+            "version": backup.header.version,
+            "revision": backup.header.revision.0,
+            "at": backup.header.at.to_string(),
+            "rows": backup.rows,
+            "digest": backup.header.digest.to_string(),
+            "artifacts": {"named": backup.artifacts.len(), "included": included.count()},
+            "journal_missing": report_missing(&backup.journal_missing),
+    }))
+}
+
+/// Warns if files of the journal are missing, and returns which entries they had.
+fn report_missing(files: &[JournalFile]) -> Vec<String> {
+    if !files.is_empty() {
+        eprintln!(
+            "muster: the backup lacks a part of the journal that no live node had; keep older backups, which may have it"
+        );
+    }
+    files.iter().map(journal_file::describe).collect()
+}

@@ -1,0 +1,290 @@
+//! `muster node`: reads the data directory of a stopped node, without changing it.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufRead as _, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use muster_api::view;
+use muster_cli::host::NodeCommand;
+use muster_cli::{Error, Printer};
+use muster_raft::Inspection;
+use muster_storage::event::{Action, Subject};
+use muster_storage::model::{Object, Record, Sha256};
+use muster_storage::state::Row;
+use muster_storage::{Change, Revision, State};
+use serde_json::{Map, Value, json};
+use sha2::Digest as _;
+
+use crate::{DataError, recover};
+
+/// What stands for a secret.
+const SEALED: &str = "<sealed>";
+
+/// Checks a data directory, prints its data, or recovers it.
+pub fn run(printer: Printer, dir: &Path, command: &NodeCommand) -> Result<(), DataError> {
+    match command {
+        NodeCommand::Check => check(dir),
+        NodeCommand::Dump => {
+            let inspection = Inspection::open(dir)?;
+            let mut out = BufWriter::new(io::stdout().lock());
+            dump(&inspection, &mut out)?;
+            Ok(out.flush()?)
+        }
+        NodeCommand::Recover {
+            i_know_writes_may_be_lost,
+        } => recover::run(printer, dir, *i_know_writes_may_be_lost),
+    }
+}
+
+fn check(dir: &Path) -> Result<(), DataError> {
+    let damages = muster_raft::damages(dir)?;
+    let readable = !damages
+        .iter()
+        .any(|damage| matches!(damage.part, "log" | "state"));
+    let mut report = match readable {
+        true => summary(&Inspection::open(dir)?)?,
+        false => json!({"applied": null, "log": null}),
+    };
+    let (artifacts, damaged) = check_artifacts(dir)?;
+    report["artifacts"] = json!({"whole": artifacts, "damaged": damaged});
+    report["damages"] = json!(damages);
+    let mut out = io::stdout().lock();
+    writeln!(out, "{report:#}")?;
+    let mut problems: Vec<&str> = damages.iter().map(|damage| &*damage.problem).collect();
+    if !damaged.is_empty() {
+        problems.push(
+            "some artifacts are damaged: delete these files, and the node fetches them again",
+        );
+    }
+    match problems.as_slice() {
+        [] => Ok(()),
+        problems => Err(Error::Failed(problems.join("\nmuster: ")).into()),
+    }
+}
+
+/// The last positions of the log and the state.
+fn summary(inspection: &Inspection) -> Result<Value, DataError> {
+    let log = inspection.log()?;
+    let mut entries = 0u64;
+    inspection.each_entry(0, |_, _| {
+        entries = entries.saturating_add(1);
+        Ok::<_, DataError>(())
+    })?;
+    let end = inspection.replay(|_, _| Ok::<_, DataError>(()))?;
+    Ok(json!({
+        "applied": {
+            "index": inspection.applied(),
+            "revision": inspection.state().revision().0,
+            "digest": inspection.state().digest().to_string(),
+        },
+        "log": {
+            "first": log.as_ref().map(|log| *log.start()),
+            "last": log.as_ref().map(|log| *log.end()),
+            "last_term": inspection.last()?.0,
+            "entries": entries,
+            "revision_at_end": end.revision().0,
+        },
+    }))
+}
+
+/// The number of undamaged artifacts, and the damaged ones: their contents do not have the SHA-256
+/// that is their name.
+fn check_artifacts(dir: &Path) -> Result<(usize, Vec<String>), Error> {
+    let (mut whole, mut damaged) = (0usize, Vec::new());
+    for fan in list(&dir.join("artifacts"))? {
+        for path in list(&fan)? {
+            let name = path.file_name().and_then(|name| name.to_str());
+            // Files with other names are unfinished, or not written by Muster.
+            let Some(Ok(sha256)) = name.map(str::parse::<Sha256>) else {
+                continue;
+            };
+            match digest(&path) {
+                Ok(found) if found == sha256 => whole = whole.saturating_add(1),
+                Ok(_) | Err(_) => damaged.push(path.display().to_string()),
+            }
+        }
+    }
+    Ok((whole, damaged))
+}
+
+/// The entries of a directory; none if it does not exist.
+fn list(dir: &Path) -> Result<Vec<PathBuf>, Error> {
+    let listed = || {
+        let entries = match std::fs::read_dir(dir) {
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
+                ) =>
+            {
+                return Ok(Vec::new());
+            }
+            entries => entries?,
+        };
+        entries.map(|entry| Ok(entry?.path())).collect()
+    };
+    listed().map_err(|error: io::Error| {
+        Error::Failed(format!("cannot read {}: {error}", dir.display()))
+    })
+}
+
+fn digest(path: &Path) -> io::Result<Sha256> {
+    let mut hasher = sha2::Sha256::new();
+    let mut file = io::BufReader::with_capacity(1 << 16, File::open(path)?);
+    loop {
+        let bytes = match file.fill_buf() {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+            bytes => bytes?,
+        };
+        if bytes.is_empty() {
+            return Ok(Sha256(hasher.finalize().into()));
+        }
+        hasher.update(bytes);
+        let length = bytes.len();
+        file.consume(length);
+    }
+}
+
+fn dump(inspection: &Inspection, out: &mut impl Write) -> Result<(), DataError> {
+    let state = inspection.state();
+    let rows = state
+        .rows()
+        .map_err(|error| Error::Failed(error.to_string()))?;
+    for row in rows {
+        let value = row.value.unwrap_or_default();
+        let (_, row) =
+            Row::decode(&row.key, &value).map_err(|error| Error::Failed(error.to_string()))?;
+        if let Some((revision, kind, object)) = of_row(state, row) {
+            line(out, "state", revision, &kind, "present", object)?;
+        }
+    }
+    inspection.replay(|state, changes| {
+        for change in changes {
+            let (kind, object) = of_change(state, change);
+            let action = match change.action {
+                Action::Created => "created",
+                Action::Updated => "updated",
+                Action::Deleted => "deleted",
+            };
+            line(out, "log", change.revision, kind, action, object)?;
+        }
+        Ok::<_, DataError>(())
+    })?;
+    Ok(())
+}
+
+fn line(
+    out: &mut impl Write,
+    source: &str,
+    revision: Revision,
+    kind: &str,
+    action: &str,
+    object: Value,
+) -> Result<(), DataError> {
+    let members = BTreeMap::from([
+        ("source", Value::from(source)),
+        ("revision", revision.0.into()),
+        ("kind", kind.into()),
+        ("action", action.into()),
+        ("object", object),
+    ]);
+    Ok(writeln!(out, "{}", json!(members))?)
+}
+
+/// Revision, kind and JSON form of a row; history is left out.
+fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
+    let whole = state.revision();
+    Some(match row {
+        Row::Event(_) | Row::Tail(_) => return None,
+        Row::JournalFile(file) => (whole, "journal_file".into(), json!(file)),
+        Row::Delivery(delivery) => (whole, "delivery".into(), json!(delivery)),
+        Row::ProviderKeys(keys) => (whole, "provider_keys".into(), json!(keys)),
+        Row::FormerSecret(name, end) => (
+            whole,
+            "former_secret".into(),
+            json!({"name": name, "until_revision": end.0}),
+        ),
+        Row::Meta(meta) => {
+            let object = json!({"schema": meta.schema, "time": view::time(meta.time)});
+            (meta.revision, "meta".into(), object)
+        }
+        Row::Cluster(cluster) => {
+            let object = json!({"id": cluster.id, "ca_pem": cluster.ca_pem, "ca_key_sealed": SEALED, "keyring": SEALED});
+            (whole, "cluster".into(), object)
+        }
+        Row::Member(record) => (
+            record.revision,
+            "node".into(),
+            Value::Object(view::member(&record)),
+        ),
+        Row::Identifier(identifier) => (whole, "identifier".into(), json!(identifier)),
+        Row::JoinToken(token) => {
+            let object = json!({"expires_at": view::time(token.expires_at), "hash": SEALED});
+            (whole, "join_token".into(), object)
+        }
+        Row::Token(token) => {
+            let object = json!({"id": token.id(), "name": token.name, "user": token.user, "expires_at": view::time(token.expires_at), "hash": SEALED});
+            (whole, "token".into(), object)
+        }
+        Row::Object(record) => {
+            let kind = record.object.kind().singular().to_owned();
+            (record.revision, kind, of_object(state, &record.object))
+        }
+        Row::Lease(record) => (record.revision, "lease".into(), view::lease(state, &record)),
+        Row::Remembered(remembered) => {
+            let object = json!({"request": remembered.request, "effect": remembered.effect});
+            (remembered.revision, "remembered".into(), object)
+        }
+        Row::Report(report) => {
+            let object = json!({"machine": report.machine, "at": view::time(report.at), "body": report.body});
+            (whole, "report".into(), object)
+        }
+        Row::Install(install) => (whole, "install".into(), view::install(state, &install)),
+        Row::Lock(lock) => (whole, "lock".into(), view::lock(state, &lock)),
+        Row::Applied(applied) => (whole, "applied".into(), json!(applied)),
+        Row::Timeline(timeline) => {
+            let facts: Vec<Value> = timeline
+                .facts
+                .iter()
+                .map(|it| view::fact(state, it))
+                .collect();
+            let object = json!({"machine": timeline.machine, "facts": facts});
+            (whole, "timeline".into(), object)
+        }
+    })
+}
+
+fn of_object(state: &State, object: &Object) -> Value {
+    let mut fields: Map<String, Value> = view::public_fields(state, object);
+    if matches!(object, Object::User(_)) {
+        fields.insert("password_hash".into(), SEALED.into());
+    }
+    Value::Object(fields)
+}
+
+fn of_change<'a>(state: &State, change: &'a Change) -> (&'a str, Value) {
+    let object = match &change.subject {
+        Subject::Object(object) => of_object(state, object),
+        Subject::Lease(lease) => view::lease(
+            state,
+            &Record {
+                revision: change.revision,
+                created_at: lease.bound_at,
+                updated_at: change.at,
+                object: lease.clone(),
+            },
+        ),
+        Subject::Member(_)
+        | Subject::Report(_)
+        | Subject::Alert(_)
+        | Subject::Install(_)
+        | Subject::Schema(_)
+        | Subject::Step(_)
+        | Subject::Lock(_) => view::change(state, change)
+            .get("object")
+            .cloned()
+            .unwrap_or_default(),
+    };
+    (change.subject.kind(), object)
+}
