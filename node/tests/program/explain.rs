@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use muster_storage::model::ObjectKind;
 use serde_json::{Value, json};
 
-use crate::offered::exchange;
+use crate::offered::calls::exchange;
 use crate::process::{muster, serve, started};
 
 fn explain(path: &str) -> String {

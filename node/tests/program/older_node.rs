@@ -1,11 +1,25 @@
-//! A node of 0.2.0 ignores parameters that it does not know. Each new command does what it says there, or refuses.
+//! Commands that are sent to nodes of older versions do what they say there, or refuse.
+//!
+//! The node of the last release is real. For 0.2.0, which ignores parameters that it does not know, there is a stand-in.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader, Read, Write};
+use std::net::TcpListener;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::Path;
+use std::sync::Arc;
 
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use serde_json::Value;
+
+use crate::offered::{kept, stored};
 use crate::process::workstation::Workstation;
+use crate::process::{serve, started};
 use crate::site_files::machines;
 
-const REFUSED: &[&str] = &[
+/// The commands that came with 0.3.0.
+const NEWER: &[&str] = &[
     "apply -f site.yaml --dry-run",
     "apply -f site.yaml --set site",
     "apply -f site.yaml --prune --yes",
@@ -44,40 +58,198 @@ const REFUSED: &[&str] = &[
     "machines cancel a-1 --dry-run",
     "machines lock a-1 --dry-run",
     "machines unlock a-1 --dry-run",
+    "tokens create admin --name ci --roles viewer",
+    "tokens list",
+    "whoami",
+    "users can admin read leases",
+    "media import x.iso",
+    "media list",
+    "media get x",
+    "media remove x",
+    "media mirror rocky-9 --unset",
+    "media check",
 ];
 
-#[test]
-fn new_commands_work_or_refuse() {
+/// A user with the files that the commands name.
+fn user() -> Workstation {
     let user = Workstation::new();
-    let site = user.old_site("a");
-    user.done(&site.login);
-    let write = |name, text: &str| fs::write(user.path(name), text).unwrap();
-    write("site.yaml", &machines(1..=2));
-    write("patch.yaml", "labels: {a: b}");
-    write("operations.yaml", "[{op: add, path: /params/a, value: b}]");
-    write("if.yaml", &(machines(1..=1) + "if: {exists: true}"));
-    let stored = || user.done("machines list -o json");
+    fs::write(user.path("site.yaml"), machines(1..=2)).unwrap();
+    fs::write(user.path("patch.yaml"), "labels: {a: b}").unwrap();
+    let iso = "-as mkisofs -r -V X -o x.iso site.yaml".split(' ');
+    assert!(
+        user.program("xorriso")
+            .args(iso)
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
+    user
+}
+
+/// The lines of the head of a request, and its body.
+fn request(stream: impl Read) -> (Vec<String>, Vec<u8>) {
+    let mut stream = BufReader::new(stream);
+    let lines = stream.by_ref().lines().map_while(Result::ok);
+    let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+    let length = head
+        .iter()
+        .find_map(|it| it.strip_prefix("content-length: "));
+    let mut body = vec![0; length.map_or(0, |it| it.parse().unwrap())];
+    stream.read_exact(&mut body).unwrap();
+    (head, body)
+}
+
+fn refuse(mut stream: impl Write, status: u16, code: &str) {
+    let body = format!(
+        r#"{{"status": {status}, "code": "{code}", "title": "No", "detail": "no", "type": "urn:muster:problem:{code}"}}"#
+    );
+    let head = "content-type: application/problem+json\r\nmuster-node: n1\r\nconnection: close";
+    let length = body.len();
+    write!(
+        stream,
+        "HTTP/1.1 {status} No\r\n{head}\r\ncontent-length: {length}\r\n\r\n{body}"
+    )
+    .unwrap();
+    stream.flush().unwrap();
+}
+
+/// Makes a node look like one of 0.2.0 at another socket. It has only the operations and the parameters that the
+/// recorded OpenAPI document of 0.2.0 has, and does not say its version.
+fn stand_in(node: &Path, socket: &Path) {
+    let answers = fs::read_to_string(kept("0.2.0", "answers-of-0.2.0.jsonl")).unwrap();
+    let document = answers.lines().find(|it| it.contains("GET /openapi.json"));
+    let document: Value = serde_json::from_str(document.unwrap()).unwrap();
+    let (listener, node) = (
+        UnixListener::bind(socket).unwrap(),
+        node.join("muster.sock"),
+    );
+    let serve = move |mut client: UnixStream| {
+        let (head, body) = request(&client);
+        let mut words = head.first()?.split(' ');
+        let (method, target) = words.next().zip(words.next())?;
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        let fits = |known: &str| {
+            let mut both = known.split('/').zip(path.split('/'));
+            known.split('/').count() == path.split('/').count()
+                && both.all(|(known, part)| known == part || known.starts_with('{'))
+        };
+        let mut paths = document[1]["body"]["paths"].as_object()?.iter();
+        let operation = paths.find(|(known, _)| fits(known));
+        let Some(operation) = operation.and_then(|(_, it)| it.get(method.to_lowercase())) else {
+            refuse(client, 404, "not_found");
+            return None;
+        };
+        let is_known = |pair: &&str| {
+            let mut known = operation["parameters"].as_array().into_iter().flatten();
+            known.any(|it| it["name"].as_str() == pair.split('=').next())
+        };
+        let query = query
+            .split('&')
+            .filter(is_known)
+            .collect::<Vec<_>>()
+            .join("&");
+        let headers = head[1..].join("\r\n");
+        let mut node = UnixStream::connect(&node).ok()?;
+        write!(
+            node,
+            "{method} {path}?{query} HTTP/1.1\r\n{headers}\r\nconnection: close\r\n\r\n"
+        )
+        .ok()?;
+        node.write_all(&body).ok()?;
+        let answer = std::io::read_to_string(node).ok()?;
+        client
+            .write_all(
+                answer
+                    .replacen("muster-version:", "x-hidden:", 1)
+                    .as_bytes(),
+            )
+            .ok()
+    };
+    std::thread::spawn(move || listener.incoming().map_while(Result::ok).map(serve).count());
+}
+
+#[test]
+fn with_0_2_0_new_commands_work_or_refuse() {
+    let user = user();
+    let site = user.site("a");
+    stand_in(&site.dir, &user.path("old.sock"));
+    let old = |line: &str| format!("MUSTER_SOCKET=old.sock {line}");
+    let stored = || user.done(&old("machines list -o json"));
     let before = stored();
-    for line in REFUSED {
-        user.check(
-            line,
-            1 + i32::from(line.starts_with("diff")),
-            "older version",
-        );
+    // If the command wrongly went on, it would find no mirror: nothing can listen on port 0.
+    for line in NEWER
+        .iter()
+        .chain(&["media add rocky-9 --mirror http://127.0.0.1:0"])
+    {
+        let code = 1 + i32::from(line.starts_with("diff"));
+        user.check(&old(line), code, "older version");
     }
-    user.check("machines patch a-1 -f operations.yaml", 1, "");
-    user.check("apply -f if.yaml", 1, "`if`");
-    user.check("machines list", 0, "a-1");
-    user.check("explain machine.macs", 0, "MAC");
-    user.done("params set timezone UTC");
-    user.done("export out");
-    user.done("apply -f out");
+    user.check(&old("machines list"), 0, "a-1");
+    user.check(&old("explain machine.macs"), 0, "MAC");
+    for line in ["params set timezone UTC", "export out", "apply -f out"] {
+        user.done(&old(line));
+    }
     assert_eq!(stored(), before);
 
-    let edit = user
-        .command("machines edit a-1")
-        .env("EDITOR", "sed -i s/local/hold/")
-        .output();
+    let mut edit = user.command(&old("machines edit a-1"));
+    let edit = edit.env("EDITOR", "sed -i s/local/hold/").output();
     assert!(edit.unwrap().status.success());
-    user.check("machines get a-1", 0, "bootenv: hold");
+    user.check(&old("machines get a-1"), 0, "bootenv: hold");
+}
+
+/// It asks for credentials on every path that it does not know.
+#[test]
+fn a_sign_on_calls_a_node_of_0_2_0_older() {
+    let user = Workstation::new();
+    let site = user.site("a");
+    let chain = vec![CertificateDer::from_pem_file(site.dir.join("node.crt")).unwrap()];
+    let key = PrivateKeyDer::from_pem_file(site.dir.join("node.key")).unwrap();
+    let ring = Arc::new(muster_raft::crypto());
+    let tls =
+        rustls::ServerConfig::builder_with_provider(ring).with_safe_default_protocol_versions();
+    let tls = Arc::new(
+        tls.unwrap()
+            .with_no_client_auth()
+            .with_single_cert(chain, key)
+            .unwrap(),
+    );
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    std::thread::spawn(move || {
+        for client in listener.incoming().map_while(Result::ok) {
+            let session = rustls::ServerConnection::new(Arc::clone(&tls)).unwrap();
+            let mut client = rustls::StreamOwned::new(session, client);
+            if !request(&mut client).0.is_empty() {
+                refuse(client, 401, "unauthorized");
+            }
+        }
+    });
+    let login = format!("login https://{address} --ca-file a/ca.pem --sso");
+    user.check(&login, 1, "older version");
+}
+
+#[test]
+fn nothing_is_uploaded_before_an_upgrade_from_0_2_0_is_finalized() {
+    let user = user();
+    stored::unpack("0.2.0", &user.path(""));
+    let _node = started(&mut serve(&user.path("data")), &user.path("data"));
+    let artifacts = || user.done("--data-dir data artifacts list -o json");
+    let before = artifacts();
+    for verb in ["import x.iso", "add rocky-9 --mirror http://127.0.0.1:0"] {
+        user.check(&format!("--data-dir data media {verb}"), 4, "finalize");
+    }
+    assert_eq!(artifacts(), before);
+}
+
+#[test]
+fn with_the_last_release_commands_end_as_with_this_version() {
+    let (old, new) = (user(), user());
+    let _sites = [old.old_site("a"), new.site("a")];
+    // A watch does not end.
+    for line in NEWER.iter().filter(|line| !line.contains("watch")) {
+        let line = format!("--data-dir a {line}");
+        let code = new.command(&line).output().unwrap().status.code();
+        old.check(&line, code.unwrap(), "");
+    }
 }

@@ -10,7 +10,7 @@ use reqwest::Url;
 use serde_json::{Value, json};
 
 use crate::process::Operator;
-use crate::process::workstation::{Workstation, until};
+use crate::process::workstation::until;
 use company::Company;
 
 fn parameter(page: &str, name: &str) -> String {
@@ -167,17 +167,6 @@ fn each_obstacle_to_a_sign_on_is_named() {
     company.browse("admin", &page, "");
     terminal.shows("has no role here: ask an administrator to add one of `sales`");
     assert_eq!(terminal.exit_code(), 1);
-}
-
-#[test]
-fn a_node_of_the_last_release_is_called_older() {
-    let desk = Workstation::new();
-    let site = desk.old_site("lab");
-    desk.check(
-        &format!("login {} --ca-file lab/ca.pem --sso", site.url),
-        1,
-        "older version",
-    );
 }
 
 #[test]

@@ -88,17 +88,3 @@ fn root_is_known_by_the_login_behind_sudo() {
         &format!("login: {login}"),
     );
 }
-
-#[test]
-fn a_node_of_the_last_release_makes_no_token_with_more_rights_than_asked() {
-    let desk = Workstation::new();
-    let _site = desk.old_site("lab");
-    for line in [
-        "tokens create admin --name ci --roles viewer",
-        "tokens list",
-        "whoami",
-        "users can admin read leases",
-    ] {
-        desk.check(&format!("--data-dir lab {line}"), 1, "older version");
-    }
-}

@@ -3,8 +3,6 @@
 use serde_json::json;
 
 use super::{EL_BOOT, Lab};
-use crate::process::workstation::Workstation;
-use crate::process::{serve, started};
 
 const CASPER: &str = "casper/vmlinuz casper/initrd";
 
@@ -203,31 +201,4 @@ fn a_node_without_room_is_named() {
         answer.contains("node `n1` needs 131072000 MiB, but has room for"),
         "{answer}"
     );
-}
-
-#[test]
-fn nothing_is_uploaded_before_an_upgrade_is_finalized() {
-    let user = Workstation::new();
-    let mut lab = Lab {
-        site: user.old_site("a"),
-        user,
-    };
-    lab.iso("x.iso", "X", "file");
-    for verb in [
-        "import x.iso",
-        "add rocky-9",
-        "list",
-        "get x",
-        "remove x",
-        "mirror rocky-9 --unset",
-        "check",
-    ] {
-        lab.check(&format!("--data-dir a media {verb}"), 1, "older version");
-    }
-    lab.site.node.take().unwrap().stop();
-    lab.site.node = Some(started(&mut serve(&lab.site.dir), &lab.site.dir));
-    for verb in ["import x.iso", "add rocky-9"] {
-        lab.check(&format!("--data-dir a media {verb}"), 4, "finalize");
-    }
-    assert_eq!(lab.json("--data-dir a artifacts list"), json!([]));
 }

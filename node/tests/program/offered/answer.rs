@@ -23,6 +23,8 @@ const FREE: &[&str] = &[
     // Of this run.
     "after",
     "applied_revision",
+    // A founder knows it only ten seconds after its start.
+    "certificate_days",
     "current",
     "etag",
     "last_contact_ms",
@@ -47,6 +49,17 @@ const FREE: &[&str] = &[
     "sizes",
     "supported_schema",
     "version",
+];
+
+/// Members that a few runs on one host may agree on by chance. A new record leaves them open.
+const BY_CHANCE: &[&str] = &[
+    "entries",
+    "first",
+    "host",
+    "id",
+    "last",
+    "last_used_at",
+    "login",
 ];
 
 /// What a program makes of an answer: JSON or YAML, the names and labels of metrics, or a text.
@@ -79,22 +92,55 @@ fn metrics(text: &str) -> Value {
 
 /// Leaves out what is free to change.
 pub fn for_programs(answer: &mut Value) {
+    leave_open(answer, FREE);
+}
+
+fn leave_open(answer: &mut Value, names: &[&str]) {
     match answer {
         Value::Object(members) => {
             for (name, value) in members {
-                match FREE.contains(&name.as_str()) {
+                // `after` is a revision, but in a dry run it is the object.
+                match names.contains(&name.as_str()) && !(name == "after" && value.is_object()) {
                     true => *value = ANY.into(),
-                    false => for_programs(value),
+                    false => leave_open(value, names),
                 }
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(for_programs),
+        Value::Array(items) => items.iter_mut().for_each(|it| leave_open(it, names)),
         _ => {}
     }
 }
 
+/// What the answers of several runs have in common, without the number of the version that gave them.
+pub fn steady<'a>(runs: impl IntoIterator<Item = &'a Value>, version: &str) -> Value {
+    let mut runs = runs.into_iter();
+    let first = runs.next().unwrap();
+    let later = serde_json::from_str(&first.to_string().replace(version, "later")).unwrap();
+    let mut common = runs.fold(merged(first.clone(), &later), merged);
+    leave_open(&mut common, BY_CHANCE);
+    common
+}
+
+/// What an answer has more than an earlier one, if anything.
+pub fn beyond(before: &Value, now: Value) -> Option<Value> {
+    match (before, now) {
+        (before, now) if *before == now => None,
+        (Value::Object(before), Value::Object(now)) => {
+            let more = now
+                .into_iter()
+                .filter_map(|(name, now)| match before.get(&name) {
+                    Some(before) => Some((name, beyond(before, now)?)),
+                    None => Some((name, now)),
+                });
+            let more: Map<_, _> = more.collect();
+            (!more.is_empty()).then(|| more.into())
+        }
+        (_, now) => Some(now),
+    }
+}
+
 /// What both have.
-pub fn merged(one: Value, other: &Value) -> Value {
+fn merged(one: Value, other: &Value) -> Value {
     match (one, other) {
         (Value::Object(members), Value::Object(others)) => members
             .into_iter()

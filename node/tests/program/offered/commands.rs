@@ -1,14 +1,13 @@
-//! Commands, flags and variables of the environment that 0.2.0 took: a line of words that its program read,
-//! then the variable of its last flag, and the value that the flag has by itself.
-//!
-//! To record them anew, put this file into `node/tests` of a checkout of the version, and run it there with
-//! `RECORD` set to the path of `commands.txt`.
+//! The commands, flags and environment variables that came with each version. A line of `VERSION/commands.txt` has
+//! words that the program took, then the variable of the last flag, and that flag's default.
 
 use std::ffi::OsStr;
 
 use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory as _};
 use muster_cli::Cli;
+
+use super::{is_recorded_now, kept, read, releases};
 
 /// Of these every argument takes one.
 const VALUES: &[&str] = &[
@@ -24,23 +23,26 @@ const VALUES: &[&str] = &[
 #[test]
 fn every_command_and_flag_is_there() {
     let now = Cli::command();
-    if let Ok(path) = std::env::var("RECORD") {
-        let mut known = Vec::new();
-        record(&now, "muster", &mut known);
-        std::fs::write(path, known.join("\n") + "\n").expect("write the record");
-        return;
+    let mut known = String::new();
+    for version in releases("0.2.0") {
+        let path = kept(version, "commands.txt");
+        if is_recorded_now(version) {
+            assert_eq!(now.get_version(), Some(version), "use its checkout");
+            let mut lines = Vec::new();
+            record(&now, "muster", &mut lines);
+            lines.retain(|line| !known.lines().any(|known| known == line));
+            std::fs::write(&path, lines.join("\n") + "\n").unwrap();
+        }
+        known += &read(&path);
     }
-    let recorded =
-        std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program/offered/commands.txt");
-    let recorded = std::fs::read_to_string(recorded).expect("the record");
-    let lacking = recorded.lines().filter(|line| {
+    let lacking = known.lines().filter(|line| {
         let words = line.split('\t').next().unwrap_or_default();
         !takes(words) || told(&now, words) != **line
     });
     let lacking: Vec<&str> = lacking.collect();
     assert!(
         lacking.is_empty(),
-        "0.2.0 took these:\n{}",
+        "releases took these:\n{}",
         lacking.join("\n")
     );
 }

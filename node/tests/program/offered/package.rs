@@ -1,4 +1,4 @@
-//! What the package of 0.2.0 had, and the installer in it took.
+//! What the packages of released versions had, and the installer in them took.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,10 +15,14 @@ const FILES: &[&str] = &[
     "usr/share/muster/image.sh",
     "usr/share/muster/debian.sh",
     "usr/share/muster/assemble.sh",
+    "usr/share/muster/bootstrap.sh",
+    "usr/share/muster/netboot.sh",
 ];
 
 /// Arguments of the kernel that the installer reads.
-const ARGUMENTS: &[&str] = &["image", "urls", "token", "disk", "root", "files"];
+const ARGUMENTS: &[&str] = &[
+    "image", "urls", "token", "disk", "root", "files", "script", "seed",
+];
 
 fn read(path: &str) -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()

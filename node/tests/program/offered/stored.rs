@@ -1,6 +1,6 @@
-//! What 0.2.0 stored is opened whole: a data directory and a backup that `stored/record.sh` had it write.
+//! What a released version stored is opened whole: a data directory and a backup that `store.sh` had it write.
 //!
-//! `stored/0.2.0.json` is what 0.2.0 reads of them. It is recorded as the other answers are.
+//! `VERSION/stored.json` is what the version itself reads of them.
 
 use std::fs;
 use std::os::unix::net::UnixStream;
@@ -9,11 +9,12 @@ use std::path::Path;
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
 
-use super::answer::lacks;
-use super::{argument, exchange};
+use super::answer::{lacks, steady};
+use super::calls::{argument, exchange};
+use super::{is_recorded_now, kept, read, releases, three_runs};
 use crate::process::{Node, Operator, muster, serve, started};
 
-/// Everything that can be read, and a text that has a secret in it.
+/// Everything that can be read, and a text that has a secret in it. The record of a version has what it knows of this.
 const READ: &[&str] = &[
     "settings",
     "params",
@@ -30,37 +31,53 @@ const READ: &[&str] = &[
     "machines/m3/timeline",
     "machines/m3/install",
     "machines/m2/install",
+    "machines/m1/secrets",
+    "roles",
+    "providers",
+    "webhooks",
+    "certificates",
+    "media",
+    "content",
+    "tokens?user=deploy",
+    "sets/site",
+    "history/profiles/past",
+    "leases/10.88.0.51/at",
+    "audit?order=oldest&limit=40",
+    "audit/verify",
 ];
 
 /// A node on a directory, the port of its API, and what it reads, without what the node adds.
-fn read(dir: &Path) -> (Node, String, Value) {
+fn open(dir: &Path) -> (Node, String, Value) {
     let mut command = serve(dir);
     let port = argument(&command, "--api-port");
     let node = started(&mut command, dir);
-    let answers = READ.iter().map(|path| {
+    let answers = READ.iter().filter_map(|path| {
         let socket = UnixStream::connect(dir.join("muster.sock")).unwrap();
         let answer = exchange(socket, &format!("GET /api/v1/{path}"));
-        assert_eq!(answer["code"], "200", "{path}: {answer}");
         let body = &answer["body"];
         let items = body.get("items").unwrap_or(body).clone();
-        ((*path).to_owned(), items)
+        (answer["code"] == "200").then(|| ((*path).to_owned(), items))
     });
     let answers = answers.collect();
     (node, port, answers)
 }
 
-#[test]
-fn what_0_2_0_stored_is_opened_and_restored_whole() {
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program/offered/stored");
-    let scratch = tempfile::tempdir().unwrap();
-    let archive = fs::File::open(kept.join("0.2.0.tar.gz")).unwrap();
+/// Writes the directory `data` and the file `backup` of a version into a directory.
+pub fn unpack(version: &str, into: &Path) {
+    let archive = fs::File::open(kept(version, "stored.tar.gz")).unwrap();
     tar::Archive::new(GzDecoder::new(archive))
-        .unpack(scratch.path())
+        .unpack(into)
         .unwrap();
+}
+
+/// What the program reads of the directory of a version, and of its backup.
+fn opened_and_restored(version: &str) -> Value {
+    let scratch = tempfile::tempdir().unwrap();
+    unpack(version, scratch.path());
     let [data, backup, passphrase, restored] =
         ["data", "backup", "passphrase", "restored"].map(|name| scratch.path().join(name));
 
-    let (node, _, opened) = read(&data);
+    let (node, _, opened) = open(&data);
     assert_eq!(node.stop(), 0);
     fs::write(&passphrase, "correct horse\n").unwrap();
     let restore = [
@@ -71,7 +88,7 @@ fn what_0_2_0_stored_is_opened_and_restored_whole() {
     ];
     Operator::of(&restored).done(&restore);
     let ca = restored.join("ca.pem");
-    let (_node, port, restored) = read(&restored);
+    let (_node, port, restored) = open(&restored);
     let login = muster()
         .args([
             "--endpoint",
@@ -87,12 +104,23 @@ fn what_0_2_0_stored_is_opened_and_restored_whole() {
         "the password is good no more"
     );
 
-    let now = json!({"opened": opened, "restored": restored});
-    if let Ok(path) = std::env::var("RECORD") {
-        fs::write(path, now.to_string() + "\n").unwrap();
-        return;
+    json!({"opened": opened, "restored": restored})
+}
+
+#[test]
+fn what_a_release_stored_is_opened_and_restored_whole() {
+    for version in releases("0.2.0") {
+        let record = kept(version, "stored.json");
+        if is_recorded_now(version) {
+            let runs = three_runs(|| opened_and_restored(version));
+            fs::write(&record, format!("{}\n", steady(&runs, version))).unwrap();
+        }
+        let before = serde_json::from_str(&read(&record)).unwrap();
+        let gone: Vec<String> = lacks(&before, &opened_and_restored(version)).collect();
+        assert!(
+            gone.is_empty(),
+            "{version} stored more:\n{}",
+            gone.join("\n")
+        );
     }
-    let before = fs::read_to_string(kept.join("0.2.0.json")).unwrap();
-    let gone: Vec<String> = lacks(&serde_json::from_str(&before).unwrap(), &now).collect();
-    assert!(gone.is_empty(), "0.2.0 stored more:\n{}", gone.join("\n"));
 }
