@@ -1,15 +1,11 @@
 //! What is remembered of applies, and what a machine takes with it that is deleted.
 
-#![allow(clippy::expect_used)]
-
 use muster_model::command::PutMode;
 use muster_model::{AppliedField, AppliedFields, Object, ObjectKind};
 use muster_model::{Command, Effect, Rejection, Revision, State, schema};
 use serde_json::{Value, json};
 
-mod site;
-
-use site::{Site, member};
+use crate::site::{Site, member};
 
 fn object(value: Value) -> Object {
     serde_json::from_value(value).expect("an object")

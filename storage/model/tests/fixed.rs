@@ -1,16 +1,14 @@
 //! Addresses that the site has in use itself: those of its nodes, routers and servers.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used)]
-
-mod lease_world;
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use lease_world::*;
 use muster_model::command::DhcpClient;
 use muster_model::state::Grant;
 use muster_model::{Command, schema};
 use muster_model::{Member, NodeId, Object, ObjectKind, Reservation, Sha256};
 use serde_json::json;
+
+use crate::lease_world::*;
 
 /// A node with this address joins; `cards` are the last octets of those that it tells of.
 fn join(world: &mut World, address: Ipv4Addr, cards: &[u8]) {

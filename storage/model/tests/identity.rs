@@ -1,14 +1,12 @@
 //! Who a client is, and what it gets by it: reservations, shared networks, classes.
-#![allow(missing_docs, clippy::unwrap_used, clippy::expect_used)]
-
-mod lease_world;
 
 use std::net::Ipv4Addr;
 
-use lease_world::*;
 use muster_model::command::DhcpClient;
 use muster_model::state::{Claim, Grant};
 use muster_model::{Object, Octets, Reservation, Subnet, TextOctets};
+
+use crate::lease_world::*;
 
 /// RFC 4578 §2.3: the ROM sends its UUID, the operating system does not; both have the address. The
 /// second card of the machine gets another.

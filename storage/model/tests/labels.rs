@@ -1,23 +1,20 @@
 //! Labels of machines, which came with schema 2: what they may be, and how they are written down.
 
-#![allow(clippy::expect_used)]
-
-mod site;
-
 use std::collections::BTreeMap;
 
 use muster_model::Object;
 use muster_model::command::PutMode;
 use muster_model::{Command, Entry, Rejection, Revision, Timestamp, schema};
 use serde_json::json;
-use site::Site;
 use uuid::Uuid;
+
+use crate::site::Site;
 
 const MACHINE: Uuid = Uuid::from_u128(0x11);
 
 /// A cluster at a schema.
 fn at(schema: u16) -> Site {
-    Site::founded(site::member(1, schema), 1000)
+    Site::founded(crate::site::member(1, schema), 1000)
 }
 
 fn labels(site: &Site) -> Vec<(&str, &str)> {
@@ -30,7 +27,7 @@ fn labels(site: &Site) -> Vec<(&str, &str)> {
 
 /// Always of the same bytes.
 fn entry(command: Command) -> Entry {
-    site::entry(Timestamp(1_800_000_000_000), command)
+    crate::site::entry(Timestamp(1_800_000_000_000), command)
 }
 
 fn put(labels: &[(&str, &str)]) -> Command {

@@ -1,17 +1,14 @@
 //! What the state keeps of its members: identifiers, early reuse of addresses, and a bounded history.
 
-#![allow(clippy::expect_used, clippy::panic)]
-
-mod site;
-
 use std::net::Ipv4Addr;
 
 use muster_model::command::{Bind, DhcpClient, PutMode, Refounding};
 use muster_model::state::{Claim, EVENTS_OCTETS_MAX};
 use muster_model::{Command, Effect, Mac, NodeId, Revision, State, Timestamp};
 use muster_model::{JoinToken, LeaseState, Machine, Member, Object, Octets, Sha256, Token};
-use site::Site;
 use uuid::Uuid;
+
+use crate::site::Site;
 
 /// A second passes from command to command.
 fn founded() -> Site {
@@ -35,7 +32,7 @@ fn bind(site: &mut Site, last: u8) -> Ipv4Addr {
 fn member(last: u8, identifiers: &[Ipv4Addr]) -> Member {
     Member {
         identifiers: identifiers.to_vec(),
-        ..site::member(last, 1)
+        ..crate::site::member(last, 1)
     }
 }
 

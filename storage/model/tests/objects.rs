@@ -1,7 +1,5 @@
 //! Rules of the objects that people write.
 
-#![allow(clippy::expect_used)]
-
 use std::collections::BTreeMap;
 
 use muster_model::command::PutMode;

@@ -1,7 +1,5 @@
 //! Which value a param has, what is sealed, and with which key.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
-
 use std::collections::BTreeMap;
 
 use muster_model::command::{Founding, PutMode};

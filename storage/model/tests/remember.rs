@@ -1,7 +1,5 @@
 //! A second copy of a proposal has no second effect.
 
-#![allow(clippy::expect_used)]
-
 use muster_model::command::PutMode;
 use muster_model::state::{KEY_MILLIS, KEY_MILLIS_MIN, KEYS_MAX, RETRIES_MAX, RETRY_MILLIS};
 use muster_model::{

@@ -1,16 +1,13 @@
 //! From one schema to the next: not before every member supports it, and never back.
 
-#![allow(clippy::expect_used)]
-
-mod site;
-
 use muster_model::command::PutMode;
 use muster_model::schema::{self, Corrupt};
 use muster_model::{Command, Effect, NodeId, Rejection, Revision, State, Timestamp};
 use muster_model::{Member, Object, Seen, Settings, Step};
 use serde_json::json;
-use site::{Site, member};
 use uuid::Uuid;
+
+use crate::site::{Site, member};
 
 /// One that no binary of today knows.
 const NEXT: u16 = schema::CURRENT + 1;

@@ -5,8 +5,8 @@ use muster_model::journal::{Origin, Proof};
 use muster_model::{Actor, Command, Identity, Rejection, Revision, Session, Token, schema};
 use serde_json::json;
 
+use super::{change, delete, eve, put, racks, token};
 use crate::site::{Site, entry, member};
-use crate::{change, delete, eve, put, racks, token};
 
 #[test]
 fn an_upgrade_keeps_users_and_their_programs_working() {

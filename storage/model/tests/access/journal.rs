@@ -5,8 +5,8 @@ use muster_model::journal::{Body, JournalEntry, JournalFile};
 use muster_model::{Command, Sha256, State};
 use serde_json::json;
 
+use super::{change, delete, put, racks};
 use crate::site::Site;
-use crate::{change, delete, put, racks};
 
 fn newest(site: &Site) -> JournalEntry {
     JournalEntry::decode(&site.state.tail(Audit, 0).next_back().unwrap().stored.0).unwrap()

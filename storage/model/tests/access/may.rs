@@ -5,7 +5,7 @@ use muster_model::access::{Rights, Scope, Target, Verb};
 use muster_model::{Command, Token};
 use serde_json::json;
 
-use crate::{delete, eve, put, racks, role, token};
+use super::{delete, eve, put, racks, role, token};
 
 #[test]
 fn rules_allow_what_they_name_and_nothing_else() {

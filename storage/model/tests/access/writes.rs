@@ -5,7 +5,7 @@ use muster_model::command::PutMode;
 use muster_model::{Command, Token};
 use serde_json::json;
 
-use crate::{change, delete, eve, put, racks, role, token};
+use super::{change, delete, eve, put, racks, role, token};
 
 #[test]
 #[rustfmt::skip]

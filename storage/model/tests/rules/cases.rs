@@ -7,7 +7,18 @@ use serde_json::{Value, json};
 pub struct Case {
     pub after: u64,
     pub if_match: Option<u64>,
+    /// The user who sends it, and how they logged in. Without one it is `admin`, as before schema 4.
+    pub by: Option<(&'static str, Value)>,
     pub command: Value,
+}
+
+pub fn case(after: u64, command: Value) -> Case {
+    Case {
+        after,
+        if_match: None,
+        by: None,
+        command,
+    }
 }
 
 /// Nodes, routers and name servers of subnet `lab`, 10.77.0.0/24.
@@ -52,7 +63,7 @@ pub fn founding() -> Value {
 }
 
 /// Its binary is 0.2.0's.
-fn member(name: &str, address: &str) -> Value {
+pub fn member(name: &str, address: &str) -> Value {
     json!({"id": 1, "name": name, "address": address, "peer_port": 8093, "api_port": 8092,
         "boot_port": 8091, "version": "0.2.0", "min_schema": 1, "max_schema": 2,
         "key_hash": "09".repeat(32), "identifiers": [address]})
@@ -78,13 +89,7 @@ fn machine(number: u8, more: Value) -> Value {
 pub fn cases() -> Vec<Case> {
     let now = [founding()].into_iter().chain(addresses()).chain(leases());
     let now = now.chain(machines()).chain(installs()).chain(texts());
-    let mut cases: Vec<Case> = now
-        .map(|command| Case {
-            after: 1,
-            if_match: None,
-            command,
-        })
-        .collect();
+    let mut cases: Vec<Case> = now.map(|command| case(1, command)).collect();
     cases.extend(conditions());
     cases.extend(time_passes());
     cases
@@ -412,9 +417,8 @@ fn conditions() -> Vec<Case> {
         .chain([(3, end.clone()), (0, end), (5, delete("machine", "m80"))]);
     let cases = cases.into_iter().chain(more);
     let case = |(revision, command)| Case {
-        after: 1,
         if_match: Some(revision),
-        command,
+        ..case(1, command)
     };
     cases.map(case).collect()
 }
@@ -437,10 +441,6 @@ fn time_passes() -> Vec<Case> {
         (1, bind(&client(32), "10.77.0.1")),
         (1, json!("revoke_join_tokens")),
     ];
-    let case = |(after, command)| Case {
-        after,
-        if_match: None,
-        command,
-    };
+    let case = |(after, command)| case(after, command);
     cases.into_iter().map(case).collect()
 }

@@ -3,25 +3,25 @@
 
 use serde_json::{Value, json};
 
-use crate::cases::{Case, artifact, bind, client, delete, founding, mac, put, release, uuid};
+use super::cases::{Case, artifact, bind, case, client, delete, founding, mac, put, release, uuid};
 
 /// Numbers that look random, the same everywhere (Steele and others, SplitMix64).
-struct Chance(u64);
+pub struct Chance(pub u64);
 
 impl Chance {
     /// Below `end`.
-    fn below(&mut self, end: u64) -> u64 {
+    pub fn below(&mut self, end: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         (mixed ^ (mixed >> 31)) % end
     }
 
-    fn number(&mut self, from: u8, to: u8) -> u8 {
+    pub fn number(&mut self, from: u8, to: u8) -> u8 {
         from + self.below(u64::from(to - from)) as u8
     }
 
-    fn of<T: Clone>(&mut self, some: &[T]) -> T {
+    pub fn of<T: Clone>(&mut self, some: &[T]) -> T {
         some[self.below(some.len() as u64) as usize].clone()
     }
 }
@@ -57,14 +57,6 @@ pub fn log(seed: u64, length: usize) -> Vec<Case> {
         cases.push(case(after, command));
     }
     cases
-}
-
-fn case(after: u64, command: Value) -> Case {
-    Case {
-        after,
-        if_match: None,
-        command,
-    }
 }
 
 /// One of 24 addresses: the first is the network, and some belong to nodes, routers and name servers.

@@ -1,7 +1,5 @@
 //! Rules of installing machines, of locking them, and of what is seen of their boots.
 
-#![allow(clippy::expect_used, clippy::unwrap_used)]
-
 use std::collections::BTreeMap;
 
 use muster_model::command::{PutMode, TokenUse};

@@ -1,14 +1,14 @@
 //! What is stored is told by its names: those that a released version wrote stay, and what is new needs a newer
 //! schema by itself.
 
-#![allow(clippy::expect_used, clippy::panic)]
-
 mod used;
 mod walk;
 
+use std::fmt::Write as _;
+
 use muster_model::journal::JournalEntry;
 use muster_model::state::Row;
-use muster_model::{Command, Entry, schema};
+use muster_model::{Command, Entry, Timestamp, schema};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use used::{Used, used_in};
@@ -83,14 +83,45 @@ fn what_is_new_has_a_sample() {
     }
 }
 
+/// The samples of each released schema. Schemas 1 and 2 have theirs in `golden`.
+const SAMPLES: [(u16, &str); 2] = [(3, include_str!("3.jsonl")), (4, include_str!("4.jsonl"))];
+
+/// Whether stored bytes are read as a sample, and the bytes that it is stored as.
+fn stored_form(sample: &str, bytes: &[u8]) -> (bool, Vec<u8>) {
+    let command = serde_json::from_str(sample).map(|it| crate::site::entry(Timestamp(1), it));
+    if let Ok(entry) = command.or_else(|_| serde_json::from_str(sample)) {
+        let is_read = schema::decode_entry(bytes).is_ok_and(|read| read == entry);
+        (is_read, schema::encode_entry(&entry).unwrap())
+    } else if let Ok(row) = serde_json::from_str::<Row>(sample) {
+        let is_read = Row::decode(&row.key(0).encode(), bytes).is_ok_and(|(_, read)| read == row);
+        (is_read, row.encode().unwrap())
+    } else {
+        let entry: JournalEntry = serde_json::from_str(sample).expect(sample);
+        let is_read = JournalEntry::decode(bytes).is_ok_and(|read| read == entry);
+        (is_read, entry.encode().unwrap())
+    }
+}
+
+/// When a version is released, `new.jsonl` becomes `N.jsonl`. In a checkout of that version, this test with
+/// `RECORD=VERSION` writes the bytes of the samples to `tests/golden`.
 #[test]
-fn what_schema_3_wrote_needs_no_newer_one() {
-    for sample in include_str!("3.jsonl").lines() {
-        assert!(
-            kept::<Command>(sample, 3)
-                .or_else(|| kept::<Row>(sample, 3))
-                .is_some(),
-            "{sample}"
-        );
+fn samples_of_released_schemas_keep_their_bytes() {
+    for (number, samples) in SAMPLES {
+        let tests = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
+        let path = format!("{tests}/golden/schema-{number}-samples.txt");
+        if crate::is_recorded_now(env!("CARGO_PKG_VERSION")) {
+            let mut lines = String::new();
+            for sample in samples.lines() {
+                writeln!(lines, "{}", hex::encode(stored_form(sample, &[]).1)).unwrap();
+            }
+            std::fs::write(&path, lines).unwrap();
+        }
+        let frozen = std::fs::read_to_string(path).unwrap();
+        assert_eq!(frozen.lines().count(), samples.lines().count());
+        for (sample, line) in samples.lines().zip(frozen.lines()) {
+            let bytes = hex::decode(line).unwrap();
+            assert!(bytes.starts_with(&number.to_be_bytes()), "{sample}");
+            assert_eq!(stored_form(sample, &bytes), (true, bytes), "{sample}");
+        }
     }
 }

@@ -1,5 +1,4 @@
 //! A subnet, its clients, and the history that they make.
-#![allow(dead_code, missing_docs, clippy::unwrap_used, clippy::expect_used)]
 
 use std::net::Ipv4Addr;
 

@@ -1,10 +1,5 @@
 //! Who may do what, and what the journal records of it.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-
-#[path = "../site/mod.rs"]
-mod site;
-
 mod accounts;
 mod journal;
 mod may;
@@ -14,7 +9,8 @@ use muster_model::access::Rights;
 use muster_model::command::PutMode;
 use muster_model::{Command, ObjectKind, Sha256, Timestamp, Token, schema};
 use serde_json::{Value, json};
-use site::{Site, member};
+
+use crate::site::{Site, member};
 
 fn put(kind: &str, fields: Value) -> Command {
     let object = kind.parse::<ObjectKind>().unwrap().read(fields).unwrap();

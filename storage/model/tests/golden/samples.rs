@@ -1,29 +1,21 @@
-//! Frozen samples of the stored form, one entry for each command. Released versions wrote and read
-//! them: they never change.
+//! A sample of each command of schema 1.
 
-#![allow(clippy::expect_used)]
-
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
-use std::path::Path;
+use std::collections::BTreeMap;
 
 use muster_model::command::{Bind, DhcpClient, Founding, PutMode, Refounding, Traits};
 use muster_model::{
-    Actor, Command, Entry, Mac, NodeId, Proposal, Remember, RequestId, Revision, State, Timestamp,
-    schema,
-};
-use muster_model::{
-    Alert, Artifact, ArtifactSettings, Attempt, Bootenv, Class, Condition, InstallPhase, JoinToken,
-    Loader, Loaders, LocalBoot, Machine, Member, Object, ObjectKind, Octets, Param, Platform,
-    Profile, RenderedFile, Reservation, Sealed, SealedKey, Seen, Settings, Sha256, Status, Step,
-    Subnet, Template, TextOctets, Token, Trouble, Verdict,
+    Alert, Artifact, ArtifactSettings, Attempt, Bootenv, Class, Command, Condition, InstallPhase,
+    JoinToken, Loader, Loaders, LocalBoot, Mac, Machine, Member, NodeId, Object, ObjectKind,
+    Octets, Param, Platform, Profile, RenderedFile, Reservation, Revision, Sealed, SealedKey, Seen,
+    Settings, Sha256, Status, Step, Subnet, Template, TextOctets, Timestamp, Token, Trouble,
+    Verdict,
 };
 use serde_json::json;
 use uuid::Uuid;
 
 const MAC: Mac = Mac([0x52, 0x54, 0, 0, 0, 0x50]);
 
-const MACHINE: Uuid = Uuid::from_u128(0x11);
+pub const MACHINE: Uuid = Uuid::from_u128(0x11);
 
 /// Revision of the second order to install the machine: its place among the samples.
 fn order() -> Revision {
@@ -88,7 +80,7 @@ fn member(name: &str, last: u8) -> Member {
     }
 }
 
-fn client() -> DhcpClient {
+pub fn client() -> DhcpClient {
     DhcpClient {
         mac: Some(MAC),
         client_id: Some(Octets(vec![1, 0x52, 0x54, 0, 0, 0, 0x50])),
@@ -275,7 +267,7 @@ fn objects() -> Vec<Object> {
 }
 
 /// Name and command of each sample, in an order in which each is accepted.
-fn samples() -> Vec<(&'static str, Command)> {
+pub fn samples() -> Vec<(&'static str, Command)> {
     let address = [10, 77, 0, 50].into();
     vec![
         (
@@ -553,203 +545,4 @@ fn samples() -> Vec<(&'static str, Command)> {
             })),
         ),
     ]
-}
-
-/// Commands of later schemas have their samples in `names`.
-fn name_of(command: &Command) -> &'static str {
-    match command {
-        Command::Found(_) => "found",
-        Command::Refound(_) => "refound",
-        Command::Put { .. } => "put",
-        Command::Delete { .. } => "delete",
-        Command::Expect { .. } => "expect",
-        Command::Many(_) => "many",
-        Command::Bind(_) => "bind",
-        Command::Release { .. } => "release",
-        Command::Decline { .. } => "decline",
-        Command::Expire => "expire",
-        Command::Reclaim { .. } => "reclaim",
-        Command::CorrectTime { .. } => "correct_time",
-        Command::Quarantine { .. } => "quarantine",
-        Command::EndLease { .. } => "end_lease",
-        Command::AddMember { .. } => "add_member",
-        Command::UpdateMember(_) => "update_member",
-        Command::RemoveMember { .. } => "remove_member",
-        Command::RaiseSchema { .. } => "raise_schema",
-        Command::AddJoinToken(_) => "add_join_token",
-        Command::RevokeJoinTokens => "revoke_join_tokens",
-        Command::AddToken(_) => "add_token",
-        Command::RevokeTokens { .. } => "revoke_tokens",
-        Command::AddKey(_) => "add_key",
-        Command::DropKeys { .. } => "drop_keys",
-        Command::Alert(_) => "alert",
-        Command::Report { .. } => "report",
-        Command::OrderInstall { .. } => "order_install",
-        Command::OpenAttempt { .. } => "open_attempt",
-        Command::CancelInstall { .. } => "cancel_install",
-        Command::LockMachine { .. } => "lock_machine",
-        Command::UnlockMachine { .. } => "unlock_machine",
-        Command::Saw { .. } => "saw",
-        Command::BootStalled { .. } => "boot_stalled",
-        _ => "of a later schema",
-    }
-}
-
-const COMMANDS: usize = 33;
-
-fn entries() -> Vec<(&'static str, Entry)> {
-    samples()
-        .into_iter()
-        .zip(1u64..)
-        .map(|((name, command), number)| {
-            assert_eq!(name, name_of(&command));
-            let proposal = Proposal {
-                request: RequestId(Uuid::from_u128(u128::from(number))),
-                actor: Actor("admin".into()),
-                origin: None,
-                if_match: None,
-                remember: remember(name),
-                command,
-            };
-            let entry = Entry {
-                at: Timestamp(1_800_000_000_000 + number * 1000),
-                proposals: vec![proposal],
-            };
-            (name, entry)
-        })
-        .collect()
-}
-
-/// One sample of each way to be remembered.
-fn remember(name: &str) -> Option<Remember> {
-    match name {
-        "add_join_token" => Some(Remember::Retry { since: Revision(0) }),
-        "delete" => Some(Remember::Key {
-            asked: Sha256([9; 32]),
-        }),
-        _ => None,
-    }
-}
-
-fn frozen(file: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/golden")
-        .join(file);
-    std::fs::read_to_string(&path).expect("read the sample")
-}
-
-#[test]
-fn every_command_has_a_frozen_entry() {
-    let mut now = String::new();
-    for (name, entry) in entries() {
-        let bytes = schema::encode_entry(&entry).expect("encode");
-        writeln!(now, "{name} {}", hex::encode(bytes)).expect("write to a string");
-    }
-    let names: BTreeSet<&str> = samples().iter().map(|(name, _)| *name).collect();
-    assert_eq!(names.len(), COMMANDS, "a command has no sample");
-
-    let frozen = frozen("schema-1-entries.txt");
-    assert_eq!(frozen, now, "the stored form of entries changed");
-    for (line, (_, entry)) in frozen.lines().zip(entries()) {
-        let bytes = hex::decode(line.split(' ').nth(1).expect("two words")).expect("hex");
-        assert_eq!(schema::decode_entry(&bytes).expect("decode"), entry);
-    }
-}
-
-#[test]
-fn what_schema_2_has_more_has_frozen_entries() {
-    let machine = json!({
-        "uuid": MACHINE, "name": "m1", "macs": ["52:54:00:00:00:50"], "labels": {"rack": "r12"},
-    });
-    let put = Command::Put {
-        object: Object::Machine(serde_json::from_value(machine).expect("a machine")),
-        mode: PutMode::Apply,
-    };
-    let label = Command::LabelMachine {
-        machine: MACHINE,
-        set: BTreeMap::from([("u".to_owned(), "7".to_owned())]),
-        remove: BTreeSet::from(["rack".to_owned()]),
-    };
-    let release = Command::Release {
-        client: Box::new(client()),
-        address: [10, 77, 0, 100].into(),
-        sent: Some(Timestamp(1_800_000_000_000)),
-    };
-    let samples = [put, label, release].map(|command| {
-        let proposal = Proposal {
-            request: RequestId(Uuid::nil()),
-            actor: Actor("test".into()),
-            origin: None,
-            if_match: None,
-            remember: None,
-            command,
-        };
-        let entry = Entry {
-            at: Timestamp(1_800_000_000_000),
-            proposals: vec![proposal],
-        };
-        (
-            hex::encode(schema::encode_entry(&entry).expect("encode")),
-            entry,
-        )
-    });
-    let now: Vec<&str> = samples.iter().map(|(bytes, _)| &**bytes).collect();
-    let frozen = frozen("schema-2-entries.txt");
-    let frozen: Vec<&str> = frozen.lines().collect();
-    assert_eq!(frozen, now, "the stored form of entries changed");
-    for (line, (_, entry)) in frozen.iter().zip(&samples) {
-        let bytes = hex::decode(line).expect("hex");
-        assert_eq!(schema::decode_entry(&bytes).expect("decode"), *entry);
-    }
-}
-
-#[test]
-fn the_samples_apply_to_frozen_rows() {
-    let mut state = State::default();
-    let mut disk: BTreeMap<Vec<u8>, Vec<u8>> = BTreeMap::new();
-    for ((name, entry), index) in entries().into_iter().zip(1u64..) {
-        for (outcome, _) in state.apply(Revision::new(index, 0), &entry) {
-            outcome
-                .result
-                .unwrap_or_else(|why| panic!("{name} was refused: {why}"));
-        }
-        for write in state.take_rows().expect("rows") {
-            match write.value {
-                Some(value) => disk.insert(write.key, value),
-                None => disk.remove(&write.key),
-            };
-        }
-    }
-    let mut now = String::new();
-    for (key, value) in &disk {
-        writeln!(now, "{} {}", hex::encode(key), hex::encode(value)).expect("write to a string");
-    }
-    writeln!(now, "digest {}", state.digest()).expect("write to a string");
-    assert_eq!(frozen("schema-1-rows.txt"), now, "the stored rows changed");
-
-    let whole: BTreeMap<_, _> = state
-        .rows()
-        .expect("rows")
-        .into_iter()
-        .filter_map(|write| Some((write.key, write.value?)))
-        .collect();
-    assert_eq!(whole, disk, "what is on disk is what is in memory");
-    let loaded = State::load(disk).expect("load");
-    assert_eq!(loaded.digest(), state.digest());
-    assert_eq!(loaded.rows().expect("rows"), state.rows().expect("rows"));
-}
-
-#[test]
-fn newer_and_damaged_bytes_are_refused() {
-    let (_, entry) = entries().remove(0);
-    let good = schema::encode_entry(&entry).expect("encode");
-    let newer = [&[0, 99], &good[2..]].concat();
-    let error = schema::decode_entry(&newer).expect_err("newer");
-    assert!(
-        error.to_string().contains("start a newer muster"),
-        "{error}"
-    );
-    for cut in [0, 1, 2, 3, good.len() / 2, good.len() - 1] {
-        schema::decode_entry(&good[..cut]).expect_err("cut short");
-    }
 }

@@ -1,7 +1,5 @@
 //! Content-addressed files are whole, verified, or not there.
 
-#![allow(clippy::unwrap_used)]
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;

@@ -1,0 +1,30 @@
+//! The rules of the model, and its stored form.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+mod lease_world;
+mod site;
+
+mod access;
+mod applied;
+mod fixed;
+mod golden;
+mod identity;
+mod installs;
+mod labels;
+mod leases;
+mod members;
+mod names;
+mod objects;
+mod params;
+mod promises;
+mod remember;
+mod rules;
+mod upgrade;
+
+/// Whether `RECORD` asks for the records of this version. Only a checkout of the version may write them.
+fn is_recorded_now(version: &str) -> bool {
+    let is_asked = std::env::var("RECORD").is_ok_and(|asked| asked == version);
+    let own = env!("CARGO_PKG_VERSION");
+    assert!(!is_asked || own == version, "this is {own}, not {version}");
+    is_asked
+}

@@ -1,0 +1,153 @@
+//! Up to the schema of a released version, the rules are those of that version. In a cluster that is being upgraded
+//! two versions apply the same log, and a node whose state differs takes itself out of service.
+//!
+//! `VERSION.txt` is what the version itself made of some logs. The first log stands there whole, each entry with its
+//! result. Of the others there are only results. To record a version, add its logs here, copy `tests` into a checkout
+//! of it, and run its test there with `RECORD=VERSION`.
+
+mod cases;
+mod chance;
+mod schema_4;
+
+use std::fmt::Write as _;
+
+use cases::Case;
+use muster_model::journal::digest;
+use muster_model::{Actor, Entry, Proposal, RequestId, Revision, State, Timestamp, schema};
+use serde_json::{Value, from_value, json};
+use uuid::Uuid;
+
+const BEGIN: Timestamp = Timestamp(1_800_000_000_000);
+
+/// After how many entries of a long log its result is kept.
+const STRIDE: usize = 100;
+
+/// Fills in what a node takes from its state: the revision that an apply has read, and the file that it seals.
+fn completed(state: &State, mut command: Value) -> Value {
+    if let Some(apply) = command.get_mut("apply").filter(|it| it["read"].is_null()) {
+        let object: muster_model::Object = from_value(apply["object"].clone()).unwrap();
+        let known = state.object(object.kind(), &object.key());
+        apply["read"] = known.map_or(0, |it| it.revision.0).into();
+    }
+    if let Some(file) = command.get_mut("seal_journal").filter(|it| it.is_string()) {
+        let tail: Vec<_> = state.tail(from_value(file.clone()).unwrap(), 0).collect();
+        let (Some(first), Some(last)) = (tail.first(), tail.last()) else {
+            return json!("trim_journal");
+        };
+        let chain = digest(&last.stored.0);
+        *file = json!({"stream": file, "first": first.number, "last": last.number, "first_at": first.at,
+            "last_at": last.at, "chain": chain, "sha256": chain, "size": 100 * tail.len()});
+    }
+    command
+}
+
+/// Applies an entry. Returns what came of it, and the digest of all rows.
+fn apply(state: &mut State, entry: &Entry) -> String {
+    let revision = Revision::new(state.revision().log_index() + 1, 0);
+    let outcomes = state.apply(revision, entry);
+    state.take_rows().expect("rows");
+    let codes = outcomes.iter().map(|(outcome, _)| match &outcome.result {
+        Ok(_) => "done",
+        Err(rejection) => rejection.code(),
+    });
+    let codes: Vec<&str> = codes.collect();
+    format!("{} {}", codes.join(","), state.digest())
+}
+
+/// Applies a log to an empty state, and shows each entry with its number and its result.
+fn run(cases: Vec<Case>, mut show: impl FnMut(usize, &Entry, String)) {
+    let (mut state, mut at) = (State::default(), BEGIN);
+    for (case, number) in cases.into_iter().zip(1..) {
+        at = at.plus_secs(case.after);
+        let (actor, origin) = case.by.unwrap_or(("admin", Value::Null));
+        let command = from_value(completed(&state, case.command));
+        let proposals = vec![Proposal {
+            request: RequestId(Uuid::from_u128(number as u128)),
+            actor: Actor(actor.into()),
+            origin: from_value(origin).unwrap(),
+            if_match: case.if_match.map(Revision),
+            remember: None,
+            command: command.unwrap_or_else(|why| panic!("entry {number}: {why}")),
+        }];
+        let entry = Entry { at, proposals };
+        let result = apply(&mut state, &entry);
+        show(number, &entry, result);
+    }
+}
+
+/// The result of every so many entries of a log, and of its last one.
+fn results(cases: Vec<Case>, stride: usize) -> String {
+    let (mut told, last) = (String::new(), cases.len());
+    run(cases, |number, _, result| {
+        if number % stride == 0 || number == last {
+            writeln!(told, "{number} {result}").unwrap();
+        }
+    });
+    told
+}
+
+/// Compares with the record of a version: its whole log, which ends in its schema, and the results of other logs.
+fn check(version: &str, schema: u16, whole: fn() -> Vec<Case>, results: &str) {
+    let path = format!("{}/tests/rules/{version}.txt", env!("CARGO_MANIFEST_DIR"));
+    if crate::is_recorded_now(version) {
+        let mut told = String::new();
+        run(whole(), |_, entry, result| {
+            let bytes = schema::encode_entry(entry).unwrap();
+            writeln!(told, "{} {result}", hex::encode(bytes)).unwrap();
+        });
+        std::fs::write(&path, told + "\n" + results).unwrap();
+    }
+    let recorded = std::fs::read_to_string(path).expect("the record");
+    let (log, recorded_results) = recorded.split_once("\n\n").expect("two parts");
+    let mut state = State::default();
+    for (line, number) in log.lines().zip(1..) {
+        let (bytes, expected) = line.split_once(' ').expect("an entry and its result");
+        let entry = schema::decode_entry(&hex::decode(bytes).unwrap()).expect("an entry");
+        let command = &entry.proposals[0].command;
+        let result = apply(&mut state, &entry);
+        assert_eq!(result, expected, "line {number}: {command:?}");
+    }
+    assert_eq!(state.schema(), schema);
+    let rows = state.rows().unwrap().into_iter();
+    let loaded = State::load(rows.filter_map(|row| Some((row.key, row.value?))));
+    assert_eq!(loaded.unwrap().digest(), state.digest());
+
+    assert_eq!(results.lines().count(), recorded_results.lines().count());
+    let first = log.lines().count() + 2;
+    for ((now, before), number) in results.lines().zip(recorded_results.lines()).zip(first..) {
+        assert_eq!(now, before, "line {number} of {version}.txt");
+    }
+}
+
+/// The same log in a cluster that was founded with a later schema.
+fn founded_with(schema: u16, mut cases: Vec<Case>) -> Vec<Case> {
+    for Case { command, .. } in &mut cases {
+        for place in ["/found/member/max_schema", "/add_member/member/max_schema"] {
+            if let Some(supported) = command.pointer_mut(place) {
+                *supported = schema.into();
+            }
+        }
+    }
+    cases
+}
+
+#[test]
+fn up_to_schema_2_every_rule_is_that_of_0_2_0() {
+    check(
+        "0.2.0",
+        2,
+        cases::cases,
+        &results(chance::log(2, 6000), STRIDE),
+    );
+}
+
+#[test]
+fn up_to_schema_4_every_rule_is_that_of_0_3_0() {
+    let mut told = String::new();
+    for schema in [3, 4] {
+        told += &results(founded_with(schema, cases::cases()), 10);
+        let log = schema_4::mixed(chance::log(schema.into(), 3000));
+        told += &results(founded_with(schema, log), STRIDE);
+    }
+    check("0.3.0", 4, schema_4::upgrade, &told);
+}
