@@ -7,6 +7,8 @@ mod common;
 mod artifacts;
 mod ask;
 mod backup;
+mod damage;
+mod dead_follower;
 mod directory;
 mod diverged;
 mod drain;

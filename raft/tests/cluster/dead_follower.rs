@@ -1,15 +1,15 @@
-//! A dead follower costs the leader next to nothing. Alone in its process, so that its processor
-//! time and its connections can be measured.
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-
-mod common;
+//! A dead follower costs the leader next to nothing.
 
 use std::net::Ipv4Addr;
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use common::Three;
+use crate::common::Three;
+
+/// Set for the process that measures.
+const ALONE: &str = "MUSTER_TEST_ALONE";
 
 /// Processor time of this process.
 fn busy() -> Duration {
@@ -24,8 +24,22 @@ fn busy() -> Duration {
     Duration::from_millis(ticks * 10)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn an_idle_leader_does_not_chase_a_dead_follower() {
+/// Starts itself again in a process of its own, so that the processor time of other tests is not counted.
+#[test]
+fn an_idle_leader_does_not_chase_a_dead_follower() {
+    if std::env::var_os(ALONE).is_some() {
+        measure();
+    } else {
+        let name = "dead_follower::an_idle_leader_does_not_chase_a_dead_follower";
+        let mut alone = Command::new(std::env::current_exe().unwrap());
+        let output = alone.args(["--exact", name]).env(ALONE, "1").output();
+        let said = String::from_utf8(output.unwrap().stdout).unwrap();
+        assert!(said.contains("ok. 1 passed"), "{said}");
+    }
+}
+
+#[tokio::main]
+async fn measure() {
     let mut three = Three::start().await;
     let leader = three.nodes.remove(three.leader());
     let mut others = three.nodes;

@@ -1,10 +1,7 @@
 //! Damage to what a stopped node stores: it is named before the start, and the start either refuses
 //! it or puts it right.
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod cases;
-#[path = "../common/mod.rs"]
-mod common;
 
 use std::fs;
 use std::path::Path;
@@ -12,10 +9,11 @@ use std::time::Duration;
 
 use cases::Outcome::{Heals, Refuses};
 use cases::{Case, WITH_SNAPSHOT, WITH_WHOLE_LOG, flip, largest, snapshot};
-use common::{Three, found, has, options, until, write};
 use muster_raft::{Cluster, Error, Limits, Options, Start, damages};
 use muster_storage::Actor;
 use tempfile::TempDir;
+
+use crate::common::{Three, found, has, options, until, write};
 
 fn copy_dir(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
@@ -192,7 +190,7 @@ async fn a_leader_whose_snapshot_is_damaged_makes_another_for_a_new_node() {
                 .unwrap(),
         };
         let name = format!("n{}", i + 1);
-        let new = common::options(joined.path(), &name, start);
+        let new = crate::common::options(joined.path(), &name, start);
         let new = Cluster::start(new).await.unwrap();
         until("it has all", || has(&new, "p149")).await;
         leader.remove(&name, Actor("test".into())).await.unwrap();
