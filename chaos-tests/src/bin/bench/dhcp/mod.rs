@@ -68,7 +68,7 @@ impl Flags {
         if self.quick {
             self.sites = vec![Kind::Muster];
             self.rounds = 1;
-            self.seconds = 0.3;
+            self.seconds = 1.0;
             self.in_flight = vec![8];
             self.leases = 2000;
             self.machines = 200;

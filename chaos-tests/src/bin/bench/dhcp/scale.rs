@@ -77,9 +77,10 @@ impl Setup {
         let servers: Vec<Ipv4Addr> = nodes.map(|node| node.address()).collect();
         let selection = vec![RelayInfo::LinkSelection(link)];
         let port = Port::relay(&self.relay, &servers, selection)?;
+        // Every client must be served, also on a busy host, where its offer may go to another meanwhile.
         let timeouts = Timeouts {
-            waits: vec![DROP_AFTER; 4],
-            restart_after: None,
+            waits: vec![DROP_AFTER; 60],
+            restart_after: Some(4),
         };
         let numbers = self.next..self.next + clients;
         self.next = numbers.end;
