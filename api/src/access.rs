@@ -1,6 +1,6 @@
 //! Who sends a request, and what it may do. This is the shell around [`Rights::may`], which decides.
 //!
-//! Rights are asked for three times. The line of a route in the table says what somebody needs to send it at all. Every
+//! Rights are asked for three times. The declaration of an endpoint says what somebody needs to send it at all. Every
 //! write is checked as a command, before it is proposed. And whatever an answer shows goes through [`visible`].
 
 pub mod visible;
@@ -15,37 +15,7 @@ use muster_storage::journal::{Act, Origin};
 use muster_storage::model::Sha256;
 use muster_storage::{Actor, State, Timestamp};
 use muster_types::Problem;
-
-/// What somebody needs to send a request at all. Its handler asks for more.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Needs {
-    /// Nothing: the request is about the user's own account. For other accounts the handler asks.
-    Account,
-    /// To be the user that the path names, or this right on some user.
-    Owner(Verb),
-    /// This right on something of any kind.
-    Anywhere(Verb),
-    /// This right on something of this kind.
-    Right(Verb, Scope),
-}
-
-impl Needs {
-    /// Decides about a request. `owner` is the first key in its path.
-    pub fn check(self, rights: &Rights, owner: Option<&str>) -> Result<(), Denied> {
-        match self {
-            Self::Account => Ok(()),
-            Self::Owner(_) if owner == Some(rights.user()) => Ok(()),
-            Self::Owner(verb) => rights.require(verb, &Target::any(Scope::USERS)),
-            Self::Anywhere(verb) => {
-                let mut stored = Scope::all()
-                    .filter(|it| matches!(it, Scope::Objects(_) | Scope::Leases | Scope::Cluster));
-                let scope = stored.find(|it| rights.may(verb, &Target::any(*it)));
-                rights.require(verb, &Target::any(scope.unwrap_or(Scope::MACHINES)))
-            }
-            Self::Right(verb, scope) => rights.require(verb, &Target::any(scope)),
-        }
-    }
-}
+use muster_types::endpoint::Needs;
 
 /// What a request was let in by.
 #[derive(Clone, Debug)]
@@ -84,6 +54,25 @@ impl Deref for Access {
 }
 
 impl Sender {
+    /// Whether the sender may send a request at all. `owner` is the first key in its path.
+    pub fn check(&self, needs: Needs, owner: Option<&str>) -> Result<(), Denied> {
+        let rights = &self.rights;
+        match needs {
+            Needs::Nothing | Needs::Account => Ok(()),
+            Needs::Owner(_) if owner == Some(rights.user()) => Ok(()),
+            Needs::Owner(verb) => rights.require(verb, &Target::any(Scope::USERS)),
+            Needs::Anywhere(verb) => {
+                let mut stored = Scope::all()
+                    .filter(|it| matches!(it, Scope::Objects(_) | Scope::Leases | Scope::Cluster));
+                let scope = stored.find(|it| rights.may(verb, &Target::any(*it)));
+                rights.require(verb, &Target::any(scope.unwrap_or(Scope::MACHINES)))
+            }
+            // Only a declaration has it. Its routes have the kind.
+            Needs::OfKind(_) => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
+            Needs::Right(verb, scope) => rights.require(verb, &Target::any(scope)),
+        }
+    }
+
     /// What the sender may do now. Writes and long requests ask this again.
     pub fn rights_now(&self, state: &State, now: Timestamp) -> Result<Rights, Problem> {
         let rights = match &self.credential {

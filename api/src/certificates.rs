@@ -8,6 +8,7 @@ use muster_raft::{Cluster, is_peer_name, site_names};
 use muster_storage::model::{Certificate, HIDDEN, Object, Settings};
 use muster_storage::{State, Timestamp};
 use muster_types::Problem;
+use muster_types::objects::OfCertificate;
 use rustls::pki_types::ServerName;
 use serde_json::Value;
 
@@ -82,8 +83,14 @@ fn check_certificate(cluster: &Cluster, certificate: &Certificate) -> Result<(),
 /// Adds the names and the end of a certificate to its JSON form, and why no client is shown it.
 pub fn describe(state: &State, certificate: &Certificate, shown: &mut Value) {
     if let Ok(chain) = Chain::parse(&certificate.chain) {
-        shown["valid_until"] = chain.until.to_string().into();
-        shown["valid_for"] = chain.names.into();
+        let (valid_for, valid_until) = (Some(chain.names), Some(chain.until.into()));
+        crate::view::add(
+            shown,
+            &OfCertificate {
+                valid_for,
+                valid_until,
+            },
+        );
     }
     // The time of the state stands still while nothing is written.
     let wall = SystemTime::now()

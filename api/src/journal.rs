@@ -11,7 +11,7 @@ mod verify;
 
 pub use reader::{Found, Reader};
 pub use seal::{describe_metrics, keep};
-pub use search::{Filter, Order, Search};
+pub use search::{Filter, Search};
 pub use show::{reads_everything, shown, shown_tenure};
 pub use verify::verify;
 

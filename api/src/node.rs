@@ -6,9 +6,10 @@ use futures::future::BoxFuture;
 use muster_raft::Error;
 use muster_storage::command::DhcpClient;
 use muster_storage::{Mac, NodeId, Timestamp};
-use schemars::JsonSchema;
+use muster_types::cluster::{Diagnosis, Failure};
+use muster_types::leases::DhcpStory;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// The subject of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,23 +41,6 @@ pub enum Question {
     },
 }
 
-/// How a node fails on order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case", tag = "failure", deny_unknown_fields)]
-pub enum Failure {
-    /// Its process ends at once, by SIGKILL.
-    Kill {
-        /// Also when nobody is known to start it again.
-        #[serde(default)]
-        force: bool,
-    },
-    /// Its process stops for so long, and goes on by itself.
-    Pause {
-        /// How long.
-        millis: u64,
-    },
-}
-
 /// The node's other services, as the API uses them.
 pub trait Node: Send + Sync + 'static {
     /// Metrics in the text format of Prometheus.
@@ -69,16 +53,16 @@ pub trait Node: Send + Sync + 'static {
 
     /// What DHCP would answer to a DISCOVER of each of `clients` (`now`), and the refusals that the nodes remember
     /// (`refusals`).
-    fn explain<'a>(&'a self, about: About, clients: Vec<DhcpClient>) -> BoxFuture<'a, Value> {
+    fn explain<'a>(&'a self, about: About, clients: Vec<DhcpClient>) -> BoxFuture<'a, DhcpStory> {
         let _ = (about, clients);
-        Box::pin(async { json!({"now": [], "refusals": [], "unheard": []}) })
+        Box::pin(async { DhcpStory::default() })
     }
 
     /// What is wrong with the site: `findings`, and the facts behind them. With `probe`, the nodes first look for other
     /// DHCP servers.
-    fn diagnose(&self, probe: bool) -> BoxFuture<'_, Value> {
+    fn diagnose(&self, probe: bool) -> BoxFuture<'_, Diagnosis> {
         let _ = probe;
-        Box::pin(async { json!({"findings": []}) })
+        Box::pin(async { Diagnosis::default() })
     }
 
     /// Asks a node, this one or another.

@@ -9,5 +9,5 @@ mod sessions;
 mod signature;
 
 pub use keys::{Memory, run};
-pub use offer::{Offer, check};
-pub use sessions::{Granted, sign_off, sign_on};
+pub use offer::check;
+pub use sessions::{sign_off, sign_on};

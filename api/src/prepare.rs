@@ -15,7 +15,7 @@ mod sets;
 mod size;
 mod warnings;
 
-pub use applying::{Applying, Became, Step, editable};
+pub use applying::{Applying, Step, became, editable};
 pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;

@@ -14,12 +14,18 @@ use std::sync::Arc;
 use muster_raft::Cluster;
 use muster_render::template::{Compiled, Sources};
 use muster_storage::event::{Change, Subject};
+use muster_storage::model::Step;
 use muster_storage::model::{
     Alert, Artifact, Fact, Install, Lease, Lock, Member, NodeId, Object, ObjectKind, Record,
     Sha256, Trouble,
 };
 use muster_storage::{Revision, State, Timestamp};
-use muster_types::fields::{INSTALL, LOCKED, OWNED_BY};
+use muster_types::events::Event;
+use muster_types::machines::{self, BootStep};
+use muster_types::objects::{InContent, OfMachine, OfUser, Stored, Usable};
+use muster_types::values::{Fields, to_json};
+use muster_types::{cluster, leases};
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
@@ -102,84 +108,107 @@ pub fn written(state: &State, object: &Object, revision: Revision) -> Value {
 
 /// An object with all that the cluster adds. `checks` are those of about the same state.
 pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value {
-    let mut map = public_fields(state, &record.object);
-    let problems = problems(state, checks, &record.object);
-    map.insert("kind".to_owned(), record.object.kind().singular().into());
-    add_record(&mut map, record);
-    map.insert("available".to_owned(), problems.is_empty().into());
-    map.insert("problems".to_owned(), problems.into());
-    if let Some(content) = state.content_with(record.object.kind(), &record.object.key()) {
-        map.insert(OWNED_BY.to_owned(), content.name.as_str().into());
-    }
-    if let Object::Machine(machine) = &record.object {
-        let install = state.install(machine.uuid).map(|it| install(state, it));
-        let lock = state.lock(machine.uuid).map(|it| lock(state, it));
-        let added = [(INSTALL, install), (LOCKED, lock)];
-        let added = added
-            .into_iter()
-            .filter_map(|(name, value)| Some((name, value?)));
-        map.extend(added.map(|(name, value)| (name.to_owned(), value)));
-    }
-    if let Object::User(user) = &record.object {
-        map.insert("robot".to_owned(), user.is_robot().into());
-    }
-    let mut shown = Value::Object(map);
-    if let Object::Certificate(certificate) = &record.object {
-        crate::certificates::describe(state, certificate, &mut shown);
+    let (object, kind) = (&record.object, record.object.kind());
+    let mut shown = with_record(public_fields(state, object), record);
+    let problems = problems(state, checks, object);
+    let (available, problems) = (Some(problems.is_empty()), Some(problems));
+    add(
+        &mut shown,
+        &Usable {
+            available,
+            problems,
+        },
+    );
+    let owned_by = state
+        .content_with(kind, &object.key())
+        .map(|it| it.name.to_string());
+    add(&mut shown, &InContent { owned_by });
+    match object {
+        Object::Machine(machine) => {
+            let install = state.install(machine.uuid).map(|it| install(state, it));
+            let locked = state.lock(machine.uuid).map(|it| lock(state, it));
+            add(&mut shown, &OfMachine { install, locked });
+        }
+        Object::User(user) => {
+            let robot = Some(user.is_robot());
+            add(&mut shown, &OfUser { robot });
+        }
+        Object::Certificate(it) => crate::certificates::describe(state, it, &mut shown),
+        _ => {}
     }
     shown
 }
 
+/// Adds a group of fields to the JSON form of an object.
+pub fn add(shown: &mut Value, group: &impl Serialize) {
+    if let (Value::Object(fields), Value::Object(more)) = (shown, to_json(group)) {
+        fields.extend(more);
+    }
+}
+
 /// An order to install a machine.
-pub fn install(state: &State, install: &Install) -> Value {
+pub fn install(state: &State, install: &Install) -> machines::Install {
     let served = install.served.as_ref();
     let ended = install.ended.as_ref();
-    json!({
-        "machine": machine_name(state, install.machine),
-        "uuid": install.machine,
-        "order": install.order.0,
-        "bootenv": install.bootenv,
-        "phase": install.phase,
-        "attempt": install.attempt,
-        "attempts": install.attempts,
-        "started": install.started,
-        "ordered_at": time(install.ordered_at),
-        "ordered_by": install.ordered_by.0,
-        "served_at": served.map(|served| time(served.at)),
-        "served_by": served.map(|served| node_name(state, served.node)),
-        "ended_at": ended.map(|ended| time(ended.at)),
-        "why": ended.map(|ended| ended.why.clone()),
-    })
+    machines::Install {
+        machine: machine_name(state, install.machine),
+        uuid: install.machine.to_string(),
+        order: install.order.0,
+        bootenv: install.bootenv.clone(),
+        phase: install.phase.into(),
+        attempt: install.attempt,
+        attempts: install.attempts,
+        started: install.started,
+        ordered_at: install.ordered_at.into(),
+        ordered_by: install.ordered_by.0.clone(),
+        served_at: served.map(|served| served.at.into()),
+        served_by: served.map(|served| node_name(state, served.node)),
+        ended_at: ended.map(|ended| ended.at.into()),
+        why: ended.map(|ended| ended.why.clone()),
+        warnings: Vec::new(),
+    }
 }
 
 /// What keeps a machine as it is.
-pub fn lock(state: &State, lock: &Lock) -> Value {
-    json!({
-        "machine": machine_name(state, lock.machine),
-        "uuid": lock.machine,
-        "reason": lock.reason,
-        "at": time(lock.at),
-        "by": lock.by.0,
-    })
+pub fn lock(state: &State, lock: &Lock) -> machines::Lock {
+    machines::Lock {
+        machine: machine_name(state, lock.machine),
+        uuid: lock.machine.to_string(),
+        reason: lock.reason.clone(),
+        at: lock.at.into(),
+        by: lock.by.0.clone(),
+    }
 }
 
 /// A fact of how a machine boots: a word for it, and what belongs to it.
-pub fn fact(state: &State, fact: &Fact) -> Value {
-    let mut map = match serde_json::to_value(&fact.step) {
-        Ok(Value::Object(step)) => step.into_iter().fold(Map::new(), |mut map, (word, more)| {
-            map.insert("fact".to_owned(), word.into());
-            map.extend(more.as_object().cloned().unwrap_or_default());
-            map
-        }),
-        Ok(word) => Map::from_iter([("fact".to_owned(), word)]),
-        Err(_) => Map::new(),
+pub fn fact(state: &State, fact: &Fact) -> BootStep {
+    let mut shown = BootStep {
+        fact: fact.step.label().into(),
+        at: fact.at.into(),
+        until: fact.until.map(Into::into),
+        times: fact.times,
+        node: fact.node.map(|node| node_name(state, node)),
+        ..BootStep::default()
     };
-    map.insert("at".to_owned(), time(fact.at));
-    map.insert("times".to_owned(), fact.times.into());
-    map.insert("until".to_owned(), fact.until.map(time).into());
-    let node = fact.node.map(|node| node_name(state, node));
-    map.insert("node".to_owned(), node.into());
-    Value::Object(map)
+    match fact.step.clone() {
+        Step::Offered { address } | Step::Bound { address } => {
+            shown.address = Some(address.to_string())
+        }
+        Step::Loader { name } => shown.name = Some(name),
+        Step::Script {
+            boots,
+            revision,
+            attempt,
+        } => {
+            (shown.boots, shown.revision, shown.attempt) = (Some(boots), Some(revision.0), attempt)
+        }
+        Step::Kernel { path } | Step::Initrd { path } | Step::File { path } => {
+            shown.path = Some(path)
+        }
+        Step::Install { phase, why } => (shown.phase, shown.why) = (Some(phase.into()), why),
+        Step::Reported | Step::Stalled => {}
+    }
+    shown
 }
 
 /// A machine's name, or its number when it is gone.
@@ -194,10 +223,11 @@ fn node_name(state: &State, node: NodeId) -> String {
     found.map_or_else(|| node.to_string(), |member| member.name.clone())
 }
 
-fn add_record<T>(map: &mut Map<String, Value>, record: &Record<T>) {
-    map.insert("revision".to_owned(), record.revision.0.into());
-    map.insert("created_at".to_owned(), time(record.created_at));
-    map.insert("updated_at".to_owned(), time(record.updated_at));
+fn with_record(mut fields: Map<String, Value>, record: &Record<Object>) -> Value {
+    fields.insert("kind".to_owned(), record.object.kind().singular().into());
+    let mut shown = fields.into();
+    add(&mut shown, &Stored::from(record));
+    shown
 }
 
 /// Why an object cannot be used now.
@@ -225,15 +255,21 @@ pub fn problems(state: &State, checks: &Checks, object: &Object) -> Vec<String> 
 }
 
 /// A lease, with the names of its node and machine.
-pub fn lease(state: &State, record: &Record<Lease>) -> Value {
-    let mut map = stored_lease(record);
-    for name in ["machine", "node"] {
-        map.insert(
-            name.to_owned(),
-            lease_owner(state, &record.object, name).into(),
-        );
+pub fn lease(state: &State, record: &Record<Lease>) -> leases::Lease {
+    let mut shown = stored_lease(record);
+    shown.binding.machine = record.object.machine.map(|uuid| machine_name(state, uuid));
+    shown.binding.node = node_name(state, record.object.node);
+    shown
+}
+
+/// The record of a lease as a change has left it.
+pub fn as_changed(lease: &Lease, revision: Revision, at: Timestamp) -> Record<Lease> {
+    Record {
+        revision,
+        created_at: lease.bound_at,
+        updated_at: at,
+        object: lease.clone(),
     }
-    Value::Object(map)
 }
 
 /// The field `machine` or `node` of a lease.
@@ -245,64 +281,65 @@ pub fn lease_owner(state: &State, lease: &Lease, field: &str) -> Option<Value> {
     }
 }
 
-/// The fields of a lease that follow from its record alone.
-pub fn stored_lease(record: &Record<Lease>) -> Map<String, Value> {
+/// A lease without its machine and its node: what follows from its record alone.
+pub fn stored_lease(record: &Record<Lease>) -> leases::Lease {
     let lease = &record.object;
-    let mut map = Map::new();
-    let mut add = |name: &str, value: Value| map.insert(name.to_owned(), value);
-    add("kind", "lease".into());
-    add("address", lease.address.to_string().into());
-    add("subnet", lease.subnet.clone().into());
-    add("mac", lease.mac.map(|mac| mac.to_string()).into());
-    add(
-        "client_id",
-        lease.client_id.as_ref().map(ToString::to_string).into(),
-    );
-    add("hostname", lease.hostname.clone().into());
-    add("state", lease.state.to_string().into());
-    add("bound_at", time(lease.bound_at));
-    add("promised_until", time(lease.promised_until));
-    add("expires_at", time(lease.expires_at));
-    add("held_until", time(lease.held_until));
-    add("free", lease.free.into());
-    add("rule", lease.rule.to_string().into());
-    add_record(&mut map, record);
-    map
+    let binding = leases::Binding {
+        address: lease.address.to_string(),
+        subnet: lease.subnet.clone(),
+        mac: lease.mac.map(|mac| mac.to_string()),
+        client_id: lease.client_id.as_ref().map(ToString::to_string),
+        hostname: lease.hostname.clone(),
+        state: lease.state.into(),
+        bound_at: lease.bound_at.into(),
+        promised_until: lease.promised_until.into(),
+        expires_at: lease.expires_at.into(),
+        held_until: lease.held_until.into(),
+        free: lease.free,
+        rule: lease.rule.to_string(),
+        ..Default::default()
+    };
+    leases::Lease {
+        kind: "lease".to_owned(),
+        binding,
+        stored: record.into(),
+        kept: None,
+    }
 }
 
 /// The fields of an object that follow from its record alone. The state accepts no secure param in plain text, so
 /// it is enough to hide what is encrypted.
 pub fn stored_object(record: &Record<Object>) -> Value {
-    let mut map = record.object.clone().without_secrets(|_| false).fields();
-    map.insert("kind".to_owned(), record.object.kind().singular().into());
-    add_record(&mut map, record);
-    Value::Object(map)
+    with_record(
+        record.object.clone().without_secrets(|_| false).fields(),
+        record,
+    )
 }
 
 /// A node as the replicated record has it.
-pub fn member(record: &Record<Member>) -> Map<String, Value> {
-    let member = &record.object;
-    let mut map = member_fields(member);
-    map.insert("kind".to_owned(), "node".into());
-    add_record(&mut map, record);
-    map
+pub fn member(record: &Record<Member>) -> cluster::Node {
+    cluster::Node {
+        kind: "node".to_owned(),
+        member: member_fields(&record.object),
+        stored: record.into(),
+        ..Default::default()
+    }
 }
 
-fn member_fields(member: &Member) -> Map<String, Value> {
-    match json!({
-        "id": member.id.0,
-        "name": member.name,
-        "address": member.address,
-        "peer_port": member.peer_port,
-        "api_port": member.api_port,
-        "boot_port": member.boot_port,
-        "version": member.version,
-        "min_schema": member.min_schema,
-        "max_schema": member.max_schema,
-        "identifiers": member.identifiers,
-    }) {
-        Value::Object(map) => map,
-        _ => Map::new(),
+fn member_fields(member: &Member) -> cluster::Member {
+    cluster::Member {
+        identity: cluster::NodeIdentity {
+            id: member.id.0,
+            name: member.name.clone(),
+            address: member.address.to_string(),
+            version: member.version.clone(),
+        },
+        peer_port: member.peer_port,
+        api_port: member.api_port,
+        boot_port: member.boot_port,
+        min_schema: member.min_schema,
+        max_schema: member.max_schema,
+        identifiers: member.identifiers.iter().map(ToString::to_string).collect(),
     }
 }
 
@@ -310,22 +347,14 @@ fn member_fields(member: &Member) -> Map<String, Value> {
 pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timestamp) -> Value {
     match subject {
         Subject::Object(object) => version_fields(state, object, revision),
-        Subject::Lease(it) => lease(
-            state,
-            &Record {
-                revision,
-                created_at: it.bound_at,
-                updated_at: at,
-                object: it.clone(),
-            },
-        ),
-        Subject::Member(member) => Value::Object(member_fields(member)),
+        Subject::Lease(it) => to_json(&lease(state, &as_changed(it, revision, at))),
+        Subject::Member(member) => to_json(&member_fields(member)),
         Subject::Alert(it) => alert(state, it),
         Subject::Schema(number) => json!({"schema": number}),
-        Subject::Install(it) => install(state, it),
-        Subject::Lock(it) => lock(state, it),
+        Subject::Install(it) => to_json(&install(state, it)),
+        Subject::Lock(it) => to_json(&lock(state, it)),
         Subject::Step(step) => {
-            let mut shown = fact(state, &step.fact);
+            let mut shown = to_json(&fact(state, &step.fact));
             shown["machine"] = machine_name(state, step.machine).into();
             shown["uuid"] = json!(step.machine);
             shown
@@ -340,16 +369,21 @@ pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timesta
 }
 
 /// A change as an event.
-pub fn change(state: &State, change: &Change) -> Value {
-    json!({
-        "revision": change.revision.0,
-        "at": time(change.at),
-        "actor": change.actor.0,
-        "action": change.action,
-        "kind": change.subject.kind(),
-        "key": change.subject.key(),
-        "object": subject(state, &change.subject, change.revision, change.at),
-    })
+pub fn change(state: &State, change: &Change) -> Event {
+    Event {
+        action: change.action.into(),
+        revision: change.revision.0,
+        at: Some(change.at.into()),
+        actor: Some(change.actor.0.clone()),
+        kind: Some(change.subject.kind().to_owned()),
+        key: Some(change.subject.key()),
+        object: Some(Fields(subject(
+            state,
+            &change.subject,
+            change.revision,
+            change.at,
+        ))),
+    }
 }
 
 fn alert(state: &State, alert: &Alert) -> Value {

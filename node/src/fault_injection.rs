@@ -3,8 +3,8 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use muster_api::node::Failure;
 use muster_raft::{Cluster, Role};
+use muster_types::cluster::Failure;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getpid, getppid};
 

@@ -1,11 +1,11 @@
 //! Following events, through any node that answers.
 
+use muster_types::events::{GET_EVENTS, WATCH};
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
-use reqwest::Method;
 
 use super::{Call, Client, Error};
 
@@ -39,12 +39,12 @@ pub struct Events<'a> {
 impl Client {
     /// Follows events. `query` filters them, and `after` says where to start.
     pub fn events(&self, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
-        self.stream(Call::new(Method::GET, &["events"]), query, after)
+        self.stream(Call::to(&GET_EVENTS, &[]).cast(), query, after)
     }
 
     /// As [`Client::events`], with the filters of `/watch`.
     pub fn watch(&self, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
-        self.stream(Call::new(Method::GET, &["watch"]).newer(), query, after)
+        self.stream(Call::to(&WATCH, &[]).newer().cast(), query, after)
     }
 
     fn stream(&self, call: Call, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_model::Sha256;
-use reqwest::{Method, Response};
-use serde_json::{Value, json};
+use muster_types::uploads::{self, Announcement, File};
+use reqwest::Response;
 
 use super::{Call, Client, Error, Part, Payload, no_endpoint};
 
@@ -25,7 +25,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// How many files are announced in one request.
 const ANNOUNCED_MAX: usize = 5000;
 
-const RESUMABLE: (&str, &str) = ("tus-resumable", "1.0.0");
+const RESUMABLE: (&str, &str) = ("tus-resumable", uploads::TUS_VERSION);
 
 /// A file to upload as an artifact.
 pub struct Upload<'a> {
@@ -43,22 +43,23 @@ impl Client {
     /// Announces files before their upload, by path and length. The cluster refuses now what it could not
     /// take. The uploads continue even if the login expires meanwhile.
     pub async fn announce(&self, files: &[(String, u64)]) -> Result<(), Error> {
-        self.announce_with(files, json!({})).await
+        self.announce_with(files, false).await
     }
 
     /// As [`Client::announce`], and each live node must have room for all files.
     pub async fn announce_everywhere(&self, files: &[(String, u64)]) -> Result<(), Error> {
-        self.announce_with(files, json!({"everywhere": true})).await
+        self.announce_with(files, true).await
     }
 
-    async fn announce_with(&self, files: &[(String, u64)], mut body: Value) -> Result<(), Error> {
+    async fn announce_with(&self, files: &[(String, u64)], everywhere: bool) -> Result<(), Error> {
         for part in files.chunks(ANNOUNCED_MAX) {
-            body["files"] = part
+            let files = part
                 .iter()
-                .map(|(path, size)| json!({"path": path, "size": size}))
+                .cloned()
+                .map(|(path, size)| File { path, size })
                 .collect();
-            let call = Call::new(Method::POST, &["uploads", "announce"]);
-            let call = call.payload(Payload::Json(body.clone()));
+            let call =
+                Call::to(&uploads::ANNOUNCE_UPLOADS, &[]).body(&Announcement { files, everywhere });
             match self.send(call).await {
                 // A node of an older version needs no announcement.
                 Err(Error::Problem {
@@ -159,7 +160,7 @@ impl Client {
     async fn begin_upload(&self, upload: &Upload<'_>) -> Result<(String, u64), Error> {
         let path = STANDARD.encode(upload.path);
         let sha256 = STANDARD.encode(upload.sha256.to_string());
-        let call = Call::new(Method::POST, &["uploads"])
+        let call = Call::to(&uploads::BEGIN_UPLOAD, &[])
             .header(RESUMABLE.0, RESUMABLE.1)
             .header("upload-length", upload.size.to_string())
             .header(
@@ -192,10 +193,10 @@ impl Client {
         let sent = move |more| {
             at(reached.fetch_add(more, std::sync::atomic::Ordering::Relaxed) + more);
         };
-        let call = Call::new(Method::PATCH, &["uploads", id])
+        let call = Call::to(&uploads::CONTINUE_UPLOAD, &[id])
             .header(RESUMABLE.0, RESUMABLE.1)
             .header("upload-offset", offset.to_string())
-            .header("content-type", "application/offset+octet-stream")
+            .header("content-type", uploads::TUS_MEDIA_TYPE)
             .payload(Payload::Part(Part {
                 path: upload.file.to_owned(),
                 from: offset,
@@ -206,7 +207,7 @@ impl Client {
     }
 
     async fn offset(&self, id: &str) -> Result<u64, Error> {
-        let call = Call::new(Method::HEAD, &["uploads", id])
+        let call = Call::to(&uploads::GET_UPLOAD, &[id])
             .header(RESUMABLE.0, RESUMABLE.1)
             .query("consistency", "local")
             .once();

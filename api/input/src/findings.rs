@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use muster_model::{Medium, ObjectKind};
 use muster_types::Problem;
-use serde_json::{Map, Value, json};
+use muster_types::values::to_json;
+use muster_types::writes::{ObjectProblem, ProblemCode};
+use serde_json::{Map, Value};
 
 /// How many problems one answer lists.
 pub(super) const LISTED_MAX: usize = 1000;
@@ -24,13 +26,13 @@ pub struct Finding {
 
 impl Finding {
     fn to_value(&self) -> Value {
-        json!({
-            "index": self.index,
-            "kind": self.kind.map(ObjectKind::singular),
-            "key": self.key,
-            "field": self.problem.field(),
-            "code": self.problem.code,
-            "detail": self.problem.detail,
+        to_json(&ObjectProblem {
+            index: self.index,
+            kind: self.kind.map(|it| it.singular().to_owned()),
+            key: self.key.clone(),
+            field: self.problem.field().map(str::to_owned),
+            code: ProblemCode(self.problem.code.to_owned()),
+            detail: self.problem.detail.clone(),
         })
     }
 }

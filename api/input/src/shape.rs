@@ -1,5 +1,6 @@
 //! What the fields of an object hold, as far as it matters for reading them: taken from the JSON Schema of the object.
 
+use muster_types::schema::has_type;
 use serde_json::Value;
 
 /// What a value has to be.
@@ -78,14 +79,6 @@ impl Shape {
         optional: true,
         form: Form::Any,
     };
-}
-
-fn has_type(schema: &Value, name: &str) -> bool {
-    match schema.get("type") {
-        Some(Value::Array(types)) => types.iter().any(|it| it == name),
-        Some(one) => one == name,
-        None => false,
-    }
 }
 
 /// The words that a schema allows: a list, or one by one with a description.

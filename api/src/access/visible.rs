@@ -10,10 +10,13 @@ pub use events::{act, change, scopes_of, subject};
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::journal::Tenure;
-use muster_storage::model::{Lease, Mac, Object, ObjectKind};
+use muster_storage::model::{Lease, Mac, Object, ObjectKind, Record};
 use muster_types::fields::{INSTALL, OWNED_BY};
+use muster_types::leases;
 use serde_json::Value;
 use uuid::Uuid;
+
+use crate::view;
 
 /// Stands for a reason that may name what the reader may not read.
 pub const HIDDEN_REASON: &str =
@@ -113,17 +116,22 @@ fn reads_causes(rights: &Rights, kind: ObjectKind) -> bool {
     causes.iter().all(|kind| all(rights, *kind))
 }
 
-/// The JSON form of a lease, without its machine if that is hidden. None if the lease is hidden.
-pub fn lease(rights: &Rights, state: &State, lease: &Lease, mut shown: Value) -> Option<Value> {
-    if !leases_of(rights, state, lease.mac) {
-        return None;
-    }
-    if let Some((uuid, name)) = lease.machine.zip(shown.get_mut("machine"))
-        && !rights.sees(&machine(state, uuid))
-    {
-        *name = Value::Null;
-    }
-    Some(shown)
+/// A lease, without its machine if that is hidden. None if the lease is hidden.
+pub fn lease(rights: &Rights, state: &State, record: &Record<Lease>) -> Option<leases::Lease> {
+    leases_of(rights, state, record.object.mac).then(|| {
+        let mut shown = view::lease(state, record);
+        shown
+            .binding
+            .machine
+            .take_if(|_| hides_machine(rights, state, &record.object));
+        shown
+    })
+}
+
+fn hides_machine(rights: &Rights, state: &State, lease: &Lease) -> bool {
+    lease
+        .machine
+        .is_some_and(|uuid| !rights.sees(&machine(state, uuid)))
 }
 
 /// As [`lease`], for a lease that has ended.

@@ -4,6 +4,7 @@ use muster_storage::access::{self, Rights, Scope, Verb};
 use muster_storage::journal::{Receiver, Stream};
 use muster_storage::model::{ObjectKind, Syslog, Webhook};
 use muster_storage::{State, Timestamp};
+use muster_types::values::to_json;
 use serde_json::Value;
 
 use super::backlog::Item;
@@ -89,7 +90,7 @@ impl Target {
                     id: format!("{}-{}", found.id(), at.0),
                     name,
                     at,
-                    data: journal::shown(rights, state, found)?,
+                    data: to_json(&journal::shown(rights, state, found)?),
                 })
             }
         }

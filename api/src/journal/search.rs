@@ -4,21 +4,10 @@ use muster_raft::Cluster;
 use muster_storage::journal::{Act, Ending, Stream};
 use muster_storage::{Revision, Timestamp};
 use muster_types::Problem;
-use serde::Deserialize;
+use muster_types::audit::Order;
 
 use super::RECORD;
 use super::reader::{Found, Reader};
-
-/// Which entries come first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Order {
-    /// The newest.
-    #[default]
-    Newest,
-    /// The oldest.
-    Oldest,
-}
 
 /// Which entries are wanted. All that is set must match.
 #[derive(Clone, Debug)]

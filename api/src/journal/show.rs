@@ -5,7 +5,10 @@ use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Act, Body, Ending, JournalEntry, Tenure};
 use muster_storage::model::{HIDDEN, Object};
-use serde_json::{Value, json};
+use muster_types::audit::{AuditEntry, FieldChange};
+use muster_types::leases::PastLease;
+use muster_types::values::Fields;
+use serde_json::Value;
 
 use super::reader::Found;
 use crate::access::visible;
@@ -19,49 +22,56 @@ pub fn reads_everything(rights: &Rights) -> bool {
 
 /// An entry as somebody may see it. None if it is hidden. Who acted and from where, and all refusals, need `read` on
 /// the audit record.
-pub fn shown(rights: &Rights, state: &State, found: &Found) -> Option<Value> {
+pub fn shown(rights: &Rights, state: &State, found: &Found) -> Option<AuditEntry> {
     let entry = &found.entry;
     let mut shown = match &entry.body {
         Body::Act(act) => shown_act(rights, state, entry, act)?,
         Body::Tenure(tenure) => {
             let tenure = visible::tenure(rights, state, tenure.clone())?;
-            json!({"action": tenure.ended.to_string(), "kind": "lease", "key": tenure.address,
-                "outcome": Ending::Done, "object": shown_tenure(&tenure)})
+            AuditEntry {
+                action: tenure.ended.to_string(),
+                kind: "lease".to_owned(),
+                key: tenure.address.to_string(),
+                outcome: Ending::Done.into(),
+                object: Some(Fields::of(&shown_tenure(&tenure))),
+                ..AuditEntry::default()
+            }
         }
     };
-    shown["id"] = found.id().into();
-    shown["at"] = view::time(entry.at);
-    shown["revision"] = entry.revision.0.into();
+    (shown.id, shown.at, shown.revision) = (found.id(), entry.at.into(), entry.revision.0);
     // With the digests, a guess of a hidden field could be tested.
     if reads_everything(rights) {
-        shown["digest"] = found.digest.to_string().into();
-        shown["previous"] = hex::encode(&entry.previous.0).into();
+        shown.digest = found.digest.to_string().into();
+        shown.previous = hex::encode(&entry.previous.0).into();
     }
     Some(shown)
 }
 
 /// The time in which a client had an address.
-pub fn shown_tenure(tenure: &Tenure) -> Value {
-    json!({
-        "address": tenure.address,
-        "subnet": tenure.subnet,
-        "client": tenure.client.to_string(),
-        "mac": tenure.mac.map(|mac| mac.to_string()),
-        "hostname": tenure.hostname,
-        "machine": tenure.machine,
-        "since": view::time(tenure.from),
-        "until": view::time(tenure.to),
-        "state": tenure.ended.to_string(),
-    })
+pub fn shown_tenure(tenure: &Tenure) -> PastLease {
+    PastLease {
+        address: tenure.address.to_string(),
+        subnet: tenure.subnet.clone(),
+        client: tenure.client.to_string(),
+        mac: tenure.mac.map(|mac| mac.to_string()),
+        hostname: tenure.hostname.clone(),
+        machine: tenure.machine.clone(),
+        since: tenure.from.into(),
+        until: Some(tenure.to.into()),
+        state: tenure.ended.into(),
+    }
 }
 
-fn shown_act(rights: &Rights, state: &State, entry: &JournalEntry, act: &Act) -> Option<Value> {
+fn shown_act(
+    rights: &Rights,
+    state: &State,
+    entry: &JournalEntry,
+    act: &Act,
+) -> Option<AuditEntry> {
     let audits = visible::all(rights, Scope::Audit);
     if !visible::act(rights, state, act) || !audits && act.outcome != Ending::Done {
         return None;
     }
-    let mut shown =
-        json!({"action": act.action, "kind": act.kind, "key": act.key, "outcome": act.outcome});
     let (object, changes) = match act.subject.as_deref() {
         Some(Subject::Object(object)) => {
             let version = |object: &Object| {
@@ -87,26 +97,19 @@ fn shown_act(rights: &Rights, state: &State, entry: &JournalEntry, act: &Act) ->
         }
         None => (None, None),
     };
-    let parts = [
-        ("actor", audits.then(|| json!(act.actor.0))),
-        (
-            "origin",
-            act.origin.as_ref().filter(|_| audits).map(|it| json!(it)),
-        ),
-        (
-            "detail",
-            (!act.detail.is_empty()).then(|| json!(act.detail)),
-        ),
-        ("count", act.count.map(Value::from)),
-        ("object", object),
-        ("changes", changes),
-    ];
-    for (name, value) in parts {
-        if let Some(value) = value {
-            shown[name] = value;
-        }
-    }
-    Some(shown)
+    Some(AuditEntry {
+        actor: audits.then(|| act.actor.0.clone()),
+        origin: act.origin.as_ref().filter(|_| audits).map(Into::into),
+        action: act.action.clone(),
+        kind: act.kind.clone(),
+        key: act.key.clone(),
+        outcome: act.outcome.into(),
+        detail: act.detail.clone(),
+        count: act.count,
+        object: object.map(Fields),
+        changes,
+        ..AuditEntry::default()
+    })
 }
 
 /// The readable fields that an update changed, each with its two values.
@@ -116,7 +119,7 @@ fn changes(
     act: &Act,
     before: Option<&Value>,
     after: Option<&Value>,
-) -> Value {
+) -> Vec<FieldChange> {
     let value = |version: Option<&Value>, field: &str| match field.split_once('.') {
         Some((map, key)) => version?.get(map)?.get(key).cloned(),
         None if field == "password" => Some(Value::from(HIDDEN)),
@@ -126,6 +129,10 @@ fn changes(
         .fields
         .iter()
         .filter(|field| visible::field(rights, target, field));
-    let changes = fields.map(|field| json!({"field": field, "before": value(before, field), "after": value(after, field)}));
+    let changes = fields.map(|field| FieldChange {
+        field: field.clone(),
+        before: value(before, field).unwrap_or_default(),
+        after: value(after, field).unwrap_or_default(),
+    });
     changes.collect()
 }

@@ -8,8 +8,7 @@ use muster_storage::journal::{Body, JournalEntry, JournalFile, Stream, TailEntry
 use muster_storage::journal_file::{self, OnDisk, describe};
 use muster_storage::model::{Alert, Sha256, Trouble};
 use muster_types::Problem;
-use muster_types::audit::Head;
-use serde_json::{Value, json};
+use muster_types::audit::{Head, JournalStream, Verification};
 
 use super::files::{self, in_turn};
 use crate::audit;
@@ -22,7 +21,7 @@ pub async fn verify(
     cluster: &Cluster,
     streams: &[Stream],
     noted: Option<Head>,
-) -> Result<Value, Problem> {
+) -> Result<Verification, Problem> {
     let (mut reports, mut problems) = (Vec::new(), Vec::new());
     for &stream in streams {
         let (sealed, tail): (Vec<JournalFile>, Vec<Arc<TailEntry>>) = cluster.read(|state| {
@@ -43,19 +42,23 @@ pub async fn verify(
         }
         let chain = in_turn(move || chain.through_tail(&tail)).await?;
         let head = first.map(|_| chain.last);
-        reports.push(
-            json!({"stream": stream, "first": first, "last": head.map(|it| it.number),
-            "entries": chain.entries, "files": count, "head": head.map(|it| it.to_string())}),
-        );
+        reports.push(JournalStream {
+            stream: stream.into(),
+            first,
+            last: head.map(|it| it.number),
+            entries: chain.entries,
+            files: count,
+            head: head.map(|it| it.to_string()),
+        });
         problems.extend(chain.problems);
     }
-    Ok(json!({
-        "whole": problems.is_empty(),
-        "node": cluster.node_name(),
-        "head": reports.first().map(|it| &it["head"]),
-        "streams": reports,
-        "problems": problems,
-    }))
+    Ok(Verification {
+        whole: problems.is_empty(),
+        node: cluster.node_name().to_owned(),
+        head: reports.first().and_then(|it| it.head.clone()),
+        streams: reports,
+        problems,
+    })
 }
 
 /// The bytes of a file. A bad copy on this node is reported, and replaced if a peer has a good one.

@@ -6,30 +6,12 @@ use muster_client::oidc::claims::{Claims, Purpose, quoted};
 use muster_storage::journal::{Act, Ending, Origin, Proof, digest};
 use muster_storage::model::{Identity, Provider, Session, Sha256, Token, User};
 use muster_storage::{Actor, Command, Proposal, Remember, RequestId, State};
+use muster_types::access as api;
 use muster_types::{Problem, bearer};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
 use super::{keys, signature};
 use crate::cluster_error::OrProblem as _;
 use crate::{App, audit};
-
-/// A new session.
-#[derive(Serialize, Deserialize, JsonSchema)]
-pub struct Granted {
-    /// Its bearer token.
-    pub token: String,
-    /// The id of the token.
-    pub id: String,
-    /// The name of the person's user.
-    pub user: String,
-    /// The roles that the user has now.
-    pub roles: Vec<String>,
-    /// When the session ends, RFC 3339.
-    pub expires_at: String,
-    /// Why the groups of the person did not count, if they did not.
-    pub warnings: Vec<String>,
-}
 
 /// A token that a provider has signed for this cluster.
 struct Verified {
@@ -77,7 +59,7 @@ impl Verified {
 }
 
 /// Exchanges an ID token for a session.
-pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<Granted, Problem> {
+pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<api::Session, Problem> {
     let failed = |actor: &str, origin: &Origin, problem: &Problem| {
         gather(app, actor, origin, "sign_on", problem)
     };
@@ -209,7 +191,7 @@ async fn begin(
     verified: &Verified,
     person: &Person,
     doubt: Option<String>,
-) -> Result<Granted, Problem> {
+) -> Result<api::Session, Problem> {
     let user = &person.name;
     if person.known.as_ref().is_some_and(|it| it.disabled) {
         return Err(Problem::new(
@@ -256,7 +238,7 @@ async fn begin(
     if !verified.spend(app, user, hash, command).await? {
         return Err(refused("it was used already; sign on again"));
     }
-    Ok(Granted {
+    Ok(api::Session {
         token: secret,
         id,
         user: user.clone(),

@@ -13,7 +13,7 @@ use muster_storage::model::{
 };
 use muster_storage::{Command, Revision, State};
 use muster_types::Problem;
-use serde::Serialize;
+use muster_types::apply::{AppliedObject, Became};
 use serde_json::Value;
 
 use super::digests::Digests;
@@ -38,13 +38,6 @@ const OWNERS: [&str; 6] = [
 ];
 
 const BOOTENV: &str = "bootenv";
-
-/// The words of [`Became::result`].
-const CREATED: &str = "created";
-const CHANGED: &str = "changed";
-const UNCHANGED: &str = "unchanged";
-const DELETED: &str = "deleted";
-const KEPT: &str = "kept";
 
 /// An object of a file, with the stored object.
 pub struct Applying {
@@ -71,71 +64,13 @@ pub struct Applying {
     warning: Option<Warning>,
 }
 
-/// The result for an object, as the answer shows it.
-#[derive(Clone, Debug, Serialize)]
-pub struct Became {
-    /// Its kind.
-    pub kind: ObjectKind,
-    /// Its key.
-    pub key: String,
-    /// Whether it is new.
-    pub created: bool,
-    /// `created`, `changed` or `unchanged`; with pruning also `deleted` or `kept`.
-    pub result: &'static str,
-    /// What changed.
-    pub fields: Vec<String>,
-    /// Those of `fields` that somebody else had changed since the last apply.
-    pub over: Vec<String>,
-    /// Those of `fields` that were in the last apply, but not in this file.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub taken_back: Vec<String>,
-    /// Stored fields that are not in the file and stay. Only given when no earlier apply is remembered, or when
-    /// the file is an edited copy of the object, from which somebody may have deleted them.
-    pub left: Vec<String>,
-    /// Why it is not deleted, although the files no longer have it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
-}
-
-impl Became {
-    /// An object that pruning deletes.
-    pub fn deleted(kind: ObjectKind, key: String) -> Self {
-        Self::new(kind, key, DELETED)
-    }
-
-    /// An object that pruning leaves as it is.
-    pub fn kept(kind: ObjectKind, key: String, reason: String) -> Self {
-        Self {
-            reason: Some(reason),
-            ..Self::new(kind, key, KEPT)
-        }
-    }
-
-    fn new(kind: ObjectKind, key: String, result: &'static str) -> Self {
-        Self {
-            kind,
-            key,
-            created: false,
-            result,
-            fields: Vec::new(),
-            over: Vec::new(),
-            taken_back: Vec::new(),
-            left: Vec::new(),
-            reason: None,
-        }
-    }
-
-    /// Whether an apply leaves the object as it is.
-    pub fn is_unchanged(&self) -> bool {
-        matches!(self.result, UNCHANGED | KEPT)
-    }
-
-    /// Notes whether the cluster created the object. It says so again for a request that was sent twice.
-    pub fn is_new(&mut self, created: bool) {
-        self.created = created;
-        if created {
-            self.result = CREATED;
-        }
+/// The result for an object, without its fields.
+pub fn became(kind: ObjectKind, key: String, result: Became) -> AppliedObject {
+    AppliedObject {
+        kind: kind.singular().to_owned(),
+        key,
+        result,
+        ..AppliedObject::default()
     }
 }
 
@@ -146,7 +81,7 @@ pub struct Step {
     /// The write, if there is something to write.
     pub write: Option<Command>,
     /// The result for the object.
-    pub became: Became,
+    pub became: AppliedObject,
     /// A warning about it.
     pub warning: Option<Warning>,
 }
@@ -308,7 +243,7 @@ impl Applying {
         let became = self.became(&object, &written, digests);
         let read = self.known.as_ref();
         let read = read.map_or_else(Revision::default, |record| record.revision);
-        let stays = became.result == UNCHANGED;
+        let stays = became.result == Became::Unchanged;
         let (mut guard, mut write) = (None, None);
         if self.remembers {
             let digested_by = digests.newest();
@@ -346,22 +281,22 @@ impl Applying {
         }
     }
 
-    fn became(&self, object: &Object, written: &Fields, digests: &Digests) -> Became {
+    fn became(&self, object: &Object, written: &Fields, digests: &Digests) -> AppliedObject {
         let (kind, key) = (object.kind(), object.key());
-        let mut became = Became::new(kind, key, CREATED);
+        let mut became = became(kind, key, Became::Created);
         let Some(known) = self.known.as_deref().map(|record| &record.object) else {
             return became;
         };
         became.result = match known == object {
-            true => UNCHANGED,
-            false => CHANGED,
+            true => Became::Unchanged,
+            false => Became::Changed,
         };
         let blank = digests.look_into_blank(kind);
         let digest = self.last.as_deref().and_then(|last| {
             let digest = digests.of(kind, &became.key, last.digested_by)?;
             Some((&last.fields, digest))
         });
-        if became.result == CHANGED {
+        if became.result == Became::Changed {
             let before = Before {
                 file: &self.file,
                 last: digest.as_ref().map(|(fields, _)| *fields),

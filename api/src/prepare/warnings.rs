@@ -7,7 +7,6 @@ use muster_input::outdated_advice;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings};
-use serde_json::Value;
 
 use super::size::too_large;
 use super::{dhcp, odd};
@@ -97,7 +96,7 @@ fn is_outdated(_: &State, object: &Object) -> Vec<String> {
 }
 
 /// Warnings for an answer: the first ones, and how many more there are.
-pub fn told(warnings: &[Warning]) -> Value {
+pub fn told(warnings: &[Warning]) -> Vec<String> {
     let texts = warnings.iter().take(TOLD_MAX).map(ToString::to_string);
     let more = warnings.len().saturating_sub(TOLD_MAX);
     let more = (more > 0).then(|| format!("{more} more warnings; run `muster doctor` to see them"));

@@ -1,11 +1,16 @@
 //! What can be searched, and the names of its fields.
 
+use std::sync::LazyLock;
+
 use muster_input::{Form, shapes};
 use muster_types::nearest::advice;
 use muster_types::resource::Resource;
+use muster_types::schema::{has_type, searchable};
+use serde_json::Value;
 
-use super::records::searchable;
-use super::types::Type;
+/// For each resource, the schema of the fields that nobody writes.
+static ADDED: LazyLock<Vec<(Resource, Value)>> =
+    LazyLock::new(|| Resource::all().map(|it| (it, searchable(it))).collect());
 
 /// A field that a resource has, such as `bootenv`, `labels.rack` or `install.phase`.
 #[derive(Clone, Debug)]
@@ -51,7 +56,10 @@ impl Field {
             _ => &[],
         };
         let written = written.iter().filter(|(name, _)| name != "password");
-        let added = searchable(resource);
+        let added = ADDED
+            .iter()
+            .find(|(it, _)| *it == resource)
+            .map_or(&Value::Null, |(_, schema)| schema);
         if names.clone().count() >= PARTS_MAX {
             return Err(format!(
                 "the name of a field can have at most {PARTS_MAX} parts"
@@ -67,25 +75,29 @@ impl Field {
                 Form::Number => Holds::Number,
                 _ => Holds::Anything,
             }
-        } else if let Some((_, holds, _)) = added.iter().find(|(name, ..)| *name == top) {
-            let inside = names.try_fold(*holds, |holds, name| {
-                enter_added(holds, name).map_err(|known| unknown(name, &known))
-            });
-            match inside?.present() {
-                Type::Word(words) => Holds::Words(words.iter().map(ToString::to_string).collect()),
-                Type::Flag | Type::Of(_) => Holds::Flag,
-                Type::Number(_) => Holds::Number,
-                Type::Time => Holds::Time,
-                _ => Holds::Anything,
-            }
         } else {
-            let known = written.map(|(name, _)| name.as_str());
-            return Err(unknown(
-                top,
-                &known
-                    .chain(added.iter().map(|(name, ..)| *name))
-                    .collect::<Vec<_>>(),
-            ));
+            let outer = enter_added(added, top).map_err(|known| {
+                unknown(
+                    top,
+                    &Vec::from_iter(written.map(|(name, _)| name.as_str()).chain(known)),
+                )
+            })?;
+            let inside = names.try_fold(outer, |schema, name| {
+                enter_added(schema, name).map_err(|known| unknown(name, &known))
+            })?;
+            match inside["enum"].as_array() {
+                Some(words) => Holds::Words(
+                    words
+                        .iter()
+                        .filter_map(Value::as_str)
+                        .map(str::to_owned)
+                        .collect(),
+                ),
+                None if has_type(inside, "boolean") || has_type(inside, "object") => Holds::Flag,
+                None if has_type(inside, "integer") => Holds::Number,
+                None if inside["format"] == "date-time" => Holds::Time,
+                None => Holds::Anything,
+            }
         };
         let holds = match top {
             "address" if resource != Resource::Nodes => Holds::Address,
@@ -125,12 +137,9 @@ fn enter<'a>(form: &'a Form, name: &str) -> Result<&'a Form, Vec<&'a str>> {
 }
 
 /// As [`enter`], for a field that nobody writes.
-fn enter_added(holds: Type, name: &str) -> Result<Type, Vec<&'static str>> {
-    let Type::Of(record) = holds.present() else {
-        return Err(Vec::new());
-    };
-    let found = record.members().find(|(known, ..)| *known == name);
-    found
-        .map(|(_, inner, _)| *inner)
-        .ok_or_else(|| record.members().map(|(known, ..)| *known).collect())
+fn enter_added<'a>(schema: &'a Value, name: &str) -> Result<&'a Value, Vec<&'a str>> {
+    let fields = schema["properties"].as_object().ok_or_else(Vec::new)?;
+    fields
+        .get(name)
+        .ok_or_else(|| fields.keys().map(String::as_str).collect())
 }

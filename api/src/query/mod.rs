@@ -6,11 +6,9 @@ mod condition;
 mod field;
 mod order;
 mod parse;
-pub(crate) mod records;
 mod rights;
 mod row;
 mod scan;
-pub(crate) mod types;
 
 pub use condition::Condition;
 pub use field::Field;

@@ -11,6 +11,7 @@ use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, Record};
 use muster_types::fields::{self, lookup, splits};
 use muster_types::resource::Resource;
+use muster_types::values::to_json;
 use serde_json::{Map, Value};
 
 use super::condition::Condition;
@@ -129,15 +130,23 @@ impl Reader {
                 let shown = view::placed(state, shown, &record.object, &self.placement);
                 visible::object(&self.rights, state, &record.object, shown)
             }
-            Item::Lease(record) => visible::lease(
-                &self.rights,
-                state,
-                &record.object,
-                view::lease(state, record),
-            ),
+            Item::Lease(record) => {
+                visible::lease(&self.rights, state, record).map(|it| to_json(&it))
+            }
             Item::Node(node) => self.reads_all.then(|| node.1.clone()),
         };
         shown.unwrap_or_default()
+    }
+
+    /// As [`Reader::show`], as JSON text. A lease takes a shorter way.
+    pub fn text(&self, state: &State, item: &Item) -> String {
+        let text = match item {
+            Item::Lease(record) => {
+                serde_json::to_string(&visible::lease(&self.rights, state, record))
+            }
+            _ => serde_json::to_string(&self.show(state, item)),
+        };
+        text.unwrap_or_else(|_| "null".to_owned())
     }
 
     /// Only some fields of an item, each under its whole name. Hidden ones are null.
@@ -228,8 +237,10 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
             .filter_map(|it| state.lease(it.address))
     };
     let value = match name {
-        "install" => state.install(uuid).map(|it| view::install(state, it)),
-        "locked" => state.lock(uuid).map(|it| view::lock(state, it)),
+        "install" => state
+            .install(uuid)
+            .map(|it| to_json(&view::install(state, it))),
+        "locked" => state.lock(uuid).map(|it| to_json(&view::lock(state, it))),
         "phase" => state
             .install(uuid)
             .and_then(|it| serde_json::to_value(it.phase).ok()),
@@ -270,10 +281,23 @@ impl Row {
             match &self.item {
                 Item::Object(record) => common(record, top, rest)
                     .unwrap_or_else(|| in_whole(&|| view::stored_object(record))),
-                Item::Lease(record) => in_whole(&|| view::stored_lease(record).into()),
+                Item::Lease(record) => of_lease(&record.object, &field.path)
+                    .unwrap_or_else(|| in_whole(&|| to_json(&view::stored_lease(record)))),
                 Item::Node(node) => lookup(&node.1, &field.path),
             }
         }
+    }
+}
+
+/// The fields of a lease that most searches use, straight from the record.
+fn of_lease(lease: &Lease, path: &str) -> Option<Value> {
+    match path {
+        "address" => Some(lease.address.to_string().into()),
+        "subnet" => Some(lease.subnet.clone().into()),
+        "state" => Some(lease.state.to_string().into()),
+        "mac" => Some(lease.mac.map(|it| it.to_string()).into()),
+        "hostname" => Some(lease.hostname.clone().into()),
+        _ => None,
     }
 }
 

@@ -3,27 +3,27 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
+use axum::Json;
 use axum::extract::State;
-use axum::routing::get;
-use axum::{Json, Router};
 use muster_raft::Purpose;
 use muster_storage::access::{Scope, Target, Verb};
-use muster_storage::journal::{Act, Ending, Stream};
+use muster_storage::journal::{Act, Stream};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Revision, Timestamp};
-use muster_types::audit::Head;
+use muster_types::audit::{self as api, AuditPage, AuditQuery, Head, Verification, VerifyQuery};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
+use muster_types::values::json_len;
 use muster_types::{Problem, nearest};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::objects::search::PAGE_OCTETS;
 use super::request::extract::Params;
 use crate::access::Access;
 use crate::cluster_error::OrProblem as _;
 use crate::delivery::event_kinds;
-use crate::journal::{self, Filter, Order, RECORD, Search};
-use crate::{App, Shared, audit, auth, prepare};
+use crate::journal::{self, Filter, RECORD, Search};
+use crate::rest::handlers::Handlers;
+use crate::{App, Shared, audit, auth};
 
 /// The longest text in a filter. Filters go into the record.
 const TEXT_MAX: usize = 512;
@@ -31,84 +31,64 @@ const TEXT_MAX: usize = 512;
 /// Further pages of one read are recorded again in each period of this length.
 const RECORDED_MILLIS: u64 = 3_600_000;
 
-pub fn router() -> Router<Shared> {
-    Router::new()
-        .route("/audit", get(list))
-        .route("/audit/verify", get(verify))
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_AUDIT, list);
+    handlers.on(&api::VERIFY_AUDIT, verify);
 }
 
-#[derive(Deserialize)]
-struct Asked {
-    actor: Option<String>,
-    kind: Option<String>,
-    key: Option<String>,
-    action: Option<String>,
-    outcome: Option<Ending>,
-    since: Option<String>,
-    until: Option<String>,
-    #[serde(default)]
-    order: Order,
-    limit: Option<usize>,
-    after: Option<String>,
+fn filter(asked: &AuditQuery, through: Revision) -> Result<Filter, Problem> {
+    let time = |name, text: &Option<String>, default| match text {
+        Some(text) => journal::parse_time(text).map_err(|why| Problem::of_parameter(name, &why)),
+        None => Ok(Timestamp(default)),
+    };
+    let (since, until) = (
+        time("since", &asked.since, 0)?,
+        time("until", &asked.until, u64::MAX)?,
+    );
+    if since > until {
+        return Err(Problem::of_parameter(
+            "since",
+            "must not be later than `until`",
+        ));
+    }
+    Ok(Filter {
+        actor: asked.actor.clone(),
+        kind: asked.kind.as_deref().map(singular).transpose()?,
+        key: asked.key.clone(),
+        action: asked.action.as_deref().map(action).transpose()?,
+        outcome: asked.outcome,
+        since,
+        until,
+        through,
+    })
 }
 
-impl Asked {
-    fn filter(&self, through: Revision) -> Result<Filter, Problem> {
-        let time = |name, text: &Option<String>, default| match text {
-            Some(text) => {
-                journal::parse_time(text).map_err(|why| Problem::of_parameter(name, &why))
+/// What is searched for, as the record will say it.
+fn described(asked: &AuditQuery) -> Result<String, Problem> {
+    let outcome = json!(asked.outcome).as_str().map(str::to_owned);
+    let parts = [
+        ("actor", &asked.actor),
+        ("kind", &asked.kind),
+        ("key", &asked.key),
+        ("action", &asked.action),
+        ("outcome", &outcome),
+        ("since", &asked.since),
+        ("until", &asked.until),
+    ];
+    let mut words = Vec::new();
+    for (name, text) in parts {
+        match text {
+            Some(text) if text.len() > TEXT_MAX => {
+                return Err(Problem::of_parameter(
+                    name,
+                    &format!("can have at most {TEXT_MAX} bytes"),
+                ));
             }
-            None => Ok(Timestamp(default)),
-        };
-        let (since, until) = (
-            time("since", &self.since, 0)?,
-            time("until", &self.until, u64::MAX)?,
-        );
-        if since > until {
-            return Err(Problem::of_parameter(
-                "since",
-                "must not be later than `until`",
-            ));
+            Some(text) => words.push(format!("{name} {text:?}")),
+            None => {}
         }
-        Ok(Filter {
-            actor: self.actor.clone(),
-            kind: self.kind.as_deref().map(singular).transpose()?,
-            key: self.key.clone(),
-            action: self.action.as_deref().map(action).transpose()?,
-            outcome: self.outcome,
-            since,
-            until,
-            through,
-        })
     }
-
-    /// What is searched for, as the record will say it.
-    fn described(&self) -> Result<String, Problem> {
-        let outcome = json!(self.outcome).as_str().map(str::to_owned);
-        let parts = [
-            ("actor", &self.actor),
-            ("kind", &self.kind),
-            ("key", &self.key),
-            ("action", &self.action),
-            ("outcome", &outcome),
-            ("since", &self.since),
-            ("until", &self.until),
-        ];
-        let mut words = Vec::new();
-        for (name, text) in parts {
-            match text {
-                Some(text) if text.len() > TEXT_MAX => {
-                    return Err(Problem::of_parameter(
-                        name,
-                        &format!("can have at most {TEXT_MAX} bytes"),
-                    ));
-                }
-                Some(text) => words.push(format!("{name} {text:?}")),
-                None => {}
-            }
-        }
-        Ok(words.join(", "))
-    }
+    Ok(words.join(", "))
 }
 
 /// What was done has an action such as `deleted`. What was refused has its verb, such as `delete`.
@@ -229,11 +209,11 @@ async fn record_once(
 async fn list(
     State(app): State<Shared>,
     access: Access,
-    Params(asked): Params<Asked>,
-) -> Result<Json<Value>, Problem> {
+    Params(asked): Params<AuditQuery>,
+) -> Result<Json<AuditPage>, Problem> {
     admit(&app, &access).await?;
     let act = Act {
-        detail: asked.described()?,
+        detail: described(&asked)?,
         ..access.act("read", "audit", "")
     };
     let cursor = asked.after.as_deref().map(Cursor::parse).transpose()?;
@@ -241,7 +221,7 @@ async fn list(
     let through = cursor
         .as_ref()
         .map_or(present, |it| it.through.min(present));
-    let mut filter = asked.filter(through)?;
+    let mut filter = filter(&asked, through)?;
     // Not by its address, which is the key of a lease.
     if let Some(key) = filter
         .key
@@ -271,28 +251,27 @@ async fn list(
                 );
                 break;
             }
-            octets += prepare::weight(&item);
+            octets += json_len(&item);
             items.push(item);
         }
         search.advance();
         tokio::task::yield_now().await;
     }
     let partial = !journal::reads_everything(&access.rights);
-    let mut page = json!({"next": next, "partial": partial, "lost": search.lost()});
-    page["items"] = Value::Array(items);
-    Ok(Json(page))
-}
-
-#[derive(Deserialize)]
-struct Noted {
-    head: Option<String>,
+    let lost = search.lost().into_iter().cloned().collect();
+    Ok(Json(AuditPage {
+        items,
+        next,
+        partial,
+        lost,
+    }))
 }
 
 async fn verify(
     State(app): State<Shared>,
     access: Access,
-    Params(noted): Params<Noted>,
-) -> Result<Json<Value>, Problem> {
+    Params(noted): Params<VerifyQuery>,
+) -> Result<Json<Verification>, Problem> {
     admit(&app, &access).await?;
     let head = noted.head.as_deref().map(str::parse::<Head>).transpose();
     let head = head.map_err(|why| Problem::of_parameter("head", why))?;

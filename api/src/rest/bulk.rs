@@ -4,32 +4,28 @@
 
 mod action;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use axum::Router;
+use axum::Json;
 use axum::extract::State;
 use axum::http::Method;
-use axum::routing::post;
 use futures::future::join_all;
-use muster_input::read::Node;
 use muster_types::Problem;
+use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
 use muster_types::limits::PIECE_MAX;
-use muster_types::resource::Resource;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use muster_types::query::Force;
+use muster_types::routes::ROOT;
+use muster_types::writes::{ProblemCode, Told};
 
 use super::lookup;
 use super::request::body::Document;
-use super::request::extract::Params;
-use super::routes::ROOT;
-use super::write::trial::Force;
 use super::write::{Caller, On, write};
 use crate::query::{self, Condition, Item, Order, Reader, Scan};
+use crate::rest::handlers::Handlers;
+use crate::rest::request::extract::{Forced, Of};
 use crate::{App, Shared, audit, prepare};
-use action::{Action, Plan};
-pub use action::{InstallAll, LabelAll, Verb};
+use action::{Action, Change, Plan};
 
 /// After this time a call begins no further write, so that its answer comes before the client gives up.
 const WORK_TIME: Duration = Duration::from_secs(8);
@@ -37,49 +33,20 @@ const WORK_TIME: Duration = Duration::from_secs(8);
 /// How many objects an answer names for each outcome. All of them are counted.
 const LISTED_MAX: usize = 1000;
 
-/// Which objects to change. Give `where`, `label` or `keys`. If you give several, all of them must hold.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Selector {
-    /// Only objects that meet this condition, as in a search.
-    r#where: Option<String>,
-    /// Only machines with this label: `NAME` or `NAME=VALUE`.
-    label: Option<String>,
-    /// Only the objects with these keys, at most 256.
-    keys: Option<BTreeSet<String>>,
-    /// Skip the objects up to this one: `next` of the previous answer.
-    after: Option<String>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::BULK_PATCH, change::<api::PatchAll>);
+    handlers.on(&api::BULK_DELETE, change::<api::DeleteAll>);
+    handlers.on(&api::BULK_INSTALL_MACHINES, change::<api::InstallAll>);
+    handlers.on(&api::BULK_LABEL_MACHINES, change::<api::LabelAll>);
 }
 
-/// What became of one object.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Outcome {
-    Done,
-    Unchanged,
-    Refused,
-    Left,
-}
-
-pub fn router() -> Router<Shared> {
-    Verb::all().fold(Router::new(), |router, (resource, verb)| {
-        let handler = move |State(app), On(caller), Params(force), Document(body)| {
-            change(app, caller, (resource, verb), force, body)
-        };
-        router.route(
-            &format!("/{}/{}", resource.plural(), verb.name()),
-            post(handler),
-        )
-    })
-}
-
-async fn change(
-    app: Shared,
-    caller: Caller,
-    (resource, verb): (Resource, Verb),
-    force: Force,
-    mut body: Node,
-) -> Result<axum::Json<Value>, Problem> {
+async fn change<C: Change>(
+    State(app): State<Shared>,
+    On(caller): On,
+    Of(resource): Of,
+    Forced(force): Forced,
+    Document { node: mut body, .. }: Document<Bulk<C>>,
+) -> Result<Json<BulkResult>, Problem> {
     let unselected = || Problem::invalid("select", "must have `where`, `label` or `keys`");
     let selector: Selector = muster_input::read_as(body.take("select").ok_or_else(unselected)?)?;
     let condition = Condition::selector(
@@ -92,8 +59,8 @@ async fn change(
     let mut work = Work {
         app: &app,
         caller: &caller,
-        path: format!("{ROOT}/bulk/{}/{}", resource.plural(), verb.name()),
-        action: Action::read(resource, verb, body)?,
+        path: format!("{ROOT}/bulk/{}/{}", resource.plural(), C::VERB),
+        action: C::action(resource, body)?,
         force,
         until: Instant::now() + WORK_TIME,
         pending: Vec::new(),
@@ -119,7 +86,7 @@ async fn change(
                 let item = match lookup::item(rights, &app, resource, &key) {
                     Some(item) if reader.matches(&app.cluster, &item, &condition) => Ok(Some(item)),
                     Some(_) => Err(Problem::new("conflict", "it does not match the selector")),
-                    None if verb == Verb::Delete => Ok(None),
+                    None if matches!(work.action, Action::Delete) => Ok(None),
                     None => Err(lookup::missing(rights, &app, resource, &key)),
                 };
                 work.take(key, item).await;
@@ -143,7 +110,7 @@ async fn change(
         }
     }
     work.write_pending().await;
-    Ok(axum::Json(work.answer.to_value(&app)))
+    Ok(Json(work.answer.result(&app)))
 }
 
 struct Work<'a> {
@@ -167,12 +134,12 @@ impl Work<'_> {
             && !(self.pending.is_empty() && self.answer.items.is_empty());
         if is_late
             || self.pending.len() >= PIECE_MAX
-            || self.planned + self.answer.count(Outcome::Done) >= PIECE_MAX
+            || self.planned + self.answer.count(&Outcome::Done) >= PIECE_MAX
         {
             self.write_pending().await;
         }
-        if is_late || self.answer.count(Outcome::Done) >= PIECE_MAX {
-            return self.answer.add(key, Outcome::Left, json!({}));
+        if is_late || self.answer.count(&Outcome::Done) >= PIECE_MAX {
+            return self.answer.add(key, Outcome::Left, BulkItem::default());
         }
         let plan = match item {
             _ if self.caller.for_object(&key).repeats(self.app) => Ok(None),
@@ -203,7 +170,9 @@ impl Work<'_> {
         for (key, written) in join_all(writes).await {
             match written {
                 Ok(Some(details)) => self.answer.add(key, Outcome::Done, details),
-                Ok(None) => self.answer.add(key, Outcome::Unchanged, json!({})),
+                Ok(None) => self
+                    .answer
+                    .add(key, Outcome::Unchanged, BulkItem::default()),
                 Err(problem) => {
                     let failed = problem.status.is_server_error();
                     if failed {
@@ -221,11 +190,12 @@ impl Work<'_> {
                     {
                         audit::refusal(app, &caller.access, &problem, &Method::POST, &self.path);
                     }
-                    self.answer.add(
-                        key,
-                        outcome,
-                        json!({"code": problem.code, "reason": problem.detail}),
-                    );
+                    let why = BulkItem {
+                        code: Some(ProblemCode(problem.code.to_owned())),
+                        reason: Some(problem.detail),
+                        ..BulkItem::default()
+                    };
+                    self.answer.add(key, outcome, why);
                 }
             }
         }
@@ -234,56 +204,58 @@ impl Work<'_> {
 }
 
 /// Writes, and returns what the answer says about it.
-async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<Value, Problem> {
+async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, Problem> {
     let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
-    let mut details = json!({});
-    if let Some(report) = plan.report {
-        details["trial"] = report.to_value();
-    }
-    if !plan.warnings.is_empty() {
-        details["warnings"] = prepare::told(&plan.warnings);
-    }
-    if let Some(dry_run) = &caller.dry_run {
-        details["changes"] = dry_run.differences(app, caller.rights(), &outcome).into();
-    }
-    Ok(details)
+    let warnings = Some(prepare::told(&plan.warnings)).filter(|it| !it.is_empty());
+    let dry_run = caller.dry_run.as_ref();
+    Ok(BulkItem {
+        changes: dry_run.map(|it| it.differences(app, caller.rights(), &outcome)),
+        told: Told {
+            warnings,
+            trial: plan.report.map(|it| it.trial()),
+        },
+        ..BulkItem::default()
+    })
 }
 
 #[derive(Default)]
 struct Answer {
-    items: Vec<Value>,
+    items: Vec<BulkItem>,
     counts: BTreeMap<Outcome, usize>,
     /// The last key before the first object that is left.
     finished: Option<String>,
 }
 
 impl Answer {
-    fn count(&self, outcome: Outcome) -> usize {
-        self.counts.get(&outcome).copied().unwrap_or(0)
+    fn count(&self, outcome: &Outcome) -> usize {
+        self.counts.get(outcome).copied().unwrap_or(0)
     }
 
-    fn add(&mut self, key: String, outcome: Outcome, mut item: Value) {
-        *self.counts.entry(outcome).or_default() += 1;
-        if self.count(outcome) <= LISTED_MAX {
-            item["key"] = key.as_str().into();
-            item["outcome"] = json!(outcome);
-            self.items.push(item);
+    fn add(&mut self, key: String, outcome: Outcome, item: BulkItem) {
+        *self.counts.entry(outcome.clone()).or_default() += 1;
+        if self.count(&outcome) <= LISTED_MAX {
+            let key = key.clone();
+            self.items.push(BulkItem {
+                key,
+                outcome,
+                ..item
+            });
         }
-        if self.count(Outcome::Left) == 0 {
+        if self.count(&Outcome::Left) == 0 {
             self.finished = Some(key);
         }
     }
 
-    fn to_value(&self, app: &App) -> Value {
-        let left = self.count(Outcome::Left);
-        json!({
-            "items": self.items,
-            "done": self.count(Outcome::Done),
-            "unchanged": self.count(Outcome::Unchanged),
-            "refused": self.count(Outcome::Refused),
-            "left": left,
-            "next": self.finished.as_ref().filter(|_| left > 0),
-            "revision": app.cluster.read(muster_storage::State::revision).0,
-        })
+    fn result(self, app: &App) -> BulkResult {
+        let left = self.count(&Outcome::Left);
+        BulkResult {
+            done: self.count(&Outcome::Done),
+            unchanged: self.count(&Outcome::Unchanged),
+            refused: self.count(&Outcome::Refused),
+            left,
+            items: self.items,
+            next: self.finished.filter(|_| left > 0),
+            revision: app.cluster.read(muster_storage::State::revision).0,
+        }
     }
 }

@@ -9,82 +9,67 @@ pub mod orders;
 
 use std::time::Duration;
 
-use axum::Router;
+use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use muster_storage::Command;
 use muster_types::Problem;
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::cluster::{
+    self as api, Cluster, Finalized, JOIN_TTL_SECS_MAX, JoinToken, NewJoinToken, NodeChoice,
+    Nothing, Replacement, Upgrade, UpgradeQuery,
+};
 
 use super::DONE;
 use super::request::body::Document;
 use super::request::extract::{Params, location};
 use super::write::{On, write};
 use crate::cluster_error::OrProblem as _;
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 use crate::{Shared, audit, view};
 
-/// Longest validity of a join token, in seconds: a year.
-const TTL_SECS_MAX: u64 = 365 * 24 * 3600;
-
-pub fn router() -> Router<Shared> {
-    Router::new()
-        .route("/", get(status))
-        .route(
-            "/join-tokens",
-            post(new_join_token).delete(revoke_join_tokens),
-        )
-        .route("/transfer", post(transfer))
-        .route("/drain", post(drain))
-        .route("/upgrade", get(upgrade))
-        .route("/finalize", post(finalize))
-        .route("/replace", post(replace))
-        .route("/renew-certificates", post(renew_certificates))
-        .route("/rotate-keys", post(keyring::rotate))
-        .route("/backup", get(backup::get))
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_CLUSTER, status);
+    handlers.on(&api::CREATE_JOIN_TOKEN, new_join_token);
+    handlers.on(&api::REVOKE_JOIN_TOKENS, revoke_join_tokens);
+    handlers.on(&api::TRANSFER_LEADERSHIP, transfer);
+    handlers.on(&api::DRAIN_NODE, drain);
+    handlers.on(&api::GET_UPGRADE, upgrade);
+    handlers.on(&api::FINALIZE_UPGRADE, finalize);
+    handlers.on(&api::REPLACE_NODE, replace);
+    handlers.on(&api::RENEW_CERTIFICATES, renew_certificates);
+    handlers.on(&muster_types::service::GET_AUTHORITY, authority);
 }
 
 /// The state of the cluster as this node sees it, with or without a quorum.
-async fn status(State(app): State<Shared>) -> axum::Json<Value> {
+async fn status(State(app): State<Shared>) -> Json<Cluster> {
     let status = app.cluster.status();
-    let nodes: Vec<Value> = status
+    let nodes = status
         .nodes
         .iter()
-        .map(|node| Value::Object(view::node_status(node, status.leader)))
-        .collect();
-    axum::Json(json!({
-        "cluster_id": status.cluster_id,
-        "leader": status.leader.map(|leader| leader.0),
-        "revision": status.revision.0,
-        "quorum": status.quorum,
-        "schema": app.cluster.read(muster_storage::State::schema),
-        "minority_since": app.node.minority_since().map(view::time),
-        "nodes": nodes,
-    }))
-}
-
-/// An order for a join token.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NewJoinToken {
-    /// How long it is valid, in seconds.
-    #[schemars(range(min = 1, max = TTL_SECS_MAX))]
-    ttl_secs: u64,
+        .map(|node| view::node_status(node, status.leader));
+    Json(Cluster {
+        cluster_id: Some(status.cluster_id.to_string()),
+        leader: status.leader.map(|leader| leader.0),
+        revision: status.revision.0,
+        quorum: status.quorum,
+        schema: app.cluster.read(muster_storage::State::schema),
+        minority_since: app.node.minority_since().map(Into::into),
+        nodes: nodes.collect(),
+    })
 }
 
 async fn new_join_token(
     State(app): State<Shared>,
     On(caller): On,
-    Document(body): Document,
-) -> Result<Response, Problem> {
-    let NewJoinToken { ttl_secs } = muster_input::read_as(body)?;
-    if ttl_secs == 0 || ttl_secs > TTL_SECS_MAX {
+    body: Document<NewJoinToken>,
+) -> Result<Encoded<JoinToken>, Problem> {
+    let NewJoinToken { ttl_secs } = body.read()?;
+    if ttl_secs == 0 || ttl_secs > JOIN_TTL_SECS_MAX {
         return Err(Problem::invalid(
             "ttl_secs",
-            format!("must be from 1 to {TTL_SECS_MAX}"),
+            format!("must be from 1 to {JOIN_TTL_SECS_MAX}"),
         ));
     }
     let author = orders::authorize(&app, &caller.access)?;
@@ -93,12 +78,8 @@ async fn new_join_token(
         .join_token(Duration::from_secs(ttl_secs), author)
         .await
         .or_problem()?;
-    Ok((
-        StatusCode::CREATED,
-        location(&["cluster", "join-tokens"]),
-        axum::Json(json!({"token": token})),
-    )
-        .into_response())
+    let location = location(&["cluster", "join-tokens"]);
+    Ok(Encoded::created(location, JoinToken { token }))
 }
 
 async fn revoke_join_tokens(
@@ -109,22 +90,13 @@ async fn revoke_join_tokens(
     Ok(DONE)
 }
 
-/// The node that an order is for.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Which {
-    /// Its name or id.
-    #[serde(default)]
-    node: Option<String>,
-}
-
 /// Hands leadership to a node, or to any other node if none is named.
 async fn transfer(
     State(app): State<Shared>,
     On(caller): On,
-    Document(body): Document,
+    body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
-    let Which { node } = muster_input::read_as(body)?;
+    let NodeChoice { node } = body.read()?;
     let node = node
         .map(|key| app.cluster.find(&key))
         .transpose()
@@ -135,23 +107,13 @@ async fn transfer(
     Ok(DONE)
 }
 
-/// Which node takes the place of which.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Replacement {
-    /// The node to remove.
-    dead: String,
-    /// The node that takes its place.
-    new: String,
-}
-
 /// Replaces a dead node with a node that has joined.
 async fn replace(
     State(app): State<Shared>,
     On(caller): On,
-    Document(body): Document,
+    body: Document<Replacement>,
 ) -> Result<StatusCode, Problem> {
-    let Replacement { dead, new } = muster_input::read_as(body)?;
+    let Replacement { dead, new } = body.read()?;
     let author = orders::authorize(&app, &caller.access)?;
     tracing::info!(
         node = new,
@@ -168,9 +130,9 @@ async fn replace(
 async fn renew_certificates(
     State(app): State<Shared>,
     On(caller): On,
-    Document(body): Document,
+    body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
-    let Which { node } = muster_input::read_as(body)?;
+    let NodeChoice { node } = body.read()?;
     let node = node
         .map(|key| app.cluster.find(&key))
         .transpose()
@@ -190,9 +152,9 @@ async fn renew_certificates(
 async fn drain(
     State(app): State<Shared>,
     On(caller): On,
-    Document(body): Document,
+    body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
-    let Which { node } = muster_input::read_as(body)?;
+    let NodeChoice { node } = body.read()?;
     let node = match node {
         Some(key) => app.cluster.find(&key).or_problem()?,
         None => app.cluster.node_id(),
@@ -204,37 +166,31 @@ async fn drain(
     Ok(DONE)
 }
 
-#[derive(Deserialize)]
-struct Wanted {
-    /// The version to upgrade to. Default: the newest version that any node runs.
-    to: Option<String>,
-}
-
 /// Progress of an upgrade, as this node sees it: which nodes are left, and why none can be taken down now.
 async fn upgrade(
     State(app): State<Shared>,
-    Params(Wanted { to }): Params<Wanted>,
-) -> axum::Json<Value> {
+    Params(UpgradeQuery { to }): Params<UpgradeQuery>,
+) -> Json<Upgrade> {
     let upgrade = app.cluster.upgrade(to);
-    axum::Json(json!({
-        "to": upgrade.to,
-        "schema": upgrade.schema,
-        "supported_schema": upgrade.supported,
-        "raisable_since": upgrade.raisable_since.map(view::time),
-        "raise_due": upgrade.raise_due.map(view::time),
-        "left": upgrade.left,
-        "under_way": upgrade.under_way,
-        "not_now": upgrade.not_now,
-    }))
+    Json(Upgrade {
+        to: upgrade.to,
+        schema: upgrade.schema,
+        supported_schema: upgrade.supported,
+        raisable_since: upgrade.raisable_since.map(Into::into),
+        raise_due: upgrade.raise_due.map(Into::into),
+        left: upgrade.left,
+        under_way: upgrade.under_way,
+        not_now: upgrade.not_now,
+    })
 }
 
 /// Switches to the newest schema that all nodes support. This cannot be undone.
 async fn finalize(
     State(app): State<Shared>,
     On(caller): On,
-    Document(body): Document,
-) -> Result<axum::Json<Value>, Problem> {
-    let Nothing {} = muster_input::read_as(body)?;
+    body: Document<Nothing>,
+) -> Result<Json<Finalized>, Problem> {
+    let Nothing {} = body.read()?;
     let author = orders::authorize(&app, &caller.access)?;
     let begins_record = author.origin.is_none();
     tracing::info!(
@@ -250,16 +206,11 @@ async fn finalize(
             audit::gather(&app, act);
         }
     }
-    Ok(axum::Json(json!({"schema": schema})))
+    Ok(Json(Finalized { schema }))
 }
 
-/// An empty object.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Nothing {}
-
 /// The certificate of the cluster's authority. It is no secret, and a client needs it before it can log in.
-pub async fn authority(State(app): State<Shared>) -> Result<Response, Problem> {
+async fn authority(State(app): State<Shared>) -> Result<Response, Problem> {
     let pem = app
         .cluster
         .read(|state| Some(state.cluster()?.ca_pem.clone()));

@@ -12,22 +12,24 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderName, header};
 use axum::response::sse::{Event, KeepAlive, Sse};
-use axum::response::{IntoResponse, Response};
 use futures::stream::{self, Stream, StreamExt as _};
 use muster_raft::Follow;
 use muster_storage::access::Rights;
 use muster_storage::{Change, Revision};
 use muster_types::Problem;
+use muster_types::events::{self as api, EventQuery};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::resource::event_kinds;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::values::json_len;
+use muster_types::values::{Page, to_json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::objects::search::PAGE_OCTETS;
 use super::request::extract::{Params, text};
 use crate::access::{Access, visible};
-use crate::{App, Shared, prepare};
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
+use crate::{App, Shared};
 
 /// How many streams a node serves at the same time.
 const STREAMS_MAX: usize = 1000;
@@ -41,50 +43,43 @@ const QUORUM_CHECK: Duration = Duration::from_secs(1);
 static STREAMS: std::sync::LazyLock<std::sync::Arc<Semaphore>> =
     std::sync::LazyLock::new(|| std::sync::Arc::new(Semaphore::new(STREAMS_MAX)));
 
-/// Which events.
-#[derive(Clone, Debug, Deserialize)]
-pub struct Filter {
-    after: Option<u64>,
-    kind: Option<String>,
-    key: Option<String>,
-    limit: Option<usize>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_EVENTS, get);
 }
 
-impl Filter {
-    fn wants_kind(&self, known: &str) -> bool {
-        // Lists have plural names.
-        let is = |kind: &String| kind == known || kind.strip_suffix('s') == Some(known);
-        self.kind.as_ref().is_none_or(is)
-    }
+fn wants_kind(filter: &EventQuery, known: &str) -> bool {
+    // Lists have plural names.
+    let is = |kind: &String| kind == known || kind.strip_suffix('s') == Some(known);
+    filter.kind.as_ref().is_none_or(is)
+}
 
-    fn wants(&self, change: &Change) -> bool {
-        self.wants_kind(change.subject.kind())
-            && self
-                .key
-                .as_ref()
-                .is_none_or(|key| *key == change.subject.key())
-    }
+fn wants(filter: &EventQuery, change: &Change) -> bool {
+    let is = |key: &String| *key == change.subject.key();
+    wants_kind(filter, change.subject.kind()) && filter.key.as_ref().is_none_or(is)
 }
 
 /// A stream of server-sent events; pages of history when the client accepts only JSON.
-pub async fn get(
+async fn get(
     State(app): State<Shared>,
     access: Access,
-    Params(filter): Params<Filter>,
+    Params(filter): Params<EventQuery>,
     headers: HeaderMap,
-) -> Result<Response, Problem> {
-    let listener = Listener::new(access, event_kinds().filter(|kind| filter.wants_kind(kind)));
+) -> Result<Encoded<Page<api::Event>>, Problem> {
+    let listener = Listener::new(
+        access,
+        event_kinds().filter(|kind| wants_kind(&filter, kind)),
+    );
     let rights = listener.rights(&app)?;
     let accepted = text(&headers, header::ACCEPT)?.unwrap_or_default();
     if accepted.contains("application/json") && !accepted.contains("text/event-stream") {
-        return history(&rights, &app, &filter).map(IntoResponse::into_response);
+        return history(&rights, &app, &filter).map(|page| Encoded::with((), page));
     }
     let (after, permit) = start(&app, resumed(&headers)?.or(filter.after))?;
     let follow = app.cluster.follow(after);
     let stream = events(app, listener, follow, filter, permit);
-    Ok(Sse::new(stream)
-        .keep_alive(KeepAlive::new().interval(KEEP_ALIVE))
-        .into_response())
+    Ok(Encoded::new(
+        Sse::new(stream).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)),
+    ))
 }
 
 /// The revision after which a client wants to continue a stream.
@@ -140,12 +135,7 @@ pub async fn cut_off(app: &App) -> Problem {
     }
 }
 
-fn whole_page(items: Vec<(String, Value)>, next: Option<String>, revision: Revision) -> Value {
-    let items: Vec<Value> = items.into_iter().map(|(_, item)| item).collect();
-    json!({"items": items, "next": next, "revision": revision.0})
-}
-
-fn history(rights: &Rights, app: &App, filter: &Filter) -> Result<axum::Json<Value>, Problem> {
+fn history(rights: &Rights, app: &App, filter: &EventQuery) -> Result<Page<api::Event>, Problem> {
     let limit = filter.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let after = Revision(filter.after.unwrap_or_default());
     app.cluster.read(|state| {
@@ -156,23 +146,20 @@ fn history(rights: &Rights, app: &App, filter: &Filter) -> Result<axum::Json<Val
                 Some(_) => Err(gone),
                 None => state.events_after(state.history_start()),
             })?;
-        let mut items: Vec<(String, Value)> = Vec::new();
-        let mut octets = 0;
-        for change in changes.filter(|change| filter.wants(change)) {
-            let key = change.revision.to_string();
-            let Some(change) = visible::change(rights, state, change) else {
-                continue;
-            };
+        let (mut page, mut octets) = (Page::<api::Event>::whole(Vec::new(), state.revision()), 0);
+        let changes = changes.filter(|change| wants(filter, change));
+        for event in changes.filter_map(|change| visible::change(rights, state, change)) {
             // A page never ends in the middle of a revision, because the next one starts after it.
-            let begins = items.last().is_none_or(|(last, _)| *last != key);
-            if (items.len() >= limit || octets >= PAGE_OCTETS) && begins {
-                let next = items.last().map(|(last, _)| last.clone());
-                return Ok(axum::Json(whole_page(items, next, state.revision())));
+            let last = page.items.last().map(|it| it.revision);
+            if (page.items.len() >= limit || octets >= PAGE_OCTETS) && last != Some(event.revision)
+            {
+                page.next = last.map(|it| it.to_string());
+                break;
             }
-            octets += prepare::weight(&change);
-            items.push((key, change));
+            octets += json_len(&event);
+            page.items.push(event);
         }
-        Ok(axum::Json(whole_page(items, None, state.revision())))
+        Ok(page)
     })
 }
 
@@ -180,7 +167,7 @@ struct Following {
     app: Shared,
     listener: Listener,
     follow: Follow,
-    filter: Filter,
+    filter: EventQuery,
     /// How many events to send before the stream ends.
     left: usize,
     ended: bool,
@@ -191,7 +178,7 @@ fn events(
     app: Shared,
     listener: Listener,
     follow: Follow,
-    filter: Filter,
+    filter: EventQuery,
     permit: OwnedSemaphorePermit,
 ) -> impl Stream<Item = Result<Event, Infallible>> {
     let end = {
@@ -243,7 +230,7 @@ impl Following {
         };
         let mut wanted: Vec<_> = changes
             .iter()
-            .filter(|change| self.filter.wants(change))
+            .filter(|change| wants(&self.filter, change))
             .filter_map(|change| Some((change.revision, show(change)?)))
             .collect();
         // Never end in the middle of a revision, as on a page.
@@ -261,15 +248,20 @@ impl Following {
     }
 }
 
+/// An event without an id.
+pub fn data(event: &api::Event) -> Event {
+    Event::default().data(to_json(event).to_string())
+}
+
 /// Events for a stream that has read the history up to `seen`. Only the last change of a revision has its id. So a
 /// client that resumes after this id has seen the whole revision.
-pub fn numbered(changes: Vec<(Revision, Value)>, seen: Option<Revision>) -> Vec<Event> {
+pub fn numbered(changes: Vec<(Revision, api::Event)>, seen: Option<Revision>) -> Vec<Event> {
     // So a client that resumes does not go through the filtered events again.
     let rest = seen.filter(|seen| changes.last().is_none_or(|(last, _)| last != seen));
     let mut changes = changes.into_iter().peekable();
     let mut events = Vec::new();
     while let Some((revision, change)) = changes.next() {
-        let event = Event::default().data(change.to_string());
+        let event = data(&change);
         events.push(match changes.peek() {
             Some((next, _)) if *next == revision => event,
             _ => event.id(revision.to_string()),

@@ -6,54 +6,39 @@ mod leases;
 mod restore;
 mod versions;
 
-pub use restore::{Revert, Undelete};
-
+use axum::Json;
 use axum::extract::State;
-use axum::routing::{get, post};
-use axum::{Extension, Json, Router};
 use muster_storage::access::{Rights, Scope, Target, Verb};
-use muster_storage::model::{Object, ObjectKind};
+use muster_storage::model::Object;
 use muster_types::Problem;
+use muster_types::audit::{self as api, History, ObjectVersion};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::query::Paging;
+use muster_types::values::{Fields, json_len};
 
 use super::objects::search::PAGE_OCTETS;
 use super::request::extract::{Key, Params};
 use crate::access::{Access, visible};
+use crate::rest::handlers::Handlers;
+use crate::rest::request::extract::Kind;
 use crate::{Shared, view};
 use versions::{Version, Versions};
 
-pub fn router() -> Router<Shared> {
-    let mut router = Router::new().route("/leases/{key}/at", get(leases::at));
-    for kind in ObjectKind::ALL {
-        let routes = [
-            ("history", get(list)),
-            ("revert", post(restore::revert)),
-            ("undelete", post(restore::undelete)),
-        ];
-        for (word, route) in routes {
-            let path = format!("/{word}/{}/{{*key}}", kind.plural());
-            router = router.route(&path, route.layer(Extension(kind)));
-        }
-    }
-    router
-}
-
-#[derive(Deserialize)]
-struct Page {
-    limit: Option<usize>,
-    after: Option<String>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_HISTORY, list);
+    handlers.on(&api::REVERT, restore::revert);
+    handlers.on(&api::UNDELETE, restore::undelete);
+    handlers.on(&muster_types::leases::GET_PAST_LEASE, leases::at);
 }
 
 /// The versions of an object, newest first.
 async fn list(
     State(app): State<Shared>,
     access: Access,
-    Extension(kind): Extension<ObjectKind>,
+    Kind(kind): Kind,
     Key(key): Key,
-    Params(page): Params<Page>,
-) -> Result<Json<Value>, Problem> {
+    Params(page): Params<Paging>,
+) -> Result<Json<History>, Problem> {
     let rights = &access.rights;
     let limit = page.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let revision = app.cluster.read(muster_storage::State::revision);
@@ -73,13 +58,16 @@ async fn list(
             next = last;
             break;
         }
-        octets += item.to_string().len();
+        octets += json_len(&item);
         items.push(item);
         last = Some(version.cursor());
     }
-    Ok(Json(
-        json!({"items": items, "next": next, "revision": revision.0, "lost": versions.lost()}),
-    ))
+    Ok(Json(History {
+        items,
+        next,
+        revision: revision.0,
+        lost: versions.lost().to_vec(),
+    }))
 }
 
 /// What may be read of a version: what could be read of it then, and can still be read of the newest one.
@@ -88,11 +76,11 @@ fn shown(
     state: &muster_storage::State,
     newest: &Object,
     version: &Version,
-) -> Option<Value> {
+) -> Option<ObjectVersion> {
     let readable = |object: &Object| {
         let fields = view::version_fields(state, object, version.revision);
         let then = visible::object(rights, state, object, fields)?;
-        visible::object(rights, state, newest, then)
+        visible::object(rights, state, newest, then).map(Fields)
     };
     let act = version.act.as_ref();
     let before = act.and_then(|it| it.before.as_deref());
@@ -100,21 +88,20 @@ fn shown(
     let targets = Vec::from_iter(compared.map(|it| Target::object(state, it)));
     let fields = act.into_iter().flat_map(|it| &it.fields);
     let fields = fields.filter(|name| targets.iter().all(|it| visible::field(rights, it, name)));
-    let mut item = json!({
-        "revision": version.revision.0,
-        "at": version.at.map(view::time),
-        "action": version.action(),
-        "actor": act.map(|it| &it.actor),
-        "kind": newest.kind().singular(),
-        "key": newest.key(),
-        "fields": Vec::from_iter(fields),
-        "object": readable(&version.object)?,
-        "before": before.and_then(readable),
-    });
-    if let Some(origin) = act.and_then(|it| it.origin.as_ref())
-        && rights.may(Verb::Read, &Target::all(Scope::Audit))
-    {
-        item["origin"] = json!(origin);
-    }
-    Some(item)
+    let audits = rights.may(Verb::Read, &Target::all(Scope::Audit));
+    Some(ObjectVersion {
+        kind: newest.kind().singular().to_owned(),
+        key: newest.key(),
+        revision: version.revision.0,
+        action: version.action().into(),
+        at: version.at.map(Into::into),
+        actor: act.map(|it| it.actor.0.clone()),
+        origin: act
+            .and_then(|it| it.origin.as_ref())
+            .filter(|_| audits)
+            .map(Into::into),
+        fields: fields.cloned().collect(),
+        object: readable(&version.object)?,
+        before: before.and_then(readable),
+    })
 }

@@ -16,13 +16,13 @@ use axum::response::Response;
 use muster_storage::Revision;
 use muster_storage::model::Sha256;
 use muster_types::Problem;
+use muster_types::query::{Consistency, Freshness};
+use muster_types::routes::ROOT;
 use negotiate::Wanted;
-use serde::Deserialize;
 use sha2::Digest as _;
 
 use super::request::body::whole;
 use super::request::extract::{Params, text};
-use super::routes::ROOT;
 use super::write::IdempotencyKey;
 use crate::{App, Shared, auth};
 
@@ -92,22 +92,6 @@ fn name(method: &Method) -> &'static str {
         "DELETE" => "DELETE",
         _ => "other",
     }
-}
-
-/// Query parameters that every read takes.
-#[derive(Deserialize)]
-pub struct Freshness {
-    consistency: Option<Consistency>,
-    min_revision: Option<u64>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Consistency {
-    /// The answer includes every write that was confirmed before (the default).
-    Linear,
-    /// What this node has.
-    Local,
 }
 
 /// How new the data of this node was when a request came.

@@ -5,28 +5,26 @@ mod why;
 
 use std::net::Ipv4Addr;
 
-use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
-use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use muster_storage::Command;
 use muster_types::Problem;
-use muster_types::resource::Resource;
+use muster_types::leases::{self as api, Lease};
+use muster_types::values::to_json;
 
 use super::DONE;
-use super::objects::search;
 use super::request::extract::Key;
 use super::write::conditions::{Conditions, etag};
 use super::write::{On, write};
+use crate::Shared;
 use crate::access::{Access, visible};
-use crate::{Shared, view};
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 
-pub fn router() -> Router<Shared> {
-    Router::new()
-        .route("/", search::route(Resource::Leases))
-        .route("/{key}", get(get_one).delete(end))
-        .route("/{key}/why", get(why::get))
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_LEASE, get_one);
+    handlers.on(&api::DELETE_LEASE, end);
+    handlers.on(&api::EXPLAIN_LEASE, why::get);
 }
 
 fn address(key: &str) -> Result<Ipv4Addr, Problem> {
@@ -37,23 +35,19 @@ async fn get_one(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-) -> Result<Response, Problem> {
+) -> Result<Encoded<Lease>, Problem> {
     let address = address(&key)?;
     let vouched = app.cluster.vouched_by_all();
     let found = app.cluster.read(|state| {
         let record = state.lease(address)?;
-        let mut body = visible::lease(
-            &access.rights,
-            state,
-            &record.object,
-            view::lease(state, record),
-        )?;
-        kept::add(&mut body, state, record, &vouched);
+        let mut body = visible::lease(&access.rights, state, record)?;
+        body.kept = kept::of(state, record, &vouched);
         Some((body, record.revision))
     });
     let (body, revision) = found.ok_or_else(|| Problem::not_found("lease", &key))?;
-    let headers = [(header::ETAG, etag(&app, revision, &body, &body))];
-    Ok((headers, axum::Json(body)).into_response())
+    let json = to_json(&body);
+    let headers = [(header::ETAG, etag(&app, revision, &json, &json))];
+    Ok(Encoded::with(headers, body))
 }
 
 async fn end(

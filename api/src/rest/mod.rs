@@ -7,109 +7,90 @@ mod bulk;
 mod cluster;
 mod events;
 mod files;
+mod handlers;
 mod history;
 mod layers;
 mod leases;
 mod lookup;
 mod machines;
 mod objects;
-pub(crate) mod openapi;
+mod openapi;
 mod page;
 mod request;
-mod routes;
 mod write;
 
 use axum::Router;
 use axum::http::StatusCode;
 use axum::middleware;
-use axum::routing::{get, post};
-use muster_storage::model::ObjectKind;
+use axum::routing::get;
 use muster_types::Problem;
-use muster_types::resource::Resource;
+use muster_types::endpoint::Needs;
+use muster_types::routes::{ROOT, subject};
 
 use crate::Shared;
-use accounts::{sign_on, tokens, users, whoami};
-use apply::{bundle, content, sets};
-use cluster::{diagnosis, health, nodes};
-use events::{wait, watch};
-use files::{artifacts, uploads};
+use accounts::sign_on;
+use cluster::health;
+use handlers::Handlers;
 use layers::{admit, authenticate, pace};
-use machines::{boot, installs, secrets};
-use objects::search;
-use write::{conditions, dry_run};
+use write::conditions;
 
 pub(crate) use cluster::backup::BACKUPS_MAX;
-pub use openapi::{document as openapi_document, resource_schema, routes};
+pub use openapi::document as openapi_document;
 
-/// The routes that write one thing, with the reads that share their paths.
-fn single_writes() -> Router<Shared> {
-    let mut router = Router::new();
-    for kind in ObjectKind::ALL {
-        let resource = match kind {
-            ObjectKind::Artifact => artifacts::router(),
-            ObjectKind::Machine => objects::router(kind, "/{key}")
-                .merge(boot::machine_router())
-                .merge(installs::machine_router()),
-            ObjectKind::User => objects::router(kind, "/{key}").merge(users::router()),
-            _ => objects::router(kind, "/{*key}"),
-        };
-        router = router.nest(
-            &format!("/{}", kind.plural()),
-            resource.layer(axum::Extension(kind)),
-        );
+/// Each file binds its handlers to their endpoints.
+fn handlers() -> Handlers {
+    let mut handlers = Handlers::default();
+    for bind in [
+        accounts::sign_on::bind,
+        accounts::tokens::bind,
+        accounts::users::bind,
+        accounts::whoami::bind,
+        apply::bundle::bind,
+        apply::content::bind,
+        apply::sets::bind,
+        audit::bind,
+        bulk::bind,
+        cluster::bind,
+        cluster::backup::bind,
+        cluster::diagnosis::bind,
+        cluster::health::bind,
+        cluster::keyring::bind,
+        cluster::nodes::bind,
+        events::bind,
+        events::wait::bind,
+        events::watch::bind,
+        files::announced::bind,
+        files::artifacts::bind,
+        files::uploads::bind,
+        history::bind,
+        leases::bind,
+        machines::boot::bind,
+        machines::installs::bind,
+        machines::secrets::bind,
+        objects::bind,
+        objects::search::bind,
+        openapi::bind,
+        page::bind,
+    ] {
+        bind(&mut handlers);
     }
-    router
-        .merge(history::router())
-        .merge(tokens::router())
-        .nest("/leases", leases::router())
-        .route("/sets/{name}", get(sets::get).delete(sets::forget))
-}
-
-/// The routes that write many objects. They put the result of a dry run into their usual answer.
-fn multiple_writes() -> Router<Shared> {
-    Router::new()
-        .route("/apply", post(bundle::apply))
-        .route("/sets/{name}/apply", post(bundle::apply))
-        .route("/apply/content", post(content::install))
-        .nest("/bulk", bulk::router())
+    handlers
 }
 
 /// Everything that a node in a cluster serves.
 pub fn router(app: Shared) -> Router {
-    let dry = middleware::map_request(dry_run::begin);
-    let dry_runs = single_writes()
-        .route_layer(middleware::from_fn_with_state(app.clone(), dry_run::report))
-        .merge(multiple_writes().route_layer(dry.clone()));
-    let mut v1 = single_writes().merge(multiple_writes());
-    for resource in Resource::all() {
-        let name = resource.plural();
-        v1 = v1
-            .route(&format!("/search/{name}"), search::route(resource))
-            .route(&format!("/wait/{name}/{{*key}}"), wait::route(resource));
-    }
-    let v1 = v1
-        .nest(routes::DRY_RUN, dry_runs)
-        .nest("/nodes", nodes::router())
-        .nest("/cluster", cluster::router())
-        .nest("/boot", boot::router())
-        .nest("/uploads", uploads::router())
-        .merge(audit::router())
-        .merge(secrets::router())
-        .merge(whoami::router())
-        .route("/diagnosis", get(diagnosis::diagnose))
-        .route("/events", get(events::get))
-        .route("/watch", get(watch::get))
-        .route("/sets", get(sets::list))
-        .route("/apply/preview", post(bundle::apply).layer(dry))
+    let handlers = handlers();
+    let v1 = handlers
+        .router(&app, |it| it.is_versioned)
         .layer(middleware::from_fn(conditions::reads))
         .layer(middleware::from_fn(layers::idempotency))
         .layer(middleware::from_fn_with_state(
             app.clone(),
             layers::consistency,
         ));
-    let guarded = Router::new()
-        .nest(routes::ROOT, v1)
-        .route("/metrics", get(health::metrics))
+    let guarded = handlers
+        .router(&app, |it| !it.is_versioned && it.needs != Needs::Nothing)
+        .nest(ROOT, v1)
         .fallback(admit::no_such_path)
         .method_not_allowed_fallback(admit::no_such_method)
         .layer(middleware::from_fn(admit::admit))
@@ -117,13 +98,13 @@ pub fn router(app: Shared) -> Router {
             app.clone(),
             authenticate::authenticate,
         ));
-    Router::new()
-        .route("/healthz", get(health::healthz))
-        .route("/readyz", get(health::readyz))
-        .route("/ca.pem", get(cluster::authority))
-        .route("/openapi.json", get(openapi::get))
-        .merge(sign_on::router(app.clone()))
-        .merge(page::router())
+    let signing_on = handlers.router(&app, |it| subject(&it.path) == "sign-on");
+    handlers
+        .router(&app, |it| {
+            it.needs == Needs::Nothing && subject(&it.path) != "sign-on"
+        })
+        .merge(sign_on::limited(signing_on, app.clone()))
+        .merge(page::files())
         .merge(guarded)
         .layer(middleware::from_fn(pace::keep))
         .layer(middleware::from_fn_with_state(

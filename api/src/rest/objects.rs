@@ -5,16 +5,15 @@ pub mod search;
 
 use axum::extract::State;
 use axum::http::{StatusCode, header};
-use axum::response::{IntoResponse, Response};
-use axum::routing::get;
-use axum::{Extension, Router};
 use muster_input::Draft;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Command, Effect, Revision};
-use muster_types::resource::Resource;
-use muster_types::{Problem, fields};
+use muster_types::Problem;
+use muster_types::objects::{self as api, Item, ObjectBody};
+use muster_types::query::Force;
+use muster_types::writes;
 use serde_json::Value;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -22,25 +21,27 @@ use std::sync::Arc;
 use super::DONE;
 use super::lookup::{self, name, there};
 use super::request::body::Document;
-use super::request::extract::{Key, Params, created, location};
+use super::request::extract::{Key, created, location};
 use super::write::conditions::{Conditions, etag};
 use super::write::settle::{Settled, admitted, settle};
-use super::write::trial::{self, Force, Report};
+use super::write::trial::{self, Report};
 use super::write::{ATTEMPTS, Caller, On, busy, permit, write};
 use crate::access::{Access, visible};
 use crate::prepare::{self, Warning, warnings_for};
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
+use crate::rest::request::extract::Forced;
+use crate::rest::request::extract::Kind;
 use crate::view::Checks;
 use crate::{App, Shared, view};
 
-/// List, create, get, put, patch, delete. `key` is `/{*key}` if keys may contain slashes. With `/{key}` the path
-/// may continue after the key.
-pub fn router(kind: ObjectKind, key: &str) -> Router<Shared> {
-    Router::new()
-        .route("/", search::route(Resource::Objects(kind)).post(create))
-        .route(
-            key,
-            get(get_one).put(put).patch(patch::patch).delete(delete),
-        )
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::CREATE_OBJECT, create);
+    handlers.on(&api::GET_OBJECT, get_one);
+    handlers.on(&api::PUT_OBJECT, put);
+    handlers.on(&api::PATCH_OBJECT, patch::patch);
+    handlers.on(&api::PATCH_USER, patch::patch);
+    handlers.on(&api::DELETE_OBJECT, delete);
 }
 
 /// What the answer to a write contains besides the object.
@@ -52,12 +53,11 @@ pub struct Told {
 
 impl Told {
     fn add_to(&self, body: &mut Value) {
-        if let Some(report) = &self.report {
-            body[fields::TRIAL] = report.to_value();
-        }
-        if !self.warnings.is_empty() {
-            body[fields::WARNINGS] = prepare::told(&self.warnings);
-        }
+        let told = writes::Told {
+            warnings: Some(prepare::told(&self.warnings)).filter(|it| !it.is_empty()),
+            trial: self.report.as_ref().map(Report::trial),
+        };
+        view::add(body, &told);
     }
 }
 
@@ -69,7 +69,7 @@ pub async fn show(
     key: &str,
     status: StatusCode,
     told: &Told,
-) -> Result<Response, Problem> {
+) -> Result<Encoded<Item>, Problem> {
     let checks = Checks::of(&app.cluster, kind);
     let placement = view::placement(&app.cluster, kind);
     let (said, mut body, record) = app.cluster.read(|state| {
@@ -96,16 +96,16 @@ pub async fn show(
     let headers = [(header::ETAG, etag(app, record.revision, &said, &body))];
     told.add_to(&mut body);
     let location = (status == StatusCode::CREATED).then(|| location(&[kind.plural(), &name]));
-    Ok((status, headers, location, axum::Json(body)).into_response())
+    Ok(Encoded::new((status, headers, location, axum::Json(body))))
 }
 
 /// Answers GET of one object.
-pub async fn get_one(
+async fn get_one(
     State(app): State<Shared>,
-    Extension(kind): Extension<ObjectKind>,
+    Kind(kind): Kind,
     access: Access,
     Key(key): Key,
-) -> Result<Response, Problem> {
+) -> Result<Encoded<Item>, Problem> {
     show(
         &access.rights,
         &app,
@@ -120,10 +120,10 @@ pub async fn get_one(
 async fn create(
     State(app): State<Shared>,
     On(caller): On,
-    Extension(kind): Extension<ObjectKind>,
-    Params(force): Params<Force>,
-    Document(body): Document,
-) -> Result<Response, Problem> {
+    Kind(kind): Kind,
+    Forced(force): Forced,
+    Document { node: body, .. }: Document<ObjectBody>,
+) -> Result<Encoded<Item>, Problem> {
     // A new object does not depend on anything that was read.
     let mut draft = Draft::new(Some(kind), body)?;
     draft.read_at = None;
@@ -142,12 +142,12 @@ async fn create(
 async fn put(
     State(app): State<Shared>,
     On(caller): On,
-    Extension(kind): Extension<ObjectKind>,
+    Kind(kind): Kind,
     Key(key): Key,
-    Params(force): Params<Force>,
+    Forced(force): Forced,
     conditions: Conditions,
-    Document(body): Document,
-) -> Result<Response, Problem> {
+    Document { node: body, .. }: Document<ObjectBody>,
+) -> Result<Encoded<Item>, Problem> {
     let draft = Draft::new(Some(kind), body)?;
     let known = name(caller.rights(), &app, kind, &key);
     // An address in the path may be the name of a new machine, unless the machine that has it was sent.
@@ -176,7 +176,7 @@ async fn put_draft(
     meant: Option<Revision>,
     mode: PutMode,
     force: Force,
-) -> Result<Response, Problem> {
+) -> Result<Encoded<Item>, Problem> {
     let rights = caller.rights();
     draft.read_at = draft.read_at.filter(|_| !caller.repeats(app));
     // Hashing takes long, so do it once and not for each attempt.
@@ -200,7 +200,7 @@ pub async fn put_document(
     meant: Option<Revision>,
     mode: PutMode,
     force: Force,
-) -> Result<Response, Problem> {
+) -> Result<Encoded<Item>, Problem> {
     put_draft(
         app,
         caller,
@@ -239,12 +239,12 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
 }
 
 /// Answers DELETE of one object.
-pub async fn delete(
+async fn delete(
     State(app): State<Shared>,
     On(caller): On,
-    Extension(kind): Extension<ObjectKind>,
+    Kind(kind): Kind,
     Key(key): Key,
-    Params(force): Params<Force>,
+    Forced(force): Forced,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
     let rights = caller.rights();
@@ -279,7 +279,7 @@ impl Written {
         app: &App,
         status: StatusCode,
         report: Option<Report>,
-    ) -> Result<Response, Problem> {
+    ) -> Result<Encoded<Item>, Problem> {
         let (kind, key) = (self.object.kind(), self.object.key());
         let warnings = app
             .cluster
@@ -293,7 +293,7 @@ impl Written {
                 });
                 let headers = [(header::ETAG, etag(app, self.revision, &body, &body))];
                 told.add_to(&mut body);
-                Ok((status, headers, axum::Json(body)).into_response())
+                Ok(Encoded::new((status, headers, axum::Json(body))))
             }
             shown => shown,
         }

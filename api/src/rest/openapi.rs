@@ -1,11 +1,9 @@
-//! The OpenAPI document. It is generated from the table of routes, the kinds of objects and the types of requests.
+//! The OpenAPI document. It is generated from the declarations of the endpoints, their types and the kinds of objects.
 //!
 //! `make test-api` checks the answers of a real node against it.
 
-mod answers;
 mod components;
 mod kinds;
-mod operations;
 mod parameters;
 mod requests;
 mod responses;
@@ -14,17 +12,14 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use axum::http::header;
-use axum::response::IntoResponse;
 use muster_storage::model::ObjectKind;
+use muster_types::endpoint::Needs;
+use muster_types::routes::{ROUTES, Route, subject};
+use muster_types::service::{Document, GET_OPENAPI};
 use serde_json::{Value, json};
 
-use super::routes::{ROOT, Route, TABLE};
-use crate::access::Needs;
-use crate::query::types;
-use components::Components;
-use operations::Operation;
-
-pub use kinds::schema as resource_schema;
+use super::handlers::{Encoded, Handlers};
+use components::{Components, capitalized};
 
 const INTRODUCTION: &str = "Muster provisions bare-metal servers. Any node of the cluster takes any request.\n\n\
     Sign in with a user and a password, or with a token. Bodies are JSON or YAML, as `Content-Type` and `Accept` \
@@ -54,43 +49,29 @@ const TAGS: &[(&str, &str)] = &[
     ),
 ];
 
-pub async fn get() -> impl IntoResponse {
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&GET_OPENAPI, get);
+}
+
+async fn get() -> Encoded<Document> {
     static TEXT: LazyLock<String> = LazyLock::new(|| document().to_string());
-    ([(header::CONTENT_TYPE, "application/json")], TEXT.as_str())
+    Encoded::new(([(header::CONTENT_TYPE, "application/json")], TEXT.as_str()))
 }
 
 /// The OpenAPI document.
 pub fn document() -> Value {
     let mut components = Components::new();
-    answers::define(&mut components);
     kinds::define(&mut components);
     let mut paths = json!({});
-    for (path, methods) in TABLE.iter() {
-        for (method, route) in methods {
-            if let Some(operation) = operations::describe(method, path) {
-                paths[format!("{ROOT}{path}")][method] = render(&mut components, route, &operation);
-            }
-        }
-    }
-    for (summary, operation) in operations::outside() {
-        let mut rendered = json!({
-            "operationId": operation.id,
-            "summary": summary,
-            "tags": ["service"],
-            "responses": responses::all(&mut components, &operation, BTreeSet::new()),
-        });
-        if let Some(body) = &operation.body {
-            rendered["requestBody"] = body.render(&mut components);
-        }
-        if operation.path != "/metrics" {
-            rendered["security"] = json!([]);
-        }
-        paths[operation.path][operation.method] = rendered;
+    // Of parts with the same name, the first one is shared.
+    let mut routes = Vec::from_iter(ROUTES.iter());
+    routes.sort_by_key(|it| (!it.is_versioned, &it.path, it.method));
+    for route in routes {
+        paths[route.whole_path()][route.method] = operation(&mut components, route);
     }
     let of_kinds = ObjectKind::ALL.map(|kind| (kind.plural(), kind.summary()));
     let tags = BTreeSet::from_iter(of_kinds.iter().chain(TAGS)).into_iter();
-    let tags =
-        tags.map(|(name, about)| json!({"name": name, "description": types::capitalized(about)}));
+    let tags = tags.map(|(name, about)| json!({"name": name, "description": capitalized(about)}));
     json!({
         "openapi": "3.1.0",
         "info": {"title": "Muster", "version": env!("CARGO_PKG_VERSION"), "description": INTRODUCTION},
@@ -102,34 +83,43 @@ pub fn document() -> Value {
     })
 }
 
-fn render(components: &mut Components, route: &Route, operation: &Operation) -> Value {
-    let needs = match route.needs {
+fn operation(components: &mut Components, route: &Route) -> Value {
+    let mut operation =
+        json!({"operationId": route.id(), "summary": route.summary(), "tags": [tag(route)]});
+    let body = requests::body(components, route);
+    operation["responses"] = responses::all(components, route, body.is_some());
+    if let Some(body) = body {
+        operation["requestBody"] = body;
+    }
+    let needs = match route.needs() {
+        Needs::Nothing => {
+            operation["security"] = json!([]);
+            return operation;
+        }
+        _ if !route.is_versioned => return operation,
         Needs::Account => "For your own account this needs no right.".to_owned(),
         Needs::Owner(verb) => {
             format!("For another user this needs the right `{verb}` on that user.")
         }
-        Needs::Anywhere(verb) => format!("Needs the right `{verb}` on each object."),
+        Needs::Anywhere(verb) | Needs::OfKind(verb) => {
+            format!("Needs the right `{verb}` on each object.")
+        }
         Needs::Right(verb, scope) => format!("Needs the right `{verb}` on `{scope}`."),
     };
-    let mut rendered = json!({
-        "operationId": operation.id,
-        "summary": route.summary,
-        "description": needs,
-        "tags": [operation.tag()],
-        "parameters": parameters::all(components, route, operation),
-        "responses": responses::all(components, operation, responses::usual_refusals(route, operation)),
-    });
-    if let Some(body) = &operation.body {
-        rendered["requestBody"] = body.render(components);
-    }
-    rendered
+    operation["description"] = needs.into();
+    operation["parameters"] = parameters::all(components, route);
+    operation
 }
 
-/// The method and the whole path of each route in the table.
-pub fn routes() -> impl Iterator<Item = (&'static str, String)> {
-    TABLE.iter().flat_map(|(path, methods)| {
-        methods
-            .keys()
-            .map(move |method| (*method, format!("{ROOT}{path}")))
-    })
+/// The group in which a route is listed.
+fn tag(route: &Route) -> &str {
+    match subject(&route.path) {
+        _ if !route.is_versioned => "service",
+        "apply" => "sets",
+        "boot" => "machines",
+        "diagnosis" => "cluster",
+        "watch" => "events",
+        "whoami" => "tokens",
+        other => other,
+    }
 }

@@ -2,9 +2,12 @@
 
 use axum::Router;
 use axum::http::header;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
+use muster_types::service as api;
 
 use crate::Shared;
+use crate::rest::handlers::Handlers;
 
 /// People type passwords into the page. So it runs only its own scripts, talks only to this node, and cannot turn text
 /// into markup.
@@ -14,12 +17,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; c
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// Path, media type and contents.
-const FILES: [(&str, &str, &str); 7] = [
-    (
-        "/docs",
-        "text/html; charset=utf-8",
-        include_str!("page/index.html"),
-    ),
+const FILES: [(&str, &str, &str); 6] = [
     (
         "/docs/style.css",
         "text/css; charset=utf-8",
@@ -32,16 +30,27 @@ const FILES: [(&str, &str, &str); 7] = [
     ("/docs/request.js", SCRIPT, include_str!("page/request.js")),
 ];
 
-pub fn router() -> Router<Shared> {
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_DOCS, move || async move {
+        file("text/html; charset=utf-8", include_str!("page/index.html"))
+    });
+}
+
+/// The routes of the files that the page loads.
+pub fn files() -> Router<Shared> {
     FILES
         .into_iter()
         .fold(Router::new(), |router, (path, media_type, contents)| {
-            let headers = [
-                (header::CONTENT_TYPE, media_type),
-                (header::CONTENT_SECURITY_POLICY, POLICY),
-                (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-                (header::CACHE_CONTROL, "no-cache"),
-            ];
-            router.route(path, get((headers, contents)))
+            router.route(path, get(move || async move { file(media_type, contents) }))
         })
+}
+
+fn file(media_type: &'static str, contents: &'static str) -> Response {
+    let headers = [
+        (header::CONTENT_TYPE, media_type),
+        (header::CONTENT_SECURITY_POLICY, POLICY),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (header::CACHE_CONTROL, "no-cache"),
+    ];
+    (headers, contents).into_response()
 }

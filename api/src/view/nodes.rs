@@ -4,64 +4,52 @@ use std::collections::BTreeMap;
 
 use muster_raft::{Cluster, NodeStatus, Role};
 use muster_storage::NodeId;
-use serde_json::{Map, Value};
+use muster_storage::model::{Member, Record};
+use muster_types::cluster::{self as api, ClusterNode};
+use muster_types::values::to_json;
+use serde_json::Value;
 
 use super::member;
 
-fn role(node: &NodeStatus, leader: Option<NodeId>) -> Value {
+/// The current status of a node.
+pub fn node_status(node: &NodeStatus, leader: Option<NodeId>) -> ClusterNode {
     let role = match node.role {
-        _ if leader == Some(node.id) => "leader",
-        Role::Voter => "voter",
-        Role::Learner => "learner",
+        _ if leader == Some(node.id) => api::Role::Leader,
+        Role::Voter => api::Role::Voter,
+        Role::Learner => api::Role::Learner,
     };
-    role.into()
-}
-
-/// The current status of a node, as JSON fields.
-pub fn node_status(node: &NodeStatus, leader: Option<NodeId>) -> Map<String, Value> {
-    [
-        ("id", Value::from(node.id.0)),
-        ("name", node.name.clone().into()),
-        ("address", node.address.to_string().into()),
-        ("role", role(node, leader)),
-        ("revision", node.revision.map(|revision| revision.0).into()),
-        ("lag", node.lag.into()),
-        ("last_contact_ms", node.last_contact_ms.into()),
-        ("version", node.version.clone().into()),
-        ("live", node.live.into()),
-        ("fault", node.fault.clone().into()),
-        ("draining", node.draining.into()),
-        ("transfers", node.transfers.into()),
-    ]
-    .map(|(name, value)| (name.to_owned(), value))
-    .into_iter()
-    .collect()
+    ClusterNode {
+        identity: api::NodeIdentity {
+            id: node.id.0,
+            name: node.name.clone(),
+            address: node.address.to_string(),
+            version: node.version.clone(),
+        },
+        status: api::NodeStatus {
+            role,
+            lag: node.lag,
+            last_contact_ms: node.last_contact_ms,
+            live: node.live,
+            fault: node.fault.clone(),
+            draining: node.draining,
+            transfers: node.transfers,
+        },
+        revision: node.revision.map(|revision| revision.0),
+    }
 }
 
 /// All nodes by name. `revision` belongs to the record of the node. `applied_revision` is what the node has
 /// applied.
 pub fn nodes(cluster: &Cluster) -> BTreeMap<String, Value> {
-    let status_now = cluster.status();
-    let leader = status_now.leader;
-    let mut now: BTreeMap<NodeId, NodeStatus> = status_now
-        .nodes
-        .into_iter()
-        .map(|node| (node.id, node))
-        .collect();
-    cluster.read(|state| {
-        state
-            .member_records()
-            .map(|record| {
-                let mut fields = member(record);
-                if let Some(node) = now.remove(&record.object.id) {
-                    let mut node = node_status(&node, leader);
-                    if let Some(applied) = node.remove("revision") {
-                        fields.insert("applied_revision".to_owned(), applied);
-                    }
-                    fields.extend(node);
-                }
-                (record.object.name.clone(), Value::Object(fields))
-            })
-            .collect()
-    })
+    let status = cluster.status();
+    let shown = |record: &Record<Member>| {
+        let mut shown = member(record);
+        if let Some(node) = status.nodes.iter().find(|it| it.id == record.object.id) {
+            let now = node_status(node, status.leader);
+            shown.member.identity = now.identity;
+            (shown.status, shown.applied_revision) = (Some(now.status), Some(now.revision));
+        }
+        (record.object.name.clone(), to_json(&shown))
+    };
+    cluster.read(|state| state.member_records().map(|it| shown(it)).collect())
 }

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use muster_raft::{Cluster, Placement};
 use muster_storage::State;
 use muster_storage::model::{Artifact, Medium, Object, ObjectKind};
+use muster_types::objects::OfMedium;
 use serde_json::Value;
 
-use super::time;
+use super::add;
 
 /// Which nodes have which artifacts. Empty for kinds that have no bytes.
 pub fn placement(cluster: &Cluster, kind: ObjectKind) -> Placement {
@@ -19,25 +20,37 @@ pub fn placement(cluster: &Cluster, kind: ObjectKind) -> Placement {
 
 /// The view of an object, with the nodes that hold its bytes and those that are known to lack some.
 pub fn placed(state: &State, mut view: Value, object: &Object, placement: &Placement) -> Value {
+    let mut files = OfMedium::default();
     let artifacts = match object {
         Object::Artifact(artifact) => vec![artifact],
-        Object::Medium(medium) => add_files(state, &mut view, medium),
+        Object::Medium(medium) => add_files(state, &mut files, medium),
         _ => return view,
     };
     let mut seen = BTreeSet::new();
     let missing = artifacts
         .iter()
         .flat_map(|it| placement.missing(&it.sha256));
-    view["missing"] = missing.filter(|node| seen.insert(*node)).collect();
+    files.missing = Some(
+        missing
+            .filter(|node| seen.insert(*node))
+            .map(str::to_owned)
+            .collect(),
+    );
     let holders = artifacts
         .iter()
         .flat_map(|it| placement.holders(&it.sha256));
-    view["holders"] = holders.filter(|node| seen.insert(*node)).collect();
+    files.holders = Some(
+        holders
+            .filter(|node| seen.insert(*node))
+            .map(str::to_owned)
+            .collect(),
+    );
+    add(&mut view, &files);
     view
 }
 
 /// Adds the size and the age of a medium's artifacts, and returns them.
-fn add_files<'a>(state: &'a State, view: &mut Value, medium: &Medium) -> Vec<&'a Artifact> {
+fn add_files<'a>(state: &'a State, files: &mut OfMedium, medium: &Medium) -> Vec<&'a Artifact> {
     let artifacts: Vec<&Artifact> = medium
         .artifacts()
         .filter_map(|path| state.get(path))
@@ -45,11 +58,11 @@ fn add_files<'a>(state: &'a State, view: &mut Value, medium: &Medium) -> Vec<&'a
     let records = medium
         .artifacts()
         .filter_map(|path| state.object(ObjectKind::Artifact, path));
-    view["total_bytes"] = artifacts
+    files.total_bytes = artifacts
         .iter()
         .map(|it| it.size)
         .fold(0, u64::saturating_add)
         .into();
-    view["uploaded_at"] = records.map(|it| it.created_at).max().map(time).into();
+    files.uploaded_at = Some(records.map(|it| it.created_at).max().map(Into::into));
     artifacts
 }

@@ -13,6 +13,7 @@ use muster_api::{App, audit};
 use muster_raft::{Cluster, Error};
 use muster_storage::journal::Stream;
 use muster_storage::{NodeId, State};
+use muster_types::cluster::Diagnosis;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -293,10 +294,12 @@ impl Node for Troubled {
         String::new()
     }
 
-    fn diagnose(&self, _: bool) -> BoxFuture<'_, Value> {
+    fn diagnose(&self, _: bool) -> BoxFuture<'_, Diagnosis> {
         let found = json!([{"check": "disk"}, {"kind": "user", "key": "deployer"}]);
         Box::pin(async move {
-            json!({"findings": found, "cluster": {"unavailable": found, "doubtful": found}})
+            let all =
+                json!({"findings": found, "cluster": {"unavailable": found, "doubtful": found}});
+            serde_json::from_value(all).unwrap()
         })
     }
 

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use muster_api::rest::{openapi_document, resource_schema, routes};
+use muster_api::rest::openapi_document;
 use muster_storage::Command;
 use muster_storage::command::Bind;
 use muster_storage::model::ObjectKind;
+use muster_types::apply::Applied;
+use muster_types::cluster::{Cluster, JoinToken};
 use muster_types::resource::Resource;
+use muster_types::routes::ROUTES;
+use muster_types::schema::resource_schema;
 use serde_json::{Value, json};
 
 use crate::common::{Api, client};
@@ -51,12 +55,8 @@ fn names(object: &Value) -> BTreeSet<&str> {
 fn every_route_is_described() {
     let document = openapi_document();
     let mut ids = BTreeSet::new();
-    for (method, path) in routes() {
+    for (method, path) in ROUTES.iter().map(|it| (it.method, it.whole_path())) {
         let operation = &document["paths"][&path][method];
-        assert!(
-            operation.is_object(),
-            "describe {method} {path} in openapi/operations.rs"
-        );
         assert!(
             ids.insert(operation["operationId"].as_str().unwrap()),
             "{method} {path}: its id is taken"
@@ -168,4 +168,15 @@ async fn the_page_needs_no_other_host() {
         wanted.extend(texts.filter(|it| it.starts_with("/docs/") && seen.insert(it.clone())));
     }
     assert!(seen.contains("/docs/request.js"), "{seen:?}");
+}
+
+#[test]
+fn answers_of_older_and_newer_nodes_can_be_read() {
+    let newer = json!({"nodes": [{"name": "n1", "role": "witness", "zone": "a"}], "zones": 2});
+    let cluster: Cluster = serde_json::from_value(newer).unwrap();
+    assert_eq!(cluster.nodes[0].status.role.as_str(), "witness");
+    let older = json!({"items": [{"kind": "profile", "key": "web", "created": true}]});
+    let applied: Applied = serde_json::from_value(older).unwrap();
+    assert!(applied.items[0].created && applied.told.warnings.is_none());
+    assert!(serde_json::from_value::<JoinToken>(json!({})).is_err());
 }

@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use muster_api::rest::routes;
 use muster_raft::Cluster;
+use muster_types::routes::ROUTES;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -37,6 +37,13 @@ async fn site() -> Api {
     });
     api.apply(&json!(named)).await.expect(200);
     api
+}
+
+/// The method and the path of each route below `/api/v1`, in the order of the paths.
+fn routes() -> impl Iterator<Item = (&'static str, String)> {
+    let mut routes = Vec::from_iter(ROUTES.iter().filter(|it| it.is_versioned));
+    routes.sort_by_key(|it| (&it.path, it.method));
+    routes.into_iter().map(|it| (it.method, it.whole_path()))
 }
 
 /// Every route, as a request about `it`.

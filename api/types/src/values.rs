@@ -138,6 +138,11 @@ pub fn to_json(answer: &impl Serialize) -> Value {
     serde_json::to_value(answer).unwrap_or_default()
 }
 
+/// The length of an answer as JSON, in bytes.
+pub fn json_len(answer: &impl Serialize) -> usize {
+    serde_json::to_vec(answer).map_or(0, |it| it.len())
+}
+
 /// A time as in RFC 3339, in UTC.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Time(pub String);
@@ -163,6 +168,11 @@ pub struct Fields(pub Value);
 schema!(Fields, "Fields", inline: true, json_schema!({"type": "object", "additionalProperties": {}}));
 
 impl Fields {
+    /// The fields of a value.
+    pub fn of(value: &impl Serialize) -> Self {
+        Self(to_json(value))
+    }
+
     /// The fields as a type, for example a kind of object.
     pub fn read<T: DeserializeOwned>(&self) -> serde_json::Result<T> {
         T::deserialize(&self.0)

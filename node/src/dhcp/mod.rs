@@ -39,6 +39,8 @@ use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::{Member, NodeId};
+use muster_types::leases::DhcpStory;
+use muster_types::values::Fields;
 use serde_json::{Value, json};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::JoinSet;
@@ -131,9 +133,9 @@ impl Server {
     }
 
     /// How this node would answer each of `clients` now, and which requests the nodes refused recently.
-    pub async fn explain(&self, about: About, clients: &[DhcpClient]) -> Value {
+    pub async fn explain(&self, about: About, clients: &[DhcpClient]) -> DhcpStory {
         let now = clients.iter().map(|it| self.service.would_answer(it));
-        let now: Vec<Value> = now.collect();
+        let now = now.map(Fields).collect();
         let (refusals, unheard) = self.service.refused(about).await;
         self.cluster.read(|state| {
             let name = |node: NodeId| match state.member(node) {
@@ -147,9 +149,13 @@ impl Server {
                 }
                 told
             });
-            let refusals: Vec<Value> = refusals.collect();
+            let refusals = refusals.map(Fields).collect();
             let unheard: Vec<String> = unheard.into_iter().map(name).collect();
-            json!({"now": now, "refusals": refusals, "unheard": unheard})
+            DhcpStory {
+                now,
+                refusals,
+                unheard,
+            }
         })
     }
 }

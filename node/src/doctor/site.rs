@@ -334,7 +334,12 @@ fn alerts(state: &State, now: Timestamp) -> Vec<Alert> {
         recent.then(|| Alert {
             at: change.at.to_string(),
             kind: alert.trouble.label().to_owned(),
-            about: about(&view::change(state, change)),
+            about: about(&view::subject(
+                state,
+                &change.subject,
+                change.revision,
+                change.at,
+            )),
         })
     });
     let mut alerts: Vec<Alert> = alerts.collect();
@@ -344,8 +349,8 @@ fn alerts(state: &State, now: Timestamp) -> Vec<Alert> {
 }
 
 /// What an event is about, as a list of `name value`.
-fn about(event: &Value) -> String {
-    let fields = event.get("object").and_then(Value::as_object);
+fn about(subject: &Value) -> String {
+    let fields = subject.as_object();
     let fields = fields.into_iter().flatten().filter(|(_, it)| !it.is_null());
     let said = fields.map(|(name, value)| match value {
         Value::String(text) => format!("{name} {text}"),

@@ -7,7 +7,10 @@ use muster_api::node::{About, Node, Question};
 use muster_raft::{Answerer, Cluster, Error};
 use muster_storage::command::DhcpClient;
 use muster_storage::{NodeId, Timestamp};
-use serde_json::{Value, json};
+use muster_types::cluster::{Diagnosis, NodeFacts};
+use muster_types::leases::DhcpStory;
+use muster_types::values::Fields;
+use serde_json::Value;
 
 use crate::doctor::site::Inspector;
 use crate::minority::Minority;
@@ -65,20 +68,27 @@ impl Node for NodeApi {
         self.minority.since()
     }
 
-    fn explain<'a>(&'a self, about: About, clients: Vec<DhcpClient>) -> BoxFuture<'a, Value> {
+    fn explain<'a>(&'a self, about: About, clients: Vec<DhcpClient>) -> BoxFuture<'a, DhcpStory> {
         Box::pin(async move { self.inspector.dhcp.explain(about, &clients).await })
     }
 
-    fn diagnose(&self, probe: bool) -> BoxFuture<'_, Value> {
+    fn diagnose(&self, probe: bool) -> BoxFuture<'_, Diagnosis> {
         Box::pin(async move {
             let site = self.inspector.site(probe).await;
-            let findings = doctor::judge(&site);
-            json!({
-                "findings": findings,
-                "cluster": site.cluster,
-                "nodes": site.nodes,
-                "unheard": site.unheard,
-            })
+            let nodes = site.nodes.iter().map(|node| NodeFacts {
+                name: node.name.clone(),
+                certificate_days: node.certificate_days,
+                clock: node.clock.as_ref().map(Fields::of),
+                configuration: Some(Fields::of(&node.configuration)),
+                host: Fields::of(&node.host),
+                links: Some(Fields::of(&node.links)),
+            });
+            Diagnosis {
+                findings: doctor::judge(&site),
+                cluster: Some(Fields::of(&site.cluster)),
+                nodes: Some(nodes.collect()),
+                unheard: Some(site.unheard.iter().map(Fields::of).collect()),
+            }
         })
     }
 

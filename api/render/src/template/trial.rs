@@ -12,7 +12,7 @@ use muster_raft::Keyring;
 use muster_storage::State;
 use muster_storage::model::{Bootenv, Listed, Machine, Object, ObjectKind, Param, Subnet};
 use muster_storage::state::resolve;
-use serde_json::{Value, json};
+use muster_types::writes::{InTemplate, RenderFailure};
 
 use super::context::MEDIUM;
 use super::{Job, NodeView, Problem, RenderContext, Sources};
@@ -93,7 +93,7 @@ impl Failure {
     }
 
     /// For programs.
-    pub fn to_value(&self) -> Value {
+    pub fn shown(&self) -> RenderFailure {
         let Problem {
             template,
             line,
@@ -101,11 +101,18 @@ impl Failure {
             param,
             message,
             ..
-        } = &self.problem;
-        json!({
-            "machine": self.machine, "place": self.place, "template": template, "line": line,
-            "column": column, "param": param, "message": message,
-        })
+        } = self.problem.clone();
+        RenderFailure {
+            machine: self.machine.clone(),
+            place: self.place.clone(),
+            message,
+            at: InTemplate {
+                template,
+                line,
+                column,
+                param,
+            },
+        }
     }
 
     /// The problem of the machine, as everybody may read it.

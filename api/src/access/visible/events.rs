@@ -5,31 +5,45 @@ use muster_storage::event::Subject;
 use muster_storage::journal::Act;
 use muster_storage::model::{Object, ObjectKind, Trouble};
 use muster_storage::{Change, State};
+use muster_types::events::Event;
 use muster_types::fields::{INSTALL, LOCKED};
 use serde_json::Value;
 
-use super::{all, field, lease, machine, object, readable_fields, site};
+use super::{all, field, hides_machine, leases_of, machine, object, readable_fields, site};
 use crate::view;
 
 /// The field in rules that stands for the steps of a machine's boots.
 const TIMELINE: &str = "timeline";
 
 /// An event, as far as it may be read. None if it is hidden.
-pub fn change(rights: &Rights, state: &State, change: &Change) -> Option<Value> {
+pub fn change(rights: &Rights, state: &State, change: &Change) -> Option<Event> {
     // Building the JSON form costs much more than this.
     subject(rights, state, &change.subject, Value::Null)?;
     let mut shown = view::change(state, change);
-    let object = shown.get_mut("object")?;
+    let object = &mut shown.object.as_mut()?.0;
     *object = subject(rights, state, &change.subject, object.take())?;
     Some(shown)
 }
 
 /// The JSON form of what an event is about, as far as it may be read. None if it is hidden.
-pub fn subject(rights: &Rights, state: &State, subject: &Subject, shown: Value) -> Option<Value> {
+pub fn subject(
+    rights: &Rights,
+    state: &State,
+    subject: &Subject,
+    mut shown: Value,
+) -> Option<Value> {
     let part = |uuid, name| field(rights, &machine(state, uuid), name);
     let is_visible = match subject {
         Subject::Object(it) => return version(rights, state, it, shown),
-        Subject::Lease(it) => return lease(rights, state, it, shown),
+        Subject::Lease(it) => {
+            if let Some(name) = shown
+                .get_mut("machine")
+                .filter(|_| hides_machine(rights, state, it))
+            {
+                *name = Value::Null;
+            }
+            leases_of(rights, state, it.mac)
+        }
         Subject::Member(_) | Subject::Schema(_) => all(rights, Scope::Cluster),
         Subject::Install(it) => part(it.machine, INSTALL),
         Subject::Lock(it) => part(it.machine, LOCKED),

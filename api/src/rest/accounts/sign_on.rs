@@ -11,19 +11,18 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use axum::{Form, Json, Router};
 use muster_input::read;
 use muster_storage::journal::Origin;
 use muster_storage::model::Provider;
 use muster_types::Problem;
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::access::{self as api, Logout, Session, SignOn, SignOnOffers};
 use tokio::sync::Semaphore;
 
 use crate::cluster_error::OrProblem as _;
-use crate::oidc::{self, Offer};
+use crate::oidc::{self};
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 use crate::{App, Shared, audit, server};
 
 /// The longest body, in bytes. Anybody can send one. A token with a thousand groups fits.
@@ -40,15 +39,20 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 type Queues = (Shared, Arc<[Semaphore; QUEUES]>, RandomState);
 
-pub fn router(app: Shared) -> Router<Shared> {
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_SIGN_ON_OFFERS, providers);
+    handlers.on(&api::SIGN_ON, sign_on);
+    handlers.on(&api::SIGN_OFF, logout);
+}
+
+/// Limits what strangers can make these routes do.
+pub fn limited(router: Router<Shared>, app: Shared) -> Router<Shared> {
     let queues: Queues = (
         app,
         Arc::new([const { Semaphore::const_new(AT_ONCE) }; QUEUES]),
         RandomState::new(),
     );
-    Router::new()
-        .route("/sign-on", get(providers).post(sign_on))
-        .route("/sign-on/logout", post(logout))
+    router
         .route_layer(DefaultBodyLimit::max(BODY_MAX))
         .route_layer(middleware::from_fn_with_state(queues, take_turns))
 }
@@ -68,27 +72,12 @@ async fn take_turns(
     answer.map_err(|_| Problem::new("unavailable", "the sign-on took too long; try again"))
 }
 
-/// A request for a session.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SignOn {
-    /// An ID token of a provider, at most ten minutes old. It can be used once.
-    id_token: String,
-}
-
-/// What a provider sends when its session has ended (OpenID Connect Back-Channel Logout).
-#[derive(Deserialize, JsonSchema)]
-pub struct Logout {
-    /// A logout token of the provider.
-    logout_token: String,
-}
-
-async fn providers(State(app): State<Shared>) -> Result<Json<Value>, Problem> {
+async fn providers(State(app): State<Shared>) -> Result<Json<SignOnOffers>, Problem> {
     let offers = |state: &muster_storage::State| match state.has_roles() {
         true => Ok(state
             .all::<Provider>()
             .cloned()
-            .map(Offer::from)
+            .map(Into::into)
             .collect::<Vec<_>>()),
         false => Err(Problem::new(
             "conflict",
@@ -97,34 +86,34 @@ async fn providers(State(app): State<Shared>) -> Result<Json<Value>, Problem> {
     };
     // Without a quorum the sign-on would fail only after the person has been to the provider.
     let items = app.cluster.read_linear(offers).await.or_problem()??;
-    Ok(Json(json!({"items": items, "next": null})))
+    Ok(Json(SignOnOffers { items, next: None }))
 }
 
 async fn sign_on(
     State(app): State<Shared>,
     parts: Parts,
     body: Result<Bytes, BytesRejection>,
-) -> Result<impl IntoResponse, Problem> {
+) -> Result<Encoded<Session>, Problem> {
     let expected = "JSON with `id_token`";
     let body = body.map_err(|error| unreadable(error.status(), expected))?;
     let body = read::json(&body).map_err(|_| unreadable(StatusCode::BAD_REQUEST, expected))?;
     let SignOn { id_token } = muster_input::read_as(body.into())?;
     let granted = oidc::sign_on(&app, origin(&app, &parts), &id_token).await?;
-    Ok((StatusCode::CREATED, NO_STORE, Json(granted)))
+    Ok(Encoded::created(NO_STORE, granted))
 }
 
 async fn logout(
     State(app): State<Shared>,
     parts: Parts,
     form: Result<Form<Logout>, FormRejection>,
-) -> Result<impl IntoResponse, Problem> {
+) -> Result<Response, Problem> {
     let form = form.map_err(|error| unreadable(error.status(), "a form with `logout_token`"))?;
     match oidc::sign_off(&app, origin(&app, &parts), &form.logout_token).await {
         // Back-Channel Logout §2.8 asks for 400.
         Err(problem) if problem.code == "unauthorized" => {
             Err(Problem::new("malformed", problem.detail))
         }
-        done => done.map(|()| NO_STORE),
+        done => done.map(|()| NO_STORE.into_response()),
     }
 }
 

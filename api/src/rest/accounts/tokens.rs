@@ -1,70 +1,53 @@
 //! Creates, lists and revokes tokens. Only the answer to its creation contains a token itself.
 
-use axum::extract::{Path, State};
+use axum::Json;
+use axum::extract::State;
 use axum::http::{StatusCode, header};
-use axum::response::IntoResponse;
-use axum::routing::{delete, get, post};
-use axum::{Json, Router};
 use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::model::{ObjectKind, Session, Token};
 use muster_storage::{Command, State as Remembered};
+use muster_types::access::{
+    self as api, NewToken, SessionKind, TOKEN_TTL_SECS_MAX, TokenInfo, TokenQuery,
+};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
+use muster_types::values::Page;
 use muster_types::{Problem, bearer};
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
 
 use crate::access::{Access, Credential, Sender};
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params, location};
 use crate::rest::write::{On, write};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared, view};
-
-/// Longest validity of a token, in seconds: ten years.
-const TTL_SECS_MAX: u64 = 10 * 365 * 24 * 3600;
+use crate::{App, Shared};
 
 /// The most tokens that a user gets without an administrator. Even somebody without a role can create them, and every
 /// node keeps them in memory.
 const TOKENS_MAX: usize = 10_000;
 
-pub fn router() -> Router<Shared> {
-    Router::new()
-        .route("/tokens", get(list))
-        .route("/tokens/{id}", delete(revoke))
-        .route("/users/{name}/tokens", post(create).delete(revoke_all))
-}
-
-/// An order for a token.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NewToken {
-    /// How long it is valid, in seconds.
-    #[schemars(range(min = 1, max = TTL_SECS_MAX))]
-    ttl_secs: u64,
-    /// What it is for. Without a name, a token that you get for your own password ends when the password changes.
-    #[schemars(extend("examples" = ["pipeline"]))]
-    name: Option<String>,
-    /// It may do only what both its user and one of these roles allow. Default: all that its user may do.
-    #[schemars(extend("examples" = [["viewer"]]))]
-    roles: Option<Vec<String>>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_TOKENS, list);
+    handlers.on(&api::CREATE_TOKEN, create);
+    handlers.on(&api::REVOKE_TOKEN, revoke);
+    handlers.on(&api::REVOKE_TOKENS, revoke_all);
 }
 
 async fn create(
     State(app): State<Shared>,
     On(caller): On,
-    Path(user): Path<String>,
-    Document(body): Document,
-) -> Result<impl IntoResponse, Problem> {
+    Key(user): Key,
+    body: Document<NewToken>,
+) -> Result<Encoded<api::Token>, Problem> {
     let NewToken {
         ttl_secs,
         name,
         roles,
-    } = muster_input::read_as(body)?;
-    if ttl_secs == 0 || ttl_secs > TTL_SECS_MAX {
+    } = body.read()?;
+    if ttl_secs == 0 || ttl_secs > TOKEN_TTL_SECS_MAX {
         return Err(Problem::invalid(
             "ttl_secs",
-            format!("must be from 1 to {TTL_SECS_MAX}"),
+            format!("must be from 1 to {TOKEN_TTL_SECS_MAX}"),
         ));
     }
     let (secret, hash) = bearer::new_token()?;
@@ -84,14 +67,17 @@ async fn create(
     } else if token.name.is_some() || token.roles.is_some() {
         return Err(not_finalized("tokens cannot have a name or roles"));
     }
-    let body = json!({"token": secret, "id": token.id(), "user": token.user, "expires_at": view::time(token.expires_at)});
+    let answer = api::Token {
+        token: secret,
+        id: token.id(),
+        user: token.user.clone(),
+        expires_at: token.expires_at.into(),
+    };
     let location = location(&["users", &token.user, "tokens"]);
     write(&app, caller.without_key(), None, Command::AddToken(token)).await?;
-    Ok((
-        StatusCode::CREATED,
-        location,
-        [(header::CACHE_CONTROL, "no-store")],
-        Json(body),
+    Ok(Encoded::created(
+        (location, [(header::CACHE_CONTROL, "no-store")]),
+        answer,
     ))
 }
 
@@ -137,18 +123,11 @@ fn join_session(app: &App, sender: &Sender, new: &mut Token) {
     };
 }
 
-#[derive(Deserialize)]
-struct Asked {
-    user: Option<String>,
-    limit: Option<usize>,
-    after: Option<String>,
-}
-
 async fn list(
     State(app): State<Shared>,
     access: Access,
-    Params(asked): Params<Asked>,
-) -> Result<Json<Value>, Problem> {
+    Params(asked): Params<TokenQuery>,
+) -> Result<Json<Page<TokenInfo>>, Problem> {
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let after = asked.after.as_ref().map(hex::decode).transpose();
     let after =
@@ -172,11 +151,13 @@ async fn list(
         Ok::<_, Problem>(chosen.take(limit + 1).cloned().collect())
     })?;
     let next = found.get(limit).and(found.get(limit - 1)).map(Token::id);
-    let items: Vec<Value> = found.iter().take(limit).map(|it| shown(&app, it)).collect();
-    let revision = app.cluster.read(muster_storage::State::revision);
-    Ok(Json(
-        json!({"items": items, "next": next, "revision": revision}),
-    ))
+    let items = found.iter().take(limit).map(|it| shown(&app, it)).collect();
+    let revision = app.cluster.read(muster_storage::State::revision).0;
+    Ok(Json(Page {
+        items,
+        next,
+        revision,
+    }))
 }
 
 async fn revoke(
@@ -209,7 +190,7 @@ async fn revoke(
 async fn revoke_all(
     State(app): State<Shared>,
     On(caller): On,
-    Path(user): Path<String>,
+    Key(user): Key,
 ) -> Result<StatusCode, Problem> {
     write(&app, caller, None, Command::RevokeTokens { user }).await?;
     Ok(DONE)
@@ -259,19 +240,18 @@ pub fn token_of(app: &App, sender: &Sender) -> Option<Token> {
     app.cluster.read(|state| state.token(hash, now).cloned())
 }
 
-pub fn shown(app: &App, token: &Token) -> Value {
-    let session = token.session.as_ref().map(|session| match session {
-        Session::Password => "password",
-        Session::Provider { .. } => "provider",
-    });
-    json!({
-        "id": token.id(),
-        "user": token.user,
-        "name": token.name,
-        "roles": token.roles,
-        "session": session,
-        "created_at": token.created_at.map(view::time),
-        "expires_at": view::time(token.expires_at),
-        "last_used_at": app.auth.uses.last(token).map(view::time),
-    })
+pub fn shown(app: &App, token: &Token) -> TokenInfo {
+    TokenInfo {
+        id: token.id(),
+        user: token.user.clone(),
+        name: token.name.clone(),
+        roles: token.roles.clone(),
+        session: token.session.as_ref().map(|session| match session {
+            Session::Password => SessionKind::Password,
+            Session::Provider { .. } => SessionKind::Provider,
+        }),
+        created_at: token.created_at.map(Into::into),
+        expires_at: token.expires_at.into(),
+        last_used_at: app.auth.uses.last(token).map(Into::into),
+    }
 }

@@ -1,43 +1,34 @@
 //! Passwords of users.
 
-use axum::Router;
-use axum::extract::{Path, State};
+use axum::extract::State;
 use axum::http::StatusCode;
-use axum::routing::put;
 use muster_storage::command::PutMode;
 use muster_storage::model::{HIDDEN, Object, ObjectKind};
 use muster_storage::{Command, Revision, State as Remembered};
 use muster_types::Problem;
-use schemars::JsonSchema;
-use serde::Deserialize;
+use muster_types::access::{self as api, NewPassword};
 
 use crate::rest::DONE;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
+use crate::rest::request::extract::Key;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::passwords::check_length;
 use crate::rest::write::{ATTEMPTS, On, busy, write};
 use crate::{Shared, auth};
 
-pub fn router() -> Router<Shared> {
-    Router::new().route("/{name}/password", put(set_password))
-}
-
-/// A new password for a user.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NewPassword {
-    /// The password, in plain text.
-    password: String,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::SET_PASSWORD, set_password);
 }
 
 async fn set_password(
     State(app): State<Shared>,
     On(caller): On,
-    Path(name): Path<String>,
+    Key(name): Key,
     conditions: Conditions,
-    Document(body): Document,
+    body: Document<NewPassword>,
 ) -> Result<StatusCode, Problem> {
-    let NewPassword { password } = muster_input::read_as(body)?;
+    let NewPassword { password } = body.read()?;
     // Hashing is expensive, so the rights are first checked with a placeholder.
     app.cluster.read(|state| {
         caller

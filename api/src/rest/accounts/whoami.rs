@@ -2,32 +2,31 @@
 
 use std::collections::BTreeSet;
 
+use axum::Json;
 use axum::extract::State;
-use axum::routing::get;
-use axum::{Json, Router};
 use muster_storage::State as Remembered;
 use muster_storage::access::{ADMIN, Rights, Scope, Target, Verb};
 use muster_storage::model::{Object, Role, Token, User};
 use muster_types::Problem;
+use muster_types::access::{self as api, Account, Decision, RightQuery};
 use muster_types::nearest::advice;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::values::Fields;
 
 use super::tokens;
 use crate::Shared;
 use crate::access::{Access, Credential};
+use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::extract::{Key, Params};
 
-pub fn router() -> Router<Shared> {
-    Router::new()
-        .route("/whoami", get(whoami))
-        .route("/users/{name}/can", get(can))
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::WHOAMI, whoami);
+    handlers.on(&api::CHECK_RIGHT, can);
 }
 
-async fn whoami(State(app): State<Shared>, access: Access) -> Json<Value> {
+async fn whoami(State(app): State<Shared>, access: Access) -> Json<Account> {
     let token = tokens::token_of(&app, &access);
-    let mut answer = app.cluster.read(|state| {
+    app.cluster.read(|state| {
         let (user, roles) = match access.credential {
             Credential::Socket => (None, BTreeSet::from([ADMIN])),
             _ => (
@@ -47,23 +46,17 @@ async fn whoami(State(app): State<Shared>, access: Access) -> Json<Value> {
             .into_iter()
             .filter_map(|name| state.get::<Role>(name))
             .filter(|it| access.rights.covers(it));
-        json!({
-            "user": access.actor.0,
-            "robot": user.is_some_and(User::is_robot),
-            "roles": roles,
-            "administrator": access.rights.is_administrator(),
-            "rules": held.flat_map(|role| &role.rules).collect::<Vec<_>>(),
-            "identity": user.and_then(|it| it.identity.as_ref()),
-            "proof": access.origin.proof,
-            "address": access.origin.address,
-            "login": access.origin.login,
-            "token": token.as_ref().map(|it| tokens::shown(&app, it)),
+        Json(Account {
+            user: access.actor.0.clone(),
+            robot: user.is_some_and(User::is_robot),
+            roles: roles.into_iter().map(str::to_owned).collect(),
+            administrator: access.rights.is_administrator(),
+            rules: held.flat_map(|role| &role.rules).map(Fields::of).collect(),
+            identity: user.and_then(|it| it.identity.as_ref()).map(Fields::of),
+            token: token.as_ref().map(|it| tokens::shown(&app, it)),
+            arrival: (&access.origin).into(),
         })
-    });
-    if let Value::Object(fields) = &mut answer {
-        fields.retain(|_, value| !value.is_null());
-    }
-    Json(answer)
+    })
 }
 
 fn roles_of<'a>(state: &'a Remembered, name: &str) -> BTreeSet<&'a str> {
@@ -75,20 +68,12 @@ fn roles_of<'a>(state: &'a Remembered, name: &str) -> BTreeSet<&'a str> {
         .collect()
 }
 
-#[derive(Deserialize)]
-struct Question {
-    verb: String,
-    kind: String,
-    key: Option<String>,
-    field: Option<String>,
-}
-
 async fn can(
     State(app): State<Shared>,
     access: Access,
     Key(user): Key,
-    Params(asked): Params<Question>,
-) -> Result<Json<Value>, Problem> {
+    Params(asked): Params<RightQuery>,
+) -> Result<Json<Decision>, Problem> {
     let unknown = |what: &str, word: &str, known: &[&str]| {
         Problem::of_parameter(
             what,
@@ -128,7 +113,7 @@ async fn can(
         if let (Scope::Objects(kind), Some(key), None) = (scope, &asked.key, object) {
             reason = format!("{reason}; {}", Problem::not_found(kind.singular(), key));
         }
-        Ok(Json(json!({"allowed": allowed, "reason": reason})))
+        Ok(Json(Decision { allowed, reason }))
     })
 }
 

@@ -5,6 +5,7 @@ mod prune;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use muster_input::read::{Content, Node};
@@ -13,55 +14,62 @@ use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, SetName};
 use muster_storage::{Command, Effect};
+use muster_types::Problem;
+use muster_types::apply::{self as api, Applied, AppliedObject, Became, Expectation};
 use muster_types::limits::DELETIONS_DEFAULT;
-use muster_types::{Problem, fields};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::query::Force;
+use muster_types::values::Fields;
+use muster_types::writes::{Sides, Told};
+use serde_json::Value;
 
 use super::merged::merged;
 use super::problems::{self, Sent};
 use super::sets::Set;
-use crate::prepare::{self, Applying, Became, Digests, Warning, warnings_for};
+use crate::prepare::{self, Applying, Digests, Warning, warnings_for};
+use crate::rest::handlers::Handlers;
+use crate::rest::handlers::Takes;
 use crate::rest::request::body::{Document, word};
+use crate::rest::request::extract::Forced;
 use crate::rest::request::extract::Params;
 use crate::rest::write::conditions::unchanged_since;
 use crate::rest::write::dry_run::readable;
 use crate::rest::write::settle::{admitted, check_file, settle_together};
-use crate::rest::write::trial::{self, Force, Report};
+use crate::rest::write::trial::{self, Report};
 use crate::rest::write::{ATTEMPTS, Caller, On, busy, permit, write};
 use crate::{App, Shared};
-pub use expectation::Expectation;
+
 use prune::Pruning;
 pub use prune::dropped;
 
-/// The parameters of an apply.
-#[derive(Clone, Copy, Deserialize)]
-pub struct Options {
-    #[serde(default)]
-    force: bool,
-    #[serde(default)]
-    prune: bool,
-    max_deletions: Option<usize>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::APPLY, apply);
+    handlers.on(&api::PREVIEW_APPLY, apply);
+    handlers.on(&api::APPLY_SET, apply);
 }
+
+// Only the apply of a set is admitted with these parameters.
+impl Takes<api::Bundle, ()> for Params<api::Pruning> {}
 
 /// A request to apply objects.
 struct Bundle<'a> {
     app: &'a App,
     caller: Caller,
     set: SetName,
-    options: Options,
+    options: api::Pruning,
+    force: Force,
     sent: Vec<Sent>,
 }
 
 /// Writes an array of objects, each with its `kind`, in any order.
-pub async fn apply(
+async fn apply(
     State(app): State<Shared>,
     On(caller): On,
     Set(set): Set,
-    Params(options): Params<Options>,
+    Params(options): Params<api::Pruning>,
+    Forced(force): Forced,
     headers: HeaderMap,
-    Document(body): Document,
-) -> Result<axum::Json<Value>, Problem> {
+    Document { node: body, .. }: Document<api::Bundle>,
+) -> Result<Json<Applied>, Problem> {
     let items = match body.content {
         Content::List(items) => items,
         // A site file with one document.
@@ -90,6 +98,7 @@ pub async fn apply(
         caller,
         set,
         options,
+        force,
         sent,
     };
     for _ in 0..ATTEMPTS {
@@ -111,7 +120,7 @@ pub async fn apply(
                     problem,
                 ));
             }
-            Ok(answer) => return Ok(axum::Json(answer)),
+            Ok(answer) => return Ok(Json(answer)),
         }
     }
     Err(busy())
@@ -122,7 +131,7 @@ async fn valid(
     app: &App,
     rights: &Rights,
     set: &SetName,
-    options: Options,
+    options: api::Pruning,
     items: Vec<Node>,
 ) -> Result<Vec<Sent>, Problem> {
     if items.len() > Command::MANY_MAX {
@@ -210,7 +219,7 @@ struct Prepared {
     first: Vec<Command>,
     writes: Vec<Command>,
     /// What becomes of each object.
-    items: Vec<Became>,
+    items: Vec<AppliedObject>,
     /// The objects as they will be.
     objects: Vec<Object>,
     deleted: Vec<(ObjectKind, String)>,
@@ -218,13 +227,7 @@ struct Prepared {
 }
 
 impl Bundle<'_> {
-    fn force(&self) -> Force {
-        Force {
-            force: self.options.force,
-        }
-    }
-
-    async fn apply(&self) -> Result<Value, Problem> {
+    async fn apply(&self) -> Result<Applied, Problem> {
         let Self {
             app, caller, set, ..
         } = self;
@@ -238,7 +241,7 @@ impl Bundle<'_> {
             caller.rights(),
             &prepared.objects,
             &prepared.deleted,
-            self.force(),
+            self.force,
         )
         .await?;
         if caller.dry_run.is_none() {
@@ -253,9 +256,13 @@ impl Bundle<'_> {
             Ok(Effect::Many(effects)) => effects,
             _ => Vec::new(),
         };
-        let created: BTreeSet<(ObjectKind, String)> = effects.into_iter().filter_map(new).collect();
+        // The cluster says so again for a request that was sent twice.
+        let created: BTreeSet<_> = effects.into_iter().filter_map(new).collect();
         for item in &mut prepared.items {
-            item.is_new(created.contains(&(item.kind, item.key.clone())));
+            item.created = created.contains(&(item.kind.as_str(), item.key.clone()));
+            if item.created {
+                item.result = Became::Created;
+            }
         }
         Ok(self.answer(prepared, outcome.revision.0, report))
     }
@@ -284,7 +291,7 @@ impl Bundle<'_> {
             objects.push(object);
         }
         permit::objects(app, rights, &objects, PutMode::Apply)?;
-        let before = settle_together(app, rights, &mut objects, self.force())?;
+        let before = settle_together(app, rights, &mut objects, self.force)?;
 
         let mut all: Vec<(Applying, Object)> = all.into_iter().zip(objects).collect();
         let conflicts = self
@@ -317,24 +324,27 @@ impl Bundle<'_> {
         Ok(prepared)
     }
 
-    fn answer(&self, mut prepared: Prepared, mut revision: u64, report: Option<Report>) -> Value {
+    fn answer(&self, mut prepared: Prepared, mut revision: u64, report: Option<Report>) -> Applied {
         let (cluster, rights) = (&self.app.cluster, self.caller.rights());
-        let mut items: Vec<Value> = prepared.items.iter().map(|item| json!(item)).collect();
         if let Some(dry_run) = &self.caller.dry_run {
             let (told, shown) = dry_run.result(rights, &prepared.objects);
             prepared.told.extend(told);
             let keys = prepared.objects.iter().map(|it| (it.kind(), it.key()));
             let mut shown: BTreeMap<_, _> = keys.zip(shown).collect();
-            for (item, became) in items
-                .iter_mut()
-                .zip(prepared.items)
-                .filter(|(_, it)| !it.is_unchanged())
-            {
-                item["before"] = cluster.read(|state| {
-                    let known = state.object(became.kind, &became.key);
-                    json!(known.and_then(|record| readable(rights, state, &record.object)))
-                });
-                item["after"] = shown.remove(&(became.kind, became.key)).into();
+            for item in &mut prepared.items {
+                let changes = !matches!(item.result, Became::Unchanged | Became::Kept);
+                item.sides = item
+                    .kind
+                    .parse()
+                    .ok()
+                    .filter(|_| changes)
+                    .map(|kind| Sides {
+                        before: cluster.read(|state| {
+                            readable(rights, state, &state.object(kind, &item.key)?.object)
+                                .map(Fields)
+                        }),
+                        after: shown.remove(&(kind, item.key.clone())).map(Fields),
+                    });
             }
             revision = cluster.read(muster_storage::State::revision).0;
         } else {
@@ -342,23 +352,26 @@ impl Bundle<'_> {
                 .told
                 .extend(cluster.read(|state| warnings_for(rights, state, &prepared.objects)));
         }
-        let mut answer = json!({"items": items, "revision": revision});
-        answer[fields::WARNINGS] = prepare::told(&prepared.told);
-        if let Some(report) = report {
-            answer[fields::TRIAL] = report.to_value();
+        let told = Told {
+            warnings: Some(prepare::told(&prepared.told)),
+            trial: report.as_ref().map(Report::trial),
+        };
+        Applied {
+            items: prepared.items,
+            revision,
+            told,
         }
-        answer
     }
 }
 
 /// The object of an effect, if it was created.
-fn new(effect: Effect) -> Option<(ObjectKind, String)> {
+fn new<'a>(effect: Effect) -> Option<(&'a str, String)> {
     match effect {
         Effect::Stored {
             kind,
             key,
             created: true,
-        } => Some((kind, key)),
+        } => Some((kind.singular(), key)),
         _ => None,
     }
 }

@@ -2,41 +2,37 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use axum::Json;
 use axum::extract;
 use muster_render::template;
 use muster_render::template::trial::{Case, Overlay, varied};
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
-use muster_storage::model::{Content, Machine, Object};
+use muster_storage::model::{Machine, Object};
 use muster_storage::state::INSTALL_RUNS;
 use muster_storage::{Command, State};
-use muster_types::{Problem, fields};
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::Problem;
+use muster_types::apply::{self as api, ChangedText, ContentOrder, ContentResult};
 
+use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Params;
+use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::settle_together;
-use crate::rest::write::trial::{self, Cases, Force, insight};
+use crate::rest::write::trial::{self, Cases, insight};
 use crate::rest::write::{On, permit, write};
 use crate::{App, Shared, prepare};
 
-/// Content to install or to upgrade.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Order {
-    /// Each one replaces the installed content of its name.
-    content: Vec<Content>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::INSTALL_CONTENT, install);
 }
 
-pub async fn install(
+async fn install(
     extract::State(app): extract::State<Shared>,
     On(caller): On,
-    Params(force): Params<Force>,
-    Document(body): Document,
-) -> Result<axum::Json<Value>, Problem> {
-    let Order { content } = muster_input::parse(body.into())?;
+    Forced(force): Forced,
+    body: Document<ContentOrder>,
+) -> Result<Json<ContentResult>, Problem> {
+    let ContentOrder { content } = body.parse()?;
     let mut objects: Vec<_> = content
         .into_iter()
         .map(|it| Object::Content(it.into()))
@@ -60,22 +56,20 @@ pub async fn install(
         }
         (outcome, _) => (outcome?, None),
     };
-    let mut answer = json!({});
+    let mut answer = ContentResult::default();
     if let Some(dry_run) = &caller.dry_run {
         answer = changed_texts(&app, rights, &objects).await?;
-        answer["items"] = dry_run.differences(&app, rights, &outcome).into();
-        answer[fields::WARNINGS] = held_up.into_iter().collect();
+        answer.items = Some(dry_run.differences(&app, rights, &outcome));
+        answer.told.warnings = Some(Vec::from_iter(held_up));
     } else {
         let warnings = app
             .cluster
             .read(|state| prepare::warnings_for(rights, state, &*prepare::unpacked(&objects)));
-        answer[fields::WARNINGS] = prepare::told(&warnings);
+        answer.told.warnings = Some(prepare::told(&warnings));
     }
-    if let Some(report) = report {
-        answer[fields::TRIAL] = report.to_value();
-    }
-    answer["revision"] = app.cluster.read(State::revision).0.into();
-    Ok(axum::Json(answer))
+    answer.told.trial = report.map(|it| it.trial());
+    answer.revision = app.cluster.read(State::revision).0;
+    Ok(Json(answer))
 }
 
 /// The machines that boot a bootenv, and those that were installed by one, as if they booted it. Only those
@@ -96,7 +90,11 @@ fn users(rights: &Rights, state: &State) -> Vec<Machine> {
 }
 
 /// Renders the texts of machines of each sort, with and without the change.
-async fn changed_texts(app: &App, rights: &Rights, content: &[Object]) -> Result<Value, Problem> {
+async fn changed_texts(
+    app: &App,
+    rights: &Rights,
+    content: &[Object],
+) -> Result<ContentResult, Problem> {
     let cases = Cases::new(app);
     let users = app.cluster.read(|state| users(rights, state));
     let compared = varied(users.iter().collect());
@@ -113,11 +111,20 @@ async fn changed_texts(app: &App, rights: &Rights, content: &[Object]) -> Result
     let places: BTreeSet<_> = before.keys().chain(after.keys()).collect();
     let texts = places.into_iter().filter_map(|key @ (machine, place)| {
         let [before, after] =
-            [&before, &after].map(|texts| texts.get(key).map_or("", String::as_str));
-        (before != after)
-            .then(|| json!({"machine": machine, "place": place, "before": before, "after": after}))
+            [&before, &after].map(|texts| texts.get(key).cloned().unwrap_or_default());
+        (before != after).then(|| ChangedText {
+            machine: machine.clone(),
+            place: place.clone(),
+            before,
+            after,
+        })
     });
-    Ok(json!({"texts": Vec::from_iter(texts), "machines": users.len(), "compared": compared.len()}))
+    Ok(ContentResult {
+        texts: Some(texts.collect()),
+        machines: Some(users.len()),
+        compared: Some(compared.len()),
+        ..ContentResult::default()
+    })
 }
 
 /// The texts by machine and place. Each machine takes its own turn, so that booting machines do not wait.

@@ -7,8 +7,9 @@ use muster_storage::model::{Mac, Object, ObjectKind, SetName};
 use muster_storage::state::Rehearsal;
 use muster_storage::{Rejection, State};
 use muster_types::Problem;
+use muster_types::apply::Expectation;
 
-use super::bundle::{Expectation, dropped, turn};
+use super::bundle::{dropped, turn};
 use super::merged::merged;
 use crate::App;
 use crate::prepare::Digests;

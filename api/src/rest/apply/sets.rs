@@ -11,17 +11,23 @@ use muster_storage::Command;
 use muster_storage::access::Rights;
 use muster_storage::model::{Applied, SetName};
 use muster_types::Problem;
+use muster_types::apply::{self as api, SetMembers, SetSummary};
 use muster_types::nearest::nearest;
-use serde_json::{Value, json};
+use muster_types::values::Page;
+use muster_types::writes::ObjectKey;
 
 use crate::access::Access;
 use crate::rest::DONE;
+use crate::rest::handlers::Handlers;
+use crate::rest::handlers::Takes;
 use crate::rest::lookup::stored;
 use crate::rest::write::{On, write};
 use crate::{App, Shared};
 
 /// The set in the path, or the default one.
 pub struct Set(pub SetName);
+
+impl<B, Q> Takes<B, Q> for Set {}
 
 impl<S: Send + Sync> FromRequestParts<S> for Set {
     type Rejection = Problem;
@@ -70,35 +76,45 @@ fn missing(rights: &Rights, app: &App, set: &SetName) -> Problem {
     problem
 }
 
-pub async fn list(State(app): State<Shared>, access: Access) -> Json<Value> {
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_SETS, list);
+    handlers.on(&api::GET_SET, get);
+    handlers.on(&api::FORGET_SET, forget);
+}
+
+async fn list(State(app): State<Shared>, access: Access) -> Json<Page<SetSummary>> {
     app.cluster.read(|state| {
         let sets = sizes(&access.rights, state).into_iter();
-        let items: Value = sets
-            .map(|(name, size)| json!({"name": name, "objects": size}))
-            .collect();
-        Json(json!({"items": items, "next": null, "revision": state.revision().0}))
+        let items = sets.map(|(name, objects)| SetSummary {
+            name: name.to_string(),
+            objects,
+        });
+        Json(Page::whole(items.collect(), state.revision()))
     })
 }
 
-pub async fn get(
+async fn get(
     State(app): State<Shared>,
     access: Access,
     Set(set): Set,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<SetMembers>, Problem> {
     let members: Vec<_> = app
         .cluster
         .read(|state| members(&access.rights, state, &set).cloned().collect());
     if members.is_empty() {
         return Err(missing(&access.rights, &app, &set));
     }
-    let items: Value = members
-        .iter()
-        .map(|it| json!({"kind": it.kind, "key": it.key}))
-        .collect();
-    Ok(Json(json!({"name": set, "items": items})))
+    let items = members.iter().map(|it| ObjectKey {
+        kind: it.kind.singular().to_owned(),
+        key: it.key.clone(),
+    });
+    Ok(Json(SetMembers {
+        name: set.to_string(),
+        items: items.collect(),
+    }))
 }
 
-pub async fn forget(
+async fn forget(
     State(app): State<Shared>,
     On(caller): On,
     Set(set): Set,

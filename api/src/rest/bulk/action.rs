@@ -7,75 +7,17 @@ use muster_storage::command::PutMode;
 use muster_storage::model::{InstallPhase, LeaseState, Machine, Object, Record};
 use muster_storage::{Command, Revision};
 use muster_types::Problem;
+use muster_types::bulk::{DeleteAll, InstallAll, LabelAll, PatchAll};
+use muster_types::query::Force;
 use muster_types::resource::Resource;
-use schemars::JsonSchema;
-use serde::Deserialize;
 
 use super::super::write::permit;
 use crate::App;
 use crate::prepare::{self, Warning};
 use crate::query::Item;
-use crate::rest::machines::installs::{LabelChanges, labelling};
+use crate::rest::machines::installs::labelling;
 use crate::rest::objects::patch::Patch;
-use crate::rest::write::trial::{self, Force, Report};
-
-/// The last part of the path.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verb {
-    Patch,
-    Delete,
-    Install,
-    Label,
-}
-
-impl Verb {
-    /// Each resource with each verb that it has.
-    pub fn all() -> impl Iterator<Item = (Resource, Self)> {
-        Resource::all().flat_map(|resource| {
-            let verbs: &[Self] = match resource {
-                Resource::MACHINES => &[Self::Patch, Self::Delete, Self::Install, Self::Label],
-                Resource::Objects(_) => &[Self::Patch, Self::Delete],
-                Resource::Leases => &[Self::Delete],
-                Resource::Nodes => &[],
-            };
-            verbs.iter().map(move |verb| (resource, *verb))
-        })
-    }
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Patch => "patch",
-            Self::Delete => "delete",
-            Self::Install => "install",
-            Self::Label => "label",
-        }
-    }
-}
-
-/// An order to install many machines.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct InstallAll {
-    /// The bootenv that installs them.
-    bootenv: String,
-    /// How many times each one may boot the installer. Default: the setting `install_attempts`.
-    attempts: Option<u32>,
-    /// Also install machines that this bootenv has installed already. Then go on with `after`, not with the same call.
-    #[serde(default)]
-    reinstall: bool,
-}
-
-/// Labels for many machines.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LabelAll {
-    /// The labels to set. A value of null removes the label.
-    labels: LabelChanges,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct NothingElse {}
+use crate::rest::write::trial::{self, Report};
 
 pub enum Action {
     Patch(Patch),
@@ -92,31 +34,60 @@ pub struct Plan {
     pub warnings: Vec<Warning>,
 }
 
-impl Action {
-    /// Reads a request without its selector.
-    pub fn read(resource: Resource, verb: Verb, mut body: Node) -> Result<Self, Problem> {
-        let action = match (verb, resource) {
-            (Verb::Install, _) => return muster_input::read_as(body).map(Self::Install),
-            (Verb::Label, _) => return muster_input::read_as(body).map(Self::Label),
-            (Verb::Delete, _) => Self::Delete,
-            (Verb::Patch, Resource::Objects(kind)) => {
-                let changes = body
-                    .take("patch")
-                    .ok_or_else(|| Problem::invalid("patch", "is missing"))?;
-                let changes = Draft::changes(Some(kind), changes)?;
-                if changes.read_at.is_some() {
-                    return Err(Problem::invalid(
-                        "patch.revision",
-                        "belongs to one object; leave it out",
-                    ));
-                }
-                Self::Patch(Patch::Merge(changes))
-            }
-            (Verb::Patch, _) => return Err(Problem::new("invalid", "only objects can be patched")),
-        };
-        muster_input::parse(body.into()).map(|NothingElse {}| action)
-    }
+/// The part of a request that is not its selector.
+pub trait Change: 'static {
+    /// The last part of the path.
+    const VERB: &str;
 
+    fn action(resource: Resource, body: Node) -> Result<Action, Problem>;
+}
+
+impl Change for InstallAll {
+    const VERB: &str = "install";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        muster_input::read_as(body).map(Action::Install)
+    }
+}
+
+impl Change for LabelAll {
+    const VERB: &str = "label";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        muster_input::read_as(body).map(Action::Label)
+    }
+}
+
+impl Change for DeleteAll {
+    const VERB: &str = "delete";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        muster_input::parse(body.into()).map(|Self {}| Action::Delete)
+    }
+}
+
+impl Change for PatchAll {
+    const VERB: &str = "patch";
+
+    fn action(resource: Resource, mut body: Node) -> Result<Action, Problem> {
+        let Resource::Objects(kind) = resource else {
+            return Err(Problem::new("invalid", "only objects can be patched"));
+        };
+        let changes = body
+            .take("patch")
+            .ok_or_else(|| Problem::invalid("patch", "is missing"))?;
+        let changes = Draft::changes(Some(kind), changes)?;
+        if changes.read_at.is_some() {
+            return Err(Problem::invalid(
+                "patch.revision",
+                "belongs to one object; leave it out",
+            ));
+        }
+        muster_input::parse(body.into()).map(|DeleteAll {}| Action::Patch(Patch::Merge(changes)))
+    }
+}
+
+impl Action {
     /// `None` if the item is already as it should be.
     pub async fn plan(
         &self,
@@ -189,7 +160,7 @@ impl Action {
                     bootenv: order.bootenv.clone(),
                     attempts: order.attempts,
                 })?);
-                if !order.is_needed(app, machine) {
+                if !is_needed(order, app, machine) {
                     return Ok(None);
                 }
                 report =
@@ -198,6 +169,7 @@ impl Action {
             (Self::Label(LabelAll { labels }), Object::Machine(machine)) => {
                 commands.push(allowed(labelling(machine.uuid, labels))?);
                 if labels
+                    .0
                     .iter()
                     .all(|(name, value)| machine.labels.get(name) == value.as_ref())
                 {
@@ -215,18 +187,16 @@ impl Action {
     }
 }
 
-impl InstallAll {
-    /// A repeated call must not wipe a machine that has finished in the meantime.
-    fn is_needed(&self, app: &App, machine: &Machine) -> bool {
-        app.cluster.read(|state| {
-            let last = state
-                .install(machine.uuid)
-                .filter(|it| it.bootenv == self.bootenv);
-            last.is_none_or(|last| match last.phase {
-                InstallPhase::Armed | InstallPhase::Open => false,
-                InstallPhase::Installed => self.reinstall,
-                InstallPhase::Failed | InstallPhase::Cancelled => true,
-            })
+/// A repeated call must not wipe a machine that has finished in the meantime.
+fn is_needed(order: &InstallAll, app: &App, machine: &Machine) -> bool {
+    app.cluster.read(|state| {
+        let last = state
+            .install(machine.uuid)
+            .filter(|it| it.bootenv == order.bootenv);
+        last.is_none_or(|last| match last.phase {
+            InstallPhase::Armed | InstallPhase::Open => false,
+            InstallPhase::Installed => order.reinstall,
+            InstallPhase::Failed | InstallPhase::Cancelled => true,
         })
-    }
+    })
 }

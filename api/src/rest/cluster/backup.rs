@@ -14,12 +14,13 @@ use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::Artifact;
 use muster_types::Problem;
-use serde::Deserialize;
+use muster_types::cluster::{self as api, BackupQuery};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
 use crate::access::Access;
 use crate::cluster_error::OrProblem as _;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Params, text};
 use crate::{App, Shared, audit, auth};
 
@@ -35,20 +36,17 @@ const PIECES_MAX: usize = 8;
 /// How many backups may run at the same time. Each keeps a copy of the rows until its client has everything.
 pub const BACKUPS_MAX: usize = 2;
 
-#[derive(Deserialize)]
-pub struct Wanted {
-    /// The bytes of all artifacts as well.
-    #[serde(default)]
-    artifacts: bool,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_BACKUP, get);
 }
 
 /// Everything that this node has applied, as one file. It includes all writes that were confirmed before. A file
 /// without its end is incomplete, so check it.
-pub async fn get(
+async fn get(
     State(app): State<Shared>,
     access: Access,
     OriginalUri(uri): OriginalUri,
-    Params(Wanted { artifacts }): Params<Wanted>,
+    Params(BackupQuery { artifacts }): Params<BackupQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     auth::informed_for(&app, &access).await?;

@@ -8,45 +8,55 @@ use muster_storage::access::{Denied, Rights, Scope, Target, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::ObjectKind;
 use muster_types::Problem;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::cluster::{self as api, Diagnosis, Failure, NodeFacts, NodeLog, Probe};
+use serde_json::Value;
 
 use super::health::exposition;
 use super::orders;
 use crate::access::{Access, visible};
 use crate::cluster_error::OrProblem as _;
-use crate::node::{Failure, Question};
+use crate::node::Question;
 use crate::rest::DONE;
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params};
 use crate::{Shared, audit};
 
-#[derive(Deserialize)]
-pub struct Looking {
-    #[serde(default)]
-    probe: bool,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::DIAGNOSE, diagnose);
+    handlers.on(&api::GET_NODE_FACTS, facts);
+    handlers.on(&api::GET_NODE_METRICS, metrics);
+    handlers.on(&api::GET_NODE_LOG, log);
+    handlers.on(&api::FAIL_NODE, fail);
 }
 
 /// Findings about the site, with the facts behind them.
-pub async fn diagnose(
+async fn diagnose(
     State(app): State<Shared>,
     access: Access,
-    Params(asked): Params<Looking>,
-) -> Result<Json<Value>, Problem> {
+    Params(asked): Params<Probe>,
+) -> Result<Json<Diagnosis>, Problem> {
     require_site(&access.rights)?;
     let mut diagnosis = app.node.diagnose(asked.probe).await;
-    for list in ["/findings", "/cluster/unavailable", "/cluster/doubtful"] {
-        if let Some(Value::Array(items)) = diagnosis.pointer_mut(list) {
-            items.retain(|item| subject(item).is_none_or(|it| access.rights.may(Verb::Read, &it)));
+    let rights = &access.rights;
+    diagnosis
+        .findings
+        .retain(|it| may_read(rights, it.kind.as_deref(), it.key.as_deref()));
+    for list in ["unavailable", "doubtful"] {
+        if let Some(Value::Array(items)) =
+            diagnosis.cluster.as_mut().and_then(|it| it.0.get_mut(list))
+        {
+            items.retain(|it| may_read(rights, it["kind"].as_str(), it["key"].as_str()));
         }
     }
     Ok(Json(diagnosis))
 }
 
-/// The object that a finding is about. It may be one that viewers do not see, such as a user.
-fn subject(item: &Value) -> Option<Target<'_>> {
-    let kind: ObjectKind = item.get("kind")?.as_str()?.parse().ok()?;
-    Some(Target::named(kind, item.get("key")?.as_str()?))
+/// Whether the object that a finding is about may be read. It may be one that viewers do not see, such as a user.
+fn may_read(rights: &Rights, kind: Option<&str>, key: Option<&str>) -> bool {
+    let object = kind.and_then(|it| it.parse::<ObjectKind>().ok()).zip(key);
+    object.is_none_or(|(kind, key)| rights.may(Verb::Read, &Target::named(kind, key)))
 }
 
 /// Findings and logs are free text that can name anything in the site.
@@ -62,19 +72,21 @@ fn require_site(rights: &Rights) -> Result<(), Denied> {
 }
 
 /// Facts about a node.
-pub async fn facts(
+async fn facts(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-    Params(asked): Params<Looking>,
-) -> Result<Json<Value>, Problem> {
+    Params(asked): Params<Probe>,
+) -> Result<Encoded<NodeFacts>, Problem> {
     require_site(&access.rights)?;
     let probe = asked.probe;
-    Ok(Json(ask(&app, &key, Question::Facts { probe }).await?))
+    // A newer node may tell more than this one knows of.
+    let facts = ask(&app, &key, Question::Facts { probe }).await?;
+    Ok(Encoded::new(Json(facts)))
 }
 
 /// The metrics of a node, in the Prometheus text format.
-pub async fn metrics(
+async fn metrics(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
@@ -87,11 +99,11 @@ pub async fn metrics(
 }
 
 /// The latest log lines of a node. They tell who did what, as the audit record does.
-pub async fn log(
+async fn log(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<NodeLog>, Problem> {
     require_site(&access.rights)?;
     access
         .rights
@@ -106,17 +118,18 @@ pub async fn log(
     )
     .await?;
     let lines = ask(&app, &key, Question::Log).await?;
-    Ok(Json(json!({"lines": lines})))
+    let lines = serde_json::from_value(lines).unwrap_or_default();
+    Ok(Json(NodeLog { lines }))
 }
 
 /// Makes a node fail, for a drill. The caller measures the effect.
-pub async fn fail(
+async fn fail(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-    Document(body): Document,
+    body: Document<Failure>,
 ) -> Result<StatusCode, Problem> {
-    let how: Failure = muster_input::parse(body.into())?;
+    let how: Failure = body.parse()?;
     let order = match how {
         Failure::Kill { .. } => "kill for a drill".to_owned(),
         Failure::Pause { millis } => format!("pause {millis} ms for a drill"),

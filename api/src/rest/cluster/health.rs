@@ -1,30 +1,39 @@
 //! Whether the process is alive, and whether it is ready.
 
+use axum::Json;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use muster_storage::access::{Scope, Target, Verb};
 use muster_types::Problem;
-use serde_json::json;
+use muster_types::service::{self as api, Checked, Health};
 
 use crate::Shared;
 use crate::access::Access;
+use crate::rest::handlers::Handlers;
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_HEALTH, healthz);
+    handlers.on(&api::GET_READINESS, readyz);
+    handlers.on(&api::GET_METRICS, metrics);
+}
 
 /// The process is alive and answers.
-pub async fn alive() -> Response {
-    axum::Json(json!({"status": "alive"})).into_response()
+pub async fn alive() -> Json<Health> {
+    health(Checked::Alive, None)
+}
+
+fn health(status: Checked, fault: Option<String>) -> Json<Health> {
+    Json(Health { status, fault })
 }
 
 /// The process is alive and answers, with or without a quorum. The answer includes the fault of the node, if any.
-pub async fn healthz(State(app): State<Shared>) -> Response {
-    match app.cluster.fault() {
-        None => alive().await,
-        Some(fault) => axum::Json(json!({"status": "alive", "fault": fault})).into_response(),
-    }
+pub async fn healthz(State(app): State<Shared>) -> Json<Health> {
+    health(Checked::Alive, app.cluster.fault())
 }
 
 /// The node serves and can reach a quorum.
-pub async fn readyz(State(app): State<Shared>) -> Result<Response, Problem> {
+async fn readyz(State(app): State<Shared>) -> Result<Json<Health>, Problem> {
     if app.cluster.is_draining() {
         Err(Problem::new(
             "not_ready",
@@ -38,7 +47,7 @@ pub async fn readyz(State(app): State<Shared>) -> Result<Response, Problem> {
     } else if !app.cluster.has_quorum() {
         Err(Problem::new("not_ready", "this node cannot reach a quorum"))
     } else {
-        Ok(axum::Json(json!({"status": "ready"})).into_response())
+        Ok(health(Checked::Ready, None))
     }
 }
 

@@ -1,15 +1,17 @@
 //! Replaces the key that encrypts the secrets of the cluster.
 
+use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use muster_storage::access::Target;
 use muster_storage::command::PutMode;
 use muster_storage::{Command, State as Remembered};
 use muster_types::Problem;
-use serde_json::{Value, json};
+use muster_types::cluster::{self as api, Rotation};
 
 use super::orders;
 use crate::cluster_error::OrProblem as _;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::body::without_wishes;
 use crate::rest::write::{ATTEMPTS, Caller, On, busy, write};
 use crate::{App, Shared, prepare};
@@ -17,13 +19,17 @@ use crate::{App, Shared, prepare};
 /// How many objects are encrypted again in one write.
 const PART: usize = 500;
 
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::ROTATE_KEYS, rotate);
+}
+
 /// Encrypts all secrets with a new key, then deletes the older keys. If it is interrupted, it can be started again,
 /// and then does everything from the beginning.
-pub async fn rotate(
+async fn rotate(
     State(app): State<Shared>,
     On(caller): On,
     body: Body,
-) -> Result<axum::Json<Value>, Problem> {
+) -> Result<Json<Rotation>, Problem> {
     without_wishes(body).await?;
     let author = orders::authorize(&app, &caller.access)?;
     let installed = app.cluster.read(|state| {
@@ -53,7 +59,7 @@ pub async fn rotate(
             Ok(0) => {
                 let drop_older = Command::DropKeys { below: key };
                 match write(&app, caller.clone(), None, drop_older).await {
-                    Ok(_) => return Ok(axum::Json(json!({"key": key, "sealed": sealed}))),
+                    Ok(_) => return Ok(Json(Rotation { key, sealed })),
                     Err(problem) => Err(problem),
                 }
             }

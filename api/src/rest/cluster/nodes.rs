@@ -1,40 +1,35 @@
 //! Nodes of the cluster: their records, and their current status.
 
-use axum::Router;
+use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::routing::{get, post};
 use muster_types::Problem;
+use muster_types::cluster::{self as api, Node};
 use muster_types::resource::Resource;
-use serde_json::Value;
 
-use super::{diagnosis, orders};
+use super::orders;
 use crate::access::Access;
 use crate::query::Item;
-use crate::rest::objects::search;
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Key;
 use crate::rest::write::On;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared};
 
-pub fn router() -> Router<Shared> {
-    Router::new()
-        .route("/", search::route(Resource::Nodes))
-        .route("/{key}", get(get_one).delete(remove))
-        .route("/{key}/facts", get(diagnosis::facts))
-        .route("/{key}/metrics", get(diagnosis::metrics))
-        .route("/{key}/log", get(diagnosis::log))
-        .route("/{key}/fail", post(diagnosis::fail))
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_NODE, get_one);
+    handlers.on(&api::DELETE_NODE, remove);
 }
 
 async fn get_one(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-) -> Result<axum::Json<Value>, Problem> {
+) -> Result<Encoded<Node>, Problem> {
     match lookup::item(&access.rights, &app, Resource::Nodes, &key) {
-        Some(Item::Node(node)) => Ok(axum::Json(node.1.clone())),
+        Some(Item::Node(node)) => Ok(Encoded::new(Json(&node.1))),
         _ => Err(lookup::missing(&access.rights, &app, Resource::Nodes, &key)),
     }
 }

@@ -7,12 +7,11 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use axum::routing::{MethodRouter, get};
 use muster_storage::Revision;
 use muster_storage::access::Rights;
 use muster_types::Problem;
+use muster_types::objects::{self as api, Awaited, WAIT_SECS_MAX, WaitQuery};
 use muster_types::resource::Resource;
-use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -20,13 +19,14 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::{Listener, cut_off};
 use crate::access::Access;
 use crate::query::{Condition, Reader};
+use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
+use crate::rest::request::extract::Of;
 use crate::rest::request::extract::{Key, Params};
 use crate::{App, Shared};
 
-/// How long a request waits by default and at most, in seconds.
+/// How long a request waits by default, in seconds.
 const TIMEOUT_SECS: u64 = 30 * 60;
-pub const TIMEOUT_SECS_MAX: u64 = 7 * 24 * 3600;
 
 /// The shortest time between two checks, however many writes there are.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -37,40 +37,34 @@ const RECHECK: Duration = Duration::from_secs(1);
 /// How many requests a node lets wait at the same time.
 static WAITS: Semaphore = Semaphore::const_new(4000);
 
-#[derive(Deserialize)]
-struct Asked {
-    r#for: String,
-    timeout_secs: Option<u64>,
-}
-
 enum Goal {
     Exists,
     Deleted,
     Meets(Condition),
 }
 
-/// Answers GET when the condition holds.
-pub fn route(resource: Resource) -> MethodRouter<Shared> {
-    get(move |State(app), access, Key(key), Params(asked)| wait(app, access, resource, key, asked))
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::WAIT, wait);
 }
 
+/// Answers when the condition holds.
 async fn wait(
-    app: Shared,
+    State(app): State<Shared>,
     access: Access,
-    resource: Resource,
-    key: String,
-    asked: Asked,
-) -> Result<Json<Value>, Problem> {
+    Of(resource): Of,
+    Key(key): Key,
+    Params(asked): Params<WaitQuery>,
+) -> Result<Json<Awaited>, Problem> {
     let goal = match asked.r#for.trim() {
         "exists" => Goal::Exists,
         "deleted" => Goal::Deleted,
         text => Goal::Meets(Condition::parse(resource, "for", text)?),
     };
     let secs = asked.timeout_secs.unwrap_or(TIMEOUT_SECS);
-    if secs > TIMEOUT_SECS_MAX {
+    if secs > WAIT_SECS_MAX {
         return Err(Problem::of_parameter(
             "timeout_secs",
-            &format!("can be at most {TIMEOUT_SECS_MAX}"),
+            &format!("can be at most {WAIT_SECS_MAX}"),
         ));
     }
     let full = |_| {
@@ -86,7 +80,12 @@ async fn wait(
         loop {
             let revision = app.cluster.read(muster_storage::State::revision);
             match goal.check(&listener.rights(&app)?, &app, resource, &key)? {
-                Ok(object) => return Ok(Json(json!({"object": object, "revision": revision.0}))),
+                Ok(object) => {
+                    return Ok(Json(Awaited {
+                        object,
+                        revision: revision.0,
+                    }));
+                }
                 Err(values) if Instant::now() >= deadline => {
                     let (one, wanted) = (resource.singular(), &asked.r#for);
                     let detail =

@@ -13,11 +13,13 @@ use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::{Action, Subject};
 use muster_storage::model::{Machine, Object, Record, Trouble};
 use muster_storage::{Change, Revision};
+use muster_types::events::{self as api, EventAction, WatchQuery};
 use muster_types::resource::{Resource, event_kind, event_kinds};
 use muster_types::selector::quoted;
+use muster_types::values::to_json;
+use muster_types::values::{Fields, Time};
 use muster_types::{Problem, fields};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use uuid::Uuid;
@@ -25,9 +27,10 @@ use uuid::Uuid;
 use super::{KEEP_ALIVE, Listener, cut_off, numbered};
 use crate::access::{Access, visible};
 use crate::query::{self, Condition, Item, Order, Reader, Scan};
+use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Params;
 use crate::rest::{events, lookup};
-use crate::{App, Shared, view};
+use crate::{App, Shared};
 
 /// How many events wait for a slow client. The rest stays in the history.
 const QUEUE_MAX: usize = 16;
@@ -47,22 +50,15 @@ const OF_MACHINES: [&str; 8] = [
     "step",
 ];
 
-#[derive(Deserialize)]
-pub struct Asked {
-    kinds: Option<String>,
-    label: Option<String>,
-    r#where: Option<String>,
-    machine: Option<String>,
-    #[serde(default)]
-    list: bool,
-    after: Option<u64>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::WATCH, get);
 }
 
 /// Answers with a stream of server-sent events.
-pub async fn get(
+async fn get(
     State(app): State<Shared>,
     access: Access,
-    Params(asked): Params<Asked>,
+    Params(asked): Params<WatchQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let selector = selector(&access.rights, &app, &asked)?;
@@ -112,7 +108,7 @@ pub async fn get(
         .into_response())
 }
 
-fn selector(rights: &Rights, app: &App, asked: &Asked) -> Result<Condition, Problem> {
+fn selector(rights: &Rights, app: &App, asked: &WatchQuery) -> Result<Condition, Problem> {
     let selector = Condition::selector(
         Resource::MACHINES,
         asked.r#where.as_deref(),
@@ -167,7 +163,12 @@ impl Watch {
                     self.list(resource, kind).await?;
                 }
             }
-            first = first.data(json!({"action": "synced", "revision": after.0}).to_string());
+            let synced = api::Event {
+                action: EventAction::Synced,
+                revision: after.0,
+                ..api::Event::default()
+            };
+            first = first.data(to_json(&synced).to_string());
         }
         self.client.send(first).await.ok()?;
         let mut follow = self.app.cluster.follow(after);
@@ -270,12 +271,16 @@ impl Watch {
                         tokio::task::coop::consume_budget().await;
                         continue;
                     }
-                    let listed = json!({"action": "listed", "kind": kind, "key": key,
-                        "revision": whole["revision"], "at": whole["updated_at"], "object": object});
-                    self.client
-                        .send(Event::default().data(listed.to_string()))
-                        .await
-                        .ok()?;
+                    let listed = api::Event {
+                        action: EventAction::Listed,
+                        revision: whole["revision"].as_u64().unwrap_or_default(),
+                        at: whole["updated_at"].as_str().map(|it| Time(it.to_owned())),
+                        actor: None,
+                        kind: Some(kind.to_owned()),
+                        key: key.as_str().map(str::to_owned),
+                        object: Some(Fields(object.clone())),
+                    };
+                    self.client.send(events::data(&listed)).await.ok()?;
                 }
             }
         }
@@ -290,7 +295,7 @@ impl Watch {
     }
 
     /// A change as the client gets it, if it wants it.
-    fn show(&mut self, change: &Change) -> Option<Value> {
+    fn show(&mut self, change: &Change) -> Option<api::Event> {
         let subject = &change.subject;
         match subject {
             Subject::Object(Object::Machine(machine)) if self.is_narrowed() => self
@@ -301,25 +306,30 @@ impl Watch {
         }
     }
 
-    fn visible(&self, change: &Change) -> Option<Value> {
+    fn visible(&self, change: &Change) -> Option<api::Event> {
         self.app
             .cluster
             .read(|state| visible::change(&self.rights, state, change))
     }
 
-    fn show_machine(&mut self, change: &Change, machine: &Machine) -> Option<Value> {
+    fn show_machine(&mut self, change: &Change, machine: &Machine) -> Option<api::Event> {
         let was_selected = self.selected.contains(&machine.uuid);
         let (matched, matches) = self.reselect(change, machine);
         let Some(mut shown) = (matched || matches).then(|| self.visible(change))? else {
             // The client learns that the machine is gone, but not where to.
             self.selected.remove(&machine.uuid);
-            return was_selected.then(|| {
-                json!({"action": "left", "kind": "machine", "key": machine.name, "revision": change.revision.0,
-                    "at": view::time(change.at), "object": {"name": machine.name, "uuid": machine.uuid}})
+            return was_selected.then(|| api::Event {
+                action: EventAction::Left,
+                revision: change.revision.0,
+                at: Some(change.at.into()),
+                actor: None,
+                kind: Some("machine".to_owned()),
+                key: Some(machine.name.clone()),
+                object: Some(Fields(json!({"name": machine.name, "uuid": machine.uuid}))),
             });
         };
         if !matches {
-            shown["action"] = "left".into();
+            shown.action = EventAction::Left;
         }
         Some(shown)
     }

@@ -12,8 +12,7 @@ use muster_raft::{NodeStatus, UPLOAD_KEPT, room_for_artifacts};
 use muster_storage::Command;
 use muster_storage::model::{Sha256, Token};
 use muster_types::Problem;
-use schemars::JsonSchema;
-use serde::Deserialize;
+use muster_types::uploads::{self as api, Announcement, File};
 use sha2::Digest as _;
 
 use super::artifacts::check_upload;
@@ -22,10 +21,15 @@ use crate::access::{Access, Credential};
 use crate::node::Question;
 use crate::rest::DONE;
 use crate::rest::accounts::tokens::token_of;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Key;
 use crate::rest::write::{Caller, On, write};
 use crate::{App, Shared, auth};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::ANNOUNCE_UPLOADS, announce);
+}
 
 /// The stored hash of a token that is valid for one file.
 fn hash(token: Sha256, path: &str) -> Sha256 {
@@ -52,7 +56,7 @@ pub fn continued(app: &App, mut caller: Caller, path: &str) -> Caller {
 
 /// The file of a request, if the request belongs to an upload.
 async fn file(app: &App, parts: &mut Parts) -> Option<String> {
-    let path = parts.uri.path().strip_prefix(crate::rest::routes::ROOT)?;
+    let path = parts.uri.path().strip_prefix(muster_types::routes::ROOT)?;
     if path == "/uploads" && parts.method == Method::POST {
         return metadata(&parts.headers, "path").ok();
     }
@@ -115,34 +119,13 @@ pub async fn keep_going<'a>(
     Ok(())
 }
 
-/// Uploads that will follow.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Announced {
-    /// The files.
-    files: Vec<File>,
-    /// Refuse them unless each live node has room for all of them.
-    #[serde(default)]
-    everywhere: bool,
-}
-
-/// A file to upload.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct File {
-    /// The path of its artifact.
-    path: String,
-    /// Its length in bytes.
-    size: u64,
-}
-
 /// Announces files to upload. Refuses those that cannot be taken, before the first byte is sent.
-pub async fn announce(
+async fn announce(
     State(app): State<Shared>,
     On(caller): On,
-    Document(body): Document,
+    body: Document<Announcement>,
 ) -> Result<StatusCode, Problem> {
-    let Announced { files, everywhere } = muster_input::parse(body.into())?;
+    let Announcement { files, everywhere } = body.parse()?;
     if files.len() > Command::MANY_MAX {
         let detail = format!(
             "at most {} files can be announced in one request",

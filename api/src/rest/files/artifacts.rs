@@ -2,22 +2,21 @@
 
 use std::io;
 
-use axum::Router;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::State;
-use axum::response::Response;
-use axum::routing::get;
 use muster_raft::ArtifactWriter;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Artifact, Listed as _, Object, ObjectKind, Sha256};
 use muster_storage::{Command, Effect, Revision, State as Remembered};
 use muster_types::Problem;
-use muster_types::resource::Resource;
-use serde::Deserialize;
+use muster_types::objects::Item;
+use muster_types::uploads::{self as api, UploadQuery};
 use tokio::sync::Semaphore;
 
 use super::announced;
 use super::incoming::{Sink, disk, pour, thread_failed};
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 use crate::rest::objects;
 use crate::rest::request::extract::{Key, Params, created};
 use crate::rest::write::conditions::Conditions;
@@ -29,24 +28,8 @@ const UPLOADS_MAX: usize = 16;
 
 static UPLOADS: Semaphore = Semaphore::const_new(UPLOADS_MAX);
 
-pub fn router() -> Router<Shared> {
-    Router::new()
-        .route(
-            "/",
-            crate::rest::objects::search::route(Resource::Objects(ObjectKind::Artifact)),
-        )
-        .route(
-            "/{*key}",
-            get(objects::get_one)
-                .put(upload)
-                .patch(crate::rest::objects::patch::patch)
-                .delete(objects::delete),
-        )
-}
-
-#[derive(Deserialize)]
-struct Expected {
-    sha256: Option<Sha256>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::UPLOAD_ARTIFACT, upload);
 }
 
 /// Takes a file. Answers once a quorum of nodes has the verified bytes and the record is committed.
@@ -54,10 +37,10 @@ async fn upload(
     State(app): State<Shared>,
     On(caller): On,
     Key(path): Key,
-    Params(expected): Params<Expected>,
+    Params(expected): Params<UploadQuery>,
     conditions: Conditions,
     body: Body,
-) -> Result<Response, Problem> {
+) -> Result<Encoded<Item>, Problem> {
     // The length that the client announced, if it did.
     let length = body.size_hint().lower();
     check_upload(&app, &caller, &path, length)?;

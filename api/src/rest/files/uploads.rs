@@ -3,12 +3,10 @@
 
 use std::time::SystemTime;
 
-use axum::Router;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{head, options, post};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_raft::{UPLOAD_KEPT, Upload, UploadNote};
@@ -16,32 +14,30 @@ use muster_storage::access::{Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{ObjectKind, Sha256};
 use muster_types::Problem;
+use muster_types::uploads::{self as api, TUS_MEDIA_TYPE, TUS_VERSION};
 use uuid::Uuid;
 
 use super::announced;
 use super::artifacts::{check_upload, publish};
 use super::incoming::{Sink, disk, pour, thread_failed};
 use crate::rest::DONE;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Key, text};
 use crate::rest::write::{Caller, On};
 use crate::{App, Shared};
 
-/// The only supported version.
-pub const VERSION: &str = "1.0.0";
 const RESUMABLE: HeaderName = HeaderName::from_static("tus-resumable");
 const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
 const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 const UPLOAD_METADATA: HeaderName = HeaderName::from_static("upload-metadata");
 const UPLOAD_EXPIRES: HeaderName = HeaderName::from_static("upload-expires");
 
-/// The content type for the bytes of an upload.
-pub const MEDIA_TYPE: &str = "application/offset+octet-stream";
-
-pub fn router() -> Router<Shared> {
-    Router::new()
-        .route("/", options(capabilities).post(begin))
-        .route("/announce", post(announced::announce))
-        .route("/{id}", head(look).patch(append).delete(give_up))
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_UPLOAD_CAPABILITIES, capabilities);
+    handlers.on(&api::BEGIN_UPLOAD, begin);
+    handlers.on(&api::GET_UPLOAD, look);
+    handlers.on(&api::CONTINUE_UPLOAD, append);
+    handlers.on(&api::ABORT_UPLOAD, give_up);
 }
 
 /// The supported parts of the protocol.
@@ -50,8 +46,8 @@ async fn capabilities(State(app): State<Shared>) -> Response {
         .cluster
         .read(|state| state.settings().artifacts.max_bytes);
     let headers = [
-        ("tus-resumable", VERSION.to_owned()),
-        ("tus-version", VERSION.to_owned()),
+        ("tus-resumable", TUS_VERSION.to_owned()),
+        ("tus-version", TUS_VERSION.to_owned()),
         (
             "tus-extension",
             "creation,termination,expiration".to_owned(),
@@ -64,10 +60,10 @@ async fn capabilities(State(app): State<Shared>) -> Response {
 /// Refuses another version of the protocol.
 fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
     match text(headers, RESUMABLE)? {
-        Some(VERSION) => Ok(()),
+        Some(TUS_VERSION) => Ok(()),
         _ => Err(Problem::new(
             "malformed",
-            format!("send the header `Tus-Resumable: {VERSION}`"),
+            format!("send the header `Tus-Resumable: {TUS_VERSION}`"),
         )),
     }
 }
@@ -140,7 +136,7 @@ fn describe(headers: &mut HeaderMap, offset: u64, size: Option<u64>) {
             headers.insert(name, value);
         }
     };
-    set(RESUMABLE, VERSION);
+    set(RESUMABLE, TUS_VERSION);
     set(UPLOAD_OFFSET, &offset.to_string());
     set(UPLOAD_EXPIRES, &expires);
     set(header::CACHE_CONTROL, "no-store");
@@ -197,8 +193,8 @@ async fn append(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Problem> {
-    if text(&headers, header::CONTENT_TYPE)? != Some(MEDIA_TYPE) {
-        let detail = format!("send the bytes of an upload with `Content-Type: {MEDIA_TYPE}`");
+    if text(&headers, header::CONTENT_TYPE)? != Some(TUS_MEDIA_TYPE) {
+        let detail = format!("send the bytes of an upload with `Content-Type: {TUS_MEDIA_TYPE}`");
         return Err(Problem::new("malformed", detail));
     }
     let offset = number(&headers, UPLOAD_OFFSET)?;
@@ -288,7 +284,7 @@ async fn give_up(
 ) -> Result<Response, Problem> {
     let upload = take(&app, &caller, &id, &headers).await?;
     forget(&app, upload.id()).await;
-    Ok((DONE, [(RESUMABLE, VERSION)]).into_response())
+    Ok((DONE, [(RESUMABLE, TUS_VERSION)]).into_response())
 }
 
 impl Sink for Upload {

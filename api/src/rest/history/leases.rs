@@ -9,29 +9,23 @@ use muster_storage::journal::{Body, Stream, Tenure};
 use muster_storage::model::{LeaseState, ObjectKind};
 use muster_storage::{State, Timestamp};
 use muster_types::Problem;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::leases::{PastAddress, When};
 
 use super::versions::require_record;
+use crate::Shared;
 use crate::access::{Access, visible};
 use crate::journal::{self, Reader};
 use crate::rest::request::extract::{Key, Params};
-use crate::{Shared, view};
 
 /// How far the clock of a client may be ahead of the cluster's when it asks for the present.
 const AHEAD_SECS: u64 = 300;
-
-#[derive(Deserialize)]
-pub struct When {
-    time: Option<String>,
-}
 
 pub async fn at(
     extract::State(app): extract::State<Shared>,
     access: Access,
     Key(key): Key,
     Params(When { time }): Params<When>,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<PastAddress>, Problem> {
     let (cluster, rights) = (&app.cluster, &access.rights);
     cluster.read(require_record)?;
     let address: Ipv4Addr = key
@@ -50,13 +44,13 @@ pub async fn at(
             format!("it is not known who had {address} at {time}: {why}"),
         ));
     }
-    Ok(Json(json!({
-        "address": address,
-        "at": view::time(time),
-        "recorded_since": view::time(since),
-        "partial": !rights.sees(&Target::all(Scope::Leases)),
-        "lease": tenure.as_ref().map(journal::shown_tenure),
-    })))
+    Ok(Json(PastAddress {
+        address: address.to_string(),
+        at: time.into(),
+        recorded_since: since.into(),
+        partial: !rights.sees(&Target::all(Scope::Leases)),
+        lease: tenure.as_ref().map(journal::shown_tenure),
+    }))
 }
 
 fn past(text: Option<&str>, now: Timestamp) -> Result<Timestamp, String> {

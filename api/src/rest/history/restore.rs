@@ -1,16 +1,17 @@
 //! Revert and undelete. Both end in an ordinary write, with its rights, checks and dry run.
 
-use axum::Extension;
 use axum::extract::State;
+use axum::response::IntoResponse as _;
 use axum::response::Response;
 use muster_raft::Kept;
 use muster_storage::Revision;
 use muster_storage::access::{Target, Verb};
 use muster_storage::command::PutMode;
-use muster_storage::model::{Object, ObjectKind};
+use muster_storage::model::Object;
+use muster_types::audit::{Revert, Undelete};
+use muster_types::objects::Item;
+use muster_types::query::Force;
 use muster_types::{Problem, fields};
-use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::super::objects::put_document;
@@ -18,43 +19,25 @@ use super::super::write::Caller;
 use super::adapt::{Adapted, adapt};
 use super::versions::{DELETED, Version, Versions};
 use crate::cluster_error::OrProblem as _;
+use crate::rest::handlers::Encoded;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::Forced;
+use crate::rest::request::extract::Key;
+use crate::rest::request::extract::Kind;
 use crate::rest::write::conditions::Conditions;
-use crate::rest::write::trial::Force;
 use crate::rest::write::{ATTEMPTS, On, busy};
 use crate::{App, Shared};
-
-/// Which version to write again.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Revert {
-    /// Its revision, as the history shows it.
-    to: u64,
-    /// The secret of a webhook or the private key of a certificate. Default: the present one.
-    #[serde(default)]
-    secret: Option<String>,
-}
-
-/// What a deleted object needs to exist again.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Undelete {
-    /// The secret of a webhook or the private key of a certificate.
-    #[serde(default)]
-    secret: Option<String>,
-}
 
 pub async fn revert(
     State(app): State<Shared>,
     On(caller): On,
-    Extension(kind): Extension<ObjectKind>,
+    Kind(kind): Kind,
     Key(key): Key,
-    Params(force): Params<Force>,
+    Forced(force): Forced,
     conditions: Conditions,
-    Document(body): Document,
-) -> Result<Response, Problem> {
-    let Revert { to, secret } = muster_input::read_as(body)?;
+    body: Document<Revert>,
+) -> Result<Encoded<Item>, Problem> {
+    let Revert { to, secret } = body.read()?;
     let (cluster, rights) = (&app.cluster, &caller.access.rights);
     let (newest, mut versions) = Versions::of(cluster, rights, kind, &key).await?;
     let key = newest.object.key();
@@ -104,12 +87,12 @@ pub async fn revert(
 pub async fn undelete(
     State(app): State<Shared>,
     On(caller): On,
-    Extension(kind): Extension<ObjectKind>,
+    Kind(kind): Kind,
     Key(key): Key,
-    Params(force): Params<Force>,
-    Document(body): Document,
-) -> Result<Response, Problem> {
-    let Undelete { secret } = muster_input::read_as(body)?;
+    Forced(force): Forced,
+    body: Document<Undelete>,
+) -> Result<Encoded<Item>, Problem> {
+    let Undelete { secret } = body.read()?;
     let (newest, versions) = Versions::of(&app.cluster, &caller.access.rights, kind, &key).await?;
     let key = newest.object.key();
     if let Some(lost) = versions.lost().first().filter(|_| !force.force) {
@@ -145,7 +128,7 @@ struct Restore<'a> {
 
 impl Restore<'_> {
     /// Replaces the present object if it is still at this revision. Without one, creates the object.
-    async fn over(&self, present: Option<(&Object, Revision)>) -> Result<Response, Problem> {
+    async fn over(&self, present: Option<(&Object, Revision)>) -> Result<Encoded<Item>, Problem> {
         let Self {
             app,
             caller,
@@ -214,11 +197,14 @@ impl Restore<'_> {
 }
 
 /// Adds warnings to the answer of a write.
-async fn with_warnings(answer: Response, warnings: Vec<String>) -> Result<Response, Problem> {
+async fn with_warnings(
+    answer: Encoded<Item>,
+    warnings: Vec<String>,
+) -> Result<Encoded<Item>, Problem> {
     if warnings.is_empty() {
         return Ok(answer);
     }
-    let (parts, body) = answer.into_parts();
+    let (parts, body) = answer.into_response().into_parts();
     let bytes = axum::body::to_bytes(body, usize::MAX)
         .await
         .unwrap_or_default();
@@ -230,8 +216,6 @@ async fn with_warnings(answer: Response, warnings: Vec<String>) -> Result<Respon
     {
         known.extend(warnings.into_iter().map(Value::from));
     }
-    Ok(Response::from_parts(
-        parts,
-        Value::Object(object).to_string().into(),
-    ))
+    let body = axum::body::Body::from(Value::Object(object).to_string());
+    Ok(Encoded::new(Response::from_parts(parts, body)))
 }

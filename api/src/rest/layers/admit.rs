@@ -1,7 +1,7 @@
 //! Checks each request against the table of routes before anything is done: whether the route exists, whether
 //! its parameters are valid, and whether the user may send it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use axum::body::Body;
 use axum::extract::{FromRequestParts as _, MatchedPath, Query, RawPathParams, Request};
@@ -11,27 +11,24 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use muster_types::Problem;
 use muster_types::nearest::nearest;
+use muster_types::query::{Form, Parameter};
+use muster_types::routes::Route;
 
 use crate::access::Access;
+use crate::rest::handlers::TABLE;
 use crate::rest::request::body::without_wishes;
-use crate::rest::routes::{Form, Parameter, ROOT, Route, TABLE};
 
 /// Paths outside the API. Monitoring may add any parameters to them.
 const PROBES: &[&str] = &["/metrics"];
 
-/// Lets a request through, or refuses it with the reason.
+/// Adds the [`Route`] to a request, or refuses it with the reason.
 pub async fn admit(request: Request, next: Next) -> Result<Response, Problem> {
     let matched = request.extensions().get::<MatchedPath>().cloned();
     let Some(matched) = matched.filter(|path| !PROBES.contains(&path.as_str())) else {
         // The path does not exist, or is not part of the API. The next layer answers.
         return Ok(next.run(request).await);
     };
-    let Some(path) = matched.as_str().strip_prefix(ROOT) else {
-        check_query(request.uri(), &[])?;
-        return Ok(next.run(request).await);
-    };
-    // Only the router needs to know whether a key may contain slashes.
-    let Some(methods) = TABLE.get(&path.replace("{*", "{")) else {
+    let Some(methods) = TABLE.get(matched.as_str()) else {
         return Err(no_such_path(request.uri().clone()).await);
     };
     let Some(route) = route(methods, request.method()) else {
@@ -40,7 +37,7 @@ pub async fn admit(request: Request, next: Next) -> Result<Response, Problem> {
     let (mut parts, body) = request.into_parts();
     let owner = owner(&mut parts).await?;
     let access = Access::from_request_parts(&mut parts, &()).await?;
-    route.needs.check(&access.rights, owner.as_deref())?;
+    access.check(route.needs(), owner.as_deref())?;
     let parameters: Vec<&Parameter> = route.parameters().collect();
     check_query(&parts.uri, &parameters)?;
     check_conditions(route, &parts.method, &parts.headers)?;
@@ -48,18 +45,26 @@ pub async fn admit(request: Request, next: Next) -> Result<Response, Problem> {
         Method::DELETE => Body::from(without_wishes(body).await?),
         _ => body,
     };
+    parts.extensions.insert(route);
     Ok(next.run(Request::from_parts(parts, body)).await)
 }
 
 /// HEAD is treated like GET, unless it has a route of its own.
-fn route<'a>(methods: &'a BTreeMap<&str, Route>, method: &Method) -> Option<&'a Route> {
-    let named = methods.get(method.as_str().to_ascii_lowercase().as_str());
-    let read = || methods.get("get").filter(|_| method == Method::HEAD);
-    named.or_else(read)
+fn route(routes: &[&'static Route], method: &Method) -> Option<&'static Route> {
+    let find = |name: &str| {
+        routes
+            .iter()
+            .find(|it| it.method.eq_ignore_ascii_case(name))
+    };
+    let read = || find("get").filter(|_| method == Method::HEAD);
+    find(method.as_str()).or_else(read).copied()
 }
 
-async fn not_allowed(methods: &BTreeMap<&str, Route>, method: Method, uri: Uri) -> Response {
-    let mut allowed: BTreeSet<String> = methods.keys().map(|it| it.to_ascii_uppercase()).collect();
+async fn not_allowed(routes: &[&Route], method: Method, uri: Uri) -> Response {
+    let mut allowed: BTreeSet<String> = routes
+        .iter()
+        .map(|it| it.method.to_ascii_uppercase())
+        .collect();
     if allowed.contains("GET") {
         allowed.insert("HEAD".to_owned());
     }
@@ -84,8 +89,8 @@ fn check_conditions(route: &Route, method: &Method, headers: &HeaderMap) -> Resu
         return Ok(());
     }
     let conditions = [
-        (header::IF_MATCH, route.conditional),
-        (header::IF_NONE_MATCH, route.conditional || route.creates),
+        (header::IF_MATCH, route.is_conditional),
+        (header::IF_NONE_MATCH, route.is_conditional || route.creates),
         (header::IF_UNMODIFIED_SINCE, false),
     ];
     let mut conditions = conditions.into_iter();
@@ -109,13 +114,13 @@ fn check_query(uri: &Uri, known: &[&Parameter]) -> Result<(), Problem> {
     for (name, value) in &given {
         let wrong =
             |detail| Err(Problem::new("malformed", detail).with("parameter", name.as_str()));
-        let Some(parameter) = known.iter().find(|known| known.name == name) else {
+        let Some(parameter) = known.iter().find(|known| known.name() == name) else {
             return wrong(unknown(name, known));
         };
         if !seen.insert(name) {
             return wrong(format!("the parameter `{name}` is given twice"));
         }
-        let (fits, meant) = match parameter.value {
+        let (fits, meant) = match parameter.form {
             Form::Flag => (
                 matches!(value.as_str(), "true" | "false"),
                 "`true` or `false`".to_owned(),
@@ -137,7 +142,7 @@ fn check_query(uri: &Uri, known: &[&Parameter]) -> Result<(), Problem> {
 }
 
 fn unknown(name: &str, known: &[&Parameter]) -> String {
-    let names: Vec<&str> = known.iter().map(|known| known.name).collect();
+    let names: Vec<&str> = known.iter().map(|known| known.name()).collect();
     if names.is_empty() {
         return format!("unknown parameter `{name}`: this request takes none. Nothing was done.");
     }

@@ -11,13 +11,13 @@ use muster_storage::Actor;
 use muster_storage::access::{ADMIN, Rights};
 use muster_storage::journal::{Act, Ending, Origin, Proof};
 use muster_storage::model::Sha256;
+use muster_types::routes::{DRY_RUN, ROOT};
 use muster_types::{Problem, bearer};
 
 use super::{Knowledge, is_read};
 use crate::access::{Access, Credential, Sender};
 use crate::auth::{self, Claim, Peer, by_token};
 use crate::rest::files::announced::upload_token;
-use crate::rest::routes::{DRY_RUN, ROOT};
 use crate::server::{PeerProcess, client_address};
 use crate::{App, Shared, audit};
 

@@ -3,25 +3,24 @@
 use muster_raft::VouchedByAll;
 use muster_storage::State;
 use muster_storage::model::{Lease, LeaseState, Record};
-use serde_json::{Value, json};
+use muster_types::leases::KeptAddress;
 
-use crate::view;
-
-/// Adds `kept` to the view of a lease if its address belongs to nobody but is not free: the reasons in `why`, and
-/// the latest time in `until`.
-pub(super) fn add(body: &mut Value, state: &State, record: &Record<Lease>, vouched: &VouchedByAll) {
+/// None if the address belongs to somebody, or is free.
+pub(super) fn of(
+    state: &State,
+    record: &Record<Lease>,
+    vouched: &VouchedByAll,
+) -> Option<KeptAddress> {
     let lease = &record.object;
     let why = match lease.state {
-        _ if lease.free => return,
-        LeaseState::Bound | LeaseState::Expired => return,
+        _ if lease.free => return None,
+        LeaseState::Bound | LeaseState::Expired => return None,
         LeaseState::Declined => vec!["another device was found to use the address".to_owned()],
         LeaseState::Released => returned(state, record, vouched),
     };
     let margin = u64::from(state.settings().lease_margin_secs);
-    if let Value::Object(fields) = body {
-        let until = view::time(lease.held_until.plus_secs(margin));
-        fields.insert("kept".to_owned(), json!({"until": until, "why": why}));
-    }
+    let until = lease.held_until.plus_secs(margin).into();
+    Some(KeptAddress { until, why })
 }
 
 fn returned(state: &State, record: &Record<Lease>, vouched: &VouchedByAll) -> Vec<String> {

@@ -3,6 +3,7 @@
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::State;
 use muster_storage::Change;
 use muster_storage::access::{Rights, Target, Verb};
@@ -12,7 +13,8 @@ use muster_storage::model::{
     ClientKey, Lease, Mac, Object, ObjectKind, Record, Subnet, SubnetMode,
 };
 use muster_types::Problem;
-use serde_json::{Map, Value};
+use muster_types::leases::{LeaseChange, LeaseStory};
+use muster_types::values::Fields;
 
 use crate::access::{Access, visible};
 use crate::node::About;
@@ -33,7 +35,7 @@ pub(super) async fn get(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-) -> Result<axum::Json<Value>, Problem> {
+) -> Result<Json<LeaseStory>, Problem> {
     let rights = &access.rights;
     let about = match (key.parse::<Ipv4Addr>(), key.parse::<Mac>()) {
         (Ok(address), _) => About::Address(address),
@@ -68,15 +70,12 @@ pub(super) async fn get(
             clients(rights, state, about, &leases),
         )
     });
-    if let Value::Object(mut now) = app.node.explain(about, clients).await {
-        if let Some(Value::Array(refusals)) = now.get_mut("refusals") {
-            let mac = |refusal: &Value| refusal["mac"].as_str()?.parse().ok();
-            app.cluster
-                .read(|state| refusals.retain(|it| visible::leases_of(rights, state, mac(it))));
-        }
-        answer.extend(now);
-    }
-    Ok(axum::Json(Value::Object(answer)))
+    answer.dhcp = app.node.explain(about, clients).await;
+    let mac = |refusal: &Fields| refusal["mac"].as_str()?.parse().ok();
+    let refusals = &mut answer.dhcp.refusals;
+    app.cluster
+        .read(|state| refusals.retain(|it| visible::leases_of(rights, state, mac(it))));
+    Ok(Json(answer))
 }
 
 /// All leases of a MAC, current and past, including those that are known by a client id. The state is unlocked
@@ -111,7 +110,7 @@ fn story(
     state: &muster_storage::State,
     about: About,
     leases: &[Arc<Record<Lease>>],
-) -> Map<String, Value> {
+) -> LeaseStory {
     let concerns = |lease: &Lease| match about {
         About::Address(address) => lease.address == address,
         About::Mac(mac) => is_of(lease, mac),
@@ -122,7 +121,7 @@ fn story(
             .into_iter()
             .flatten()
     };
-    let mut history: Vec<Value> = kept()
+    let mut history: Vec<_> = kept()
         .filter_map(|change| match &change.subject {
             Subject::Lease(lease) if concerns(lease) => step(rights, state, change, lease),
             _ => None,
@@ -146,19 +145,16 @@ fn story(
         // That it is listed here says whose it is.
         .filter(|it| rights.may(Verb::Read, &Target::object(state, it)))
         .filter_map(|it| visible::object(rights, state, it, view::public_fields(state, it).into()));
-    let mut answer = Map::new();
-    let mut add = |name: &str, value: Value| answer.insert(name.to_owned(), value);
-    let leases = leases
-        .iter()
-        .filter_map(|it| visible::lease(rights, state, &it.object, view::lease(state, it)));
-    add("leases", leases.collect());
-    add("reservations", reserved.collect());
-    add("history", history.into());
-    add(
-        "history_since",
-        kept().next().map(|oldest| view::time(oldest.at)).into(),
-    );
-    answer
+    LeaseStory {
+        leases: leases
+            .iter()
+            .filter_map(|it| visible::lease(rights, state, it))
+            .collect(),
+        reservations: reserved.map(Fields).collect(),
+        history,
+        history_since: kept().next().map(|oldest| oldest.at.into()),
+        ..LeaseStory::default()
+    }
 }
 
 /// A change of a lease: its fields at that time, and what happened.
@@ -167,19 +163,15 @@ fn step(
     state: &muster_storage::State,
     change: &Change,
     lease: &Lease,
-) -> Option<Value> {
-    let mut step = visible::change(rights, state, change)?;
-    let mut fields = step.get_mut("object").map(Value::take).unwrap_or_default();
-    if let Value::Object(fields) = &mut fields {
-        fields.insert("at".to_owned(), view::time(change.at));
-        fields.insert("actor".to_owned(), change.actor.0.clone().into());
-        let what = change.action.of_lease(lease);
-        fields.insert("what".to_owned(), what.into());
-        for same in ["kind", "created_at", "updated_at"] {
-            fields.remove(same);
-        }
-    }
-    Some(fields)
+) -> Option<LeaseChange> {
+    let record = view::as_changed(lease, change.revision, change.at);
+    Some(LeaseChange {
+        binding: visible::lease(rights, state, &record)?.binding,
+        what: change.action.of_lease(lease).to_owned(),
+        at: change.at.into(),
+        actor: change.actor.0.clone(),
+        revision: change.revision.0,
+    })
 }
 
 /// The clients in question, as their leases describe them. Without leases, an unknown client on each subnet.

@@ -4,11 +4,10 @@ mod explain;
 
 use std::net::IpAddr;
 
-use axum::Router;
+use axum::Json;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use muster_render::machine_token;
 use muster_render::template::trial::Overlay;
 use muster_render::template::{self, Job, NodeView, RenderContext};
@@ -16,33 +15,24 @@ use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{HIDDEN, Machine, Object, ObjectKind, Template};
 use muster_storage::state::Kept;
 use muster_types::Problem;
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::machines::{self as api, DraftContents, EffectiveParam, RenderQuery};
+use muster_types::values::Page;
 
 use super::secrets::{self, NO_STORE};
 use crate::access::{Access, visible};
 use crate::cluster_error::OrProblem as _;
 use crate::param_schemas::Declared;
+use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params};
 use crate::{App, Shared, audit, auth, prepare};
 
-pub fn router() -> Router<Shared> {
-    Router::new().route("/explain", get(explain::get))
-}
-
-pub fn machine_router() -> Router<Shared> {
-    Router::new()
-        .route("/{key}/render", get(render).post(render_draft))
-        .route("/{key}/params", get(params))
-}
-
-#[derive(Deserialize, JsonSchema)]
-struct Which {
-    template: String,
-    bootenv: Option<String>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::RENDER_TEMPLATE, render);
+    handlers.on(&api::RENDER_DRAFT, render_draft);
+    handlers.on(&api::GET_MACHINE_PARAMS, params);
+    handlers.on(&api::EXPLAIN_BOOT, explain::get);
 }
 
 /// A machine for which the user may render, as if it booted this bootenv.
@@ -90,7 +80,7 @@ async fn render(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-    Params(Which { template, bootenv }): Params<Which>,
+    Params(RenderQuery { template, bootenv }): Params<RenderQuery>,
 ) -> Result<Response, Problem> {
     auth::informed_for(&app, &access).await?;
     let rights = &access.rights;
@@ -121,23 +111,15 @@ async fn render(
     rendered(&app, &access, machine, job).await
 }
 
-/// A draft of a template.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Contents {
-    /// The text to render in place of the stored one.
-    contents: String,
-}
-
 /// The text that a machine would get if the template had other contents.
 async fn render_draft(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-    Params(Which { template, bootenv }): Params<Which>,
-    Document(body): Document,
+    Params(RenderQuery { template, bootenv }): Params<RenderQuery>,
+    body: Document<DraftContents>,
 ) -> Result<Response, Problem> {
-    let Contents { contents } = muster_input::read_as(body)?;
+    let DraftContents { contents } = body.read()?;
     auth::informed_for(&app, &access).await?;
     let rights = &access.rights;
     let machine = &app
@@ -200,11 +182,11 @@ async fn params(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-) -> Result<axum::Json<Value>, Problem> {
+) -> Result<Json<Page<EffectiveParam>>, Problem> {
     let schemas = app.cluster.read(Declared::of).schemas();
     app.cluster.read(|state| {
         let machine = lookup::machine(&access.rights, state, &key)?;
-        let items: Vec<Value> = template::readable_params(&access.rights, state, machine)
+        let items = template::readable_params(&access.rights, state, machine)
             .into_iter()
             .map(|(name, found)| {
                 let from = secrets::source(found.from);
@@ -222,12 +204,14 @@ async fn params(
                         false => "it does not fit the schema of the param".to_owned(),
                     }
                 });
-                json!({"name": name, "value": value, "from": from, "problem": problem})
+                EffectiveParam {
+                    name: name.to_owned(),
+                    value,
+                    from,
+                    problem,
+                }
             })
             .collect();
-        let revision = state.revision().0;
-        Ok(axum::Json(
-            json!({"items": items, "next": null, "revision": revision}),
-        ))
+        Ok(Json(Page::whole(items, state.revision())))
     })
 }

@@ -1,37 +1,39 @@
 //! Installs, locks and labels of machines, and their timelines.
 
-use std::collections::BTreeMap;
-
-use axum::Router;
+use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::response::IntoResponse;
-use axum::routing::{get, patch, post, put};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Effect};
+use muster_types::machines::{
+    self as api, BootStep, CurrentLock, Install, InstallOrder, LabelChanges, LastReport, NewLock,
+};
+use muster_types::values::Page;
 use muster_types::{Problem, fields};
-use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::access::Access;
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::{Key, Params, location};
+use crate::rest::request::extract::Forced;
+use crate::rest::request::extract::{Key, location};
 use crate::rest::write::conditions::Conditions;
-use crate::rest::write::trial::{self, Force};
+use crate::rest::write::trial::{self};
 use crate::rest::write::{On, permit};
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared, view};
 
-pub fn machine_router() -> Router<Shared> {
-    Router::new()
-        .route("/{key}/install", post(order).get(show).delete(cancel))
-        .route("/{key}/lock", put(lock).delete(unlock))
-        .route("/{key}/labels", patch(label))
-        .route("/{key}/report", get(report))
-        .route("/{key}/timeline", get(timeline))
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::INSTALL_MACHINE, order);
+    handlers.on(&api::GET_INSTALL, show);
+    handlers.on(&api::CANCEL_INSTALL, cancel);
+    handlers.on(&api::LOCK_MACHINE, lock);
+    handlers.on(&api::UNLOCK_MACHINE, unlock);
+    handlers.on(&api::LABEL_MACHINE, label);
+    handlers.on(&api::GET_REPORT, report);
+    handlers.on(&api::GET_TIMELINE, timeline);
 }
 
 /// The UUID of a machine of which a part is read. `key` may be its name, UUID, MAC or address.
@@ -51,25 +53,15 @@ fn object(rights: &Rights, app: &App, key: &str) -> Result<(Uuid, (ObjectKind, S
     })
 }
 
-/// An order to install a machine.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Order {
-    /// The bootenv that installs it.
-    bootenv: String,
-    /// How many times it may boot the installer. Default: the setting `install_attempts`.
-    attempts: Option<u32>,
-}
-
 async fn order(
     State(app): State<Shared>,
     On(caller): On,
     Key(key): Key,
-    Params(force): Params<Force>,
+    Forced(force): Forced,
     conditions: Conditions,
-    Document(body): Document,
-) -> Result<impl IntoResponse, Problem> {
-    let Order { bootenv, attempts } = muster_input::read_as(body)?;
+    body: Document<InstallOrder>,
+) -> Result<Encoded<Install>, Problem> {
+    let InstallOrder { bootenv, attempts } = body.read()?;
     let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = Command::OrderInstall {
         machine,
@@ -84,10 +76,8 @@ async fn order(
     match outcome.result {
         Ok(Effect::Install(install)) => {
             let mut body = app.cluster.read(|state| view::install(state, &install));
-            if let Some(report) = report {
-                report.warn(&mut body);
-            }
-            Ok((StatusCode::CREATED, location, axum::Json(body)))
+            body.warnings = report.map(|it| it.warnings()).unwrap_or_default();
+            Ok(Encoded::created(location, body))
         }
         _ => Err(Problem::new(
             "internal",
@@ -100,7 +90,7 @@ async fn show(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-) -> Result<axum::Json<Value>, Problem> {
+) -> Result<Json<Install>, Problem> {
     let uuid = uuid(&access.rights, &app, &key, fields::INSTALL)?;
     let found = app
         .cluster
@@ -111,7 +101,7 @@ async fn show(
             format!("machine `{key}` has no install; order one with `muster machines install`"),
         )
     })?;
-    Ok(axum::Json(found))
+    Ok(Json(found))
 }
 
 async fn cancel(
@@ -126,23 +116,14 @@ async fn cancel(
     Ok(DONE)
 }
 
-/// An order to lock a machine.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Why {
-    /// Why it is locked, for people.
-    #[serde(default)]
-    reason: String,
-}
-
 async fn lock(
     State(app): State<Shared>,
     On(caller): On,
     Key(key): Key,
     conditions: Conditions,
-    Document(body): Document,
-) -> Result<axum::Json<Value>, Problem> {
-    let Why { reason } = muster_input::read_as(body)?;
+    body: Document<NewLock>,
+) -> Result<Json<CurrentLock>, Problem> {
+    let NewLock { reason } = body.read()?;
     let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = Command::LockMachine { machine, reason };
     conditions.write(&app, caller, object, command).await?;
@@ -150,7 +131,7 @@ async fn lock(
         .cluster
         .read(|state| Some(view::lock(state, state.lock(machine)?)));
     // Somebody may have unlocked it in the meantime.
-    Ok(axum::Json(lock.unwrap_or_default()))
+    Ok(Json(CurrentLock(lock)))
 }
 
 async fn unlock(
@@ -171,9 +152,9 @@ async fn label(
     On(caller): On,
     Key(key): Key,
     conditions: Conditions,
-    Document(body): Document,
+    body: Document<LabelChanges>,
 ) -> Result<StatusCode, Problem> {
-    let changes: LabelChanges = muster_input::read_as(body)?;
+    let changes: LabelChanges = body.read()?;
     let (machine, object) = object(caller.rights(), &app, &key)?;
     conditions
         .write(&app, caller, object, labelling(machine, &changes))
@@ -181,10 +162,7 @@ async fn label(
     Ok(DONE)
 }
 
-/// Labels with their new values. A label without a value is removed.
-pub type LabelChanges = BTreeMap<String, Option<String>>;
-
-pub fn labelling(machine: Uuid, changes: &LabelChanges) -> Command {
+pub fn labelling(machine: Uuid, LabelChanges(changes): &LabelChanges) -> Command {
     let removed = changes.iter().filter(|(_, value)| value.is_none());
     let set = changes
         .iter()
@@ -200,7 +178,7 @@ async fn report(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-) -> Result<axum::Json<Value>, Problem> {
+) -> Result<Json<LastReport>, Problem> {
     let uuid = uuid(&access.rights, &app, &key, "report")?;
     let report = app.cluster.read(|state| state.report(uuid).cloned());
     let report = report.ok_or_else(|| {
@@ -209,9 +187,10 @@ async fn report(
             format!("machine `{key}` has sent no report yet"),
         )
     })?;
-    Ok(axum::Json(
-        json!({"at": view::time(report.at), "body": report.body}),
-    ))
+    Ok(Json(LastReport {
+        at: report.at.into(),
+        body: report.body,
+    }))
 }
 
 /// The facts, ordered by time. Each time comes from the node that saw the fact.
@@ -219,14 +198,14 @@ async fn timeline(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-) -> Result<axum::Json<Value>, Problem> {
+) -> Result<Json<Page<BootStep>>, Problem> {
     let uuid = uuid(&access.rights, &app, &key, "timeline")?;
-    Ok(axum::Json(app.cluster.read(|state| {
+    Ok(Json(app.cluster.read(|state| {
         let mut facts = state
             .timeline(uuid)
             .map_or_else(Vec::new, |timeline| timeline.facts.iter().collect());
         facts.sort_by_key(|fact| fact.at);
-        let items: Vec<Value> = facts.into_iter().map(|it| view::fact(state, it)).collect();
-        json!({"items": items, "next": null, "revision": state.revision().0})
+        let items = facts.into_iter().map(|it| view::fact(state, it)).collect();
+        Page::whole(items, state.revision())
     })))
 }

@@ -2,9 +2,6 @@
 
 use axum::extract::State;
 use axum::http::header;
-use axum::response::IntoResponse;
-use axum::routing::get;
-use axum::{Json, Router};
 use muster_raft::Keyring;
 use muster_render::template::{self, may_open, readable_params};
 use muster_storage::access::{Rights, Target, Verb};
@@ -12,11 +9,13 @@ use muster_storage::journal::Act;
 use muster_storage::model::{HIDDEN, Machine, ObjectKind};
 use muster_storage::state::{Owner, ParamValue};
 use muster_types::Problem;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::machines::{self as api, Secret, SecretQuery};
+use muster_types::values::Page;
 
 use crate::access::{Access, Sender};
 use crate::cluster_error::OrProblem as _;
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::extract::{Key, Params};
 use crate::{Shared, audit, auth};
@@ -27,21 +26,16 @@ pub const NO_STORE: [(header::HeaderName, &str); 1] = [(header::CACHE_CONTROL, "
 /// How many params an entry of the audit record names.
 const NAMED_MAX: usize = 32;
 
-pub fn router() -> Router<Shared> {
-    Router::new().route("/machines/{key}/secrets", get(secrets))
-}
-
-#[derive(Deserialize)]
-struct Which {
-    param: Option<String>,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_MACHINE_SECRETS, secrets);
 }
 
 async fn secrets(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
-    Params(Which { param }): Params<Which>,
-) -> Result<impl IntoResponse, Problem> {
+    Params(SecretQuery { param }): Params<SecretQuery>,
+) -> Result<Encoded<Page<Secret>>, Problem> {
     auth::informed_for(&app, &access).await?;
     let rights = &access.rights;
     let keyring = app.cluster.keyring().or_problem()?;
@@ -49,13 +43,13 @@ async fn secrets(
         let machine = lookup::machine(rights, state, &key)?;
         let wanted = wanted(rights, state, machine, param.as_deref())?;
         let (items, names) = opened(rights, state, machine, &keyring, &wanted)?;
-        let page = json!({"items": items, "next": null, "revision": state.revision().0});
+        let page = Page::whole(items, state.revision());
         Ok::<_, Problem>((page, reading(&access, machine, "params", &names)))
     })?;
     if let Some(act) = act {
         audit::record(&app, act).await?;
     }
-    Ok((NO_STORE, Json(page)))
+    Ok(Encoded::with(NO_STORE, page))
 }
 
 /// The secret params that were asked for.
@@ -94,7 +88,7 @@ fn opened(
     machine: &Machine,
     keyring: &Keyring,
     wanted: &[(&str, ParamValue<'_>)],
-) -> Result<(Vec<Value>, Vec<String>), Problem> {
+) -> Result<(Vec<Secret>, Vec<String>), Problem> {
     let mut values = template::params(state, machine, keyring);
     let (mut items, mut names) = (Vec::new(), Vec::new());
     for &(name, found) in wanted {
@@ -110,7 +104,11 @@ fn opened(
         } else {
             HIDDEN.into()
         };
-        items.push(json!({"name": name, "value": value, "from": source(found.from)}));
+        items.push(Secret {
+            name: name.to_owned(),
+            value,
+            from: source(found.from),
+        });
     }
     Ok((items, names))
 }

@@ -1,9 +1,7 @@
 //! Changes some fields of an object, by a merge patch (RFC 7396) or by a list of operations (RFC 6902).
 
-use axum::Extension;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::Response;
 use json_patch::{PatchErrorKind, PatchOperation};
 use muster_input::Draft;
 use muster_input::read::{Content, DEPTH_MAX};
@@ -13,16 +11,20 @@ use muster_storage::model::ObjectKind;
 use muster_types::Problem;
 use muster_types::headers::JSON_PATCH;
 use muster_types::limits::BODY_MAX;
+use muster_types::objects::{Item, PatchBody};
+use muster_types::query::Force;
 use serde_json::Value;
 
 use super::put_over;
 use crate::access::visible;
+use crate::rest::handlers::Encoded;
 use crate::rest::lookup::{name, there};
 use crate::rest::request::body::{Document, word};
-use crate::rest::request::extract::{Key, Params};
+use crate::rest::request::extract::Forced;
+use crate::rest::request::extract::Key;
+use crate::rest::request::extract::Kind;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::settle::{Settled, admitted, check_file, settle};
-use crate::rest::write::trial::Force;
 use crate::rest::write::{On, unreadable};
 use crate::{App, Shared, prepare};
 
@@ -36,15 +38,17 @@ pub enum Patch {
 }
 
 /// Answers PATCH of one object.
+#[allow(clippy::too_many_arguments)] // They are the parts of the request.
 pub async fn patch(
     State(app): State<Shared>,
     On(caller): On,
-    (Extension(kind), Key(key)): (Extension<ObjectKind>, Key),
-    Params(force): Params<Force>,
+    Kind(kind): Kind,
+    Key(key): Key,
+    Forced(force): Forced,
     conditions: Conditions,
     headers: HeaderMap,
-    Document(body): Document,
-) -> Result<Response, Problem> {
+    Document { node: body, .. }: Document<PatchBody>,
+) -> Result<Encoded<Item>, Problem> {
     let rights = caller.rights();
     let key = name(rights, &app, kind, &key);
     let patch = match body.content {

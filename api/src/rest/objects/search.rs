@@ -2,17 +2,22 @@
 
 use axum::extract::State;
 use axum::http::header;
-use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodRouter, get};
 use muster_storage::access::Rights;
 use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
+use muster_types::objects::{self as api, ListQuery, SearchQuery};
+use muster_types::query::Paging;
 use muster_types::resource::Resource;
-use serde::Deserialize;
+use muster_types::values::Page;
+use muster_types::{cluster, leases};
 use serde_json::json;
 
 use crate::access::Access;
 use crate::query::{Condition, Field, Item, Order, Rank, Reader, Scan};
+use crate::rest::handlers::Encoded;
+use crate::rest::handlers::Handlers;
+use crate::rest::handlers::Takes;
+use crate::rest::request::extract::Of;
 use crate::rest::request::extract::Params;
 use crate::{App, Shared};
 
@@ -25,30 +30,38 @@ const FIELDS_MAX: usize = 100;
 /// After this many items of a page, other tasks get a turn.
 const ITEMS_PER_TURN: usize = 32;
 
-/// The table of routes allows only some of these for plain lists.
-#[derive(Deserialize)]
-struct Asked {
-    limit: Option<usize>,
-    after: Option<String>,
-    label: Option<String>,
-    r#where: Option<String>,
-    sort: Option<String>,
-    fields: Option<String>,
-    #[serde(default)]
-    count: bool,
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_OBJECTS, search::<Page<api::Item>>);
+    handlers.on(&api::SEARCH, search::<api::Matches>);
+    handlers.on(&leases::LIST_LEASES, search::<Page<leases::Lease>>);
+    handlers.on(&cluster::LIST_NODES, search::<Page<cluster::Node>>);
 }
 
-/// Answers GET with a page of this resource.
-pub fn route(resource: Resource) -> MethodRouter<Shared> {
-    get(move |State(app), access, Params(asked)| search(app, access, resource, asked))
+// A list is a search that is admitted with fewer parameters.
+impl Takes<(), ListQuery> for Params<SearchQuery> {}
+impl Takes<(), Paging> for Params<SearchQuery> {}
+
+/// Answers with a page of a resource.
+async fn search<A>(
+    State(app): State<Shared>,
+    access: Access,
+    Of(resource): Of,
+    Params(asked): Params<SearchQuery>,
+) -> Result<Encoded<A>, Problem> {
+    let page = page(app, access, resource, asked).await?;
+    Ok(Encoded::new((
+        [(header::CONTENT_TYPE, "application/json")],
+        page,
+    )))
 }
 
-async fn search(
+/// The JSON of a page. It is written item by item, because it ends at a size.
+async fn page(
     app: Shared,
     access: Access,
     resource: Resource,
-    asked: Asked,
-) -> Result<Response, Problem> {
+    asked: SearchQuery,
+) -> Result<String, Problem> {
     let fields = asked.fields.as_deref().map(|names| fields(resource, names));
     let fields = fields
         .transpose()
@@ -68,11 +81,10 @@ async fn search(
     let (mut last, mut next) = (None::<Rank>, None);
     let mut separator = "";
     for (index, (rank, item)) in found.into_iter().enumerate() {
-        let shown = app.cluster.read(|state| match &fields {
-            Some(fields) => reader.pick(state, &item, fields),
-            None => reader.show(state, &item),
+        let text = app.cluster.read(|state| match &fields {
+            Some(fields) => reader.pick(state, &item, fields).to_string(),
+            None => reader.text(state, &item),
         });
-        let text = shown.to_string();
         if let Some(last) = last.replace(rank)
             && (index == limit || page.len() + text.len() > PAGE_OCTETS)
         {
@@ -80,7 +92,7 @@ async fn search(
             break;
         }
         // A lease or a reservation can have become hidden since it was found.
-        if !shown.is_null() {
+        if text != "null" {
             page += std::mem::replace(&mut separator, ",");
             page += &text;
         }
@@ -92,7 +104,7 @@ async fn search(
     if asked.count {
         page += &format!(r#","count":{count}"#);
     }
-    Ok(([(header::CONTENT_TYPE, "application/json")], page + "}").into_response())
+    Ok(page + "}")
 }
 
 fn fields(resource: Resource, names: &str) -> Result<Vec<Field>, String> {
@@ -110,7 +122,7 @@ async fn first(
     rights: &Rights,
     app: &App,
     resource: Resource,
-    asked: &Asked,
+    asked: &SearchQuery,
     wanted: usize,
 ) -> Result<(Vec<(Rank, Item)>, usize), Problem> {
     let condition =

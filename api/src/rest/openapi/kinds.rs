@@ -1,123 +1,45 @@
 //! The schemas of each kind: as it is read, written, patched and applied. All follow from the type of the kind.
 
 use muster_storage::model::{ObjectKind, schema_of};
+use muster_types::apply::Expectation;
+use muster_types::bulk::Selector;
 use muster_types::resource::Resource;
-use serde_json::{Map, Value, json};
-use uuid::Uuid;
+use muster_types::schema::{self, add_fields, everywhere, named, remove, require};
+use muster_types::writes::Told;
+use schemars::JsonSchema as _;
+use serde_json::{Value, json};
 
-use super::answers::{OF_ONE_LEASE, OF_SEARCHES, OF_WRITES, page};
-use super::components::{Components, named, plain};
-use crate::query::records::{self, REVISION};
-use crate::query::types::Nesting::{ByReference, Inline};
-use crate::query::types::{
-    Member, Type, add_members, add_required, capitalized, inner_schemas, object, or_null, property,
-    require,
-};
-use crate::rest::apply::bundle::Expectation;
-
-const READ_AT: Member = (
-    "revision",
-    Type::Optional(&REVISION),
-    "The revision that you read. The write is refused if the object has changed since",
-);
-const MET_AT: Member = (
-    "revision",
-    REVISION,
-    "The revision at which the condition was checked",
-);
-
-/// The name of a schema, as in `MachinePatch`.
-pub fn name(resource: Resource, suffix: &str) -> String {
-    capitalized(resource.singular()) + suffix
-}
-
-/// The JSON Schema of all fields that people write or search, without references. Those that only the cluster sets
-/// are marked `readOnly`.
-pub fn schema(resource: Resource) -> Value {
-    let mut schema = own(resource);
-    for member @ (name, ..) in records::searchable(resource) {
-        let mut field = property(&member, Inline);
-        everywhere(&mut field, &|keywords| {
-            drop(keywords.insert("readOnly".to_owned(), true.into()))
-        });
-        schema["properties"][name] = field;
-    }
-    schema
-}
-
-/// The schema of the fields that people write.
-fn own(resource: Resource) -> Value {
-    let kind = match resource {
-        Resource::Objects(kind) => kind,
-        Resource::Leases => {
-            return object("An address, and the client that has it or had it last.");
-        }
-        Resource::Nodes => return object("A member of the cluster."),
-    };
-    let mut schema = kind.schema().to_value();
-    // The cluster chooses a value in place of this one.
-    let nil = json!(Uuid::nil());
-    everywhere(&mut schema, &|keywords| {
-        keywords.retain(|name, value| name != "default" || *value != nil)
-    });
-    if schema.get("examples").is_none() {
-        let required = schema["required"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(Value::as_str);
-        let fields = required
-            .chain([kind.key_field()])
-            .map(|name| (name, example_of(&schema, name)));
-        schema["examples"] = json!([Value::from_iter(fields)]);
-    }
-    schema
-}
-
-fn example_of(schema: &Value, field: &str) -> Value {
-    let example = schema.pointer(&format!("/properties/{field}/examples/0"));
-    example.cloned().unwrap_or_default()
-}
-
-/// A small object of a kind.
-pub fn example(kind: ObjectKind) -> Value {
-    let mut example = own(Resource::Objects(kind))
-        .pointer("/examples/0")
-        .cloned()
-        .unwrap_or_default();
-    example["kind"] = kind.singular().into();
-    example
-}
+use super::components::{Components, filled_name, plain};
 
 pub fn example_key(resource: Resource) -> Value {
-    example_of(&schema(resource), resource.key_field())
+    schema::example_of(&schema::resource_schema(resource), resource.key_field())
 }
 
 pub fn define(components: &mut Components) {
-    let chosen = components.schema(
+    let chosen = "The fields that `fields` names, each under its whole name.";
+    components.schema(
         "ChosenFields",
-        object("The fields that `fields` names, each under its whole name."),
+        json!({"type": "object", "description": chosen}),
     );
-    for resource in Resource::all() {
-        let mut define = |suffix, schema| components.schema(&name(resource, suffix), schema);
-        let item = define("", read(resource));
-        define("Page", page(item.clone()));
-        let mut matches = page(json!({"anyOf": [item, chosen]}));
-        add_members(&mut matches, OF_SEARCHES, ByReference);
-        define("Matches", matches);
-        let mut met = object("A condition is met. `object` is null if it was `deleted`.");
-        add_required(&mut met, "object", or_null(item));
-        add_members(&mut met, [&MET_AT], ByReference);
-        define("Awaited", met);
-    }
     components.schema("Expectation", schema_of::<Expectation>().to_value());
+    components.schema("Selector", schema_of::<Selector>().to_value());
     let (mut items, mut mapping) = (Vec::new(), json!({}));
     for kind in ObjectKind::ALL {
+        let (resource, mut read) = (Resource::Objects(kind), read(kind));
+        add_fields(
+            &mut read,
+            &schema::shown(resource, &mut components.generator),
+        );
+        add_fields(
+            &mut read,
+            Told::json_schema(&mut components.generator).as_value(),
+        );
         let mut define =
-            |suffix, schema| components.schema(&name(Resource::Objects(kind), suffix), schema);
-        define("Write", written(kind));
-        define("Patch", patched(kind));
-        let item = define("Apply", applied(kind));
+            |name, schema| components.schema(&filled_name(name, Some(resource)), schema);
+        define("KIND", read);
+        define("KINDWrite", written(kind));
+        define("KINDPatch", patched(kind));
+        let item = define("KINDApply", applied(kind));
         mapping[kind.singular()] = item["$ref"].clone();
         items.push(item);
     }
@@ -128,15 +50,16 @@ pub fn define(components: &mut Components) {
 }
 
 /// What reads and writes have in common.
-fn common(resource: Resource) -> Value {
-    let mut schema = plain(own(resource));
+fn common(kind: ObjectKind) -> Value {
+    let mut schema = plain(schema::written(kind));
     schema["properties"]["kind"] =
-        json!({"type": "string", "const": resource.singular(), "description": "What it is."});
+        json!({"type": "string", "const": kind.singular(), "description": "What it is."});
     schema
 }
 
-fn read(resource: Resource) -> Value {
-    let mut schema = common(resource);
+/// The fields that people write, as answers have them.
+fn read(kind: ObjectKind) -> Value {
+    let mut schema = common(kind);
     remove(&mut schema, "examples");
     everywhere(&mut schema, &|keywords| {
         // Later versions may add fields.
@@ -153,22 +76,13 @@ fn read(resource: Resource) -> Value {
     for name in always.iter().map(String::as_str).chain(["kind"]) {
         require(&mut schema, name);
     }
-    let sometimes = match resource {
-        Resource::Objects(_) => OF_WRITES,
-        Resource::Leases => OF_ONE_LEASE,
-        Resource::Nodes => &[],
-    };
-    add_members(
-        &mut schema,
-        records::shown(resource).chain(sometimes),
-        ByReference,
-    );
     schema
 }
 
 fn written(kind: ObjectKind) -> Value {
-    let mut schema = common(Resource::Objects(kind));
-    add_members(&mut schema, [&READ_AT], ByReference);
+    let mut schema = common(kind);
+    schema["properties"]["revision"] = json!({"type": "integer", "format": "int64", "examples": [4352],
+        "description": "The revision that you read. The write is refused if the object has changed since."});
     schema
 }
 
@@ -213,16 +127,18 @@ fn loosen(schema: &mut Value) {
     }
 }
 
-fn remove(schema: &mut Value, keyword: &str) -> Option<Value> {
-    schema.as_object_mut()?.remove(keyword)
-}
-
-/// Changes a schema and all schemas in it.
-fn everywhere(schema: &mut Value, change: &dyn Fn(&mut Map<String, Value>)) {
-    if let Value::Object(keywords) = schema {
-        change(keywords);
+/// Allows null too.
+fn or_null(mut schema: Value) -> Value {
+    if let Some(one @ Value::String(_)) = schema.get_mut("type") {
+        *one = json!([one, "null"]);
+        for (keyword, added) in [
+            ("enum", Value::Null),
+            ("x-enum-descriptions", "The default.".into()),
+        ] {
+            if let Some(Value::Array(known)) = schema.get_mut(keyword) {
+                known.push(added);
+            }
+        }
     }
-    for inner in inner_schemas(schema) {
-        everywhere(inner, change);
-    }
+    schema
 }

@@ -1,87 +1,96 @@
 //! The parameters of paths and queries, and the headers of requests and answers.
 
+use muster_types::objects::WAIT_SECS_MAX;
+use muster_types::query::{Form, Parameter};
 use muster_types::resource::Resource;
+use muster_types::routes::Route;
+use muster_types::uploads::TUS_VERSION;
 use serde_json::{Value, json};
 
 use super::components::Components;
 use super::kinds::example_key;
-use super::operations::{Operation, resource};
-use crate::query::types::Type::{Flag, Number, Optional, Text, Word};
-use crate::query::types::{Member, Nesting, property};
-use crate::rest::events::wait::TIMEOUT_SECS_MAX;
-use crate::rest::files::uploads;
-use crate::rest::routes::{Form, Parameter, Route};
+use super::tag;
 
+const REQUIRED: bool = true;
+const OPTIONAL: bool = false;
+
+/// Name, whether it must be there, example, meaning. The example also tells the type.
 #[rustfmt::skip]
-const HEADERS: &[Member] = &[
-    ("If-Match", Optional(&Text("*")), "Only if the object has one of these ETags. `*`: only if it exists"),
-    ("If-None-Match", Optional(&Text("*")),
+const HEADERS: &[(&str, bool, &str, &str)] = &[
+    ("If-Match", OPTIONAL, "*", "Only if the object has one of these ETags. `*`: only if it exists"),
+    ("If-None-Match", OPTIONAL, "*",
         "In a read: answer 304 if the object still has this ETag. In a write, `*`: only if it does not exist"),
-    ("Idempotency-Key", Optional(&Text("deploy-4711")),
+    ("Idempotency-Key", OPTIONAL, "deploy-4711",
         "A write that is sent again with the same key within a day is applied only once"),
-    ("Last-Event-ID", Optional(&Text("4352")), "Resume a stream after the event with this id, on any node"),
-    ("Muster-Passphrase", Text("Y29ycmVjdCBob3JzZSBiYXR0ZXJ5"), "The passphrase for the keys of a backup, in Base64"),
-    ("Muster-Node", Optional(&Text("n1")), "The node that answers, once it belongs to a cluster"),
-    ("Muster-Leader", Optional(&Text("n2")), "The leader, if this node knows it"),
-    ("Muster-Version", Optional(&Text("0.3.0")), "The version of Muster on this node"),
-    ("Muster-Revision", Optional(&Number(4352)), "The last revision that this node has applied"),
-    ("Muster-Stale", Optional(&Flag), "Set if a read may be out of date, because this node has no quorum"),
-    ("ETag", Text("\"4352\""), "This state of the object, for If-Match and If-None-Match"),
-    ("Location", Optional(&Text("/api/v1/machines/m1")), "The path of what was created, unless it is gone again"),
-    ("Retry-After", Number(1), "Try again after this many seconds"),
-    ("WWW-Authenticate", Text("Bearer realm=\"muster\""), "The ways to sign in"),
-    ("Accept", Optional(&Text("application/json")), "The media types that this request can have"),
-    ("Accept-Patch", Optional(&Text("application/merge-patch+json")), "The media types that a patch can have"),
-    ("Accept-Encoding", Text("gzip"), "The encodings that a body can have"),
-    ("Content-Disposition", Text("attachment; filename=\"muster-backup.tar\""), "A name for the file"),
-    ("Tus-Resumable", Word(&[uploads::VERSION]), "The version of the protocol"),
-    ("Tus-Version", Text(uploads::VERSION), "The supported versions of the protocol"),
-    ("Tus-Extension", Text("creation,termination,expiration"), "The supported extensions"),
-    ("Tus-Max-Size", Number(1 << 30), "How many bytes a file may have"),
-    ("Upload-Length", Number(6), "The length of the whole file, in bytes"),
-    ("Upload-Offset", Number(0), "How many bytes of the file the node has"),
-    ("Upload-Expires", Text("Sat, 14 Mar 2026 09:26:53 GMT"), "When the node forgets an unfinished upload"),
+    ("Last-Event-ID", OPTIONAL, "4352", "Resume a stream after the event with this id, on any node"),
+    ("Muster-Passphrase", REQUIRED, "Y29ycmVjdCBob3JzZSBiYXR0ZXJ5", "The passphrase for the keys of a backup, in Base64"),
+    ("Muster-Node", OPTIONAL, "n1", "The node that answers, once it belongs to a cluster"),
+    ("Muster-Leader", OPTIONAL, "n2", "The leader, if this node knows it"),
+    ("Muster-Version", OPTIONAL, "0.3.0", "The version of Muster on this node"),
+    ("Muster-Revision", OPTIONAL, "4352", "The last revision that this node has applied"),
+    ("Muster-Stale", OPTIONAL, "true", "Set if a read may be out of date, because this node has no quorum"),
+    ("ETag", REQUIRED, "\"4352\"", "This state of the object, for If-Match and If-None-Match"),
+    ("Location", OPTIONAL, "/api/v1/machines/m1", "The path of what was created, unless it is gone again"),
+    ("Retry-After", REQUIRED, "1", "Try again after this many seconds"),
+    ("WWW-Authenticate", REQUIRED, "Bearer realm=\"muster\"", "The ways to sign in"),
+    ("Accept", OPTIONAL, "application/json", "The media types that this request can have"),
+    ("Accept-Patch", OPTIONAL, "application/merge-patch+json", "The media types that a patch can have"),
+    ("Accept-Encoding", REQUIRED, "gzip", "The encodings that a body can have"),
+    ("Content-Disposition", REQUIRED, "attachment; filename=\"muster-backup.tar\"", "A name for the file"),
+    ("Tus-Resumable", REQUIRED, TUS_VERSION, "The version of the protocol"),
+    ("Tus-Version", REQUIRED, TUS_VERSION, "The supported versions of the protocol"),
+    ("Tus-Extension", REQUIRED, "creation,termination,expiration", "The supported extensions"),
+    ("Tus-Max-Size", REQUIRED, "1073741824", "How many bytes a file may have"),
+    ("Upload-Length", REQUIRED, "6", "The length of the whole file, in bytes"),
+    ("Upload-Offset", REQUIRED, "0", "How many bytes of the file the node has"),
+    ("Upload-Expires", REQUIRED, "Sat, 14 Mar 2026 09:26:53 GMT", "When the node forgets an unfinished upload"),
     ("Upload-Metadata",
-        Text("path YS5pbWc=,sha256 \
-              NjkyM2RkMWJjMDQ2MDA4MmM1ZDU1YTgzMTkwOGMyNGEyODI4NjBiN2YxY2Q2YzJiNzljZjFiYzg4NTdjNjM5Yw=="),
+        REQUIRED, "path YS5pbWc=,sha256 \
+              NjkyM2RkMWJjMDQ2MDA4MmM1ZDU1YTgzMTkwOGMyNGEyODI4NjBiN2YxY2Q2YzJiNzljZjFiYzg4NTdjNjM5Yw==",
         "The path of the artifact and its hexadecimal SHA-256, as `path BASE64,sha256 BASE64`. With `,resume` the \
          answer can name an interrupted upload of the same file, and its Upload-Offset"),
 ];
 
 /// Describes a header of a request or an answer.
 pub fn header(name: &str) -> Value {
-    let known = HEADERS.iter().find(|(known, ..)| *known == name);
-    known.map_or(Value::Null, |member @ (_, holds, about)| {
-        let schema = property(member, Nesting::Inline);
-        json!({"description": about, "required": !matches!(holds, Optional(_)), "schema": schema})
-    })
+    let Some((_, required, example, about)) = HEADERS.iter().find(|(known, ..)| *known == name)
+    else {
+        return Value::Null;
+    };
+    let mut schema = match example.parse() {
+        Ok(Value::Bool(flag)) => json!({"type": "boolean", "examples": [flag]}),
+        Ok(Value::Number(number)) if name != "Last-Event-ID" => {
+            json!({"type": "integer", "format": "int64", "examples": [number]})
+        }
+        _ if name == "Tus-Resumable" => {
+            json!({"type": "string", "enum": [example], "examples": [example]})
+        }
+        _ => json!({"type": "string", "examples": [example]}),
+    };
+    schema["description"] = format!("{about}.").into();
+    json!({"description": about, "required": required, "schema": schema})
 }
 
 /// All parameters of a request.
-pub fn all(components: &mut Components, route: &Route, operation: &Operation) -> Value {
-    let keys = operation
+pub fn all(components: &mut Components, route: &Route) -> Value {
+    let keys = route
         .path
         .split('/')
         .filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
-    let keys = keys.map(|name| {
-        (
-            format!("{}_{name}", operation.tag()),
-            in_path(name, operation),
-        )
-    });
+    let keys = keys.map(|name| (format!("{}_{name}", tag(route)), in_path(name, route)));
     let query = route
         .parameters()
-        .map(|it| (it.id.to_lowercase(), in_query(it)));
-    let conditional = route.conditional && operation.has_conditions();
+        .map(|it| (it.id().to_owned(), in_query(it)));
+    let conditional = route.is_conditional;
     let usual = [
         ("If-Match", conditional),
         ("If-None-Match", conditional || route.creates),
-        ("Idempotency-Key", operation.method != "get"),
+        ("Idempotency-Key", route.method != "get"),
     ];
     let usual = usual
         .into_iter()
         .filter_map(|(name, applies)| applies.then_some(name));
-    let headers = operation
+    let headers = route
         .request_headers
         .iter()
         .copied()
@@ -98,21 +107,18 @@ pub fn all(components: &mut Components, route: &Route, operation: &Operation) ->
         .collect()
 }
 
-fn in_path(name: &str, operation: &Operation) -> Value {
-    let resource = resource(operation.path);
+fn in_path(name: &str, route: &Route) -> Value {
+    let resource = route.resource;
     let about = match resource {
         Some(Resource::MACHINES) => "The name, UUID, MAC or address of the machine".to_owned(),
         Some(Resource::Objects(kind)) => format!("The {} of the {kind}", kind.key_field()),
         Some(Resource::Leases) => "The address of the lease".to_owned(),
         Some(Resource::Nodes) => "The name or id of the node".to_owned(),
-        None => format!(
-            "The {name} of the {}",
-            operation.tag().trim_end_matches('s')
-        ),
+        None => format!("The {name} of the {}", tag(route).trim_end_matches('s')),
     };
     let example = match (resource, name) {
         (Some(resource), _) => example_key(resource),
-        (None, _) if operation.tag() == "tokens" => "3fa85f6457174562".into(),
+        (None, _) if tag(route) == "tokens" => "3fa85f6457174562".into(),
         (None, "id") => "9d3f6b20-51c8-4e7a-b2d4-7a0c8e5f1936".into(),
         (None, _) => "default".into(),
     };
@@ -121,18 +127,18 @@ fn in_path(name: &str, operation: &Operation) -> Value {
 }
 
 fn in_query(parameter: &Parameter) -> Value {
-    let mut schema = match parameter.value {
+    let mut schema = match parameter.form {
         Form::Flag => json!({"type": "boolean"}),
         Form::Number => json!({"type": "integer", "format": "int64", "minimum": 0}),
         Form::Text => json!({"type": "string"}),
         Form::Word(words) => json!({"type": "string", "enum": words}),
     };
-    if parameter.name == "timeout_secs" {
-        schema["maximum"] = TIMEOUT_SECS_MAX.into();
+    if parameter.name() == "timeout_secs" {
+        schema["maximum"] = WAIT_SECS_MAX.into();
     }
     if !parameter.examples.is_empty() {
         schema["examples"] = parameter.examples.into();
     }
-    json!({"name": parameter.name, "in": "query", "required": parameter.is_required(),
-        "description": parameter.summary, "schema": schema})
+    json!({"name": parameter.name(), "in": "query", "required": parameter.is_required,
+        "description": parameter.summary(), "schema": schema})
 }

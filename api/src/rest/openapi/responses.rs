@@ -1,15 +1,16 @@
 //! The statuses of each operation, with their headers and media types.
 
-use std::collections::BTreeSet;
-
+use muster_types::endpoint::{Dry, Media};
 use muster_types::problem::CODES;
+use muster_types::routes::{Route, subject};
+use muster_types::schema::named;
+use muster_types::writes::{DryRun, ProblemBody};
+use schemars::SchemaGenerator;
 use serde_json::{Value, json};
 
-use super::components::{Components, named};
-use super::operations::Operation;
+use super::components::Components;
 use super::parameters::header;
-use super::requests::{Body, file};
-use crate::rest::routes::Route;
+use super::requests::file;
 
 /// The headers of all answers.
 const COMMON: &[&str] = &[
@@ -20,112 +21,100 @@ const COMMON: &[&str] = &[
     "Muster-Stale",
 ];
 
-/// The body of a successful answer.
-pub enum Content {
-    Nothing,
-    /// JSON or YAML, by the schema with this name.
-    Schema(String),
-    /// Text of this media type.
-    Text(&'static str),
-    /// Bytes of this media type.
-    File(&'static str),
-    Stream,
-    StreamOrHistory,
-}
-
 /// The statuses of the problems that follow from a route.
-pub fn usual_refusals(route: &Route, operation: &Operation) -> BTreeSet<u16> {
-    let (path, writes) = (operation.path, operation.writes());
+fn usual_refusals(route: &Route, has_body: bool) -> impl Iterator<Item = &'static u16> {
+    let writes = !matches!(route.method, "get" | "head" | "options");
+    // A param that becomes secure changes the machines that set it.
+    let of_machines = route.path.contains("/machines/")
+        || subject(&route.path) == "params"
+            && route.endpoint.declaration.path.starts_with("/{all}");
     let rules: [(bool, &[u16]); 7] = [
         (true, &[400, 401, 403, 429, 503]),
-        (path.contains('{'), &[404]),
+        (route.path.contains('{'), &[404]),
         (writes, &[409, 422, 504]),
-        (route.conditional && operation.has_conditions(), &[412]),
-        (operation.body.is_some(), &[408, 413]),
-        (
-            !matches!(operation.body, None | Some(Body::Bytes(_))),
-            &[415],
-        ),
-        // A param that becomes secure changes the machines that set it.
-        (
-            writes && (path.contains("/machines/") || path.starts_with("/params")),
-            &[423],
-        ),
+        (route.is_conditional, &[412]),
+        (has_body, &[408, 413]),
+        (has_body && !matches!(route.takes, Media::File(_)), &[415]),
+        (writes && of_machines, &[423]),
     ];
-    let applying = rules.into_iter().filter(|(applies, _)| *applies);
-    applying
-        .flat_map(|(_, statuses)| statuses)
-        .copied()
-        .collect()
+    let applying = rules
+        .into_iter()
+        .filter(|(applies, _)| *applies && route.is_versioned);
+    applying.flat_map(|(_, statuses)| statuses)
 }
 
-/// All answers of an operation, by status.
-pub fn all(
-    components: &mut Components,
-    operation: &Operation,
-    mut refusals: BTreeSet<u16>,
-) -> Value {
+/// All answers of a route, by status.
+pub fn all(components: &mut Components, route: &Route, has_body: bool) -> Value {
     let other = problem(
         components,
         "A problem that any request can have: a fault of the node, or a web page that may not call the API",
         &[],
     );
     let mut responses = json!({"default": components.share("responses", "Problem", other)});
-    for status in operation.statuses {
-        responses[status.to_string()] = success(components, operation, *status);
+    let (answer, statuses, headers): (fn(&mut _) -> _, &[u16], &[&str]) =
+        match (route.dry, route.is_dry_run) {
+            (Dry::Report, true) => (SchemaGenerator::subschema_for::<DryRun>, &[], &[]),
+            _ => (route.endpoint.answer, route.statuses, route.answer_headers),
+        };
+    let content = content(route.sends, components.answer(answer, route.resource));
+    let usual = [if content.is_some() { 200 } else { 204 }];
+    for status in if statuses.is_empty() {
+        &usual
+    } else {
+        statuses
+    } {
+        responses[status.to_string()] = success(components, *status, content.clone(), headers);
     }
-    refusals.extend(operation.refusals);
-    for status in refusals {
-        responses[status.to_string()] = refusal(components, status);
+    for status in usual_refusals(route, has_body).chain(route.refusals) {
+        responses[status.to_string()] = refusal(components, *status);
     }
     responses
 }
 
-fn success(components: &mut Components, operation: &Operation, status: u16) -> Value {
+fn success(
+    components: &mut Components,
+    status: u16,
+    content: Option<Value>,
+    headers: &[&str],
+) -> Value {
     let (about, added, content): (_, &[&str], _) = match status {
-        201 => ("Created", &["Location"], &operation.content),
-        304 => ("The object still has this ETag", &[], &Content::Nothing),
-        _ => ("Done", &[], &operation.content),
+        201 => ("Created", &["Location"], content),
+        304 => ("The object still has this ETag", &[], None),
+        _ => ("Done", &[], content),
     };
-    let mut response = response(
-        components,
-        about,
-        &[operation.answer_headers, added].concat(),
-    );
-    if let Some(media_types) = content.media_types() {
-        response["content"] = media_types;
-    }
-    match content {
-        Content::Schema(name) => {
-            components.share("responses", &format!("{name}{status}"), response)
-        }
-        Content::Nothing => components.share("responses", &format!("Empty{status}"), response),
-        _ => response,
+    let mut response = response(components, about, &[headers, added].concat());
+    let Some(content) = content else {
+        return components.share("responses", &format!("Empty{status}"), response);
+    };
+    response["content"] = content.clone();
+    match content["application/yaml"]["schema"]["$ref"]
+        .as_str()
+        .and_then(|it| it.rsplit('/').next())
+    {
+        Some(name) => components.share("responses", &format!("{name}{status}"), response),
+        None => response,
     }
 }
 
-impl Content {
-    fn media_types(&self) -> Option<Value> {
-        let stream = || {
-            json!({
-                "schema": {"type": "string", "description": "Server-sent events. Each `data` is an `Event` as JSON. \
-                    Resume after the last `id`. An event of the type `gone` ends a stream that fell too far behind."},
-                "x-data-schema": named("Event"),
-                "example": "id: 4352\ndata: {\"action\":\"synced\",\"revision\":4352}\n\n",
-            })
-        };
-        Some(match self {
-            Self::Nothing => return None,
-            Self::Schema(name) => {
-                json!({"application/json": {"schema": named(name)}, "application/yaml": {"schema": named(name)}})
-            }
-            Self::Text(media_type) => json!({*media_type: {"schema": {"type": "string"}}}),
-            Self::File(media_type) => file(media_type),
-            Self::Stream => json!({"text/event-stream": stream()}),
-            Self::StreamOrHistory => {
-                json!({"text/event-stream": stream(), "application/json": {"schema": named("EventPage")}})
-            }
-        })
+/// The media types of an answer. None if it has no body.
+fn content(media: Media, schema: Option<Value>) -> Option<Value> {
+    let stream = json!({
+        "schema": {"type": "string", "description": "Server-sent events. Each `data` is an `Event` as JSON. \
+            Resume after the last `id`. An event of the type `gone` ends a stream that fell too far behind."},
+        "x-data-schema": named("Event"),
+        "example": "id: 4352\ndata: {\"action\":\"synced\",\"revision\":4352}\n\n",
+    });
+    let typed = schema.map(|schema| json!({"schema": schema}));
+    match media {
+        Media::Text(media_type) => Some(json!({media_type: {"schema": {"type": "string"}}})),
+        Media::File(media_type) => Some(file(media_type)),
+        Media::Stream => Some(json!({"text/event-stream": stream})),
+        Media::StreamOrJson => {
+            Some(json!({"text/event-stream": stream, "application/json": typed}))
+        }
+        Media::Json | Media::Patch | Media::Form => {
+            typed.map(|it| json!({"application/json": it, "application/yaml": it}))
+        }
     }
 }
 
@@ -146,7 +135,8 @@ fn refusal(components: &mut Components, status: u16) -> Value {
 
 fn problem(components: &mut Components, about: &str, headers: &[&str]) -> Value {
     let mut response = response(components, about, headers);
-    response["content"] = json!({"application/problem+json": {"schema": named("Problem")}});
+    let schema = components.generator.subschema_for::<ProblemBody>();
+    response["content"] = json!({"application/problem+json": {"schema": schema}});
     response
 }
 

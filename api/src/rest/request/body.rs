@@ -1,6 +1,7 @@
 //! Reads request bodies. Errors become problems.
 
 use std::io::Read as _;
+use std::marker::PhantomData;
 
 use axum::body::{Body, Bytes};
 use axum::extract::{FromRequest, Request};
@@ -11,6 +12,8 @@ use flate2::read::MultiGzDecoder;
 use muster_input::read::{self, Content, Node};
 use muster_types::Problem;
 use muster_types::limits::BODY_MAX;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
 
 /// How many errors of a YAML body an answer names.
 const FAULTS_MAX: usize = 20;
@@ -20,21 +23,38 @@ const ACCEPTED: &str = "application/json, application/yaml";
 const ACCEPTED_PATCHES: &str =
     "application/merge-patch+json, application/json-patch+json, application/json, application/yaml";
 
-/// A body of JSON or YAML. Several YAML documents become a list.
-pub struct Document(pub Node);
+/// A body of JSON or YAML that is meant to be a `B`. Several YAML documents become a list.
+pub struct Document<B> {
+    pub node: Node,
+    meant: PhantomData<fn() -> B>,
+}
 
-impl<S: Send + Sync> FromRequest<S> for Document {
+impl<B: DeserializeOwned + JsonSchema> Document<B> {
+    /// Reads it as people write it: a number may stand for a text, and so on.
+    pub fn read(self) -> Result<B, Problem> {
+        muster_input::read_as(self.node)
+    }
+
+    /// Reads it as it is.
+    pub fn parse(self) -> Result<B, Problem> {
+        muster_input::parse(self.node.into())
+    }
+}
+
+impl<S: Send + Sync, B> FromRequest<S> for Document<B> {
     type Rejection = Response;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Response> {
         let (parts, body) = request.into_parts();
         let read = whole(body).await.and_then(|body| document(&parts, body));
-        read.map(Self).map_err(|problem| match problem.status {
-            StatusCode::UNSUPPORTED_MEDIA_TYPE => {
-                ([accepted(&parts), ("accept-encoding", "gzip")], problem).into_response()
-            }
-            _ => problem.into_response(),
-        })
+        let meant = PhantomData;
+        read.map(|node| Self { node, meant })
+            .map_err(|problem| match problem.status {
+                StatusCode::UNSUPPORTED_MEDIA_TYPE => {
+                    ([accepted(&parts), ("accept-encoding", "gzip")], problem).into_response()
+                }
+                _ => problem.into_response(),
+            })
     }
 }
 

@@ -3,10 +3,12 @@
 use axum::extract::{FromRequestParts, Path, Query};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
+use muster_storage::model::ObjectKind;
 use muster_types::Problem;
+use muster_types::query::Force;
+use muster_types::resource::Resource;
+use muster_types::routes::{ROOT, Route};
 use serde::de::DeserializeOwned;
-
-use crate::rest::routes::ROOT;
 
 /// The query.
 pub struct Params<T>(pub T);
@@ -18,6 +20,45 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
         Query::try_from_uri(&parts.uri)
             .map(|Query(query)| Self(query))
             .map_err(|error| Problem::new("malformed", error.body_text()))
+    }
+}
+
+/// The parameter `force`, which every write takes.
+pub struct Forced(pub Force);
+
+impl<S: Send + Sync> FromRequestParts<S> for Forced {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        Ok(Self(Params::from_request_parts(parts, state).await?.0))
+    }
+}
+
+/// The resource in the path.
+pub struct Of(pub Resource);
+
+impl<S: Send + Sync> FromRequestParts<S> for Of {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let resource = parts.extensions.get::<&Route>().and_then(|it| it.resource);
+        resource
+            .map(Self)
+            .ok_or_else(|| Problem::new("internal", "the route has no resource"))
+    }
+}
+
+/// The kind of object in the path.
+pub struct Kind(pub ObjectKind);
+
+impl<S: Send + Sync> FromRequestParts<S> for Kind {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        match Of::from_request_parts(parts, state).await? {
+            Of(Resource::Objects(kind)) => Ok(Self(kind)),
+            Of(_) => Err(Problem::new("internal", "the route has no kind of object")),
+        }
     }
 }
 

@@ -18,6 +18,8 @@ use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, Object, ObjectKind};
 use muster_storage::{Command, Effect, Outcome, Revision, State};
 use muster_types::Problem;
+use muster_types::resource::Resource;
+use muster_types::routes::Route;
 use serde_json::Value;
 use sha2::Digest as _;
 
@@ -112,11 +114,11 @@ impl Now {
             said: None,
             guard: None,
         };
-        match parts.extensions.get::<ObjectKind>() {
-            Some(kind) => {
-                let checks = Checks::of(&app.cluster, *kind);
+        match parts.extensions.get::<&Route>()?.resource? {
+            Resource::Objects(kind) => {
+                let checks = Checks::of(&app.cluster, kind);
                 app.cluster.read(|state| {
-                    let found = find(rights, state, *kind, key)?;
+                    let found = find(rights, state, kind, key)?;
                     let said = view::object(state, &checks, found);
                     let said = digest(&visible::object(rights, state, &found.object, said)?);
                     Some(Self {
@@ -126,7 +128,7 @@ impl Now {
                     })
                 })
             }
-            None => match key.parse::<Ipv4Addr>() {
+            Resource::Leases | Resource::Nodes => match key.parse::<Ipv4Addr>() {
                 Ok(address) => app.cluster.read(|state| {
                     let lease = state.lease(address)?;
                     rights

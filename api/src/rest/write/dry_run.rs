@@ -15,7 +15,9 @@ use muster_storage::event::{Action, Subject};
 use muster_storage::model::{Object, Token};
 use muster_storage::state::Rehearsal;
 use muster_storage::{Change, Command, Outcome, Proposal, Revision, State};
-use muster_types::{Problem, fields};
+use muster_types::Problem;
+use muster_types::values::{Fields, to_json};
+use muster_types::writes::{self, Difference, Sides, Told, Trial};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
@@ -34,8 +36,8 @@ struct Progress {
     copy: Option<Rehearsal>,
     changes: BTreeMap<Revision, Vec<Arc<Change>>>,
     /// What changes without an event.
-    unrecorded: Option<Value>,
-    trial: Option<Value>,
+    unrecorded: Option<Difference>,
+    trial: Option<Trial>,
     /// Warnings that do not follow from the written objects.
     warnings: Vec<String>,
 }
@@ -65,18 +67,18 @@ pub async fn report(
         let written = changes().filter_map(|change| stored(copy.state(), &change.subject));
         prepare::warnings_for(&access.rights, copy.state(), written)
     });
-    let items = progress.differences(&app, &access.rights, changes());
-    let mut answer = json!({
-        "items": Vec::from_iter(items.into_iter().chain(progress.unrecorded.clone())),
-        "revision": app.cluster.read(State::revision).0,
-        fields::WARNINGS: prepare::told(&warnings.collect::<Vec<_>>()),
-    });
-    if let Some(told) = answer[fields::WARNINGS].as_array_mut() {
-        told.extend(progress.warnings.iter().cloned().map(Value::from));
-    }
-    if let Some(trial) = &progress.trial {
-        answer[fields::TRIAL] = trial.clone();
-    }
+    let mut warnings = prepare::told(&warnings.collect::<Vec<_>>());
+    warnings.extend_from_slice(&progress.warnings);
+    let mut items = progress.differences(&app, &access.rights, changes());
+    items.extend(progress.unrecorded.clone());
+    let answer = writes::DryRun {
+        items,
+        revision: app.cluster.read(State::revision).0,
+        told: Told {
+            warnings: Some(warnings),
+            trial: progress.trial.clone(),
+        },
+    };
     axum::Json(answer).into_response()
 }
 
@@ -121,11 +123,11 @@ impl DryRun {
     }
 
     pub fn tried(&self, report: &Report) {
-        self.0.lock().trial = Some(report.to_value());
+        self.0.lock().trial = Some(report.trial());
     }
 
     /// What one of the writes would change.
-    pub fn differences(&self, app: &App, rights: &Rights, outcome: &Outcome) -> Vec<Value> {
+    pub fn differences(&self, app: &App, rights: &Rights, outcome: &Outcome) -> Vec<Difference> {
         let progress = self.0.lock();
         progress.differences(
             app,
@@ -163,7 +165,7 @@ impl Progress {
         app: &App,
         rights: &Rights,
         changes: impl Iterator<Item = &'a Arc<Change>>,
-    ) -> Vec<Value> {
+    ) -> Vec<Difference> {
         let digests = Digests::new(app);
         let of = |change: &Arc<Change>| {
             let copy = self.copy.as_ref()?.state();
@@ -174,11 +176,11 @@ impl Progress {
     }
 }
 
-fn unrecorded(command: &Command) -> Option<Value> {
+fn unrecorded(command: &Command) -> Option<Difference> {
     let (kind, key, result) = match command {
-        Command::ForgetSet { set } => ("set", set.to_string(), "deleted"),
-        Command::AddToken(token) => ("token", token.user.clone(), "created"),
-        Command::RevokeTokens { user } => ("token", user.clone(), "deleted"),
+        Command::ForgetSet { set } => ("set", set.to_string(), writes::Change::Deleted),
+        Command::AddToken(token) => ("token", token.user.clone(), writes::Change::Created),
+        Command::RevokeTokens { user } => ("token", user.clone(), writes::Change::Deleted),
         Command::RevokeToken { hash } => (
             "token",
             Token {
@@ -186,11 +188,16 @@ fn unrecorded(command: &Command) -> Option<Value> {
                 ..Token::default()
             }
             .id(),
-            "deleted",
+            writes::Change::Deleted,
         ),
         _ => return None,
     };
-    Some(json!({"kind": kind, "key": key, "result": result, "fields": []}))
+    Some(Difference {
+        kind: kind.to_owned(),
+        key,
+        result,
+        ..Difference::default()
+    })
 }
 
 /// The subject of a change in the real state and in the copy.
@@ -200,7 +207,7 @@ fn difference(
     copy: &State,
     digests: &Digests,
     change: &Change,
-) -> Option<Value> {
+) -> Option<Difference> {
     let subject = &change.subject;
     let (before, after) = (shown(rights, real, subject), shown(rights, copy, subject));
     let fields = match (
@@ -216,23 +223,32 @@ fn difference(
         (None, Some(Value::Object(old)), Some(Value::Object(new))) => changed_fields(old, new),
         _ => Vec::new(),
     };
-    let fields: Vec<&str> = fields
-        .iter()
-        .map(|it| if it == PASSWORD_HASH { PASSWORD } else { it })
-        .collect();
+    let fields = fields.into_iter().map(|it| {
+        if it == PASSWORD_HASH {
+            PASSWORD.to_owned()
+        } else {
+            it
+        }
+    });
     let result = match change.action {
-        Action::Created => "created",
-        Action::Updated => "changed",
-        Action::Deleted => "deleted",
+        Action::Created => writes::Change::Created,
+        Action::Updated => writes::Change::Changed,
+        Action::Deleted => writes::Change::Deleted,
     };
     let key = match subject {
         Subject::Install(_) | Subject::Lock(_) => real.machine(&subject.key())?.name.clone(),
         _ => subject.key(),
     };
-    Some(
-        json!({"kind": subject.kind(), "key": key, "result": result, "fields": fields,
-        "before": before, "after": after}),
-    )
+    Some(Difference {
+        kind: subject.kind().to_owned(),
+        key,
+        result,
+        fields: fields.collect(),
+        sides: Some(Sides {
+            before: before.map(Fields),
+            after: after.map(Fields),
+        }),
+    })
 }
 
 fn stored<'a>(state: &'a State, subject: &Subject) -> Option<&'a Object> {
@@ -244,9 +260,9 @@ fn stored<'a>(state: &'a State, subject: &Subject) -> Option<&'a Object> {
 
 fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
     let shown = match subject {
-        Subject::Lease(it) => view::lease(state, state.lease(it.address)?),
-        Subject::Install(it) => view::install(state, state.install(it.machine)?),
-        Subject::Lock(it) => view::lock(state, state.lock(it.machine)?),
+        Subject::Lease(it) => to_json(&view::lease(state, state.lease(it.address)?)),
+        Subject::Install(it) => to_json(&view::install(state, state.install(it.machine)?)),
+        Subject::Lock(it) => to_json(&view::lock(state, state.lock(it.machine)?)),
         _ => return readable(rights, state, stored(state, subject)?),
     };
     visible::subject(rights, state, subject, shown)

@@ -6,12 +6,12 @@ use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Command, Revision, State};
 use muster_types::Problem;
+use muster_types::query::Force;
 use uuid::Uuid;
 
 use super::super::write::{permit, unreadable};
 use super::conditions::unchanged_since;
 use super::passwords::hashed;
-use super::trial::Force;
 use crate::cluster_error::OrProblem as _;
 use crate::prepare::{self, Digests};
 use crate::{App, certificates, delivery, oidc, param_schemas};

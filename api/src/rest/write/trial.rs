@@ -12,9 +12,11 @@ use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
 use muster_storage::model::{Machine, Medium, Object, ObjectKind, Subnet};
-use muster_types::{Problem, fields};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use muster_types::Problem;
+use muster_types::query::Force;
+use muster_types::values::to_json;
+use muster_types::writes::{RenderFailure, Trial};
+use serde_json::json;
 use uuid::Uuid;
 
 use crate::access::visible;
@@ -22,14 +24,6 @@ use crate::{App, prepare};
 
 /// How many failures an answer lists.
 const TOLD_MAX: usize = 20;
-
-/// Whether to write even if that breaks some machines.
-#[derive(Clone, Copy, Debug, Default, Deserialize)]
-pub struct Force {
-    /// `?force=true`
-    #[serde(default)]
-    pub force: bool,
-}
 
 /// The result of trying out a write.
 #[derive(Clone, Debug)]
@@ -40,28 +34,23 @@ pub struct Report {
 }
 
 impl Report {
-    /// The result as JSON.
-    pub fn to_value(&self) -> Value {
-        let mut report = json!({
-            "machines": self.tried.machines,
-            "of": self.concerned,
-            "texts": self.tried.texts,
-            "complete": self.tried.complete && self.tried.machines == self.concerned,
-            "failures": told(&self.tried.failures),
-        });
-        self.warn(&mut report);
-        report
+    /// The result as answers show it.
+    pub fn trial(&self) -> Trial {
+        Trial {
+            machines: self.tried.machines,
+            of: self.concerned,
+            texts: self.tried.texts,
+            complete: self.tried.complete && self.tried.machines == self.concerned,
+            failures: told(&self.tried.failures),
+            warnings: self.warnings(),
+        }
     }
 
-    /// Adds to an answer what the checks of bootenvs warn about.
-    pub fn warn(&self, answer: &mut Value) {
-        let warnings = &self.tried.warnings;
-        if !warnings.is_empty() {
-            let told = warnings.iter().take(TOLD_MAX);
-            answer[fields::WARNINGS] = told
-                .map(|(machine, text)| format!("machine `{machine}`: {text}"))
-                .collect();
-        }
+    /// What the checks of bootenvs warn about.
+    pub fn warnings(&self) -> Vec<String> {
+        let told = self.tried.warnings.iter().take(TOLD_MAX);
+        told.map(|(machine, text)| format!("machine `{machine}`: {text}"))
+            .collect()
     }
 
     /// The problems of one of the machines. Empty if it was not tried.
@@ -73,9 +62,9 @@ impl Report {
     }
 }
 
-fn told<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Vec<Value> {
+fn told<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Vec<RenderFailure> {
     let told = failures.into_iter().take(TOLD_MAX);
-    told.map(Failure::to_value).collect()
+    told.map(Failure::shown).collect()
 }
 
 /// Tries out what will be written and deleted. `None` when that affects no machine.
@@ -151,7 +140,9 @@ pub async fn before_write(
                  write with force",
                 first.machine, first.place, first.problem
             );
-            return Err(Problem::new("unrenderable", detail).with("failures", told(failures)));
+            return Err(
+                Problem::new("unrenderable", detail).with("failures", to_json(&told(failures)))
+            );
         }
     }
     Ok(Some(Report { tried, concerned }))

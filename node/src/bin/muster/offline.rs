@@ -10,9 +10,10 @@ use muster_cli::host::NodeCommand;
 use muster_cli::{Error, Printer};
 use muster_raft::Inspection;
 use muster_storage::event::{Action, Subject};
-use muster_storage::model::{Object, Record, Sha256};
+use muster_storage::model::{Object, Sha256};
 use muster_storage::state::Row;
 use muster_storage::{Change, Revision, State};
+use muster_types::values::to_json;
 use serde_json::{Map, Value, json};
 use sha2::Digest as _;
 
@@ -216,7 +217,7 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
         Row::Member(record) => (
             record.revision,
             "node".into(),
-            Value::Object(view::member(&record)),
+            to_json(&view::member(&record)),
         ),
         Row::Identifier(identifier) => (whole, "identifier".into(), json!(identifier)),
         Row::JoinToken(token) => {
@@ -231,7 +232,11 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
             let kind = record.object.kind().singular().to_owned();
             (record.revision, kind, of_object(state, &record.object))
         }
-        Row::Lease(record) => (record.revision, "lease".into(), view::lease(state, &record)),
+        Row::Lease(record) => (
+            record.revision,
+            "lease".into(),
+            to_json(&view::lease(state, &record)),
+        ),
         Row::Remembered(remembered) => {
             let object = json!({"request": remembered.request, "effect": remembered.effect});
             (remembered.revision, "remembered".into(), object)
@@ -240,11 +245,15 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
             let object = json!({"machine": report.machine, "at": view::time(report.at), "body": report.body});
             (whole, "report".into(), object)
         }
-        Row::Install(install) => (whole, "install".into(), view::install(state, &install)),
-        Row::Lock(lock) => (whole, "lock".into(), view::lock(state, &lock)),
+        Row::Install(install) => (
+            whole,
+            "install".into(),
+            to_json(&view::install(state, &install)),
+        ),
+        Row::Lock(lock) => (whole, "lock".into(), to_json(&view::lock(state, &lock))),
         Row::Applied(applied) => (whole, "applied".into(), json!(applied)),
         Row::Timeline(timeline) => {
-            let facts: Vec<Value> = timeline
+            let facts: Vec<_> = timeline
                 .facts
                 .iter()
                 .map(|it| view::fact(state, it))
@@ -266,25 +275,7 @@ fn of_object(state: &State, object: &Object) -> Value {
 fn of_change<'a>(state: &State, change: &'a Change) -> (&'a str, Value) {
     let object = match &change.subject {
         Subject::Object(object) => of_object(state, object),
-        Subject::Lease(lease) => view::lease(
-            state,
-            &Record {
-                revision: change.revision,
-                created_at: lease.bound_at,
-                updated_at: change.at,
-                object: lease.clone(),
-            },
-        ),
-        Subject::Member(_)
-        | Subject::Report(_)
-        | Subject::Alert(_)
-        | Subject::Install(_)
-        | Subject::Schema(_)
-        | Subject::Step(_)
-        | Subject::Lock(_) => view::change(state, change)
-            .get("object")
-            .cloned()
-            .unwrap_or_default(),
+        subject => view::subject(state, subject, change.revision, change.at),
     };
     (change.subject.kind(), object)
 }

@@ -4,33 +4,20 @@ use muster_storage::access::Rights;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Revision};
 use muster_types::Problem;
+use muster_types::apply::Expectation;
 use muster_types::resource::Resource;
-use schemars::JsonSchema;
-use serde::Deserialize;
 
 use super::super::problems::{self, Sent};
 use crate::App;
 use crate::query::{self, Condition, Item, Reader};
 use crate::rest::lookup::stored;
 
-/// What the stored object must be like. Otherwise no object of the bundle is written.
-#[derive(Debug, PartialEq, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Expectation {
-    /// `true`: it must exist. `false`: it must not exist.
-    exists: Option<bool>,
-    /// It must exist and be at this revision.
-    revision: Option<u64>,
-    /// It must exist and meet this condition, as in a search. Only its own fields can be used.
-    r#where: Option<String>,
-}
-
 /// Checks all conditions. Returns commands that fail if one of these objects changes before the bundle is applied.
 pub fn guards(app: &App, rights: &Rights, sent: &[Sent]) -> Result<Vec<Command>, Problem> {
     let (mut guards, mut unmet) = (Vec::new(), Vec::new());
     for it in sent {
         if let Some((expectation, (kind, key))) = it.expectation.as_ref().zip(it.key()) {
-            match expectation.check(app, rights, kind, key) {
+            match check(expectation, app, rights, kind, key) {
                 Ok(revision) => guards.push(Command::Expect {
                     kind,
                     key: key.to_owned(),
@@ -43,59 +30,57 @@ pub fn guards(app: &App, rights: &Rights, sent: &[Sent]) -> Result<Vec<Command>,
     problems::refuse(unmet).map(|()| guards)
 }
 
-impl Expectation {
-    fn check(
-        &self,
-        app: &App,
-        rights: &Rights,
-        kind: ObjectKind,
-        key: &str,
-    ) -> Result<Revision, Problem> {
-        let resource = Resource::Objects(kind);
-        let condition = Condition::selector(resource, self.r#where.as_deref(), None)?;
-        query::require(rights, resource, condition.fields())?;
-        if let Some(field) = condition
-            .fields()
-            .iter()
-            .find(|it| it.needs_state(resource))
-        {
-            let problem = format!(
-                "`{}` can change without the object; use one of its own fields",
-                field.path
-            );
-            return Err(Problem::invalid("if.where", problem));
-        }
-        let unmet = |why: &str| {
-            Err(Problem::new(
-                "stale",
-                format!("the condition in `if` is not met: {why}"),
-            ))
-        };
-        let Some(record) = app
-            .cluster
-            .read(|state| stored(rights, state, kind, key).cloned())
-        else {
-            let is_needed =
-                self.exists == Some(true) || self.revision.is_some() || !condition.is_empty();
-            return if is_needed {
-                unmet("the object does not exist")
-            } else {
-                Ok(Revision::default())
-            };
-        };
-        let revision = record.revision;
-        if self.exists == Some(false) {
-            unmet("the object exists")
-        } else if self.revision.is_some_and(|wanted| wanted != revision.0) {
-            unmet(&format!("the object is at revision {revision}"))
-        } else if !Reader::new(rights, &app.cluster, resource, condition.fields()).matches(
-            &app.cluster,
-            &Item::Object(record),
-            &condition,
-        ) {
-            unmet("the object does not match `where`")
+fn check(
+    expected: &Expectation,
+    app: &App,
+    rights: &Rights,
+    kind: ObjectKind,
+    key: &str,
+) -> Result<Revision, Problem> {
+    let resource = Resource::Objects(kind);
+    let condition = Condition::selector(resource, expected.r#where.as_deref(), None)?;
+    query::require(rights, resource, condition.fields())?;
+    if let Some(field) = condition
+        .fields()
+        .iter()
+        .find(|it| it.needs_state(resource))
+    {
+        let problem = format!(
+            "`{}` can change without the object; use one of its own fields",
+            field.path
+        );
+        return Err(Problem::invalid("if.where", problem));
+    }
+    let unmet = |why: &str| {
+        Err(Problem::new(
+            "stale",
+            format!("the condition in `if` is not met: {why}"),
+        ))
+    };
+    let Some(record) = app
+        .cluster
+        .read(|state| stored(rights, state, kind, key).cloned())
+    else {
+        let is_needed =
+            expected.exists == Some(true) || expected.revision.is_some() || !condition.is_empty();
+        return if is_needed {
+            unmet("the object does not exist")
         } else {
-            Ok(revision)
-        }
+            Ok(Revision::default())
+        };
+    };
+    let revision = record.revision;
+    if expected.exists == Some(false) {
+        unmet("the object exists")
+    } else if expected.revision.is_some_and(|wanted| wanted != revision.0) {
+        unmet(&format!("the object is at revision {revision}"))
+    } else if !Reader::new(rights, &app.cluster, resource, condition.fields()).matches(
+        &app.cluster,
+        &Item::Object(record),
+        &condition,
+    ) {
+        unmet("the object does not match `where`")
+    } else {
+        Ok(revision)
     }
 }

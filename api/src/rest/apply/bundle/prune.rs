@@ -12,8 +12,11 @@ use muster_storage::model::{
 use muster_storage::state::Rehearsal;
 use muster_storage::{Command, Proposal, Rejection, RequestId, State};
 use muster_types::Problem;
+use muster_types::apply::{AppliedObject, Became};
 use muster_types::resource::Resource;
-use serde_json::{Map, json};
+use muster_types::values::to_json;
+use muster_types::writes::ObjectKey;
+use serde_json::Map;
 use uuid::Uuid;
 
 use super::super::merged::merged;
@@ -21,11 +24,19 @@ use super::super::sets::members;
 use super::Prepared;
 use crate::App;
 use crate::access::visible;
-use crate::prepare::{Became, Digests};
+use crate::prepare::{Digests, became};
 use crate::query::{Condition, Item, Order, Scan};
 use crate::rest::write::{Caller, permit, rejected};
 
 type Key = (ObjectKind, String);
+
+/// An object that pruning leaves as it is.
+fn kept(kind: ObjectKind, key: String, reason: String) -> AppliedObject {
+    AppliedObject {
+        reason: Some(reason),
+        ..became(kind, key, Became::Kept)
+    }
+}
 
 /// Refuses more deletions than the request allows.
 pub fn check_count(deleted: &[Key], allowed: usize) -> Result<(), Problem> {
@@ -36,9 +47,12 @@ pub fn check_count(deleted: &[Key], allowed: usize) -> Result<(), Problem> {
     let detail = format!(
         "this would delete {count} objects, so nothing was done; to allow it, send max_deletions={count}"
     );
-    let named = deleted
-        .iter()
-        .map(|(kind, key)| json!({"kind": kind, "key": key}));
+    let named = deleted.iter().map(|(kind, key)| {
+        to_json(&ObjectKey {
+            kind: kind.singular().to_owned(),
+            key: key.clone(),
+        })
+    });
     Err(Problem::new("too_many_deletions", detail).with("deletions", Vec::from_iter(named)))
 }
 
@@ -59,9 +73,9 @@ impl<'a> Pruning<'a> {
         prepared: &'a mut Prepared,
     ) -> Result<(), Problem> {
         let present: BTreeSet<Key> = prepared
-            .items
+            .objects
             .iter()
-            .map(|it| (it.kind, it.key.clone()))
+            .map(|it| (it.kind(), it.key()))
             .collect();
         let rights = caller.rights();
         let (mut shared, own) = app
@@ -124,7 +138,7 @@ impl<'a> Pruning<'a> {
                 kind => matches!(kind, ObjectKind::Reservation | ObjectKind::Subnet),
             };
             if let Some(reason) = in_use.remove(&(kind, key.clone())) {
-                pruning.prepared.items.push(Became::kept(kind, key, reason));
+                pruning.prepared.items.push(kept(kind, key, reason));
             } else if !goes_first || pruning.delete(kind, &key).is_err() {
                 later.push((kind, key));
             }
@@ -133,12 +147,12 @@ impl<'a> Pruning<'a> {
         let digests = Digests::new(app);
         while let Some(((kind, key), reason)) = shared.pop() {
             let became = match pruning.leave(kind, &key, &digests) {
-                Ok(became) if became.is_unchanged() => Became::kept(kind, key, reason),
-                Ok(became) => Became {
+                Ok(became) if became.result == Became::Unchanged => kept(kind, key, reason),
+                Ok(became) => AppliedObject {
                     reason: Some(reason),
                     ..became
                 },
-                Err(problem) => Became::kept(kind, key, format!("{reason}; {problem}")),
+                Err(problem) => kept(kind, key, format!("{reason}; {problem}")),
             };
             pruning.prepared.items.push(became);
         }
@@ -152,7 +166,7 @@ impl<'a> Pruning<'a> {
                     Rejection::Stale { .. } => return Err(rejection.into()),
                     other => pruning.problem(other).detail,
                 };
-                pruning.prepared.items.push(Became::kept(kind, key, reason));
+                pruning.prepared.items.push(kept(kind, key, reason));
             }
         }
         if pruning.prepared.first.len() + pruning.prepared.writes.len() > Command::MANY_MAX {
@@ -178,12 +192,17 @@ impl<'a> Pruning<'a> {
             set: self.set.clone(),
         }])?;
         self.prepared.deleted.push((kind, key.clone()));
-        self.prepared.items.push(Became::deleted(kind, key));
+        self.prepared.items.push(became(kind, key, Became::Deleted));
         Ok(())
     }
 
     /// Takes the fields of this set out of an object that stays.
-    fn leave(&mut self, kind: ObjectKind, key: &str, digests: &Digests) -> Result<Became, Problem> {
+    fn leave(
+        &mut self,
+        kind: ObjectKind,
+        key: &str,
+        digests: &Digests,
+    ) -> Result<AppliedObject, Problem> {
         let rights = self.caller.rights();
         let empty = Draft::of_fields(kind, Map::new())?.with_key(key)?;
         let merged = self

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use axum::Json;
 use axum::extract::State;
 use muster_render::kernel::{Line, loaded};
 use muster_render::machine_token;
@@ -9,12 +10,14 @@ use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{Arch, ClientKey, Mac, Medium, ObjectKind, Platform, Sha256, Subnet};
 use muster_storage::state::{BootClient, BootTarget, UsualLoader};
+use muster_types::machines::{self as api, BootFile, BootPlan, BootQuery};
+use muster_types::values::{Fields, to_json};
 use muster_types::{Problem, fields};
-use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::nodes_of;
 use crate::access::{Access, visible};
+use crate::rest::handlers::Encoded;
 use crate::rest::lookup;
 use crate::rest::request::extract::Params;
 use crate::rest::write::trial;
@@ -32,18 +35,11 @@ const OF_MACHINE: [&str; 8] = [
     "reason",
 ];
 
-#[derive(Deserialize)]
-pub struct Who {
-    mac: Option<Mac>,
-    /// Takes precedence over `mac`.
-    machine: Option<String>,
-}
-
 pub async fn get(
     State(app): State<Shared>,
     access: Access,
-    Params(who): Params<Who>,
-) -> Result<axum::Json<Value>, Problem> {
+    Params(who): Params<BootQuery>,
+) -> Result<Encoded<BootPlan>, Problem> {
     let Some(key) = who.machine.or(who.mac.map(|mac| mac.to_string())) else {
         let detail = "no machine is given; add ?machine= with its name, UUID, MAC or address";
         return Err(Problem::new("malformed", detail));
@@ -57,25 +53,23 @@ pub async fn get(
         require(rights, state, &key, mac).map(|()| explain_in(state, mac, &node, &nodes))
     })?;
     if !visible::booted(rights) {
-        answer.retain(|name, _| OF_MACHINE.contains(&name.as_str()));
-        answer
-            .entry("reason")
-            .and_modify(|it| *it = visible::HIDDEN_REASON.into());
-    } else if let Some(arguments) = arguments {
+        answer.reason = answer.reason.map(|_| visible::HIDDEN_REASON.to_owned());
+        let mut answer = to_json(&answer);
+        if let Value::Object(fields) = &mut answer {
+            fields.retain(|name, _| OF_MACHINE.contains(&name.as_str()));
+        }
+        return Ok(Encoded::new(Json(answer)));
+    }
+    if let Some(arguments) = arguments {
         match may_render(&app, &access, mac).await {
             Ok(()) => arguments.add_to(&mut answer).await,
-            Err(problem) => {
-                drop(answer.insert("kernel_args_withheld".to_owned(), problem.detail.into()))
-            }
+            Err(problem) => answer.kernel_args_withheld = Some(problem.detail),
         }
-        let machine = answer.get("machine").and_then(Value::as_str);
-        if let Some(machine) = machine.map(str::to_owned)
-            && let Some(problem) = trial::problem_of_files(&app, &machine).await
-        {
-            answer.insert("files_problem".to_owned(), problem.into());
+        if let Some(machine) = &answer.machine {
+            answer.files_problem = trial::problem_of_files(&app, machine).await;
         }
     }
-    Ok(axum::Json(Value::Object(answer)))
+    Ok(Encoded::with((), answer))
 }
 
 /// The machine that has a MAC. Only who has a right on all machines has it on an unknown one.
@@ -122,17 +116,13 @@ struct Arguments {
 }
 
 impl Arguments {
-    async fn add_to(self, answer: &mut Map<String, Value>) {
+    async fn add_to(self, answer: &mut BootPlan) {
         match self.lines().await {
             Ok((text, held)) => {
-                answer.insert("kernel_args".to_owned(), text.into());
-                if !held.is_empty() {
-                    answer.insert("kernel_args_held_by".to_owned(), held.into());
-                }
+                answer.kernel_args = Some(text);
+                answer.kernel_args_held_by = (!held.is_empty()).then(|| held.into());
             }
-            Err(problem) => {
-                answer.insert("kernel_args_problem".to_owned(), problem.into());
-            }
+            Err(problem) => answer.kernel_args_problem = Some(problem),
         }
     }
 
@@ -160,62 +150,56 @@ fn explain_in(
     mac: Mac,
     node: &NodeView,
     nodes: &[NodeView],
-) -> (Map<String, Value>, Option<Arguments>) {
+) -> (BootPlan, Option<Arguments>) {
     let plan = state.boot_plan(&BootClient { mac });
-    let mut answer = Map::new();
-    let mut add = |name: &str, value: Value| answer.insert(name.to_owned(), value);
-    add("mac", mac.to_string().into());
-    add(
-        "machine",
-        plan.machine.map(|machine| machine.name.clone()).into(),
-    );
-    add("rule", plan.rule.into());
     let uuid = plan.machine.map(|machine| machine.uuid);
-    if let Some(install) = uuid.and_then(|uuid| state.install(uuid)) {
-        add(fields::INSTALL, view::install(state, install));
-    }
-    if let Some(lock) = uuid.and_then(|uuid| state.lock(uuid)) {
-        add(fields::LOCKED, view::lock(state, lock));
-    }
     let key = ClientKey::Mac(mac);
     let lease = state.leases_of(&key).max_by_key(|it| it.object.bound_at);
     let subnet = lease.and_then(|lease| state.subnet(&lease.object.subnet));
-    let loaders: Map<String, Value> = state
+    let loaders = state
         .chosen_loaders(mac, subnet)
         .into_iter()
         .map(|(platform, (by, loader))| {
-            let chosen = json!({"loader": loader, "by": by});
-            (platform.to_string(), chosen)
-        })
-        .collect();
-    add("loaders", loaders.into());
-    add("local_boot", json!(state.local_boot(plan.machine)));
+            (
+                platform.to_string(),
+                Fields(json!({"loader": loader, "by": by})),
+            )
+        });
     let medium = match plan.target {
         BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
             state.medium_of(&bootenv.name, plan.machine)
         }
         BootTarget::Local | BootTarget::Hold { .. } => None,
     };
-    let named = medium.map(|medium| ("medium", json!(medium.name)));
-    for (name, value) in firmware(state, mac, subnet, medium)
-        .into_iter()
-        .chain(named)
-    {
-        add(name, value);
-    }
+    let mut answer = BootPlan {
+        mac: mac.to_string(),
+        machine: plan.machine.map(|machine| machine.name.clone()),
+        rule: plan.rule,
+        install: uuid.and_then(|uuid| Some(view::install(state, state.install(uuid)?))),
+        locked: uuid.and_then(|uuid| Some(view::lock(state, state.lock(uuid)?))),
+        loaders: loaders.collect(),
+        local_boot: to_json(&state.local_boot(plan.machine))
+            .as_str()
+            .unwrap_or_default()
+            .to_owned(),
+        medium: medium.map(|medium| medium.name.clone()),
+        ..firmware(state, mac, subnet, medium)
+    };
     let mut arguments = None;
     let fenced = matches!(plan.target, BootTarget::Install { .. });
     match plan.target {
-        BootTarget::Local => {
-            add("target", "local".into());
-        }
+        BootTarget::Local => answer.target = api::BootTarget::Local,
         BootTarget::Hold { reason } => {
-            add("target", "hold".into());
-            add("reason", reason.into());
+            answer.target = api::BootTarget::Hold;
+            answer.reason = Some(reason);
         }
         BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
             let files = loaded(state, bootenv, medium, false);
-            let file = |(path, sha256): &(String, Sha256)| json!({"path": path, "sha256": sha256.to_string(), "size": state.artifact(path).map(|it| it.size)});
+            let file = |(path, sha256): &(String, Sha256)| BootFile {
+                path: path.clone(),
+                sha256: Some(sha256.to_string()),
+                size: state.artifact(path).map(|it| it.size),
+            };
             let text_of = |node: &NodeView| {
                 let context = RenderContext {
                     machine: plan.machine,
@@ -227,12 +211,15 @@ fn explain_in(
                 (node.address, job)
             };
             let others = nodes.iter().filter(|other| other.name != node.name);
-            let target = if fenced { "install" } else { "bootenv" };
-            add("target", target.into());
-            add("bootenv", bootenv.name.clone().into());
-            add("kernel", files.first().map(file).into());
-            add("initrds", files.iter().skip(1).map(file).collect());
-            add("files", json!(bootenv.files));
+            answer.target = if fenced {
+                api::BootTarget::Install
+            } else {
+                api::BootTarget::Bootenv
+            };
+            answer.bootenv = Some(bootenv.name.clone());
+            answer.kernel = Some(files.first().map(file));
+            answer.initrds = Some(files.iter().skip(1).map(file).collect());
+            answer.files = Some(bootenv.files.iter().map(Fields::of).collect());
             arguments = Some(Arguments {
                 nodes: std::iter::once(node).chain(others).map(text_of).collect(),
                 files,
@@ -248,7 +235,7 @@ fn firmware(
     mac: Mac,
     subnet: Option<&Subnet>,
     medium: Option<&Medium>,
-) -> Vec<(&'static str, Value)> {
+) -> BootPlan {
     let machine = state.machine_with_mac(mac);
     let (arch, by) = match (state.arch_by_param(machine), state.arch_of(machine)) {
         (Some(arch), _) => (arch, "param `architecture`"),
@@ -277,11 +264,12 @@ fn firmware(
     };
     let signed = state.signed_loader(mac, arch, usual);
     let (loader, why) = signed.map_or((loader, why), |it| (it.loader.into(), it.why));
-    vec![
-        ("architecture", json!(arch)),
-        ("architecture_reason", by.into()),
-        ("secure_boot", state.wants_secure_boot(machine).into()),
-        ("uefi_loader", loader.into()),
-        ("uefi_loader_reason", why.into()),
-    ]
+    BootPlan {
+        architecture: arch.into(),
+        architecture_reason: by.to_owned(),
+        secure_boot: state.wants_secure_boot(machine),
+        uefi_loader: loader,
+        uefi_loader_reason: why,
+        ..BootPlan::default()
+    }
 }
