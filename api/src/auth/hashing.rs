@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, LazyLock};
 
-use argon2::password_hash::phc::PasswordHash;
-use argon2::password_hash::{PasswordHasher, PasswordVerifier};
+use argon2::password_hash::phc::{Output, PasswordHash, Salt};
+use argon2::password_hash::try_generate_salt;
 use argon2::{Algorithm, Argon2, Params, Version};
 use muster_types::Problem;
 use tokio::sync::Semaphore;
@@ -60,12 +60,6 @@ impl Checks {
     }
 }
 
-/// Argon2id as OWASP recommends it: 19 MiB, two passes.
-fn argon2() -> Argon2<'static> {
-    let params = Params::new(19 * 1024, 2, 1, None).unwrap_or_default();
-    Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
-}
-
 /// Whether a password matches a hash. Without a hash it takes as long, so the time does not tell which users exist.
 pub async fn is_password(password: &str, hash: &str) -> Result<bool, Problem> {
     if password.len() > PASSWORD_MAX {
@@ -73,7 +67,7 @@ pub async fn is_password(password: &str, hash: &str) -> Result<bool, Problem> {
     }
     let (password, hash) = (password.to_owned(), hash.to_owned());
     let check = move || match PasswordHash::new(&hash) {
-        Ok(hash) => argon2().verify_password(password.as_bytes(), &hash).is_ok(),
+        Ok(hash) => matches(&password, &hash) == Some(true),
         Err(_) => {
             std::hint::black_box(hash_now(&password));
             false
@@ -94,19 +88,71 @@ pub async fn hash_password(password: String) -> Result<String, Problem> {
     hash.ok_or_else(|| Problem::new("internal", "the password could not be hashed"))
 }
 
+/// Argon2id as OWASP recommends it: 19 MiB, two passes.
 fn hash_now(password: &str) -> Option<String> {
-    let hash = argon2().hash_password(password.as_bytes()).ok()?;
+    let (algorithm, version) = (Algorithm::Argon2id, Version::V0x13);
+    let params = Params::new(19 * 1024, 2, 1, None).ok()?;
+    let salt = Salt::new(&try_generate_salt().ok()?).ok()?;
+    let hash = PasswordHash {
+        algorithm: algorithm.ident(),
+        version: Some(version.into()),
+        params: (&params).try_into().ok()?,
+        hash: Some(output(
+            &Argon2::new(algorithm, version, params),
+            password,
+            &salt,
+        )?),
+        salt: Some(salt),
+    };
     Some(hash.to_string())
+}
+
+/// Hashes with the parameters of the stored hash. Outputs are compared in constant time.
+fn matches(password: &str, stored: &PasswordHash) -> Option<bool> {
+    let argon2 = Argon2::new(
+        stored.algorithm.as_str().try_into().ok()?,
+        stored
+            .version
+            .map_or(Ok(Version::V0x13), Version::try_from)
+            .ok()?,
+        stored.try_into().ok()?,
+    );
+    Some(output(&argon2, password, stored.salt.as_ref()?)? == *stored.hash.as_ref()?)
+}
+
+fn output(argon2: &Argon2<'_>, password: &str, salt: &Salt) -> Option<Output> {
+    let length = argon2.params().output_len();
+    let mut bytes = vec![0; length.unwrap_or(Params::DEFAULT_OUTPUT_LEN)];
+    muster_raft::derive_from_password(argon2, password, salt, &mut bytes).ok()?;
+    Output::new(&bytes).ok()
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
 
+    use argon2::password_hash::{PasswordHasher as _, PasswordVerifier as _};
+
     use super::*;
 
     #[tokio::test]
-    async fn who_hangs_up_does_not_make_room() {
+    async fn hashes_are_those_of_the_library() {
+        let ours = hash_password("right".to_owned()).await.unwrap();
+        let parsed = PasswordHash::new(&ours).unwrap();
+        Argon2::default()
+            .verify_password(b"right", &parsed)
+            .unwrap();
+
+        let cheap = Argon2::from(Params::new(64, 1, 2, Some(20)).unwrap());
+        let theirs = cheap.hash_password(b"right").unwrap().to_string();
+        for hash in [ours, theirs] {
+            assert!(is_password("right", &hash).await.unwrap(), "{hash}");
+            assert!(!is_password("wrong", &hash).await.unwrap(), "{hash}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_cancelled_check_keeps_its_place_until_it_ends() {
         let checks = Arc::new(Checks::default());
         let mut ends = Vec::new();
         let mut tasks = Vec::new();

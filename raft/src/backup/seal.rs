@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::Error;
+use crate::passwords::derive_from_password;
 use crate::tls::Sealer;
 
 /// Cost of a guess: RFC 9106 §4, the second recommended choice, with one lane.
@@ -51,9 +52,8 @@ fn sealer(passphrase: &str, salt: &[u8], cost: Cost) -> Result<Sealer, Error> {
     let bad = |error: argon2::Error| Error::Refused(format!("cannot use the passphrase: {error}"));
     let params = Params::new(cost.memory_kib, cost.passes, cost.lanes, None).map_err(bad)?;
     let mut key = [0; 32];
-    Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
-        .hash_password_into(passphrase.as_bytes(), salt, &mut key)
-        .map_err(bad)?;
+    let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
+    derive_from_password(&argon2, passphrase, salt, &mut key).map_err(bad)?;
     Ok(Sealer::new(key))
 }
 
