@@ -5,12 +5,12 @@
 
 mod balancers;
 mod certificate;
-mod prompt;
-mod shares;
+mod client_limit;
+mod header_timeout;
 
 pub use balancers::client_address;
-pub(crate) use shares::REFUSED;
-pub use shares::{Share, Shares};
+pub(crate) use client_limit::REFUSED;
+pub use client_limit::{ClientLimit, ClientPermit};
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -38,8 +38,8 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 
 use crate::auth::Peer;
-use balancers::{Announced, Unnamed};
-use prompt::{Prompt, Requests};
+use balancers::{Announced, NoClientNamed};
+use header_timeout::{HeaderTimeout, Requests};
 
 /// Most open connections on each of the two listeners.
 pub const CONNECTIONS_MAX: usize = 8192;
@@ -51,13 +51,13 @@ const PREFACE: usize = 24;
 const PING: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(10));
 
 /// Time-out for the TLS handshake, and for the headers of a request from their first byte.
-const HANDSHAKE_WAIT: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time-out for an idle connection. It is longer than that of most clients.
-const IDLE_WAIT: Duration = Duration::from_secs(75);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
 /// How long open requests may take once the server stops.
-const STOP_WAIT: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The pause after an error of `accept`, which usually means that no file descriptor is left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -111,24 +111,24 @@ impl Serving {
 /// Serves HTTPS until `stop`; then lets open requests end.
 pub async fn serve_tls(listener: TcpListener, serving: Serving, stop: CancellationToken) {
     let connections = Connections::new(serving);
-    let shares = Shares::of(CONNECTIONS_MAX / 2, "api");
+    let client_limit = ClientLimit::of(CONNECTIONS_MAX / 2, "api");
     while let Some((stream, peer, permit)) = connections.accept(&stop, || listener.accept()).await {
-        let (serving, shares) = (connections.serving.clone(), shares.clone());
+        let (serving, client_limit) = (connections.serving.clone(), client_limit.clone());
         let watcher = connections.graceful.watcher();
         tokio::spawn(async move {
-            let greeted = greet(stream, peer, &serving, &shares);
-            match tokio::time::timeout(HANDSHAKE_WAIT, greeted).await {
-                Ok(Ok(Some(Greeted {
+            let accepted = handshake(stream, peer, &serving, &client_limit);
+            match tokio::time::timeout(HANDSHAKE_TIMEOUT, accepted).await {
+                Ok(Ok(Some(Accepted {
                     stream,
                     known,
-                    share,
+                    client_permit,
                 }))) => {
                     let version = match stream.get_ref().1.alpn_protocol() {
                         Some(b"h2") => Http::Two,
                         _ => Http::One,
                     };
                     serve(stream, version, (Peer::Remote, known), serving, watcher).await;
-                    drop(share);
+                    drop(client_permit);
                 }
                 Ok(Ok(None)) => {}
                 Ok(Err(error)) => {
@@ -144,20 +144,20 @@ pub async fn serve_tls(listener: TcpListener, serving: Serving, stop: Cancellati
 }
 
 /// A connection after its handshake.
-struct Greeted {
+struct Accepted {
     stream: TlsStream<TcpStream>,
     known: Extensions,
     /// A balancer has none, because it connects for many clients.
-    share: Option<Share>,
+    client_permit: Option<ClientPermit>,
 }
 
 /// Finds the client's address, and does the TLS handshake. None if the client has too many connections.
-async fn greet(
+async fn handshake(
     mut stream: TcpStream,
     mut client: SocketAddr,
     serving: &Serving,
-    shares: &Shares,
-) -> io::Result<Option<Greeted>> {
+    client_limit: &ClientLimit,
+) -> io::Result<Option<Accepted>> {
     // Send small responses at once.
     let _ = stream.set_nodelay(true);
     let mut known = Extensions::new();
@@ -165,25 +165,25 @@ async fn greet(
         match balancers::announced(&mut stream).await {
             Some(Announced::Nothing) => {}
             Some(Announced::Nobody) => {
-                known.insert(Unnamed);
+                known.insert(NoClientNamed);
             }
             Some(Announced::Client(named)) => client = named,
             None => return Err(io::Error::other("the PROXY header is malformed")),
         }
     }
     known.insert(ConnectInfo(client));
-    let mut share = None;
+    let mut client_permit = None;
     if !serving.is_balancer(client.ip()) {
-        share = shares.take(client.ip());
-        if share.is_none() {
+        client_permit = client_limit.take(client.ip());
+        if client_permit.is_none() {
             return Ok(None);
         }
     }
     let stream = TlsAcceptor::from(serving.tls()).accept(stream).await?;
-    Ok(Some(Greeted {
+    Ok(Some(Accepted {
         stream,
         known,
-        share,
+        client_permit,
     }))
 }
 
@@ -295,7 +295,7 @@ impl Connections {
     }
 
     async fn finish(self) {
-        if tokio::time::timeout(STOP_WAIT, self.graceful.shutdown())
+        if tokio::time::timeout(STOP_TIMEOUT, self.graceful.shutdown())
             .await
             .is_err()
         {
@@ -343,10 +343,10 @@ async fn serve(
         Http::One => {
             // A TLS client has already shown by its handshake that it is alive.
             let at_once = matches!(peer, Peer::Local { .. });
-            let stream = Prompt::new(stream, HANDSHAKE_WAIT, at_once, requests);
+            let stream = HeaderTimeout::new(stream, HANDSHAKE_TIMEOUT, at_once, requests);
             let connection = http1::Builder::new()
                 .timer(TokioTimer::new())
-                .header_read_timeout(IDLE_WAIT)
+                .header_read_timeout(IDLE_TIMEOUT)
                 .serve_connection(TokioIo::new(stream), service);
             watcher.watch(connection).await
         }
@@ -354,8 +354,8 @@ async fn serve(
             // No other time-out applies until the preface has arrived.
             let (mut reading, writing) = tokio::io::split(stream);
             let mut preface = [0; PREFACE];
-            let introduced = reading.read_exact(&mut preface);
-            match tokio::time::timeout(HANDSHAKE_WAIT, introduced).await {
+            let read_preface = reading.read_exact(&mut preface);
+            match tokio::time::timeout(HANDSHAKE_TIMEOUT, read_preface).await {
                 Ok(Ok(_)) => {}
                 Ok(Err(_)) | Err(_) => {
                     tracing::debug!("a client did not introduce itself");
@@ -428,31 +428,31 @@ mod tests {
     async fn an_idle_connection_is_kept_for_a_while() {
         let mut client = connect(Peer::Remote);
         for _ in 0..3 {
-            sleep(IDLE_WAIT - Duration::from_secs(1)).await;
+            sleep(IDLE_TIMEOUT - Duration::from_secs(1)).await;
             client.write_all(REQUEST).await.unwrap();
             assert!(answer(&mut client).await.starts_with("HTTP/1.1 200"));
         }
         let begun = Instant::now();
         assert_eq!(answer(&mut client).await, "");
-        assert_eq!(begun.elapsed().as_secs(), IDLE_WAIT.as_secs());
+        assert_eq!(begun.elapsed().as_secs(), IDLE_TIMEOUT.as_secs());
         // On the Unix socket, the header time-out starts when the client connects.
         let begun = Instant::now();
         let mut silent = connect(Peer::Local { uid: 0 });
         answer(&mut silent).await;
-        assert_eq!(begun.elapsed().as_secs(), HANDSHAKE_WAIT.as_secs());
+        assert_eq!(begun.elapsed().as_secs(), HANDSHAKE_TIMEOUT.as_secs());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn half_a_head_is_not_waited_for() {
+    async fn incomplete_headers_time_out() {
         let mut client = connect(Peer::Remote);
         client.write_all(REQUEST).await.unwrap();
         answer(&mut client).await;
-        sleep(IDLE_WAIT / 2).await;
+        sleep(IDLE_TIMEOUT / 2).await;
         let begun = Instant::now();
         client.write_all(&REQUEST[..20]).await.unwrap();
         let told = answer(&mut client).await;
         assert!(told.starts_with("HTTP/1.1 408"), "{told}");
         assert!(told.contains("too_slow"), "{told}");
-        assert_eq!(begun.elapsed().as_secs(), HANDSHAKE_WAIT.as_secs());
+        assert_eq!(begun.elapsed().as_secs(), HANDSHAKE_TIMEOUT.as_secs());
     }
 }

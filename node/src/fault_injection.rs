@@ -11,7 +11,7 @@ use nix::unistd::{Pid, getpid, getppid};
 use crate::notify;
 
 /// Time to send the answer before the node fails.
-const LAST_WORDS: Duration = Duration::from_millis(300);
+const REPLY_GRACE: Duration = Duration::from_millis(300);
 
 /// The longest pause.
 const PAUSE_MAX: Duration = Duration::from_secs(600);
@@ -30,7 +30,7 @@ pub async fn carry_out(cluster: &Cluster, failure: Failure) -> Result<(), String
             }
             tracing::warn!("this node kills itself for a drill");
             std::thread::spawn(|| {
-                std::thread::sleep(LAST_WORDS);
+                std::thread::sleep(REPLY_GRACE);
                 // This does not return.
                 let _ = kill(getpid(), Signal::SIGKILL);
             });
@@ -70,7 +70,7 @@ fn pause(length: Duration) -> std::io::Result<()> {
     notify::stretch_watchdog(length);
     let mut waker = tokio::process::Command::new("/proc/self/exe")
         .arg("pause-parent")
-        .arg((LAST_WORDS.as_millis()).to_string())
+        .arg((REPLY_GRACE.as_millis()).to_string())
         .arg(length.as_millis().to_string())
         .stdin(Stdio::null())
         // An interrupt from the terminal must not end the child while this process is paused.

@@ -14,7 +14,7 @@ use crate::alert;
 const MINORITY: &str = "muster_minority";
 
 /// How often the quorum is checked.
-const LOOK: Duration = Duration::from_millis(250);
+const POLL: Duration = Duration::from_millis(250);
 
 /// Describes the metric.
 pub fn describe() {
@@ -70,6 +70,6 @@ impl Minority {
 /// Waits until there is a quorum, or none.
 async fn until(cluster: &Cluster, quorum: bool) {
     while cluster.has_quorum() != quorum {
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL).await;
     }
 }

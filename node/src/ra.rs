@@ -22,7 +22,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::dhcp::Interfaces;
 use crate::dhcp::interfaces::Interface;
-use solicitation::{ALL_ROUTERS, Pace, is_solicitation};
+use solicitation::{ALL_ROUTERS, RateLimit, is_solicitation};
 
 /// How often the interfaces and their subnets are read again.
 const RESCAN: Duration = Duration::from_secs(2);
@@ -80,7 +80,7 @@ fn wanted(cluster: &Cluster, interfaces: &Interfaces) -> BTreeMap<String, Interf
 }
 
 async fn answer(socket: Solicitations, interface: String) {
-    let mut pace = Pace::default();
+    let mut rate_limit = RateLimit::default();
     loop {
         let from = match socket.next().await {
             Ok(from) => from,
@@ -89,7 +89,7 @@ async fn answer(socket: Solicitations, interface: String) {
                 return;
             }
         };
-        let Some(to) = pace.destination(from, Instant::now()) else {
+        let Some(to) = rate_limit.destination(from, Instant::now()) else {
             continue;
         };
         if let Err(problem) = socket.advertise(to) {

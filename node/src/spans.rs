@@ -30,7 +30,7 @@ const QUEUE_MAX: usize = 4096;
 const BATCH_MAX: usize = 512;
 
 /// How long the collector may take to accept a message.
-const PATIENCE: Duration = Duration::from_secs(5);
+const EXPORT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Describes the metrics.
 pub fn describe() {
@@ -110,7 +110,9 @@ pub struct Spans(Option<mpsc::Sender<SpanData>>);
 impl Spans {
     /// Sends spans to the log and to the collector at this URL.
     pub fn export(url: &str, cluster: &Cluster) -> Result<Self, ExporterBuildError> {
-        let builder = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
+        let builder = reqwest::Client::builder()
+            .no_proxy()
+            .timeout(EXPORT_TIMEOUT);
         // Plain HTTP needs no certificate authorities, and this host may have none.
         let builder = match url.starts_with("https:") {
             true => builder,
@@ -123,7 +125,7 @@ impl Spans {
             .with_http()
             .with_http_client(client)
             .with_endpoint(format!("{}/v1/traces", url.trim_end_matches('/')))
-            .with_timeout(PATIENCE)
+            .with_timeout(EXPORT_TIMEOUT)
             .build()?;
         let resource = Resource::builder_empty()
             .with_service_name("muster")
@@ -140,7 +142,7 @@ impl Spans {
     }
 
     /// Logs a step and queues it for the collector. Never waits.
-    pub fn tell(&self, span: Span) {
+    pub fn log(&self, span: Span) {
         tracing::info!(
             target: "muster::boots",
             trace_id = %span.trace,
@@ -169,7 +171,7 @@ async fn send(exporter: opentelemetry_otlp::SpanExporter, mut waiting: mpsc::Rec
         if count == 0 {
             return;
         }
-        let sent = tokio::time::timeout(2 * PATIENCE, exporter.export(batch)).await;
+        let sent = tokio::time::timeout(2 * EXPORT_TIMEOUT, exporter.export(batch)).await;
         let problem = match sent {
             Ok(Ok(())) => None,
             Ok(Err(error)) => Some(error.to_string()),

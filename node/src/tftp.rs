@@ -92,7 +92,7 @@ pub async fn serve(
     boot::metrics::describe();
     let mut servers = Servers {
         port: options.tftp_port,
-        active: Active::told_to(cluster.transfers().clone()),
+        active: Active::reporting_to(cluster.transfers().clone()),
         tree: Tree::new(cluster, &options.loader_dir, options.recorder).sharing(&options.isos),
         workers: Worker::start_all().map_err(Error::Thread)?,
         running: BTreeMap::new(),

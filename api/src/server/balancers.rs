@@ -22,7 +22,7 @@ const SIGNATURE: [u8; 12] = *b"\r\n\r\n\0\r\nQUIT\n";
 
 /// Marks requests for which a TCP balancer named no client. Their headers come from the client, and are not trusted.
 #[derive(Clone, Copy)]
-pub struct Unnamed;
+pub struct NoClientNamed;
 
 /// What a balancer sends before the TLS handshake.
 pub enum Announced {
@@ -47,7 +47,7 @@ pub fn client_address(
     extensions: &Extensions,
 ) -> Option<IpAddr> {
     let mut client = extensions.get::<ConnectInfo<SocketAddr>>()?.ip();
-    if extensions.get::<Unnamed>().is_none() {
+    if extensions.get::<NoClientNamed>().is_none() {
         // Each balancer appends the address that it saw. Entries before the client's may be forged.
         let lines = headers.get_all("x-forwarded-for").into_iter().rev();
         let hops = lines.flat_map(|line| line.as_bytes().rsplit(|it| *it == b','));

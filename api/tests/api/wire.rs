@@ -177,13 +177,13 @@ async fn who_says_nothing_is_left() {
 
 #[test]
 fn one_address_does_not_take_all_connections() {
-    let shares = server::Shares::of(4, "test");
+    let client_limit = server::ClientLimit::of(4, "test");
     let (a, b) = ([192, 0, 2, 1].into(), [192, 0, 2, 2].into());
-    let mut open: Vec<_> = (0..4).map(|_| shares.take(a).unwrap()).collect();
-    assert!(shares.take(a).is_none());
-    assert!(shares.take(b).is_some());
+    let mut open: Vec<_> = (0..4).map(|_| client_limit.take(a).unwrap()).collect();
+    assert!(client_limit.take(a).is_none());
+    assert!(client_limit.take(b).is_some());
     open.pop();
-    assert!(shares.take(a).is_some());
+    assert!(client_limit.take(a).is_some());
 }
 
 #[tokio::test]

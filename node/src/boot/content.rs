@@ -33,7 +33,7 @@ type Chunks = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 
 /// How the bytes of files get to the client.
 #[derive(Clone)]
-enum Hand {
+enum Delivery {
     /// The chunks contain the bytes.
     Copy,
     /// The chunks are placeholders, and an [`Outbox`] sends the bytes.
@@ -48,19 +48,19 @@ impl Content {
         range: Range<u64>,
         outbox: Outbox,
     ) -> Result<Chunks, Problem> {
-        self.chunks_by(Hand::Send(outbox), cluster, range).await
+        self.chunks_by(Delivery::Send(outbox), cluster, range).await
     }
 
     /// All octets, as a reader.
     pub async fn reader(self, cluster: &Cluster) -> Result<Reader, Problem> {
         let length = self.length;
-        let chunks = self.chunks_by(Hand::Copy, cluster, 0..length).await?;
+        let chunks = self.chunks_by(Delivery::Copy, cluster, 0..length).await?;
         Ok(Reader(StreamReader::new(chunks)))
     }
 
     async fn chunks_by(
         self,
-        hand: Hand,
+        delivery: Delivery,
         cluster: &Cluster,
         range: Range<u64>,
     ) -> Result<Chunks, Problem> {
@@ -70,13 +70,16 @@ impl Content {
             Source::Text(text) => {
                 let index = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(text.len());
                 let part = text.slice(index(range.start)..index(range.end));
-                Ok(counted(futures::stream::iter([Ok(part)]).boxed(), &hand))
+                Ok(counted(
+                    futures::stream::iter([Ok(part)]).boxed(),
+                    &delivery,
+                ))
             }
             Source::File(path) => {
                 let file = disk::open(path).await.map_err(Problem::Disk)?;
-                Ok(of_file(file, None, range, hand))
+                Ok(of_file(file, None, range, delivery))
             }
-            Source::Open { file, offset } => Ok(of_file(file, None, from(offset), hand)),
+            Source::Open { file, offset } => Ok(of_file(file, None, from(offset), delivery)),
             Source::Peers {
                 sha256,
                 size,
@@ -86,7 +89,7 @@ impl Content {
                     cluster,
                     Blob { sha256, size },
                     from(offset),
-                    hand,
+                    delivery,
                 ))
                 .await
             }
@@ -108,10 +111,10 @@ impl AsyncRead for Reader {
 }
 
 /// Counts what is sent by HTTP. The connection counts the bytes of files.
-fn counted(chunks: Chunks, hand: &Hand) -> Chunks {
-    match hand {
-        Hand::Copy => chunks,
-        Hand::Send(_) => chunks
+fn counted(chunks: Chunks, delivery: &Delivery) -> Chunks {
+    match delivery {
+        Delivery::Copy => chunks,
+        Delivery::Send(_) => chunks
             .inspect(|chunk| {
                 if let Ok(chunk) = chunk {
                     metrics::sent(chunk.len() as u64);
@@ -122,14 +125,19 @@ fn counted(chunks: Chunks, hand: &Hand) -> Chunks {
 }
 
 /// Streams a part of a file. If the node is still pulling the file, it waits for each chunk.
-fn of_file(file: Arc<File>, arriving: Option<Arriving>, range: Range<u64>, hand: Hand) -> Chunks {
-    let most = match &hand {
-        Hand::Copy => SMALL_CHUNK,
-        Hand::Send(_) if arriving.is_some() => ARRIVING_CHUNK,
-        Hand::Send(_) => send_file::CHUNK,
+fn of_file(
+    file: Arc<File>,
+    arriving: Option<Arriving>,
+    range: Range<u64>,
+    delivery: Delivery,
+) -> Chunks {
+    let most = match &delivery {
+        Delivery::Copy => SMALL_CHUNK,
+        Delivery::Send(_) if arriving.is_some() => ARRIVING_CHUNK,
+        Delivery::Send(_) => send_file::CHUNK,
     };
-    let begun = (file, arriving, range, hand);
-    let next = move |(file, mut arriving, range, hand): (Arc<File>, Option<Arriving>, _, _)| async move {
+    let begun = (file, arriving, range, delivery);
+    let next = move |(file, mut arriving, range, delivery): (Arc<File>, Option<Arriving>, _, _)| async move {
         let left: Range<u64> = range;
         let length = left.end.saturating_sub(left.start).min(most as u64);
         if length == 0 {
@@ -140,14 +148,14 @@ fn of_file(file: Arc<File>, arriving: Option<Arriving>, range: Range<u64>, hand:
             arriving.wait(end).await?;
         }
         let length = usize::try_from(length).unwrap_or(most);
-        let chunk = match &hand {
-            Hand::Copy => disk::read(&file, left.start, length).await?,
-            Hand::Send(outbox) => {
+        let chunk = match &delivery {
+            Delivery::Copy => disk::read(&file, left.start, length).await?,
+            Delivery::Send(outbox) => {
                 disk::warm(&file, left.start, length).await?;
                 outbox.chunk(Arc::clone(&file), left.clone(), most)
             }
         };
-        Ok(Some((chunk, (file, arriving, end..left.end, hand))))
+        Ok(Some((chunk, (file, arriving, end..left.end, delivery))))
     };
     futures::stream::try_unfold(begun, next).boxed()
 }
@@ -169,19 +177,19 @@ async fn from_peers(
     cluster: &Cluster,
     blob: Blob,
     range: Range<u64>,
-    hand: Hand,
+    delivery: Delivery,
 ) -> Result<Chunks, Problem> {
     if range.is_empty() {
         return Ok(futures::stream::empty().boxed());
     }
     if let Some(arriving) = arriving(cluster, blob, &range).await {
         let file = Arc::clone(arriving.file());
-        return Ok(of_file(file, Some(arriving), range, hand));
+        return Ok(of_file(file, Some(arriving), range, delivery));
     }
     let chunks = cluster.fetch_blob(blob.sha256, range).await;
     let chunks = chunks.map_err(|error| {
         tracing::debug!(sha256 = %blob.sha256, %error, "no peer sends the artifact");
         Problem::Peers
     })?;
-    Ok(counted(chunks.boxed(), &hand))
+    Ok(counted(chunks.boxed(), &delivery))
 }

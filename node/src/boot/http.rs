@@ -16,7 +16,7 @@ use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
-use muster_api::server::{Shares, count_malformed};
+use muster_api::server::{ClientLimit, count_malformed};
 use socket2::SockRef;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -75,13 +75,13 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
             open
         }
     };
-    let shares = Shares::of(CONNECTIONS_PER_CLIENT_MAX, "boot");
+    let client_limit = ClientLimit::of(CONNECTIONS_PER_CLIENT_MAX, "boot");
     while let Some((stream, peer)) = accept(&listener, &stop).await {
         let Ok(permit) = Arc::clone(&room).try_acquire_owned() else {
-            shares.refuse(peer.ip());
+            client_limit.refuse(peer.ip());
             continue;
         };
-        let Some(share) = shares.take(peer.ip()) else {
+        let Some(client_permit) = client_limit.take(peer.ip()) else {
             continue;
         };
         let _ = SockRef::from(&stream).set_tcp_notsent_lowat(unsent_max(open()));
@@ -114,7 +114,7 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
                 count_malformed("boot", &error);
                 tracing::debug!(address = %peer.ip(), %error, "boot connection ended early");
             }
-            drop((permit, share));
+            drop((permit, client_permit));
             closed();
         });
     }

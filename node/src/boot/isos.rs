@@ -21,7 +21,7 @@ use super::tree::{Problem, Source};
 use muster_iso::{IsoError, Table};
 
 /// How often the node looks for media that were added or removed.
-const LOOK: Duration = Duration::from_secs(2);
+const SCAN_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The bytes of an artifact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -109,7 +109,7 @@ impl Isos {
 
     /// Drops the tables that no medium needs, and reads the others before anybody asks: firmware does not wait long
     /// for the size of a file. Never ends.
-    pub(super) async fn keep_up(&self, cluster: &Cluster) {
+    pub(super) async fn refresh(&self, cluster: &Cluster) {
         loop {
             let needed: Vec<Blob> = cluster.read(|state| {
                 state
@@ -122,7 +122,7 @@ impl Isos {
                 // A request for a file reports the error.
                 let _ = self.table(cluster, iso).await;
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(SCAN_INTERVAL).await;
         }
     }
 }

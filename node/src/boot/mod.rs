@@ -98,7 +98,7 @@ pub async fn serve_on(
     let tree = Tree::new(cluster.clone(), &options.loader_dir, options.recorder);
     tokio::select! {
         () = http::serve(listener, tree.sharing(&options.isos), stop) => {}
-        () = options.isos.keep_up(&cluster) => {}
+        () = options.isos.refresh(&cluster) => {}
     }
 }
 

@@ -28,7 +28,7 @@ const QUEUE_MAX: usize = 1024;
 const WAITING_MAX: usize = 4096;
 
 /// Time between two writes.
-const EVERY: Duration = Duration::from_secs(1);
+const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// If a machine repeats the same step, the step is written again only after this time, in milliseconds.
 const SAME_MILLIS: u64 = 30_000;
@@ -40,14 +40,14 @@ const MEDIUM_EVERY: Duration = Duration::from_secs(60);
 const KNOWN_MAX: usize = 4096;
 
 /// How long the last facts may take to be written when the node stops.
-const LAST: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Records facts. Clones share it.
 #[derive(Clone)]
 pub struct Recorder {
     queue: mpsc::Sender<Noted>,
     /// Which machine asked for its script from which address: some have no lease in this cluster.
-    askers: Arc<Mutex<HashMap<IpAddr, Uuid>>>,
+    requesters: Arc<Mutex<HashMap<IpAddr, Uuid>>>,
     /// Until when nothing is noted about the clients that read from media.
     readers: Arc<Mutex<foldhash::HashMap<IpAddr, Instant>>>,
     cluster: Cluster,
@@ -74,7 +74,7 @@ impl Recorder {
         tokio::spawn(run(cluster.clone(), spans, noted, stop));
         Self {
             queue,
-            askers: Arc::default(),
+            requesters: Arc::default(),
             readers: Arc::default(),
             cluster,
         }
@@ -121,7 +121,7 @@ impl Recorder {
     }
 
     /// Logs a step that another command writes.
-    pub fn tell(&self, machine: Uuid, step: Step, visit: Visit) {
+    pub fn log(&self, machine: Uuid, step: Step, visit: Visit) {
         self.take(machine, step, visit, false);
     }
 
@@ -162,21 +162,21 @@ impl Recorder {
             let mac = super::tree::leased_to(state, address)?;
             Some(state.machine_with_mac(mac)?.uuid)
         };
-        let asked = || self.askers().get(&address).copied();
+        let asked = || self.requesters().get(&address).copied();
         self.cluster.read(leased).or_else(asked)
     }
 
     /// Remembers which machine asked from this address.
     pub fn asked(&self, address: IpAddr, machine: Uuid) {
-        let mut askers = self.askers();
-        if askers.len() >= KNOWN_MAX && !askers.contains_key(&address) {
-            askers.clear();
+        let mut requesters = self.requesters();
+        if requesters.len() >= KNOWN_MAX && !requesters.contains_key(&address) {
+            requesters.clear();
         }
-        askers.insert(address, machine);
+        requesters.insert(address, machine);
     }
 
-    fn askers(&self) -> MutexGuard<'_, HashMap<IpAddr, Uuid>> {
-        self.askers.lock()
+    fn requesters(&self) -> MutexGuard<'_, HashMap<IpAddr, Uuid>> {
+        self.requesters.lock()
     }
 }
 
@@ -216,7 +216,7 @@ async fn run(
         spans,
         ..Waiting::default()
     };
-    let mut ticks = tokio::time::interval(EVERY);
+    let mut ticks = tokio::time::interval(WRITE_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -237,7 +237,7 @@ async fn run(
     }
     waiting.take_all(&mut noted);
     // The node stops even if this write fails.
-    let _ = tokio::time::timeout(LAST, waiting.write(&cluster)).await;
+    let _ = tokio::time::timeout(FLUSH_TIMEOUT, waiting.write(&cluster)).await;
 }
 
 /// Facts that are to be written.
@@ -258,11 +258,11 @@ impl Waiting {
     }
 
     fn take(&mut self, noted: Noted) {
-        if self.is_told(&noted.seen) {
+        if self.is_repeat(&noted.seen) {
             return;
         }
         self.remember(&noted.seen);
-        self.spans.tell(noted.span);
+        self.spans.log(noted.span);
         if noted.written {
             self.add(noted.seen);
         }
@@ -285,7 +285,7 @@ impl Waiting {
     }
 
     /// Whether the step is a recent repeat: a waiting machine asks the same every few seconds.
-    fn is_told(&self, seen: &Seen) -> bool {
+    fn is_repeat(&self, seen: &Seen) -> bool {
         let Some((last, at)) = self.last.get(&seen.machine) else {
             return false;
         };
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn who_only_waits_is_told_of_now_and_then() {
+    fn a_waiting_machine_is_recorded_at_intervals() {
         let mut waiting = Waiting::default();
         for at in (0..120_000).step_by(10_000) {
             waiting.take(noted(seen(1, at, hold())));

@@ -116,17 +116,17 @@ pub struct File {
 
 impl File {
     /// The nodes that the script names for this file, with their positions.
-    fn givers<'n>(&self, nodes: &'n [NodeView]) -> Vec<(usize, &'n NodeView)> {
-        self.places.givers(nodes)
+    fn servers<'n>(&self, nodes: &'n [NodeView]) -> Vec<(usize, &'n NodeView)> {
+        self.places.servers(nodes)
     }
 
     /// The node to fetch it from when it is the turn of the node at `position`: that one, or the next
     /// one that may have the file.
-    fn giver<'n>(&self, nodes: &'n [NodeView], position: usize) -> Option<&'n NodeView> {
-        let mut givers = self.givers(nodes);
-        givers.sort_by_key(|(at, _)| *at);
-        let next = givers.iter().find(|(at, _)| *at >= position);
-        next.or(givers.first()).map(|(_, node)| *node)
+    fn server<'n>(&self, nodes: &'n [NodeView], position: usize) -> Option<&'n NodeView> {
+        let mut servers = self.servers(nodes);
+        servers.sort_by_key(|(at, _)| *at);
+        let next = servers.iter().find(|(at, _)| *at >= position);
+        next.or(servers.first()).map(|(_, node)| *node)
     }
 }
 
@@ -152,7 +152,7 @@ impl Places {
 
     /// The nodes that the script names, with their positions: first those that have the file, then
     /// those that may have it. If all are known to lack it, the script names all.
-    fn givers<'n>(&self, nodes: &'n [NodeView]) -> Vec<(usize, &'n NodeView)> {
+    fn servers<'n>(&self, nodes: &'n [NodeView]) -> Vec<(usize, &'n NodeView)> {
         let may = |node: &NodeView| !self.lacking.contains(&node.name);
         let some = nodes.iter().any(may);
         let named = nodes.iter().enumerate();

@@ -112,7 +112,7 @@ pub struct Connection {
 /// How long a client may take to read what it was sent last: at most a [`STRIDE`] and what its
 /// socket holds. A slower client takes the place of others, perhaps on purpose. If a client reads
 /// nothing at all, its socket closes much earlier.
-const SLOWEST: Duration = Duration::from_secs(300);
+const READ_TIMEOUT: Duration = Duration::from_secs(300);
 const STRIDE: usize = 1 << 20;
 
 /// Detects a client that reads too slowly.
@@ -140,7 +140,9 @@ impl Pace {
         if written.is_ready() {
             return written;
         }
-        let until = self.until.get_or_insert_with(|| Box::pin(sleep(SLOWEST)));
+        let until = self
+            .until
+            .get_or_insert_with(|| Box::pin(sleep(READ_TIMEOUT)));
         ready!(until.as_mut().poll(context));
         let slow = "the client reads too slowly";
         Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, slow)))
@@ -274,7 +276,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_client_that_takes_nothing_is_let_go() {
+    async fn a_client_that_reads_nothing_times_out() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("image");
         std::fs::write(&path, vec![7; CHUNK]).unwrap();
@@ -299,7 +301,7 @@ mod tests {
                 Ok(())
             };
             assert_eq!(sent.await.unwrap_err().kind(), io::ErrorKind::TimedOut);
-            assert!(began.elapsed() >= SLOWEST, "{:?}", began.elapsed());
+            assert!(began.elapsed() >= READ_TIMEOUT, "{:?}", began.elapsed());
         }
     }
 }

@@ -78,7 +78,7 @@ impl Target {
     /// TFTP clients write `\` for `/`, and begin with any number of them. Firmware may read past the end of the name
     /// that it was given.
     pub fn parse(path: &str, query: Option<&str>) -> Option<Self> {
-        let path = plain(&name(path)?);
+        let path = normalized(&name(path)?);
         if path.split('/').any(|segment| segment == "..") || path.contains(char::is_control) {
             return None;
         }
@@ -99,7 +99,9 @@ impl Target {
             Some(("machines", rest)) => {
                 let (uuid, path) = rest.split_once('/')?;
                 let machine = uuid.parse().ok()?;
-                let (token, path) = match path.strip_prefix(SHOWN).map(|rest| rest.split_once('/'))
+                let (token, path) = match path
+                    .strip_prefix(TOKEN_SEGMENT)
+                    .map(|rest| rest.split_once('/'))
                 {
                     Some(Some((token, path))) => (Some(token.to_owned()), path),
                     Some(None) => return None,
@@ -120,11 +122,11 @@ impl Target {
 
     /// Sets the token from a header, if the target takes one. It wins over a token in the URL.
     #[must_use]
-    pub fn with_token(mut self, shown: Option<String>) -> Self {
+    pub fn with_token(mut self, from_header: Option<String>) -> Self {
         if let Self::File { token, .. } | Self::Report { token, .. } = &mut self
-            && shown.is_some()
+            && from_header.is_some()
         {
-            *token = shown;
+            *token = from_header;
         }
         self
     }
@@ -203,31 +205,31 @@ fn mac(query: Option<&str>) -> Option<Mac> {
 pub(super) const TOKEN: &str = "token";
 
 /// The path segment before a token.
-const SHOWN: &str = "t/";
+const TOKEN_SEGMENT: &str = "t/";
 
 /// Normalizes a path: removes leading and repeated slashes, and `.` segments. A trailing slash stays, because it names
 /// a directory.
-fn plain(path: &str) -> String {
-    let mut plain = String::with_capacity(path.len());
+fn normalized(path: &str) -> String {
+    let mut normalized = String::with_capacity(path.len());
     for segment in path.split(['/', '\\']) {
-        if !plain.is_empty() && !plain.ends_with('/') {
-            plain.push('/');
+        if !normalized.is_empty() && !normalized.ends_with('/') {
+            normalized.push('/');
         }
         if segment != "." {
-            plain.push_str(segment);
+            normalized.push_str(segment);
         }
     }
-    plain
+    normalized
 }
 
 /// A path as it may be logged: decoded, without its query, and without the token.
 pub fn without_token(path: &str) -> String {
     let path = path.split('?').next().unwrap_or_default();
     let path = name(path).map_or_else(|| path.to_owned(), |path| path.replace('\\', "/"));
-    let plain = plain(&path);
-    let token = plain.split_once("machines/").and_then(|(_, machine)| {
+    let normalized = normalized(&path);
+    let token = normalized.split_once("machines/").and_then(|(_, machine)| {
         let (_, rest) = machine.split_once('/')?;
-        rest.strip_prefix(SHOWN)?.split('/').next()
+        rest.strip_prefix(TOKEN_SEGMENT)?.split('/').next()
     });
     match token {
         Some(token) if !token.is_empty() => path.replace(token, "…"),

@@ -21,7 +21,7 @@ const LENGTH: usize = 28;
 const ETHERNET_IPV4: [u8; 6] = [0, 1, 8, 0, 6, 4];
 
 const REPLY: u16 = 2;
-const EVERYBODY: Mac = Mac([0xff; 6]);
+const BROADCAST: Mac = Mac([0xff; 6]);
 
 /// A socket that sends probes and receives ARP replies. It filters out all other ARP traffic.
 #[derive(Debug)]
@@ -56,7 +56,7 @@ impl ArpSocket {
     /// Sends a probe for an address.
     pub fn probe(&self, address: Ipv4Addr) -> io::Result<()> {
         let socket = self.socket.get_ref();
-        let to = link_address(self.index, libc::ETH_P_ARP, Some(EVERYBODY))?;
+        let to = link_address(self.index, libc::ETH_P_ARP, Some(BROADCAST))?;
         // The interface's MAC may have changed since the last probe.
         socket.send_to(&probe(own_address(socket)?, address), &to)?;
         Ok(())

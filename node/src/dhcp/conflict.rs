@@ -9,20 +9,20 @@ use muster_storage::Mac;
 use muster_storage::command::DhcpClient;
 
 /// How long to wait for a reply. Hosts reply within milliseconds.
-const PATIENCE: Duration = Duration::from_millis(500);
+const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Most probes per second, so that a burst of clients does not cause a broadcast storm.
 pub const PROBES_MAX: u32 = 200;
 
 /// Most addresses for which one MAC is trusted. A host that replies for more is taken for proxy ARP (RFC 1027).
-const BELIEVED_MAX: usize = 3;
+const TRUSTED_PER_MAC: usize = 3;
 
 /// The same limit for all hosts behind one relay, where the sender of a reply is unknown.
-const BELIEVED_BEHIND_MAX: usize = 16;
+const TRUSTED_PER_RELAY: usize = 16;
 
 /// Most replies that are trusted within [`REMEMBERED`], from all senders together. Replies can be forged, and forged
 /// ones must not empty a pool.
-const BELIEVED_IN_ALL: usize = 64;
+const TRUSTED_MAX: usize = 64;
 
 /// How long the sender of a reply is remembered.
 const REMEMBERED: Duration = Duration::from_secs(3600);
@@ -37,22 +37,22 @@ pub enum Way {
 }
 
 /// An address to probe, and how.
-pub type Place = (Way, Ipv4Addr);
+pub type Probed = (Way, Ipv4Addr);
 
 /// The sender of a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Witness {
+enum Responder {
     /// An ARP reply has its sender's MAC.
     Hardware(Mac),
     /// An ICMP reply has no MAC: only the relay is known.
     Behind(Option<Ipv4Addr>),
 }
 
-impl Witness {
-    fn believed_max(self) -> usize {
+impl Responder {
+    fn trusted_max(self) -> usize {
         match self {
-            Self::Hardware(_) => BELIEVED_MAX,
-            Self::Behind(_) => BELIEVED_BEHIND_MAX,
+            Self::Hardware(_) => TRUSTED_PER_MAC,
+            Self::Behind(_) => TRUSTED_PER_RELAY,
         }
     }
 }
@@ -80,15 +80,21 @@ pub enum Answer {
 /// Pending probes, and the senders of earlier replies.
 #[derive(Debug, Default)]
 pub struct Probes {
-    pending: HashMap<Place, (Instant, Conflict)>,
-    answering: HashMap<Witness, (Instant, BTreeSet<Ipv4Addr>)>,
+    pending: HashMap<Probed, (Instant, Conflict)>,
+    responders: HashMap<Responder, (Instant, BTreeSet<Ipv4Addr>)>,
     second: Option<(Instant, u32)>,
 }
 
 impl Probes {
     /// Whether to probe an address that was just offered to a client. A client without a MAC causes no probe: its own
     /// reply would look like a conflict.
-    pub fn begin(&mut self, place: Place, client: &DhcpClient, subnet: &str, now: Instant) -> bool {
+    pub fn begin(
+        &mut self,
+        probed: Probed,
+        client: &DhcpClient,
+        subnet: &str,
+        now: Instant,
+    ) -> bool {
         let (since, sent) = match self.second {
             Some((since, sent))
                 if now.saturating_duration_since(since) < Duration::from_secs(1) =>
@@ -102,7 +108,7 @@ impl Probes {
         };
         let waits = self
             .pending
-            .get(&place)
+            .get(&probed)
             .is_some_and(|(until, _)| *until > now);
         if waits || sent >= PROBES_MAX || client.mac.is_none() {
             return false;
@@ -112,13 +118,13 @@ impl Probes {
             client: client.clone(),
             subnet: subnet.to_owned(),
         };
-        self.pending.insert(place, (now + PATIENCE, conflict));
+        self.pending.insert(probed, (now + REPLY_TIMEOUT, conflict));
         true
     }
 
     /// Handles a reply for an address. `by` is the sender's MAC, if the reply has one.
-    pub fn answered(&mut self, place: Place, by: Option<Mac>, now: Instant) -> Answer {
-        let Some((until, conflict)) = self.pending.get(&place) else {
+    pub fn answered(&mut self, probed: Probed, by: Option<Mac>, now: Instant) -> Answer {
+        let Some((until, conflict)) = self.pending.get(&probed) else {
             return Answer::Nothing;
         };
         if *until <= now || (by.is_some() && conflict.client.mac == by) {
@@ -126,25 +132,25 @@ impl Probes {
         }
         let conflict = conflict.clone();
         let relay = conflict.client.traits.giaddr;
-        let witness = by.map_or(Witness::Behind(relay), Witness::Hardware);
-        if !self.believes(witness, place.1, now) {
+        let responder = by.map_or(Responder::Behind(relay), Responder::Hardware);
+        if !self.trusts(responder, probed.1, now) {
             return Answer::Disbelieved(conflict.subnet);
         }
-        self.pending.remove(&place);
+        self.pending.remove(&probed);
         Answer::InUse(Box::new(conflict))
     }
 
-    fn believes(&mut self, by: Witness, address: Ipv4Addr, now: Instant) -> bool {
-        self.answering.retain(|_, (until, _)| *until > now);
-        let believed: usize = self.answering.values().map(|(_, all)| all.len()).sum();
+    fn trusts(&mut self, by: Responder, address: Ipv4Addr, now: Instant) -> bool {
+        self.responders.retain(|_, (until, _)| *until > now);
+        let trusted: usize = self.responders.values().map(|(_, all)| all.len()).sum();
         let fresh = || (now + REMEMBERED, BTreeSet::new());
-        let (_, known) = self.answering.entry(by).or_insert_with(fresh);
+        let (_, known) = self.responders.entry(by).or_insert_with(fresh);
         if known.contains(&address) {
             return true;
         }
-        if known.len() >= by.believed_max() || believed >= BELIEVED_IN_ALL {
+        if known.len() >= by.trusted_max() || trusted >= TRUSTED_MAX {
             if known.is_empty() {
-                self.answering.remove(&by);
+                self.responders.remove(&by);
             }
             return false;
         }
@@ -156,7 +162,7 @@ impl Probes {
 mod tests {
     use super::*;
 
-    const A: Place = (Way::Arp(1), Ipv4Addr::new(10, 77, 0, 100));
+    const A: Probed = (Way::Arp(1), Ipv4Addr::new(10, 77, 0, 100));
     const OTHER: Mac = Mac([2, 0, 0, 0, 0, 9]);
 
     fn client() -> DhcpClient {
@@ -208,7 +214,7 @@ mod tests {
             "told once"
         );
         assert!(probes.begin(A, &client(), "lab", now));
-        let late = probes.answered(A, Some(OTHER), now + PATIENCE);
+        let late = probes.answered(A, Some(OTHER), now + REPLY_TIMEOUT);
         assert_eq!(late, Answer::Nothing, "too late");
         let unknown = DhcpClient {
             mac: None,
@@ -217,10 +223,10 @@ mod tests {
         assert!(!probes.begin(elsewhere, &unknown, "lab", now));
     }
 
-    fn believed(probes: &mut Probes, last: u32, by: Mac, at: Instant) -> bool {
-        let place = (Way::Arp(1), Ipv4Addr::from(0x0a4d_0000 + last));
-        assert!(probes.begin(place, &client(), "lab", at));
-        match probes.answered(place, Some(by), at) {
+    fn trusted(probes: &mut Probes, last: u32, by: Mac, at: Instant) -> bool {
+        let probed = (Way::Arp(1), Ipv4Addr::from(0x0a4d_0000 + last));
+        assert!(probes.begin(probed, &client(), "lab", at));
+        match probes.answered(probed, Some(by), at) {
             Answer::InUse(_) => true,
             Answer::Disbelieved(subnet) => subnet != "lab",
             Answer::Nothing => false,
@@ -228,17 +234,17 @@ mod tests {
     }
 
     #[test]
-    fn one_that_answers_for_everything_is_not_believed() {
+    fn a_host_that_answers_for_everything_is_not_trusted() {
         let (mut probes, now) = (Probes::default(), Instant::now());
-        for last in 1..=BELIEVED_MAX as u32 {
-            assert!(believed(&mut probes, last, OTHER, now));
+        for last in 1..=TRUSTED_PER_MAC as u32 {
+            assert!(trusted(&mut probes, last, OTHER, now));
         }
-        assert!(!believed(&mut probes, 100, OTHER, now));
-        assert!(believed(&mut probes, 1, OTHER, now), "believed before");
+        assert!(!trusted(&mut probes, 100, OTHER, now));
+        assert!(trusted(&mut probes, 1, OTHER, now), "believed before");
         let another = Mac([2, 0, 0, 0, 0, 8]);
-        assert!(believed(&mut probes, 101, another, now), "somebody else");
+        assert!(trusted(&mut probes, 101, another, now), "somebody else");
         let later = now + REMEMBERED;
-        assert!(believed(&mut probes, 100, OTHER, later), "after a while");
+        assert!(trusted(&mut probes, 100, OTHER, later), "after a while");
     }
 
     #[test]
@@ -250,12 +256,12 @@ mod tests {
             client
         };
         let mut ask = |relay, last| {
-            let place = (Way::Echo, Ipv4Addr::new(10, 78, relay, last));
-            assert!(probes.begin(place, &behind(relay), "lab", now));
-            matches!(probes.answered(place, None, now), Answer::InUse(_))
+            let probed = (Way::Echo, Ipv4Addr::new(10, 78, relay, last));
+            assert!(probes.begin(probed, &behind(relay), "lab", now));
+            matches!(probes.answered(probed, None, now), Answer::InUse(_))
         };
-        let believed = (1..=100).filter(|last| ask(1, *last)).count();
-        assert_eq!(believed, BELIEVED_BEHIND_MAX);
+        let trusted = (1..=100).filter(|last| ask(1, *last)).count();
+        assert_eq!(trusted, TRUSTED_PER_RELAY);
         assert!(ask(2, 1), "behind another");
     }
 
@@ -263,8 +269,8 @@ mod tests {
     #[test]
     fn the_second_answer_to_a_probe_counts() {
         let (mut probes, now) = (Probes::default(), Instant::now());
-        for last in 1..=BELIEVED_MAX as u32 {
-            believed(&mut probes, last, OTHER, now);
+        for last in 1..=TRUSTED_PER_MAC as u32 {
+            trusted(&mut probes, last, OTHER, now);
         }
         assert!(probes.begin(A, &client(), "lab", now));
         let router = probes.answered(A, Some(OTHER), now);
@@ -279,14 +285,14 @@ mod tests {
         let forged = (0..1000u32).filter(|number| {
             let [a, b, c, d] = number.to_be_bytes();
             let at = now + Duration::from_millis(u64::from(*number) * 10);
-            believed(&mut probes, *number, Mac([2, 1, a, b, c, d]), at)
+            trusted(&mut probes, *number, Mac([2, 1, a, b, c, d]), at)
         });
-        assert_eq!(forged.count(), BELIEVED_IN_ALL);
-        assert!(probes.answering.len() <= BELIEVED_IN_ALL);
+        assert_eq!(forged.count(), TRUSTED_MAX);
+        assert!(probes.responders.len() <= TRUSTED_MAX);
     }
 
     #[test]
-    fn a_herd_is_not_probed_whole() {
+    fn probes_are_rate_limited() {
         let (mut probes, now) = (Probes::default(), Instant::now());
         let begun = |probes: &mut Probes, at| {
             let many = 0..10 * PROBES_MAX;

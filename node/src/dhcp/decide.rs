@@ -72,7 +72,7 @@ pub enum Action {
 
 /// The state of the client that sent a REQUEST (RFC 2131 §4.3.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Asking {
+enum ClientState {
     /// It takes an offer.
     Selecting(Ipv4Addr),
     /// It has rebooted and remembers an address.
@@ -81,7 +81,7 @@ enum Asking {
     Renewing(Ipv4Addr),
 }
 
-impl Asking {
+impl ClientState {
     fn address(self) -> Ipv4Addr {
         match self {
             Self::Selecting(address) | Self::InitReboot(address) | Self::Renewing(address) => {
@@ -160,13 +160,13 @@ pub fn conclude(
             Ok(Some(case.ack(lease, promised)))
         }
         Ok(_) => Err(Reason::Refused),
-        Err(_) => match case.asking() {
-            Some(Asking::InitReboot(_) | Asking::Renewing(_))
+        Err(_) => match case.client_state() {
+            Some(ClientState::InitReboot(_) | ClientState::Renewing(_))
                 if request.kind == MessageType::Request =>
             {
                 Ok(Some(case.nak(Nak::NotForClient)))
             }
-            Some(Asking::Selecting(address)) if case.was_offered_in_vain(address) => {
+            Some(ClientState::Selecting(address)) if case.offer_is_lost(address) => {
                 Ok(Some(case.nak(Nak::NotForClient)))
             }
             _ => Err(Reason::Refused),
@@ -284,13 +284,13 @@ impl Case<'_> {
             };
         }
         if self.request.rapid_commit && self.subnet.rapid_commit {
-            return self.commit_at_once(offer.address);
+            return self.rapid_commit(offer.address);
         }
         self.send(self.offer(offer.address, offer.lease_secs))
     }
 
     /// Rapid commit (RFC 4039 §3): an ACK, with the write that it needs, instead of an OFFER.
-    fn commit_at_once(&self, address: Ipv4Addr) -> Action {
+    fn rapid_commit(&self, address: Ipv4Addr) -> Action {
         match self.confirmable(address) {
             Confirmable::Yes(lease, secs) => self.send(self.ack(lease, secs)),
             Confirmable::No => self.bind(address),
@@ -300,30 +300,30 @@ impl Case<'_> {
 
     /// What the client of a REQUEST wants. A client that has an address and names a foreign server is renewing: some
     /// clients send more fields than they should, and this cluster may have replaced that server.
-    fn asking(&self) -> Option<Asking> {
+    fn client_state(&self) -> Option<ClientState> {
         let request = self.request;
         let has_address = !request.ciaddr.is_unspecified();
         match (request.server_id, request.client.requested) {
             (Some(_), Some(address)) if !(has_address && self.names_foreign_server()) => {
-                Some(Asking::Selecting(address))
+                Some(ClientState::Selecting(address))
             }
             (_, requested) if has_address => requested
                 .is_none_or(|address| address == request.ciaddr)
-                .then_some(Asking::Renewing(request.ciaddr)),
-            (None, Some(address)) => Some(Asking::InitReboot(address)),
+                .then_some(ClientState::Renewing(request.ciaddr)),
+            (None, Some(address)) => Some(ClientState::InitReboot(address)),
             _ => None,
         }
     }
 
     /// RFC 2131 §4.3.2.
     fn request(&self) -> Action {
-        let Some(asking) = self.asking() else {
+        let Some(client_state) = self.client_state() else {
             return Action::Silent(Reason::Incomplete);
         };
-        if self.names_foreign_server() && !matches!(asking, Asking::Renewing(_)) {
+        if self.names_foreign_server() && !matches!(client_state, ClientState::Renewing(_)) {
             return Action::Silent(Reason::ForeignServer);
         }
-        match self.confirmable(asking.address()) {
+        match self.confirmable(client_state.address()) {
             Confirmable::Yes(lease, secs) => return self.send(self.ack(lease, secs)),
             Confirmable::No => {}
             Confirmable::Unchecked => return self.check(),
@@ -331,10 +331,10 @@ impl Case<'_> {
         if !self.view.quorum {
             return Action::Silent(Reason::NoQuorum);
         }
-        match asking {
-            Asking::Selecting(address) => self.bind(address),
-            Asking::InitReboot(address) => self.remembered(address, false),
-            Asking::Renewing(address) => self.remembered(address, true),
+        match client_state {
+            ClientState::Selecting(address) => self.bind(address),
+            ClientState::InitReboot(address) => self.remembered(address, false),
+            ClientState::Renewing(address) => self.remembered(address, true),
         }
     }
 
@@ -398,7 +398,7 @@ impl Case<'_> {
     /// Whether an address that was offered to this client was found in use, went to another client, or is held for one
     /// that released it. The client then gets a NAK: without one, firmware waits a minute before it sends a new
     /// DISCOVER.
-    fn was_offered_in_vain(&self, address: Ipv4Addr) -> bool {
+    fn offer_is_lost(&self, address: Ipv4Addr) -> bool {
         let key = self.state.client_key(&self.request.client, self.subnet);
         self.state.lease(address).is_some_and(|record| {
             let lease = &record.object;

@@ -16,7 +16,7 @@ use super::decide::{committed, honoured};
 use super::request::Request;
 
 /// Least time between two alerts about the same address.
-const QUIET: Duration = Duration::from_secs(3600);
+const ALERT_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// How long a foreign server is remembered.
 const REMEMBERED: Duration = Duration::from_secs(24 * 3600);
@@ -112,7 +112,7 @@ impl AlertLimiter {
     /// Whether to raise an alert about this address now. If so, the next one has to wait.
     pub fn allows(&mut self, server: Ipv4Addr, now: Instant) -> bool {
         self.0
-            .retain(|_, raised| now.saturating_duration_since(*raised) < QUIET);
+            .retain(|_, raised| now.saturating_duration_since(*raised) < ALERT_INTERVAL);
         if self.0.contains_key(&server) || self.0.len() >= SERVERS_MAX {
             return false;
         }
@@ -126,14 +126,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_server_is_told_of_once_in_a_while_and_a_flood_is_bounded() {
+    fn alerts_about_a_server_are_spaced_and_bounded() {
         let (mut alerts, now) = (AlertLimiter::default(), Instant::now());
         let server = Ipv4Addr::new(10, 77, 0, 9);
         assert!(alerts.allows(server, now));
-        assert!(!alerts.allows(server, now + QUIET / 2));
-        assert!(alerts.allows(server, now + QUIET));
-        let news = (0..1000).filter(|it| alerts.allows(Ipv4Addr::from(*it), now + QUIET));
+        assert!(!alerts.allows(server, now + ALERT_INTERVAL / 2));
+        assert!(alerts.allows(server, now + ALERT_INTERVAL));
+        let news = (0..1000).filter(|it| alerts.allows(Ipv4Addr::from(*it), now + ALERT_INTERVAL));
         assert_eq!(news.count(), SERVERS_MAX - 1);
-        assert!(alerts.allows(Ipv4Addr::from(7), now + 2 * QUIET));
+        assert!(alerts.allows(Ipv4Addr::from(7), now + 2 * ALERT_INTERVAL));
     }
 }

@@ -18,10 +18,10 @@ use super::socket::Port;
 const PACKET_MAX: usize = 4096;
 
 /// Most packets that one system call returns.
-const AT_ONCE: usize = 32;
+const READ_MAX: usize = 32;
 
 /// How many packets are read one by one before a batch is read. Preparing a batch costs more than a few system calls.
-const FEW: usize = 2;
+const SINGLE_READS: usize = 2;
 
 /// A packet that came in.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ pub struct Inbox {
 impl Default for Inbox {
     fn default() -> Self {
         Self {
-            buffers: vec![[0; PACKET_MAX]; AT_ONCE],
+            buffers: vec![[0; PACKET_MAX]; READ_MAX],
             drained: false,
         }
     }
@@ -68,7 +68,7 @@ impl Inbox {
         }
         let control = nix::cmsg_space!(libc::in_pktinfo, libc::timespec);
         let mut parts = self.buffers.iter_mut().map(|it| [IoSliceMut::new(it)]);
-        if packets.len() < FEW {
+        if packets.len() < SINGLE_READS {
             let (mut control, Some(mut part)) = (control, parts.next()) else {
                 return Ok(());
             };
@@ -77,13 +77,13 @@ impl Inbox {
             packets.extend(packet(&message, addresses, port, Clocks::now()));
             return Ok(());
         }
-        let mut headers = MultiHeaders::preallocate(AT_ONCE, Some(control));
+        let mut headers = MultiHeaders::preallocate(READ_MAX, Some(control));
         let mut parts: Vec<[IoSliceMut<'_>; 1]> = parts.collect();
         let flags = MsgFlags::MSG_DONTWAIT;
         let messages = recvmmsg(socket, &mut headers, parts.iter_mut(), flags, None)?;
         let (clocks, before) = (Clocks::now(), packets.len());
         packets.extend(messages.filter_map(|message| packet(&message, addresses, port, clocks)));
-        self.drained = packets.len() - before < AT_ONCE;
+        self.drained = packets.len() - before < READ_MAX;
         Ok(())
     }
 }

@@ -188,8 +188,8 @@ async fn run(
     metrics::describe();
     let mut tasks = JoinSet::new();
     let mut peers = tasks.spawn(listen_to_peers(cluster.clone(), Arc::clone(&service)));
-    let mut gossip = tasks.spawn(Arc::clone(&service).spread());
-    let mut turns = tasks.spawn(Arc::clone(&service).take_turns());
+    let mut gossip = tasks.spawn(Arc::clone(&service).send_notices());
+    let mut turns = tasks.spawn(Arc::clone(&service).answer_deferred());
     tasks.spawn(Arc::clone(&service).detect_conflicts(Way::Echo, shutdown.clone()));
     tasks.spawn(Arc::clone(&service).watch_loaders());
     let mut links: BTreeMap<String, (Arc<Link>, CancellationToken)> = BTreeMap::new();
@@ -233,7 +233,7 @@ async fn run(
                     );
                     let (link, stop) = (Arc::new(link), shutdown.child_token());
                     for port in [Port::Server, Port::BootServer] {
-                        tasks.spawn(pump(
+                        tasks.spawn(receive_loop(
                             Arc::clone(&service),
                             Arc::clone(&link),
                             port,
@@ -277,10 +277,10 @@ async fn run(
             peers = tasks.spawn(listen_to_peers(cluster.clone(), Arc::clone(&service)));
         }
         if gossip.is_finished() {
-            gossip = tasks.spawn(Arc::clone(&service).spread());
+            gossip = tasks.spawn(Arc::clone(&service).send_notices());
         }
         if turns.is_finished() {
-            turns = tasks.spawn(Arc::clone(&service).take_turns());
+            turns = tasks.spawn(Arc::clone(&service).answer_deferred());
         }
         tokio::select! {
             () = shutdown.cancelled() => break,
@@ -292,7 +292,7 @@ async fn run(
 }
 
 /// Feeds the packets of one port to the service until told to stop or the socket breaks.
-async fn pump(service: Arc<Service>, link: Arc<Link>, port: Port, stop: CancellationToken) {
+async fn receive_loop(service: Arc<Service>, link: Arc<Link>, port: Port, stop: CancellationToken) {
     // When this task ends, the next scan notices it and opens the link again.
     let _ended = stop.clone().drop_guard();
     let mut inbox = Inbox::default();
@@ -320,7 +320,7 @@ async fn listen_to_peers(cluster: Cluster, service: Arc<Service>) {
     loop {
         match gossips.recv().await {
             Ok((_, bytes)) if service.answer_peer(&bytes) => {}
-            Ok((_, bytes)) => service.heard(&bytes),
+            Ok((_, bytes)) => service.record_notices(&bytes),
             // If notices are lost, a client gets two answers at worst.
             Err(RecvError::Lagged(_)) => {}
             Err(RecvError::Closed) => return,

@@ -20,7 +20,7 @@ const OFFER_KEPT: Duration = Duration::from_secs(60);
 const ANSWER_KEPT: Duration = Duration::from_secs(20);
 
 /// Notices within this time of a packet's arrival are about that packet. Clients wait longer before they retransmit.
-pub const SAME_COPY: Duration = Duration::from_millis(500);
+pub const SAME_PACKET: Duration = Duration::from_millis(500);
 
 /// How long it is remembered that a relay sends only to this node.
 const RELAY_KEPT: Duration = Duration::from_secs(30);
@@ -170,7 +170,7 @@ impl Recent {
                 self.offered_to.insert(client, offers, now, OFFER_KEPT);
             }
             Notice::Exchange(exchange, progress) => {
-                let since = now.checked_sub(SAME_COPY).unwrap_or(now);
+                let since = now.checked_sub(SAME_PACKET).unwrap_or(now);
                 let known = self.exchanges.entry(exchange, now, ANSWER_KEPT);
                 if known.since(since) <= Some(progress) {
                     known.progress = Some((progress, now));
@@ -232,7 +232,7 @@ impl Recent {
     }
 
     /// Records the arrival of a packet, and returns whether it is a retransmission.
-    pub fn is_copy(&mut self, exchange: ExchangeHash, now: Instant) -> bool {
+    pub fn is_retransmission(&mut self, exchange: ExchangeHash, now: Instant) -> bool {
         let known = self.exchanges.entry(exchange, now, ANSWER_KEPT);
         known.again |= known.came;
         known.came = true;
@@ -240,7 +240,7 @@ impl Recent {
     }
 
     /// Whether a packet was retransmitted, so its client was not served at once.
-    pub fn came_again(&self, exchange: ExchangeHash, now: Instant) -> bool {
+    pub fn was_retransmitted(&self, exchange: ExchangeHash, now: Instant) -> bool {
         self.exchanges
             .get(&exchange, now)
             .is_some_and(|known| known.again)
@@ -391,11 +391,11 @@ mod tests {
     #[test]
     fn the_second_packet_of_an_exchange_is_a_copy() {
         let (mut recent, now) = (Recent::default(), Instant::now());
-        assert!(!recent.is_copy(7, now));
-        assert!(!recent.came_again(7, now));
-        assert!(recent.is_copy(7, now) && recent.came_again(7, now));
-        assert!(recent.is_copy(7, now));
-        assert!(!recent.is_copy(8, now) && !recent.came_again(8, now));
+        assert!(!recent.is_retransmission(7, now));
+        assert!(!recent.was_retransmitted(7, now));
+        assert!(recent.is_retransmission(7, now) && recent.was_retransmitted(7, now));
+        assert!(recent.is_retransmission(7, now));
+        assert!(!recent.is_retransmission(8, now) && !recent.was_retransmitted(8, now));
     }
 
     #[test]

@@ -54,7 +54,8 @@ pub fn boot(
         loader: signed.map(|it| it.loader).or_else(|| chosen.cloned()),
         vendor_options: vendor_options(),
     };
-    let (address, boot_port) = giver(state, request, subnet, view, &overrides, in_medium.as_ref());
+    let (address, boot_port) =
+        loader_server(state, request, subnet, view, &overrides, in_medium.as_ref());
     firmware::boot(request, address, boot_port, &overrides, proxy)
 }
 
@@ -78,7 +79,7 @@ fn signed_loader(
 /// Where a client fetches its loader: from this node, if it has the file. Otherwise from another
 /// node that has the artifact, or whose loader directory should have the file. iPXE gets its script
 /// from this node, and the script itself names the nodes that have each file.
-fn giver(
+fn loader_server(
     state: &State,
     request: &Request,
     subnet: &Subnet,

@@ -18,7 +18,7 @@ use super::request::Request;
 const REFUSALS_MAX: usize = 4096;
 
 /// Most refusals that one query returns, newest first.
-const TOLD_MAX: usize = 16;
+const REPORTED_MAX: usize = 16;
 
 /// How a request was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -117,7 +117,7 @@ impl Refusals {
         found.sort_by_key(|(_, entry)| std::cmp::Reverse(entry.last));
         found
             .into_iter()
-            .take(TOLD_MAX)
+            .take(REPORTED_MAX)
             .map(|((_, kind, refused), entry)| {
                 let (outcome, reason, why) = match refused {
                     Refused::Nak(nak) => ("nak", nak.label(), nak.message()),
@@ -219,6 +219,6 @@ mod tests {
         assert_eq!(refusals.entries.len(), REFUSALS_MAX);
         assert!(refusals.about(About::Mac(first_mac), now).is_empty());
         assert_eq!(refusals.about(About::Mac(second_mac), now).len(), 1);
-        assert_eq!(refusals.about(About::Address(A), now).len(), TOLD_MAX);
+        assert_eq!(refusals.about(About::Address(A), now).len(), REPORTED_MAX);
     }
 }

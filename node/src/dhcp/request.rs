@@ -168,7 +168,7 @@ impl Request {
         if header.hlen() > 16 {
             return Err(Malformed::BadHardware);
         }
-        let options = Fields::read(bytes)?;
+        let options = RawOptions::read(bytes)?;
         let kind = match options.octet(OptionCode::MessageType)? {
             Some(kind) => MessageType::from(kind),
             None => return Err(Malformed::Bootp),
@@ -306,7 +306,7 @@ fn hardware_address(htype: u8, chaddr: &[u8]) -> Result<Option<Mac>, Malformed> 
     Ok(Some(Mac(mac)))
 }
 
-fn traits(options: &Fields<'_>, giaddr: Ipv4Addr) -> Traits {
+fn traits(options: &RawOptions<'_>, giaddr: Ipv4Addr) -> Traits {
     let texts = |list: Vec<&[u8]>| list.into_iter().filter_map(printable).collect();
     Traits {
         vendor_class: options.get(OptionCode::ClassIdentifier).and_then(printable),
@@ -340,7 +340,7 @@ fn user_classes(value: &[u8]) -> Vec<&[u8]> {
 }
 
 /// RFC 3925 §3 and §4: a sequence of enterprise number, length and data.
-fn enterprises(options: &Fields<'_>) -> Vec<u32> {
+fn enterprises(options: &RawOptions<'_>) -> Vec<u32> {
     let mut found = Vec::new();
     for code in [124, 125] {
         let mut rest = options.get(OptionCode::from(code)).unwrap_or_default();
@@ -361,7 +361,7 @@ fn firmware_uuid(value: &[u8]) -> Option<Uuid> {
     (*kind == 0 && !uuid.is_nil() && !uuid.is_max()).then_some(uuid)
 }
 
-fn firmware(options: &Fields<'_>, traits: &Traits) -> Option<Firmware> {
+fn firmware(options: &RawOptions<'_>, traits: &Traits) -> Option<Firmware> {
     let class = options.get(OptionCode::ClassIdentifier).unwrap_or_default();
     let ipxe = traits.user_classes.iter().any(|class| class == "iPXE");
     if ipxe || options.get(OptionCode::from(175)).is_some() {
@@ -391,7 +391,7 @@ fn fetches_by_http(encapsulated: Option<&[u8]>) -> bool {
 }
 
 /// Option 93, else what option 60 says.
-fn architectures(options: &Fields<'_>) -> Vec<u16> {
+fn architectures(options: &RawOptions<'_>) -> Vec<u16> {
     if let Some(list) = options.get(OptionCode::ClientSystemArchitecture) {
         let (pairs, _) = list.as_chunks::<2>();
         return pairs.iter().map(|pair| u16::from_be_bytes(*pair)).collect();
@@ -442,9 +442,9 @@ impl Relay {
 
 /// Options by code. Repeated options are concatenated (RFC 3396 §7).
 #[derive(Debug, Default)]
-struct Fields<'a>(BTreeMap<u8, Cow<'a, [u8]>>);
+struct RawOptions<'a>(BTreeMap<u8, Cow<'a, [u8]>>);
 
-impl<'a> Fields<'a> {
+impl<'a> RawOptions<'a> {
     /// Reads the options field, then `file` and `sname` as option 52 says (RFC 2132 §9.3).
     fn read(bytes: &'a [u8]) -> Result<Self, Malformed> {
         let mut fields = Self::default();

@@ -8,14 +8,14 @@ use tokio_util::sync::CancellationToken;
 use super::interfaces::Routed;
 use super::service::Service;
 use super::socket::{Link, Port};
-use super::{Options, pump};
+use super::{Options, receive_loop};
 
 /// The sockets for these packets, if they can be opened.
 #[derive(Default)]
 pub struct Routes {
     open: Option<(Arc<Link>, CancellationToken)>,
     /// Whether the failure to open them was already logged.
-    told: bool,
+    logged: bool,
 }
 
 impl Routes {
@@ -37,7 +37,7 @@ impl Routes {
         let link = match Link::open_routed(options.dhcp_port, options.proxy_port) {
             Ok(link) => Arc::new(link),
             Err(problem) => {
-                if !std::mem::replace(&mut self.told, true) {
+                if !std::mem::replace(&mut self.logged, true) {
                     tracing::warn!(
                         error = %problem,
                         port = options.dhcp_port,
@@ -53,7 +53,7 @@ impl Routes {
         let stop = shutdown.child_token();
         for port in [Port::Server, Port::BootServer] {
             let (service, link) = (Arc::clone(service), Arc::clone(&link));
-            tasks.spawn(pump(service, link, port, stop.clone()));
+            tasks.spawn(receive_loop(service, link, port, stop.clone()));
         }
         self.open = Some((link, stop));
     }

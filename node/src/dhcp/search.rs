@@ -22,7 +22,7 @@ use super::frame::link_address;
 use super::interfaces::Interface;
 
 /// How long to wait for offers. Servers may first check whether an address is in use.
-const LISTENING: Duration = Duration::from_millis(1500);
+const OFFER_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// Largest reply that is read, in bytes.
 const PACKET_MAX: usize = 2048;
@@ -39,7 +39,7 @@ pub async fn servers(interface: &Interface) -> io::Result<BTreeSet<Ipv4Addr>> {
     let socket = listen_socket(interface.index)?;
     ask(interface, xid)?;
     let mut found = BTreeSet::new();
-    let end = tokio::time::Instant::now() + LISTENING;
+    let end = tokio::time::Instant::now() + OFFER_TIMEOUT;
     while let Ok(ready) = tokio::time::timeout_at(end, socket.readable()).await {
         let mut ready = ready?;
         let mut buffer = [0; PACKET_MAX];

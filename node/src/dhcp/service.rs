@@ -27,7 +27,7 @@ use super::decide::{Action, Reason, conclude};
 use super::foreign::{AlertLimiter, Intruders};
 use super::inbox::Packet;
 use super::metrics::{self, Commit};
-use super::offers::{ClientHash, ExchangeHash, Notice, Progress, Recent, SAME_COPY};
+use super::offers::{ClientHash, ExchangeHash, Notice, Progress, Recent, SAME_PACKET};
 use super::rank;
 use super::refusals::{Refusals, Refused};
 use super::relays::Relays;
@@ -47,7 +47,7 @@ use triage::{Decision, Path, Stage, Verdict};
 const WAITING_MAX: usize = 4096;
 
 /// With fewer free slots than this, DISCOVERs get none: clients that have chosen an address come first.
-const DISCOVER_PLACES: usize = WAITING_MAX / 4;
+const DISCOVER_SLOTS: usize = WAITING_MAX / 4;
 
 /// How long to wait for a commit. By then the client has certainly retransmitted.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -57,7 +57,7 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long a packet is kept during an election. Clients retransmit after 4 s (RFC 2131 §4.1, PXE 2.1 §2.2.5), and the
 /// wait then starts again.
-const PATIENCE: Duration = Duration::from_millis(3500);
+const ELECTION_WAIT: Duration = Duration::from_millis(3500);
 
 /// How much longer to wait for a peer that has proposed the write.
 const PROPOSED_GRACE: Duration = Duration::from_millis(400);
@@ -67,7 +67,7 @@ const PROPOSED_GRACE: Duration = Duration::from_millis(400);
 fn fresh_for(kind: MessageType) -> Duration {
     match kind {
         MessageType::Decline => Duration::from_secs(10),
-        _ => PATIENCE,
+        _ => ELECTION_WAIT,
     }
 }
 
@@ -156,7 +156,7 @@ impl Service {
     }
 
     /// Records the notices of a peer.
-    pub fn heard(&self, bytes: &[u8]) {
+    pub fn record_notices(&self, bytes: &[u8]) {
         let notices = Notice::decode(bytes);
         let now = Instant::now();
         let mut recent = self.recent();
@@ -223,8 +223,8 @@ impl Service {
                     }
                 },
                 Verdict::After(delay) => {
-                    if let Some(place) = self.place(&exchange) {
-                        self.deferred.push(exchange, delay, place);
+                    if let Some(slot) = self.slot(&exchange) {
+                        self.deferred.push(exchange, delay, slot);
                     }
                 }
                 Verdict::Render => {
@@ -234,7 +234,7 @@ impl Service {
                 }
             }
         }
-        self.tell(&notices);
+        self.announce(&notices);
     }
 
     /// Drops a packet that waited in the kernel for too long.
@@ -247,11 +247,11 @@ impl Service {
     }
 
     /// A slot for a packet that has to wait, if one is free.
-    fn place(&self, exchange: &Exchange) -> Option<OwnedSemaphorePermit> {
-        let scarce = self.waiting.available_permits() < DISCOVER_PLACES;
+    fn slot(&self, exchange: &Exchange) -> Option<OwnedSemaphorePermit> {
+        let scarce = self.waiting.available_permits() < DISCOVER_SLOTS;
         let first_to_go = exchange.request.kind == MessageType::Discover;
         match Arc::clone(&self.waiting).try_acquire_owned() {
-            Ok(place) if !(scarce && first_to_go) => Some(place),
+            Ok(slot) if !(scarce && first_to_go) => Some(slot),
             _ => {
                 self.silent(exchange, Reason::Overload);
                 None
@@ -265,12 +265,12 @@ impl Service {
         F: FnOnce(Arc<Self>) -> W + Send + 'static,
         W: Future<Output = ()> + Send,
     {
-        if let Some(place) = self.place(exchange) {
-            self.spawn(place, work);
+        if let Some(slot) = self.slot(exchange) {
+            self.spawn(slot, work);
         }
     }
 
-    fn spawn<F, W>(self: &Arc<Self>, place: OwnedSemaphorePermit, work: F)
+    fn spawn<F, W>(self: &Arc<Self>, slot: OwnedSemaphorePermit, work: F)
     where
         F: FnOnce(Arc<Self>) -> W + Send + 'static,
         W: Future<Output = ()> + Send,
@@ -278,7 +278,7 @@ impl Service {
         let service = Arc::clone(self);
         tokio::spawn(async move {
             work(service).await;
-            drop(place);
+            drop(slot);
         });
     }
 
@@ -309,7 +309,7 @@ impl Service {
         // A peer may have got the packet before us, and told us so before we handled it.
         let since = exchange
             .received
-            .checked_sub(SAME_COPY)
+            .checked_sub(SAME_PACKET)
             .unwrap_or(exchange.received);
         recent.progress(exchange.hash, since, Instant::now())
     }
@@ -351,7 +351,7 @@ impl Service {
             }
             decision = self.evaluate(&exchange, stage);
         }
-        self.tell(&notices);
+        self.announce(&notices);
     }
 
     async fn catch_up(&self) -> bool {
@@ -365,10 +365,10 @@ impl Service {
     /// Holds a packet until a leader is elected, and then for the delay of this node's rank. Fails with the reason why
     /// the packet is not answered.
     async fn outlast_election(&self, exchange: &Exchange) -> Result<(), Reason> {
-        if exchange.received.elapsed() >= PATIENCE {
+        if exchange.received.elapsed() >= ELECTION_WAIT {
             return Err(Reason::NotCaughtUp);
         }
-        let end = tokio::time::Instant::from_std(exchange.received + PATIENCE);
+        let end = tokio::time::Instant::from_std(exchange.received + ELECTION_WAIT);
         let elected = tokio::time::timeout_at(end, self.cluster.outlast_election()).await;
         if elected != Ok(true) {
             return Err(Reason::NoQuorum);
@@ -397,7 +397,7 @@ impl Service {
         notices: &mut Vec<Notice>,
     ) {
         if self.progress(exchange).is_none() {
-            self.tell(&[Notice::Exchange(exchange.hash, Progress::Proposed)]);
+            self.announce(&[Notice::Exchange(exchange.hash, Progress::Proposed)]);
         }
         let proposal = self
             .cluster

@@ -10,10 +10,10 @@ pub(super) const ALL_ROUTERS: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0,
 const ALL_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
 
 /// Least time between two multicast advertisements (MIN_DELAY_BETWEEN_RAS, RFC 4861 §10).
-const BETWEEN_ALL: Duration = Duration::from_secs(3);
+const MULTICAST_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Most unicast advertisements within [`BETWEEN_ALL`]: enough for a hall that is switched on at once.
-const SINGLE_MAX: u32 = 512;
+/// Most unicast advertisements within [`MULTICAST_INTERVAL`]: enough for a hall that is switched on at once.
+const UNICAST_MAX: u32 = 512;
 
 const SOURCE_LINK_LAYER_ADDRESS: u8 = 1;
 
@@ -40,18 +40,18 @@ pub(super) fn is_solicitation(packet: &[u8], from: Ipv6Addr) -> bool {
 
 /// Limits the rate of answers, so that a flood of solicitations causes no flood of advertisements.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct RateLimit {
     /// The time of the last multicast answer.
     all: Option<Instant>,
     /// The start of the current period, and the number of unicast answers in it.
     singles: Option<(Instant, u32)>,
 }
 
-impl Pace {
+impl RateLimit {
     /// The destination of the answer, or none if the rate is exceeded. A sender with a link-local address gets a
     /// unicast, any other a multicast.
     pub(super) fn destination(&mut self, from: Ipv6Addr, now: Instant) -> Option<Ipv6Addr> {
-        let within = |since: Instant| now.saturating_duration_since(since) < BETWEEN_ALL;
+        let within = |since: Instant| now.saturating_duration_since(since) < MULTICAST_INTERVAL;
         if !from.is_unicast_link_local() {
             if self.all.is_some_and(within) {
                 return None;
@@ -64,7 +64,7 @@ impl Pace {
             .filter(|(since, _)| within(*since))
             .unwrap_or((now, 0));
         self.singles = Some((since, count.saturating_add(1)));
-        (count < SINGLE_MAX).then_some(from)
+        (count < UNICAST_MAX).then_some(from)
     }
 }
 
@@ -101,23 +101,27 @@ mod tests {
 
     #[test]
     fn all_are_answered_seldom_and_one_at_once() {
-        let mut pace = Pace::default();
+        let mut rate_limit = RateLimit::default();
         let start = Instant::now();
         let at = |millis| start + Duration::from_millis(millis);
         let global = Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1);
-        assert_eq!(pace.destination(NOBODY, at(0)), Some(ALL_NODES));
-        assert_eq!(pace.destination(NOBODY, at(2999)), None);
-        assert_eq!(pace.destination(CLIENT, at(2999)), Some(CLIENT));
-        assert_eq!(pace.destination(global, at(3000)), Some(ALL_NODES));
-        assert_eq!(pace.destination(NOBODY, at(3001)), None);
+        assert_eq!(rate_limit.destination(NOBODY, at(0)), Some(ALL_NODES));
+        assert_eq!(rate_limit.destination(NOBODY, at(2999)), None);
+        assert_eq!(rate_limit.destination(CLIENT, at(2999)), Some(CLIENT));
+        assert_eq!(rate_limit.destination(global, at(3000)), Some(ALL_NODES));
+        assert_eq!(rate_limit.destination(NOBODY, at(3001)), None);
     }
 
     #[test]
     fn a_flood_is_not_answered() {
-        let mut pace = Pace::default();
+        let mut rate_limit = RateLimit::default();
         let start = Instant::now();
-        let answered = (0..10_000).filter(|_| pace.destination(CLIENT, start).is_some());
+        let answered = (0..10_000).filter(|_| rate_limit.destination(CLIENT, start).is_some());
         assert_eq!(answered.count(), 512);
-        assert!(pace.destination(CLIENT, start + BETWEEN_ALL).is_some());
+        assert!(
+            rate_limit
+                .destination(CLIENT, start + MULTICAST_INTERVAL)
+                .is_some()
+        );
     }
 }

@@ -15,7 +15,7 @@ const STALLED_MAX: usize = 64;
 
 /// What the leader knows in addition to the state.
 #[derive(Clone, Debug)]
-pub struct Signs {
+pub struct LeaderView {
     /// The cluster's time.
     pub now: Timestamp,
     /// The correct time, if the members' clocks agree that the cluster's time is behind.
@@ -26,7 +26,7 @@ pub struct Signs {
     pub binaries_sure: bool,
 }
 
-impl Signs {
+impl LeaderView {
     /// Only the time, and nothing about the members.
     pub fn at(now: Timestamp) -> Self {
         Self {
@@ -39,11 +39,11 @@ impl Signs {
 }
 
 /// The commands that are due now. `leader` is this node.
-pub fn plan(state: &State, leader: NodeId, signs: Signs) -> Vec<Command> {
-    let now = signs.now;
-    let correct = signs.behind.map(|to| Command::CorrectTime { to });
+pub fn plan(state: &State, leader: NodeId, view: LeaderView) -> Vec<Command> {
+    let now = view.now;
+    let correct = view.behind.map(|to| Command::CorrectTime { to });
     let expire = state.has_expired(now).then_some(Command::Expire);
-    let reclaim = signs.vouched_by_all.reclaim(state);
+    let reclaim = view.vouched_by_all.reclaim(state);
     let stalled = state.stalled_boots(now).take(STALLED_MAX);
     let stalled = stalled.map(|machine| Command::BootStalled {
         machine,
@@ -51,7 +51,7 @@ pub fn plan(state: &State, leader: NodeId, signs: Signs) -> Vec<Command> {
     });
     let due = state
         .raise_due()
-        .filter(|due| signs.binaries_sure && *due <= now);
+        .filter(|due| view.binaries_sure && *due <= now);
     let raise = due.map(|_| Command::RaiseSchema {
         to: state.common_schema(),
     });
@@ -71,13 +71,13 @@ pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
         if !(cluster.is_leader() && cluster.has_quorum()) {
             continue;
         }
-        let signs = Signs {
+        let view = LeaderView {
             now: cluster.now(),
             behind: cluster.time_behind(),
             vouched_by_all: cluster.vouched_by_all(),
             binaries_sure: cluster.binaries_unsure().is_none(),
         };
-        let commands = cluster.read(|state| plan(state, cluster.node_id(), signs));
+        let commands = cluster.read(|state| plan(state, cluster.node_id(), view));
         for command in commands {
             let proposal = cluster.own_proposal(command);
             if let Err(problem) = cluster.propose(proposal).await {

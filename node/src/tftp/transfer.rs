@@ -33,11 +33,11 @@ const ACTIVE_MAX: usize = 1024;
 const ACTIVE_PER_CLIENT_MAX: usize = 32;
 
 /// How long one request may delay the next ones. If it takes longer, it goes on in the background.
-const PATIENCE: Duration = Duration::from_millis(30);
+const OPEN_WAIT: Duration = Duration::from_millis(30);
 
 /// The same while the size of the file is not known: as long as the node waits for a quorum.
 /// Firmware and GRUB take a file of unknown size for a missing one.
-const PATIENCE_SIZE: Duration = Duration::from_millis(250);
+const SIZE_WAIT: Duration = Duration::from_millis(250);
 
 /// Opens requested files.
 pub(super) struct Handler {
@@ -68,7 +68,7 @@ impl async_tftp::server::Handler for Handler {
         path: &Path,
     ) -> Result<(Transfer, Option<u64>), packet::Error> {
         let address = client.ip().to_canonical();
-        let Some(place) = self.active.enter(address) else {
+        let Some(slot) = self.active.enter(address) else {
             metrics::transferred("busy", 0);
             tracing::debug!(%address, "TFTP request refused: too many transfers");
             return Err(packet::Error::Msg(
@@ -81,18 +81,18 @@ impl async_tftp::server::Handler for Handler {
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),
         };
-        let patience = patience_for_size(&path);
+        let wait = size_wait(&path);
         let (found, length) = oneshot::channel();
         let opening = open(self.tree.clone(), client, path, found);
         let mut opening = self.opener.spawn(opening);
-        let opened = timeout(PATIENCE, &mut opening).await;
+        let opened = timeout(OPEN_WAIT, &mut opening).await;
         let (state, length, fact) = match opened {
             Ok(opened) => {
                 let (reader, length, fact) = settle(opened).map_err(|error| refusal(&error))?;
                 (State::Reading(reader), Some(length), fact)
             }
             Err(_) => {
-                let length = timeout(patience, length).await;
+                let length = timeout(wait, length).await;
                 (
                     State::Opening(opening),
                     length.ok().and_then(Result::ok),
@@ -106,7 +106,7 @@ impl async_tftp::server::Handler for Handler {
             octets: 0,
             result: "cut",
             fact,
-            _place: place,
+            _slot: slot,
         };
         Ok((transfer, length))
     }
@@ -135,20 +135,20 @@ fn target(path: &str) -> Option<Target> {
 
 /// How much longer to wait for the size of a file. iPXE and pxelinux do not need the size of their
 /// scripts, and without a quorum many of them ask at a time.
-fn patience_for_size(path: &str) -> Duration {
+fn size_wait(path: &str) -> Duration {
     match target(path) {
         Some(Target::Script { .. } | Target::Autoexec { .. }) => Duration::ZERO,
         Some(Target::Config(config)) if config.language != Language::Grub => Duration::ZERO,
-        _ => PATIENCE_SIZE.saturating_sub(PATIENCE),
+        _ => SIZE_WAIT.saturating_sub(OPEN_WAIT),
     }
 }
 
-/// Opens the file at a path. Sends its length to `told` as soon as it is known.
+/// Opens the file at a path. Sends its length to `size` as soon as it is known.
 async fn open(
     tree: Tree,
     client: Requester,
     path: String,
-    told: oneshot::Sender<u64>,
+    size: oneshot::Sender<u64>,
 ) -> Result<Opened, Problem> {
     let found = match target(&path) {
         Some(target) => tree.find(&target, client).await,
@@ -160,7 +160,7 @@ async fn open(
         Ok(content) => {
             let (length, fact) = (content.length, content.fact.clone());
             // The receiver is gone if the file was opened in time.
-            let _ = told.send(length);
+            let _ = size.send(length);
             let reader = content.reader(tree.cluster()).await;
             reader.map(|reader| (reader.compat(), length, fact))
         }
@@ -210,7 +210,7 @@ pub(super) struct Transfer {
     octets: u64,
     result: &'static str,
     fact: Option<OnceSent>,
-    _place: Place,
+    _slot: Slot,
 }
 
 enum State {
@@ -273,20 +273,20 @@ pub(super) struct Active {
 
 impl Active {
     /// Starts without transfers, and reports their number to `transfers`.
-    pub(super) fn told_to(transfers: Transfers) -> Self {
+    pub(super) fn reporting_to(transfers: Transfers) -> Self {
         Self {
             transfers,
             ..Self::default()
         }
     }
 
-    fn tell(&self, running: usize) {
+    fn report(&self, running: usize) {
         metrics::transfers(running);
         self.transfers.set_tftp(running);
     }
 
     /// A slot for one more transfer, if one is free.
-    fn enter(&self, client: IpAddr) -> Option<Place> {
+    fn enter(&self, client: IpAddr) -> Option<Slot> {
         let mut clients = self.lock();
         let total: usize = clients.values().sum();
         let own = clients.entry(client).or_default();
@@ -297,8 +297,8 @@ impl Active {
             return None;
         }
         *own += 1;
-        self.tell(total + 1);
-        Some(Place {
+        self.report(total + 1);
+        Some(Slot {
             active: self.clone(),
             client,
         })
@@ -315,12 +315,12 @@ impl Active {
 }
 
 /// The slot of a running transfer. Dropping it frees the slot.
-struct Place {
+struct Slot {
     active: Active,
     client: IpAddr,
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
         let mut clients = self.active.lock();
         if let Some(own) = clients.get_mut(&self.client) {
@@ -329,7 +329,7 @@ impl Drop for Place {
                 clients.remove(&self.client);
             }
         }
-        self.active.tell(clients.values().sum());
+        self.active.report(clients.values().sum());
     }
 }
 
@@ -338,15 +338,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_bounded_and_given_back() {
+    fn slots_are_bounded_and_freed() {
         let active = Active::default();
         let client = |n: u8| IpAddr::from([10, 0, 0, n]);
-        let of_one: Vec<Place> = (0..ACTIVE_PER_CLIENT_MAX)
+        let of_one: Vec<Slot> = (0..ACTIVE_PER_CLIENT_MAX)
             .filter_map(|_| active.enter(client(1)))
             .collect();
         assert_eq!(of_one.len(), ACTIVE_PER_CLIENT_MAX);
         assert!(active.enter(client(1)).is_none());
-        let of_others: Vec<Place> = (2..=255)
+        let of_others: Vec<Slot> = (2..=255)
             .flat_map(|n| (0..ACTIVE_PER_CLIENT_MAX).map(move |_| n))
             .filter_map(|n| active.enter(client(n)))
             .collect();

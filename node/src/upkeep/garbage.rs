@@ -14,29 +14,29 @@ use tokio::time::sleep;
 use super::REMOVED;
 
 /// The time between two scans is a fraction of the grace period, within these bounds.
-const LOOK_MAX: Duration = Duration::from_secs(60);
-const LOOK_MIN: Duration = Duration::from_millis(500);
-const LOOKS_IN_GRACE: u32 = 4;
+const SCAN_MAX: Duration = Duration::from_secs(60);
+const SCAN_MIN: Duration = Duration::from_millis(500);
+const SCANS_IN_GRACE: u32 = 4;
 
 /// How long damaged files are kept, so that people can look into them.
 const ASIDE: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Since when each file has been unreferenced.
 #[derive(Debug, Default)]
-struct Unnamed(BTreeMap<Sha256, Instant>);
+struct Unreferenced(BTreeMap<Sha256, Instant>);
 
-impl Unnamed {
+impl Unreferenced {
     /// The files to remove: those that were unreferenced at every scan of the grace period.
     fn due(
         &mut self,
         held: &BTreeSet<Sha256>,
-        is_named: impl Fn(&Sha256) -> bool,
+        is_referenced: impl Fn(&Sha256) -> bool,
         now: Instant,
         grace: Duration,
     ) -> Vec<Sha256> {
-        let unnamed = held.iter().filter(|sha| !is_named(sha));
+        let unreferenced = held.iter().filter(|sha| !is_referenced(sha));
         let since = |sha: &Sha256| self.0.get(sha).copied().unwrap_or(now);
-        self.0 = unnamed.map(|sha| (*sha, since(sha))).collect();
+        self.0 = unreferenced.map(|sha| (*sha, since(sha))).collect();
         let old = |since: &Instant| *since < now && now.duration_since(*since) >= grace;
         let due = self.0.iter().filter(|(_, since)| old(since));
         due.map(|(sha, _)| *sha).collect()
@@ -45,20 +45,20 @@ impl Unnamed {
 
 /// Removes unused files periodically. Never ends.
 pub(super) async fn run(cluster: Cluster) {
-    let mut unnamed = Unnamed::default();
+    let mut unreferenced = Unreferenced::default();
     loop {
         let grace = cluster.read(|state| state.settings().artifacts.grace_secs);
         let grace = Duration::from_secs(u64::from(grace));
-        sleep((grace / LOOKS_IN_GRACE).clamp(LOOK_MIN, LOOK_MAX)).await;
+        sleep((grace / SCANS_IN_GRACE).clamp(SCAN_MIN, SCAN_MAX)).await;
         // Another node may know an artifact that uses the file.
         if !(cluster.caught_up_once() && cluster.has_quorum()) {
-            unnamed = Unnamed::default();
+            unreferenced = Unreferenced::default();
             continue;
         }
-        let named = cluster.read(named);
-        let is_named = |sha: &Sha256| named.contains(sha) || cluster.keeps_blob(sha);
+        let referenced = cluster.read(referenced);
+        let is_referenced = |sha: &Sha256| referenced.contains(sha) || cluster.keeps_blob(sha);
         let held = cluster.blobs().held();
-        let due = unnamed.due(&held, is_named, Instant::now(), grace);
+        let due = unreferenced.due(&held, is_referenced, Instant::now(), grace);
         if let Err(error) = remove(&cluster, due).await {
             tracing::warn!(%error, "cannot remove unused artifact files");
         }
@@ -66,7 +66,7 @@ pub(super) async fn run(cluster: Cluster) {
 }
 
 /// The digests of the artifacts and of the files of the journal.
-fn named(state: &State) -> BTreeSet<Sha256> {
+fn referenced(state: &State) -> BTreeSet<Sha256> {
     let artifacts = state.all::<Artifact>();
     let journal = state.all_journal_files().map(|file| file.sha256);
     artifacts
@@ -97,14 +97,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_unnamed_for_the_grace_is_due_and_what_is_named_again_begins_anew() {
+    fn a_file_is_due_after_a_whole_grace_period_without_a_reference() {
         let sha = |n: u8| Sha256([n; 32]);
         let held = BTreeSet::from([sha(1), sha(2)]);
         let begin = Instant::now();
         let grace = Duration::from_secs(60);
-        let mut unnamed = Unnamed::default();
+        let mut unreferenced = Unreferenced::default();
         // Seconds since the start, the referenced files, and the files that are due.
-        let looks: [(u64, &[u8], &[u8]); 9] = [
+        let scans: [(u64, &[u8], &[u8]); 9] = [
             (0, &[1, 2], &[]),
             (10, &[1], &[]),
             (69, &[1], &[]),
@@ -116,10 +116,10 @@ mod tests {
             (149, &[], &[]),
             (150, &[], &[1, 2]),
         ];
-        for (secs, named, due) in looks {
-            let is_named = |found: &Sha256| named.iter().any(|n| sha(*n) == *found);
+        for (secs, referenced, due) in scans {
+            let is_referenced = |found: &Sha256| referenced.iter().any(|n| sha(*n) == *found);
             let now = begin + Duration::from_secs(secs);
-            let found = unnamed.due(&held, is_named, now, grace);
+            let found = unreferenced.due(&held, is_referenced, now, grace);
             let due: Vec<Sha256> = due.iter().map(|n| sha(*n)).collect();
             assert_eq!(found, due, "after {secs} s");
         }
@@ -128,16 +128,18 @@ mod tests {
     #[test]
     fn nothing_is_due_when_it_is_first_seen() {
         let held = BTreeSet::from([Sha256([1; 32])]);
-        let mut unnamed = Unnamed::default();
+        let mut unreferenced = Unreferenced::default();
         let now = Instant::now();
         assert!(
-            unnamed
+            unreferenced
                 .due(&held, |_| false, now, Duration::ZERO)
                 .is_empty()
         );
-        let later = now + LOOK_MIN;
+        let later = now + SCAN_MIN;
         assert_eq!(
-            unnamed.due(&held, |_| false, later, Duration::ZERO).len(),
+            unreferenced
+                .due(&held, |_| false, later, Duration::ZERO)
+                .len(),
             1
         );
     }

@@ -24,7 +24,7 @@ const CHUNK: usize = 1 << 20;
 /// How long to wait after a start: machines may be waiting for this node then.
 const FIRST: Duration = Duration::from_secs(600);
 /// How often the setting for the interval is read again.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL: Duration = Duration::from_secs(1);
 
 /// Verifies all files periodically. Never ends.
 pub(super) async fn run(cluster: Cluster) {
@@ -38,7 +38,7 @@ pub(super) async fn run(cluster: Cluster) {
             if began.elapsed() >= wait {
                 break;
             }
-            sleep(LOOK).await;
+            sleep(POLL).await;
         }
         (began, first) = (Instant::now(), false);
         if let Err(error) = round(&cluster).await {

@@ -1,7 +1,7 @@
 //! What the leader writes by itself, and when.
 use crate::world::*;
 use dhcproto::v4::MessageType;
-use muster_node::reconcile::{Signs, plan};
+use muster_node::reconcile::{LeaderView, plan};
 use muster_raft::VouchedByAll;
 use muster_storage::model::{LeaseState, Member, Seen, Step};
 use muster_storage::{Command, NodeId, Revision, schema};
@@ -18,9 +18,9 @@ fn nothing_is_written_while_nothing_is_due() {
         plan(
             &world.state,
             LEADER,
-            Signs {
+            LeaderView {
                 vouched_by_all: all,
-                ..Signs::at(world.now)
+                ..LeaderView::at(world.now)
             }
         ),
         []
@@ -32,11 +32,11 @@ fn leases_end_after_their_margin() {
     let mut world = World::new();
     let address = world.lease(MAC);
     world.pass(2 * 3600 + 10);
-    let commands = plan(&world.state, LEADER, Signs::at(world.now));
+    let commands = plan(&world.state, LEADER, LeaderView::at(world.now));
     assert_eq!(commands, [Command::Expire]);
     world.apply(Command::Expire);
     assert_eq!(world.bound(address).unwrap().state, LeaseState::Expired);
-    assert_eq!(plan(&world.state, LEADER, Signs::at(world.now)), []);
+    assert_eq!(plan(&world.state, LEADER, LeaderView::at(world.now)), []);
 }
 
 #[test]
@@ -57,9 +57,9 @@ fn released_addresses_are_reclaimed_when_all_members_know() {
             plan(
                 &world.state,
                 LEADER,
-                Signs {
+                LeaderView {
                     vouched_by_all: behind.clone(),
-                    ..Signs::at(world.now)
+                    ..LeaderView::at(world.now)
                 }
             ),
             [],
@@ -71,17 +71,17 @@ fn released_addresses_are_reclaimed_when_all_members_know() {
         applied_by_all,
         only: None,
     };
-    let signs = Signs {
+    let view = LeaderView {
         vouched_by_all: VouchedByAll::until(applied_by_all),
-        ..Signs::at(world.now)
+        ..LeaderView::at(world.now)
     };
     assert_eq!(
-        plan(&world.state, LEADER, signs.clone()),
+        plan(&world.state, LEADER, view.clone()),
         std::slice::from_ref(&reclaim)
     );
     world.apply(reclaim);
     assert!(world.bound(address).unwrap().free);
-    assert_eq!(plan(&world.state, LEADER, signs), []);
+    assert_eq!(plan(&world.state, LEADER, view), []);
 }
 
 #[test]
@@ -93,9 +93,9 @@ fn time_that_is_behind_is_corrected() {
         plan(
             &world.state,
             LEADER,
-            Signs {
+            LeaderView {
                 behind: Some(to),
-                ..Signs::at(world.now)
+                ..LeaderView::at(world.now)
             }
         ),
         [Command::CorrectTime { to }]
@@ -118,16 +118,16 @@ fn boots_that_come_to_nothing_are_told_of() {
     }];
     world.apply(Command::Saw { node: LEADER, seen });
     world.pass(899);
-    assert_eq!(plan(&world.state, LEADER, Signs::at(world.now)), []);
+    assert_eq!(plan(&world.state, LEADER, LeaderView::at(world.now)), []);
     world.pass(1);
     let stalled = Command::BootStalled {
         machine,
         node: LEADER,
     };
-    let commands = plan(&world.state, LEADER, Signs::at(world.now));
+    let commands = plan(&world.state, LEADER, LeaderView::at(world.now));
     assert_eq!(commands, std::slice::from_ref(&stalled));
     world.apply(stalled);
-    assert_eq!(plan(&world.state, LEADER, Signs::at(world.now)), []);
+    assert_eq!(plan(&world.state, LEADER, LeaderView::at(world.now)), []);
 }
 
 #[test]
@@ -140,14 +140,14 @@ fn the_schema_is_raised_a_day_after_all_nodes_know_it_if_that_is_sure() {
             ..member
         })));
     }
-    let sure = |now| Signs {
+    let sure = |now| LeaderView {
         binaries_sure: true,
-        ..Signs::at(now)
+        ..LeaderView::at(now)
     };
     world.pass(24 * 3600 - 1);
     assert_eq!(plan(&world.state, LEADER, sure(world.now)), []);
     world.pass(1);
-    assert_eq!(plan(&world.state, LEADER, Signs::at(world.now)), []);
+    assert_eq!(plan(&world.state, LEADER, LeaderView::at(world.now)), []);
     let raise = Command::RaiseSchema {
         to: schema::CURRENT,
     };

@@ -16,7 +16,7 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
 /// How long to wait when the send buffer is full. A gigabit link drains it in little more than this.
-const FULL: Duration = Duration::from_millis(1);
+const SEND_PAUSE: Duration = Duration::from_millis(1);
 
 /// A socket that is registered with the tokio runtime in which it was created.
 #[derive(Debug)]
@@ -79,9 +79,9 @@ impl Async<UdpSocket> {
                     socket.recv_from(buffer)
                 });
             match got.await {
-                Err(error) if self.is_passing(&error) => {}
+                Err(error) if self.is_transient(&error) => {}
                 Ok((length, from)) if self.peer.is_none() => {
-                    return Ok((request::mend(buffer, length), from));
+                    return Ok((request::repair(buffer, length), from));
                 }
                 got => return got,
             }
@@ -100,14 +100,14 @@ impl Async<UdpSocket> {
             true => self.get_ref().send(packet),
             false => self.get_ref().send_to(packet, to),
         };
-        let mut is_told = false;
+        let mut retried = false;
         loop {
             match send() {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    tokio::time::sleep(FULL).await;
+                    tokio::time::sleep(SEND_PAUSE).await;
                 }
                 // The error may belong to an earlier packet, and is reported only once.
-                Err(error) if !is_told && self.is_passing(&error) => is_told = true,
+                Err(error) if !retried && self.is_transient(&error) => retried = true,
                 sent => return sent,
             }
         }
@@ -115,7 +115,7 @@ impl Async<UdpSocket> {
 
     /// Whether an error is a transient ICMP error from a router on the way to the peer. An unconnected socket would not
     /// see it. A retransmission may still arrive: in fragments, or through a router that is back.
-    fn is_passing(&self, error: &io::Error) -> bool {
+    fn is_transient(&self, error: &io::Error) -> bool {
         self.peer.is_some() && error.kind() != io::ErrorKind::ConnectionRefused
     }
 
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waits_is_woken_and_no_packet_is_missed() {
+    async fn a_reader_is_woken_and_misses_no_packet() {
         let (server, address) = listening();
         let client = bound();
         let ask = async {
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waits_hears_that_the_peer_is_gone() {
+    async fn a_reader_learns_that_the_peer_is_gone() {
         let (server, address) = listening();
         let client = bound();
         let ask = async {

@@ -4,7 +4,7 @@
 //! option, 255. Others use their own encoding for names, or pad their packets.
 
 /// A name that no file has, so the client gets "file not found".
-const NOTHING: &[u8] = b"\x01";
+const NO_SUCH_FILE: &[u8] = b"\x01";
 
 /// DHCP's end option. This byte never occurs in UTF-8.
 const END: u8 = 255;
@@ -12,7 +12,7 @@ const END: u8 = 255;
 const OCTET: &[u8] = b"octet";
 
 /// Repairs the packet in place, if it is a request. Returns its new length.
-pub fn mend(buffer: &mut [u8], length: usize) -> usize {
+pub fn repair(buffer: &mut [u8], length: usize) -> usize {
     let packet = buffer.get(..length).unwrap_or_default();
     // A read or write request (RFC 1350 §5).
     let (Some(kind @ [0, 1 | 2]), Some(fields)) = (packet.get(..2), packet.get(2..)) else {
@@ -32,22 +32,22 @@ pub fn mend(buffer: &mut [u8], length: usize) -> usize {
     };
     let (name, mode) = match mode.filter(is_known) {
         Some(mode) if is_text(name) => (name, mode),
-        _ => (NOTHING, OCTET),
+        _ => (NO_SUCH_FILE, OCTET),
     };
-    let mut mended = [kind, name, &[0], mode, &[0]].concat();
+    let mut repaired = [kind, name, &[0], mode, &[0]].concat();
     // Options are pairs of name and value (RFC 2347). Anything else is padding.
     while let (Some(option), Some(value)) = (fields.next(), fields.next()) {
         let field = [option, &[0], value, &[0]].concat();
-        let fits = mended.len() + field.len() <= buffer.len();
+        let fits = repaired.len() + field.len() <= buffer.len();
         if !is_text(option) || !is_text(value) || !fits {
             break;
         }
-        mended.extend(field);
+        repaired.extend(field);
     }
-    match buffer.get_mut(..mended.len()) {
+    match buffer.get_mut(..repaired.len()) {
         Some(place) => {
-            place.copy_from_slice(&mended);
-            mended.len()
+            place.copy_from_slice(&repaired);
+            repaired.len()
         }
         None => length,
     }
@@ -57,11 +57,11 @@ pub fn mend(buffer: &mut [u8], length: usize) -> usize {
 mod tests {
     use super::*;
 
-    fn check(packet: &[u8], mended: &[u8]) {
+    fn check(packet: &[u8], repaired: &[u8]) {
         let mut buffer = [0xaa; 64];
         buffer[..packet.len()].copy_from_slice(packet);
-        let length = mend(&mut buffer, packet.len());
-        assert_eq!(buffer[..length], *mended, "{packet:?}");
+        let length = repair(&mut buffer, packet.len());
+        assert_eq!(buffer[..length], *repaired, "{packet:?}");
     }
 
     #[test]
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fills_a_packet_up_is_no_option() {
+    fn padding_is_not_an_option() {
         let plain = b"\0\x01a\0octet\0tsize\x000\0";
         for rest in [
             &b"\0"[..],
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_called_nothing() {
+    fn an_unreadable_request_names_a_missing_file() {
         let nothing = b"\0\x01\x01\0octet\0";
         for packet in [
             &b"\0\x01caf\xe9\0octet\0"[..],

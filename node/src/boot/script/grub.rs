@@ -166,13 +166,13 @@ fn boot(
     args: &[Line],
 ) {
     let mut condition = "if";
-    let givers = |way| {
+    let servers = |way| {
         kernel
-            .givers(nodes)
+            .servers(nodes)
             .into_iter()
-            .map(move |giver| (way, giver))
+            .map(move |server| (way, server))
     };
-    for (way, (position, node)) in ways.iter().flat_map(givers) {
+    for (way, (position, node)) in ways.iter().flat_map(servers) {
         let Some(args) = args.get(position) else {
             continue;
         };
@@ -194,8 +194,8 @@ fn boot(
     } else {
         let turns = |way| (0..nodes.len()).map(move |position| (way, position));
         for (way, position) in ways.iter().flat_map(turns) {
-            let giver = |file: &File| Some(way(file.giver(nodes, position)?, file));
-            let initrds: Vec<String> = initrds.iter().filter_map(giver).collect();
+            let server = |file: &File| Some(way(file.server(nodes, position)?, file));
+            let initrds: Vec<String> = initrds.iter().filter_map(server).collect();
             let _ = writeln!(script, "  if initrd {}; then", initrds.join(" "));
             line(script, "    boot");
             line(script, "  fi");

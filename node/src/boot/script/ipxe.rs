@@ -112,7 +112,7 @@ impl<'a> Script<'a> {
                 true => vec![loader.as_str().to_owned()],
                 false => chained
                     .places
-                    .givers(self.nodes)
+                    .servers(self.nodes)
                     .into_iter()
                     .map(|(_, node)| format!("{}/{}", node.url(), loader.as_str()))
                     .collect(),
@@ -181,7 +181,7 @@ impl<'a> Script<'a> {
         };
         for (position, (initrd, name)) in initrds.iter().zip(&names).enumerate() {
             let next = format!("initrd-{position}");
-            for (_, node) in initrd.givers(self.nodes) {
+            for (_, node) in initrd.servers(self.nodes) {
                 let url = artifact_url(node, initrd);
                 self.line(&format!(
                     "initrd --name {name} --timeout {SILENCE_MS} {url} && goto {next} ||"
@@ -190,7 +190,7 @@ impl<'a> Script<'a> {
             self.line("goto failed");
             self.line(&format!(":{next}"));
         }
-        for (position, node) in kernel.givers(self.nodes) {
+        for (position, node) in kernel.servers(self.nodes) {
             let Some(args) = args.get(position) else {
                 continue;
             };

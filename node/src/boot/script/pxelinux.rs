@@ -127,8 +127,8 @@ fn boot(config: &mut String, heading: &Heading, nodes: &[NodeView], kernel: &Fil
 /// Kernel, initrds and arguments.
 fn entry(nodes: &[NodeView], kernel: &File, initrds: &[File], args: Option<&Line>) -> String {
     let name = |file: &File| {
-        let giver = file.giver(nodes, 0);
-        let name = giver.map(|node| names(Language::Pxelinux, node, std::slice::from_ref(file)));
+        let server = file.server(nodes, 0);
+        let name = server.map(|node| names(Language::Pxelinux, node, std::slice::from_ref(file)));
         name.unwrap_or_default().concat()
     };
     let mut entry = format!("KERNEL {}\n", name(kernel));

@@ -13,15 +13,15 @@ use muster_storage::model::{Lease, LeaseState, Machine, Subnet, SubnetMode};
 /// from this cluster.
 pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
     let IpAddr::V4(address) = address.to_canonical() else {
-        let others = !is_link_local(address) && are_given_by_others(state, None);
-        return others && !is_addressed(state, machine);
+        let others = !is_link_local(address) && is_foreign_network(state, None);
+        return others && !has_lease(state, machine);
     };
     let lease = state.lease(address).map(|record| &record.object);
     match lease.map(|lease| (lease.state, is_held(lease, machine))) {
         Some((LeaseState::Bound, own)) => return own,
         // Loaders do not renew, and may wait for longer than their lease.
         Some((LeaseState::Released | LeaseState::Expired, true)) => {
-            return !is_addressed(state, machine);
+            return !has_lease(state, machine);
         }
         // A declined address is used by another host, whoever declined it.
         Some((LeaseState::Declined | LeaseState::Released | LeaseState::Expired, _)) | None => {}
@@ -29,13 +29,13 @@ pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
     if state.is_reserved(address) {
         return state.kept_for(machine).any(|kept| kept == address);
     }
-    are_given_by_others(state, Some(address))
-        && !is_addressed(state, machine)
-        && !is_kept_another(state, machine, address)
+    is_foreign_network(state, Some(address))
+        && !has_lease(state, machine)
+        && !has_other_reservation(state, machine, address)
 }
 
 /// Whether the address is in a `reserved-only` subnet in which the machine has a reservation.
-fn is_kept_another(state: &State, machine: &Machine, address: Ipv4Addr) -> bool {
+fn has_other_reservation(state: &State, machine: &Machine, address: Ipv4Addr) -> bool {
     let subnet = state.subnet_with(&[address], address);
     let subnet = subnet.filter(|subnet| subnet.mode == SubnetMode::ReservedOnly);
     subnet.is_some_and(|subnet| {
@@ -54,13 +54,13 @@ fn is_held(lease: &Lease, machine: &Machine) -> bool {
 }
 
 /// Whether the machine has a lease from this cluster.
-fn is_addressed(state: &State, machine: &Machine) -> bool {
+fn has_lease(state: &State, machine: &Machine) -> bool {
     state.bound_leases(machine).next().is_some()
 }
 
 /// Whether another DHCP server manages the network of this address. With a subnet, this is so unless its mode is
 /// `full`. Without one, it is so only if no subnet has that mode. Otherwise no machine is expected in that network.
-fn are_given_by_others(state: &State, address: Option<Ipv4Addr>) -> bool {
+fn is_foreign_network(state: &State, address: Option<Ipv4Addr>) -> bool {
     let is_ours = |subnet: &Subnet| subnet.mode == SubnetMode::Full;
     match address.and_then(|address| state.subnet_with(&[address], address)) {
         Some(subnet) => !is_ours(subnet),

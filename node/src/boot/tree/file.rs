@@ -20,7 +20,7 @@ enum Found {
     /// A file of the bootenv: its public rendering, and the one with secrets.
     File { open: Job, whole: Job },
     /// The default metadata.
-    Told(String),
+    Metadata(String),
     /// Something that this client does not get, whatever its token.
     Refused(Problem),
 }
@@ -62,11 +62,11 @@ impl Tree {
         let private = token.is_some();
         let text = match found {
             Found::Refused(problem) => return Err(problem),
-            Found::Told(_) if !private => return Err(Problem::Private),
+            Found::Metadata(_) if !private => return Err(Problem::Private),
             _ if !private && metadata::NAMES.contains(&path) => return Err(Problem::Private),
-            Found::Told(text) => text,
+            Found::Metadata(text) => text,
             Found::File { whole, .. } if private => rendered(whole).await?,
-            Found::File { open, whole } => for_everybody(open, whole).await?,
+            Found::File { open, whole } => public_text(open, whole).await?,
         };
         Ok(Content {
             provenance: Some(provenance),
@@ -96,7 +96,7 @@ impl Tree {
                 }
                 let text = metadata::text(state, machine, &params, path)?;
                 return Some((
-                    Found::Told(text),
+                    Found::Metadata(text),
                     Provenance::of(state, Some(machine), None, []),
                 ));
             };
@@ -151,7 +151,7 @@ async fn rendered(job: Job) -> Result<String, Problem> {
 
 /// The text for everybody. It is rendered without secrets and without a token, and given out only
 /// if it is the same with them.
-async fn for_everybody(open: Job, whole: Job) -> Result<String, Problem> {
+async fn public_text(open: Job, whole: Job) -> Result<String, Problem> {
     let rendered = template::on_pool(|| template::run_all(vec![open, whole])).await;
     let mut rendered = rendered.map_err(|_| Problem::Interrupted)?.into_iter();
     match (rendered.next(), rendered.next()) {

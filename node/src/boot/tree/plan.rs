@@ -136,7 +136,7 @@ impl Tree {
                         match attempt {
                             None => self.recorder.note(machine, step, client.visit),
                             // It is written with the attempt.
-                            Some(_) => self.recorder.tell(machine, step, client.visit),
+                            Some(_) => self.recorder.log(machine, step, client.visit),
                         }
                     }
                     return self.task(work).await;

@@ -23,7 +23,7 @@ const TICK: Duration = Duration::from_millis(10);
 pub(super) struct Turn {
     due: Instant,
     exchange: Exchange,
-    place: OwnedSemaphorePermit,
+    slot: OwnedSemaphorePermit,
     /// Whether a peer already got more time, because it has proposed the write that the answer needs.
     granted: bool,
 }
@@ -61,12 +61,12 @@ impl Deferred {
     }
 
     /// Defers a packet for `delay`.
-    pub fn push(&self, exchange: Exchange, delay: Duration, place: OwnedSemaphorePermit) {
+    pub fn push(&self, exchange: Exchange, delay: Duration, slot: OwnedSemaphorePermit) {
         let due = Instant::now() + delay;
         self.turns().push(Reverse(Turn {
             due,
             exchange,
-            place,
+            slot,
             granted: false,
         }));
         self.filled.notify_one();
@@ -85,7 +85,7 @@ impl Deferred {
 
 impl Service {
     /// Answers the packets that are due and that no other node has answered. Never ends.
-    pub async fn take_turns(self: Arc<Self>) {
+    pub async fn answer_deferred(self: Arc<Self>) {
         loop {
             let (due, next) = self.deferred.due();
             self.take(due);
@@ -122,10 +122,8 @@ impl Service {
                 }
                 _ => {
                     let unheard = progress.is_none() && turn.exchange.request.relayed();
-                    let Turn {
-                        exchange, place, ..
-                    } = turn;
-                    self.spawn(place, move |service| async move {
+                    let Turn { exchange, slot, .. } = turn;
+                    self.spawn(slot, move |service| async move {
                         service.evaluate_and_finish(exchange, unheard).await;
                     });
                 }

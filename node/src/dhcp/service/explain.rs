@@ -29,7 +29,7 @@ const QUESTION: u8 = 1;
 const ANSWER: u8 = 2;
 
 /// How long to wait for the peers.
-const PATIENCE: Duration = Duration::from_millis(500);
+const PEER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A question to all peers about what they refused, or an answer to one.
 fn message(kind: u8, number: u64, body: &impl serde::Serialize) -> Bytes {
@@ -79,7 +79,7 @@ impl Service {
         let mut gossips = self.cluster.gossips();
         let (number, _) = uuid::Uuid::new_v4().as_u64_pair();
         self.cluster.gossip(message(QUESTION, number, &about));
-        let end = tokio::time::Instant::now() + PATIENCE;
+        let end = tokio::time::Instant::now() + PEER_TIMEOUT;
         while !unheard.is_empty() {
             let (from, bytes) = match tokio::time::timeout_at(end, gossips.recv()).await {
                 Ok(Ok(heard)) => heard,
@@ -126,7 +126,7 @@ impl Service {
             .collect();
         let on_link = !here.is_empty();
         let addresses = if on_link { &here } else { own };
-        let Some(request) = imagined(client.clone(), addresses, on_link) else {
+        let Some(request) = simulated_discover(client.clone(), addresses, on_link) else {
             return Value::Object(answer);
         };
         let name = |node: NodeId| match state.member(node) {
@@ -181,7 +181,7 @@ impl Service {
 
 /// A made-up DISCOVER of a client, as it would arrive at a node with these addresses: on their link, or else through a
 /// relay. None if the client has no link.
-fn imagined(client: DhcpClient, own: &[Ipv4Addr], on_link: bool) -> Option<Request> {
+fn simulated_discover(client: DhcpClient, own: &[Ipv4Addr], on_link: bool) -> Option<Request> {
     let link = *client.link.first()?;
     let mut chaddr = [0; 16];
     let mac = client.mac.map(|mac| mac.0).unwrap_or_default();

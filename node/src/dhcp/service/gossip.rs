@@ -10,7 +10,7 @@ use super::Service;
 use crate::dhcp::offers::Notice;
 
 /// Time between two messages. It is short compared with the delay of one rank.
-const PACE: Duration = Duration::from_millis(20);
+const INTERVAL: Duration = Duration::from_millis(20);
 
 /// Most notices in one message, whose size is limited. The rest go into the next one.
 const NOTICES_MAX: usize = 1024;
@@ -47,7 +47,7 @@ impl Outbox {
 
 impl Service {
     /// Records notices, and queues them for the peers.
-    pub(super) fn tell(&self, notices: &[Notice]) {
+    pub(super) fn announce(&self, notices: &[Notice]) {
         if notices.is_empty() {
             return;
         }
@@ -64,12 +64,12 @@ impl Service {
     }
 
     /// Sends the queued notices to the peers. Never ends.
-    pub async fn spread(self: Arc<Self>) {
+    pub async fn send_notices(self: Arc<Self>) {
         loop {
             for notices in self.outbox.take().await.chunks(NOTICES_MAX) {
                 self.cluster.gossip(Notice::encode(notices));
             }
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(INTERVAL).await;
         }
     }
 }

@@ -23,12 +23,12 @@ impl Service {
         };
         let news = |state: &State| state.arch_news(state.machine_with_mac(mac)?, platform.arch());
         if let Some(news) = self.cluster.read(news)
-            && let Ok(place) = Arc::clone(&self.waiting).try_acquire_owned()
+            && let Ok(slot) = Arc::clone(&self.waiting).try_acquire_owned()
         {
             let cluster = self.cluster.clone();
             tokio::spawn(async move {
                 arch::store(&cluster, news).await;
-                drop(place);
+                drop(slot);
             });
         }
     }

@@ -146,7 +146,7 @@ impl<'a> PacketView<'a> {
         };
         let (offered, again) = {
             let recent = self.service.recent();
-            let again = recent.came_again(hash, now);
+            let again = recent.was_retransmitted(hash, now);
             (recent.offered_to(client, now), again)
         };
         let view = PeerView {

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use super::{Exchange, Service};
 use crate::alert;
 use crate::dhcp::arp::ArpSocket;
-use crate::dhcp::conflict::{Answer, Conflict, PROBES_MAX, Place, Probes, Way};
+use crate::dhcp::conflict::{Answer, Conflict, PROBES_MAX, Probed, Probes, Way};
 use crate::dhcp::foreign::AlertLimiter;
 use crate::dhcp::icmp::EchoSocket;
 use crate::dhcp::metrics;
@@ -30,7 +30,7 @@ use crate::dhcp::request::Firmware;
 /// How old an offer may be when its address is probed. A client that has accepted the address probes it too, and would
 /// take our probe for a conflict (RFC 5227 §2.1.1). No client is that fast. If the client accepted the same address
 /// from another node earlier, the address is bound and not probed.
-const PROMPT: Duration = Duration::from_millis(200);
+const OFFER_AGE_MAX: Duration = Duration::from_millis(200);
 
 /// How long to wait after a socket has failed.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -62,12 +62,12 @@ impl Prober {
 }
 
 /// A socket that sends ARP or ICMP probes.
-enum Asker {
+enum ProbeSocket {
     Arp(ArpSocket),
     Echo(EchoSocket),
 }
 
-impl Asker {
+impl ProbeSocket {
     fn open(way: Way) -> io::Result<Self> {
         Ok(match way {
             Way::Arp(index) => Self::Arp(ArpSocket::open(index)?),
@@ -114,8 +114,8 @@ impl Service {
         // it may ask again while it waits for its script.
         let asks_again = request.client.requested == Some(address)
             || known.is_some_and(|lease| lease.mac == request.client.mac);
-        let has_begun = matches!(request.firmware, Some(Firmware::Pxe | Firmware::Http));
-        let may_be_its_own = asks_again && !has_begun;
+        let is_firmware = matches!(request.firmware, Some(Firmware::Pxe | Firmware::Http));
+        let may_be_its_own = asks_again && !is_firmware;
         if way == Way::Echo && may_be_its_own {
             return;
         }
@@ -160,14 +160,14 @@ impl Service {
 
     /// The same, until the socket fails.
     async fn detect(self: &Arc<Self>, way: Way) -> io::Result<()> {
-        let asker = Asker::open(way)?;
+        let asker = ProbeSocket::open(way)?;
         let (sender, mut waiting) = mpsc::channel(PROBES_MAX as usize);
         // A new socket replaces the sender of the old one. Probes for a closed socket are dropped.
         self.prober.ways().insert(way, sender);
         loop {
             tokio::select! {
                 Some((since, address)) = waiting.recv() => {
-                    if since.elapsed() <= PROMPT {
+                    if since.elapsed() <= OFFER_AGE_MAX {
                         asker.probe(address)?;
                     }
                 }
@@ -179,9 +179,9 @@ impl Service {
         }
     }
 
-    fn answered_by(self: &Arc<Self>, place: Place, by: Option<Mac>) {
-        let address = place.1;
-        let answer = self.prober.probes().answered(place, by, Instant::now());
+    fn answered_by(self: &Arc<Self>, probed: Probed, by: Option<Mac>) {
+        let address = probed.1;
+        let answer = self.prober.probes().answered(probed, by, Instant::now());
         match answer {
             Answer::InUse(conflict) => {
                 let service = Arc::clone(self);

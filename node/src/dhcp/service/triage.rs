@@ -97,12 +97,14 @@ impl Service {
     ) -> Verdict {
         let packet = PacketView::new(self, state, cluster_view, exchange.asked());
         let request = &*exchange.request;
-        let copy = self.recent().is_copy(exchange.hash, exchange.received);
+        let copy = self
+            .recent()
+            .is_retransmission(exchange.hash, exchange.received);
         self.note_choice(&packet, exchange.received);
-        self.note_given_back(state, exchange);
+        self.note_returned(state, exchange);
         let rank = packet.rank();
         if rank == Some(0) {
-            self.tell_of_intruder(state, cluster_view, exchange);
+            self.alert_intruder(state, cluster_view, exchange);
         }
         // A retransmission means that the request or its answer was lost. Then every node that can answer does. All
         // nodes choose the same address, so several answers do no harm.
@@ -139,7 +141,7 @@ impl Service {
     }
 
     /// Records that a client has returned an address, which ends earlier promises. Another node may do the write.
-    fn note_given_back(&self, state: &State, exchange: &Exchange) {
+    fn note_returned(&self, state: &State, exchange: &Exchange) {
         let request = &*exchange.request;
         let address = match request.kind {
             MessageType::Release => Some(request.ciaddr),
@@ -189,7 +191,7 @@ impl Service {
     }
 
     /// Raises an alert about a DHCP server that should not be there.
-    fn tell_of_intruder(&self, state: &State, cluster_view: &ClusterView, exchange: &Exchange) {
+    fn alert_intruder(&self, state: &State, cluster_view: &ClusterView, exchange: &Exchange) {
         let request = &*exchange.request;
         let Some((subnet, server)) = intruder(state, request, cluster_view.now) else {
             return;

@@ -11,13 +11,13 @@ pub(crate) const REFUSED: &str = "muster_connections_refused_total";
 
 /// Limits the connections of each address, so that one client cannot lock out all others.
 #[derive(Clone, Debug)]
-pub struct Shares {
+pub struct ClientLimit {
     open: Arc<Mutex<HashMap<IpAddr, usize>>>,
     most: usize,
     service: &'static str,
 }
 
-impl Shares {
+impl ClientLimit {
     /// Allows each address at most `most` connections to a service.
     pub fn of(most: usize, service: &'static str) -> Self {
         Self {
@@ -28,7 +28,7 @@ impl Shares {
     }
 
     /// Admits a connection from an address. At the limit, it counts a refusal and returns none.
-    pub fn take(&self, address: IpAddr) -> Option<Share> {
+    pub fn take(&self, address: IpAddr) -> Option<ClientPermit> {
         let address = address.to_canonical();
         let mut open = self.open.lock();
         let count = open.entry(address).or_default();
@@ -37,8 +37,11 @@ impl Shares {
             return None;
         }
         *count += 1;
-        let shares = self.clone();
-        Some(Share { shares, address })
+        let client_limit = self.clone();
+        Some(ClientPermit {
+            client_limit,
+            address,
+        })
     }
 
     /// Counts a refused connection.
@@ -50,14 +53,14 @@ impl Shares {
 
 /// A connection that counts against the limit until this is dropped.
 #[derive(Debug)]
-pub struct Share {
-    shares: Shares,
+pub struct ClientPermit {
+    client_limit: ClientLimit,
     address: IpAddr,
 }
 
-impl Drop for Share {
+impl Drop for ClientPermit {
     fn drop(&mut self) {
-        let mut open = self.shares.open.lock();
+        let mut open = self.client_limit.open.lock();
         if let Some(count) = open.get_mut(&self.address) {
             *count -= 1;
             if *count == 0 {

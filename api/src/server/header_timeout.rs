@@ -25,17 +25,17 @@ pub struct Requests {
 
 impl Requests {
     /// Counts a request whose headers have arrived. It is in flight until the guard is dropped.
-    pub fn begin(self: &Arc<Self>) -> Served {
+    pub fn begin(self: &Arc<Self>) -> InFlight {
         self.begun.fetch_add(1, Ordering::Relaxed);
-        Served(Arc::clone(self))
+        InFlight(Arc::clone(self))
     }
 }
 
 /// The guard of a request in flight.
 #[derive(Debug)]
-pub struct Served(Arc<Requests>);
+pub struct InFlight(Arc<Requests>);
 
-impl Served {
+impl InFlight {
     /// Keeps the request in flight until the last byte of its response is sent.
     pub fn until_sent(self, response: Response) -> Response {
         response.map(|body| {
@@ -47,7 +47,7 @@ impl Served {
     }
 }
 
-impl Drop for Served {
+impl Drop for InFlight {
     fn drop(&mut self) {
         self.0.ended.fetch_add(1, Ordering::Relaxed);
     }
@@ -55,7 +55,7 @@ impl Drop for Served {
 
 struct Sending {
     body: Body,
-    _served: Served,
+    _served: InFlight,
 }
 
 impl HttpBody for Sending {
@@ -80,7 +80,7 @@ impl HttpBody for Sending {
 
 /// A stream that fails if the headers of a request take too long.
 #[derive(Debug)]
-pub struct Prompt<S> {
+pub struct HeaderTimeout<S> {
     stream: S,
     wait: Duration,
     requests: Arc<Requests>,
@@ -90,7 +90,7 @@ pub struct Prompt<S> {
     until: Option<Pin<Box<Sleep>>>,
 }
 
-impl<S> Prompt<S> {
+impl<S> HeaderTimeout<S> {
     /// With `at_once`, the time-out of the first request starts now.
     pub fn new(stream: S, wait: Duration, at_once: bool, requests: Arc<Requests>) -> Self {
         Self {
@@ -103,7 +103,7 @@ impl<S> Prompt<S> {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Prompt<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for HeaderTimeout<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -154,7 +154,7 @@ fn too_slow() -> String {
     )
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Prompt<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for HeaderTimeout<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
