@@ -1,7 +1,8 @@
-//! Many seeds, each in a process of its own: nothing that one leaves behind changes another.
+//! Runs seeds, each in a process of its own, so that nothing that one leaves behind changes another.
 
 use std::collections::BTreeMap;
 use std::env;
+use std::ops::Range;
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -14,7 +15,7 @@ use super::run::{Report, run};
 /// Tells the child which seed to run, and with what broken.
 const SEED: &str = "MUSTER_SIM_SEED";
 const MUTANT: &str = "MUSTER_SIM_MUTANT";
-/// How many seeds the tests run, and which is the first.
+/// How many seeds the long test runs, and which is the first.
 const SEEDS: &str = "MUSTER_SIM_SEEDS";
 const FIRST: &str = "MUSTER_SIM_FIRST";
 /// Prints the trace as it comes.
@@ -22,24 +23,21 @@ const ECHO: &str = "MUSTER_SIM_ECHO";
 /// Stands before the report in the child's output.
 const REPORT: &str = "muster-sim-report ";
 
-/// How many seeds `make test` runs, and how many `make test-long`.
-const SEEDS_QUICK: u64 = 40;
-const SEEDS_LONG: u64 = 200;
-
-fn long() -> bool {
-    env::var_os("MUSTER_LONG").is_some_and(|value| value != "0")
-}
-
 fn number(name: &str) -> Option<u64> {
     env::var(name).ok()?.parse().ok()
 }
 
-/// Runs one seed when it is told which; the other tests start it so.
+/// Runs the seed that the environment names: the other tests and `make sim SEED=n` start it so. Without one it
+/// starts itself with seed 0.
 #[test]
-fn child() {
-    let Some(seed) = number(SEED) else {
-        return;
-    };
+fn one_seed_holds() {
+    match number(SEED) {
+        Some(seed) => run_here(seed),
+        None => seeds_hold(0..1),
+    }
+}
+
+fn run_here(seed: u64) {
     if env::var_os(ECHO).is_some() {
         // What the nodes and openraft log, with RUST_LOG, between the lines of the trace.
         tracing_subscriber::fmt()
@@ -62,7 +60,7 @@ fn report(seed: u64, mutant: Option<Mutant>) -> Result<Report, String> {
     child
         .args([
             "--exact",
-            "sim::tests::child",
+            "sim::tests::one_seed_holds",
             "--nocapture",
             "--test-threads=1",
         ])
@@ -81,7 +79,7 @@ fn report(seed: u64, mutant: Option<Mutant>) -> Result<Report, String> {
 
 /// Runs seeds, as many at a time as there are processors, until `enough` says so.
 fn many(
-    seeds: std::ops::Range<u64>,
+    seeds: Range<u64>,
     mutant: Option<Mutant>,
     enough: impl Fn(u64, &Result<Report, String>) -> bool + Sync,
 ) {
@@ -115,12 +113,8 @@ struct Sum {
     failed: Vec<u64>,
 }
 
-#[test]
-fn seeds_hold() {
+fn seeds_hold(seeds: Range<u64>) {
     let start = Instant::now();
-    let first = number(FIRST).unwrap_or(1);
-    let usual = if long() { SEEDS_LONG } else { SEEDS_QUICK };
-    let seeds = first..first + number(SEEDS).unwrap_or(usual);
     let sum = Mutex::new(Sum::default());
     many(seeds, None, |seed, report| {
         let mut sum = sum.lock();
@@ -168,6 +162,35 @@ fn seeds_hold() {
     );
 }
 
+/// The 40 seeds of `make test`, in parts that can run side by side.
+mod seeds_hold {
+    macro_rules! parts {
+        ($($name:ident: $seeds:expr,)*) => {$(
+            #[test]
+            fn $name() {
+                super::seeds_hold($seeds);
+            }
+        )*};
+    }
+
+    parts! {
+        from_1: 1..11,
+        from_11: 11..21,
+        from_21: 21..31,
+        from_31: 31..41,
+    }
+}
+
+mod long {
+    use super::{FIRST, SEEDS, number};
+
+    #[test]
+    fn seeds_hold() {
+        let first = number(FIRST).unwrap_or(1);
+        super::seeds_hold(first..first + number(SEEDS).unwrap_or(200));
+    }
+}
+
 #[test]
 fn a_seed_runs_the_same_twice() {
     for seed in [1, 2, 3] {
@@ -177,63 +200,72 @@ fn a_seed_runs_the_same_twice() {
     }
 }
 
-/// Within how many seeds a mutant must be caught.
-const CAUGHT_WITHIN: u64 = 200;
+/// Up to which seed one is searched that catches a mutant.
+const SEARCH_MAX: u64 = 200;
+/// A search up to this seed is quick enough to be made in every run.
+const SEARCH_QUICK: u64 = 8;
 
-fn is_caught(mutant: Mutant) {
+/// One of these seeds that catches the mutant.
+fn catching(mutant: Mutant, seeds: Range<u64>) -> Option<u64> {
     let caught = Mutex::new(None);
-    many(1..CAUGHT_WITHIN + 1, Some(mutant), |seed, report| {
+    many(seeds, Some(mutant), |seed, report| {
         // A run that made no report proves nothing.
-        let violation = report
-            .as_ref()
-            .ok()
-            .and_then(|report| report.violation.clone());
-        let Some(what) = violation else {
-            return false;
-        };
-        caught.lock().get_or_insert((seed, what));
-        true
+        let violation = report.as_ref().ok().and_then(|it| it.violation.as_ref());
+        if let Some(violation) = violation {
+            println!("seed {seed} catches {mutant:?}: {violation}");
+            caught.lock().get_or_insert(seed);
+        }
+        violation.is_some()
     });
-    let caught = caught.into_inner();
-    println!("{mutant:?}: {caught:?}");
-    assert!(caught.is_some(), "{mutant:?} is not caught");
+    caught.into_inner()
+}
+
+/// A change of the code can change what a seed does. Then a long search fails the test, so that it is made only once.
+fn is_caught(mutant: Mutant, kept: u64) {
+    if catching(mutant, kept..kept + 1).is_none() {
+        let found = catching(mutant, 1..SEARCH_MAX + 1);
+        let found = found.unwrap_or_else(|| panic!("no seed catches {mutant:?}"));
+        assert!(
+            found <= SEARCH_QUICK,
+            "seed {kept} no longer catches {mutant:?}, but seed {found} does: write it into {}",
+            file!()
+        );
+    }
 }
 
 macro_rules! mutants {
-    ($($name:ident: $mutant:ident,)*) => {
+    ($($name:ident: $mutant:ident by $seed:literal,)*) => {
         mod is_caught {
+            use super::Mutant;
+
             $(
                 #[test]
                 fn $name() {
-                    super::is_caught(super::Mutant::$mutant);
+                    super::is_caught(Mutant::$mutant, $seed);
                 }
             )*
+
+            // Every mutant has a test.
+            const _: [Mutant; Mutant::ALL.len()] = [$(Mutant::$mutant),*];
         }
     };
 }
 
 mutants! {
-    skip_sync: SkipSync,
-    sync_lies: SyncLies,
-    leader_restore: LeaderRestore,
-    apply_before_commit: ApplyBeforeCommit,
-    forget_vote: ForgetVote,
-    ack_before_commit: AckBeforeCommit,
-    forget_quarantine: ForgetQuarantine,
-    read_without_index: ReadWithoutIndex,
-    read_before_applied: ReadBeforeApplied,
-    repeat_unknown: RepeatUnknown,
-}
-
-/// Few seeds catch these, so the search takes minutes. Only `make test-long` runs it.
-#[test]
-fn rare_mutants_are_caught() {
-    if long() {
-        is_caught(Mutant::VoteNotSynced);
-        is_caught(Mutant::ForgetPromises);
-        is_caught(Mutant::ForgetEarlierLives);
-        is_caught(Mutant::ForgetMargin);
-        is_caught(Mutant::ProposeTwice);
-        is_caught(Mutant::TrustWallClock);
-    }
+    skip_sync: SkipSync by 1,
+    sync_lies: SyncLies by 1,
+    leader_restore: LeaderRestore by 2,
+    apply_before_commit: ApplyBeforeCommit by 1,
+    forget_vote: ForgetVote by 1,
+    vote_not_synced: VoteNotSynced by 1,
+    ack_before_commit: AckBeforeCommit by 1,
+    forget_quarantine: ForgetQuarantine by 1,
+    forget_promises: ForgetPromises by 1,
+    forget_earlier_lives: ForgetEarlierLives by 1,
+    forget_margin: ForgetMargin by 1,
+    read_without_index: ReadWithoutIndex by 1,
+    read_before_applied: ReadBeforeApplied by 1,
+    repeat_unknown: RepeatUnknown by 1,
+    propose_twice: ProposeTwice by 1,
+    trust_wall_clock: TrustWallClock by 1,
 }
