@@ -7,11 +7,19 @@ use std::path::{Path, PathBuf};
 use syn::visit::{self, Visit};
 use syn::{Attribute, Item, ItemMod, ItemUse, UseTree};
 
-/// The sources of crates whose modules form no circle.
-const CRATES: &[&str] = &["storage/src", "raft/src", "api/src", "node/src"];
+/// The crates, and folders in them, whose modules form no circle.
+const ROOTS: &[&str] = &[
+    "storage/src",
+    "raft/src",
+    "api/src",
+    "api/src/rest",
+    "node/src",
+];
 
-/// The names that a file takes from the root of its crate.
+/// The names that a file takes from the root.
 struct Uses {
+    /// The path of the root, such as `crate::rest`.
+    root: Vec<String>,
     /// How many modules the file is below the root.
     depth: usize,
     names: BTreeSet<String>,
@@ -22,7 +30,7 @@ impl Uses {
     fn note(&mut self, path: &[String]) {
         let up = path.iter().take_while(|part| *part == "super").count();
         let name = match path.first().map(String::as_str) {
-            Some("crate") => path.get(1),
+            Some("crate") if path.starts_with(&self.root) => path.get(self.root.len()),
             Some("super") if up == self.depth => path.get(up),
             _ => None,
         };
@@ -101,9 +109,15 @@ fn files(dir: &Path, module: &str, depth: usize) -> Vec<(PathBuf, usize)> {
     inner.chain([(own.clone(), depth)]).collect()
 }
 
-/// What each module of a crate uses.
+/// What each module of a root uses.
 fn modules(source: &Path) -> BTreeMap<String, BTreeSet<String>> {
-    let root = parse(&source.join("lib.rs"));
+    let mut own = vec!["crate".to_owned()];
+    let root = if source.ends_with("src") {
+        parse(&source.join("lib.rs"))
+    } else {
+        own.extend(source.file_name().map(|name| name.display().to_string()));
+        parse(&source.join("mod.rs"))
+    };
     let mut modules = BTreeSet::new();
     let mut shown = BTreeMap::new();
     for item in &root.items {
@@ -117,11 +131,11 @@ fn modules(source: &Path) -> BTreeMap<String, BTreeSet<String>> {
                 ..
             }) => {
                 let mut names = Uses {
+                    root: own.clone(),
                     depth: 0,
                     names: BTreeSet::new(),
                 };
-                let mut below = vec!["crate".to_owned()];
-                names.note_tree(&path.tree, &mut below);
+                names.note_tree(&path.tree, &mut own.clone());
                 shown.extend(
                     names
                         .names
@@ -136,6 +150,7 @@ fn modules(source: &Path) -> BTreeMap<String, BTreeSet<String>> {
         let mut found = BTreeSet::new();
         for (file, depth) in files(source, module, 1) {
             let mut uses = Uses {
+                root: own.clone(),
                 depth,
                 names: BTreeSet::new(),
             };
@@ -172,7 +187,7 @@ fn in_circles(
 #[test]
 fn modules_form_no_circle() {
     let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    for source in CRATES {
+    for source in ROOTS {
         let modules = modules(&project.join(source));
         assert!(
             modules.values().any(|uses| !uses.is_empty()),
