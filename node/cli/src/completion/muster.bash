@@ -9,4 +9,4 @@ _muster() {
     fi
     return 0
 }
-complete -F _muster muster
+complete -F _muster muster muster-client

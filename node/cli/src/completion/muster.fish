@@ -6,4 +6,4 @@ function __muster_complete
     set -l current (commandline --current-token --cut-at-cursor)
     $program completion fish --line="$line $current" 2>/dev/null
 end
-complete --command muster --no-files --keep-order --arguments '(__muster_complete)'
+complete --command muster --command muster-client --no-files --keep-order --arguments '(__muster_complete)'

@@ -1,4 +1,4 @@
-#compdef muster
+#compdef muster muster-client
 # Completion of muster for zsh. To load it, after compinit: source <(muster completion zsh)
 _muster() {
     local program=${${(Q)words[1]}/#\~\//$HOME/} result=1
@@ -21,5 +21,5 @@ _muster() {
 if [[ $funcstack[1] == _muster ]]; then
     _muster "$@"
 else
-    compdef _muster muster
+    compdef _muster muster muster-client
 fi
