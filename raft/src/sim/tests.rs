@@ -266,6 +266,6 @@ mutants! {
     read_without_index: ReadWithoutIndex by 1,
     read_before_applied: ReadBeforeApplied by 1,
     repeat_unknown: RepeatUnknown by 1,
-    propose_twice: ProposeTwice by 1,
+    propose_twice: ProposeTwice by 9,
     trust_wall_clock: TrustWallClock by 1,
 }
