@@ -109,7 +109,7 @@ fn opened_and_restored(version: &str) -> Value {
 
 #[test]
 fn what_a_release_stored_is_opened_and_restored_whole() {
-    for version in releases("0.2.0") {
+    for version in releases("0.1.0") {
         let record = kept(version, "stored.json");
         if is_recorded_now(version) {
             let runs = three_runs(|| opened_and_restored(version));
