@@ -2,7 +2,7 @@
 use std::fs;
 use std::process::Output;
 
-use crate::process::{Operator, muster, serve, started};
+use crate::process::{Operator, muster, said, serve, started};
 
 const SITE: &str = "
 kind: template
@@ -58,6 +58,23 @@ fn who_forces_a_write_is_told_what_it_breaks() {
     assert!(told.contains("machine `n0`, files.motd: "), "{told}");
     assert!(told.contains("params.none"), "{told}");
     assert!(told.contains(" of the 60 machines"), "{told}");
+}
+
+#[test]
+fn a_boot_that_is_refused_can_be_forced_as_the_hint_says() {
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = scratch.path().join("n1");
+    let _node = started(serve(&dir).arg("--found"), &dir);
+    let operator = Operator::of(&dir);
+    operator.apply(SITE);
+    operator.apply("kind: bootenv\nname: lab\nfiles: [{path: motd, template: motd}]\n");
+    operator.apply("kind: machine\nname: m3\nmacs: ['52:54:00:00:00:52']\n");
+    let boot = ["machines", "boot", "m3", "--bootenv", "lab"];
+    let hint = said(&operator.run(&boot));
+    assert!(hint.contains("write with --force"), "{hint}");
+    operator.done(&[&boot[..], &["--force"]].concat());
+    let machine = operator.done(&["machines", "get", "m3"]);
+    assert!(machine.contains(r#""bootenv": "lab""#), "{machine}");
 }
 
 fn text(output: &Output) -> String {

@@ -15,9 +15,9 @@ use super::mirror::Address;
 use super::rules::{Fetch, Systems, unknown_system};
 use super::{call, keys};
 use crate::output::aligned;
-use crate::resource::Mode;
 use crate::resource::params::write_global;
 use crate::resource::stored::{all, find, typed};
+use crate::resource::{Mode, forced};
 use crate::{Context, Error};
 
 /// The profile that has the site's param `mirror`.
@@ -36,6 +36,9 @@ pub struct MirrorOptions {
     /// Forget the mirror and the stored keys of this system.
     #[arg(long, requires = "system", conflicts_with_all = ["url", "keyring"])]
     unset: bool,
+    /// Even if templates no longer render for some machines.
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     mode: Mode,
 }
@@ -98,7 +101,10 @@ impl MirrorOptions {
         url: Option<String>,
         keyring: Option<String>,
     ) -> Result<Vec<Value>, Error> {
-        let send = async |call: Call| Ok(context.client.json(self.mode.of(call)).await?);
+        let send = async |call: Call| {
+            let call = self.mode.of(forced(call, self.force));
+            Ok(context.client.json(call).await?)
+        };
         let mut answers = Vec::new();
         if url.is_some() || self.unset && mirrors(context, systems).await?.contains_key(name) {
             let (global, param) = (find(context, GLOBAL).await?, systems.mirror_param());

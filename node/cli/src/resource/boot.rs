@@ -6,7 +6,7 @@ use muster_types::machines::Phase;
 use muster_types::objects::{GET_OBJECT, PATCH_OBJECT, PatchBody};
 use serde_json::json;
 
-use super::requests::matching;
+use super::requests::{forced, matching};
 use super::{Mode, stored};
 use crate::{Context, Error, content};
 use muster_content::Catalog;
@@ -44,6 +44,7 @@ pub async fn boot(
     context: &Context,
     machine: &str,
     bootenv: &str,
+    force: bool,
     mode: Mode,
 ) -> Result<(), Error> {
     let get = |resource, key| context.client.ask(Call::to(&GET_OBJECT, &[resource, key]));
@@ -71,7 +72,7 @@ pub async fn boot(
     }
     let call = Call::to(&PATCH_OBJECT, &["machines", machine])
         .body(&PatchBody(json!({"bootenv": bootenv})));
-    let call = matching(call, Some(known.stored.revision));
+    let call = matching(forced(call, force), Some(known.stored.revision));
     mode.write_briefly(
         context,
         call,

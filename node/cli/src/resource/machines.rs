@@ -56,6 +56,9 @@ pub enum MachineVerb {
         /// Boot this bootenv. It must not be one that installs.
         #[arg(long, value_name = "NAME")]
         bootenv: String,
+        /// Even if the templates of this bootenv do not render for the machine.
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         mode: Mode,
     },
@@ -164,8 +167,9 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Boot {
             machine,
             bootenv,
+            force,
             mode,
-        } => boot(context, &machine, &bootenv, mode).await,
+        } => boot(context, &machine, &bootenv, force, mode).await,
         MachineVerb::Cancel { machine, mode } => {
             let done = format!("the install of {machine} is cancelled");
             mode.write(context, Call::to(&CANCEL_INSTALL, &[&machine]), &done)
