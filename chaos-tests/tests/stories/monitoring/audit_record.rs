@@ -20,7 +20,7 @@ use crate::{TIMEOUT, release_until, with_logs};
 const SITE: &str = "\
 {kind: subnet, name: lab, cidr: 10.77.0.0/16, pools: [10.77.64.0-10.77.127.255], lease_secs: 3600}
 ---
-{kind: user, name: alice, password: correct horse}
+{kind: user, name: alice, password: correct horse, roles: [admin]}
 ";
 
 /// How many clients have a lease at the same time.
