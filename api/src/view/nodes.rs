@@ -51,5 +51,5 @@ pub fn nodes(cluster: &Cluster) -> BTreeMap<String, Value> {
         }
         (record.object.name.clone(), to_json(&shown))
     };
-    cluster.read(|state| state.member_records().map(|it| shown(it)).collect())
+    cluster.read(|state| state.member_records().map(shown).collect())
 }

@@ -149,5 +149,5 @@ async fn fail(
 
 async fn ask(app: &Shared, key: &str, question: Question) -> Result<Value, Problem> {
     let node = app.cluster.find(key).or_problem()?;
-    Ok(app.node.ask(node, question).await.or_problem()?)
+    app.node.ask(node, question).await.or_problem()
 }
