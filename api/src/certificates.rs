@@ -2,15 +2,11 @@
 
 pub(crate) mod chain;
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use muster_raft::{Cluster, is_peer_name, site_names};
 use muster_storage::model::{Certificate, HIDDEN, Object, Settings};
 use muster_storage::{State, Timestamp};
 use muster_types::Problem;
-use muster_types::objects::OfCertificate;
 use rustls::pki_types::ServerName;
-use serde_json::Value;
 
 use chain::Chain;
 
@@ -78,29 +74,6 @@ fn check_certificate(cluster: &Cluster, certificate: &Certificate) -> Result<(),
         (_, None) => Err("a new certificate needs its private key, as PEM".into()),
     };
     checked.map_err(|why| Problem::invalid("private_key", why))
-}
-
-/// Adds the names and the end of a certificate to its JSON form, and why no client is shown it.
-pub fn describe(state: &State, certificate: &Certificate, shown: &mut Value) {
-    if let Ok(chain) = Chain::parse(&certificate.chain) {
-        let (valid_for, valid_until) = (Some(chain.names), Some(chain.until.into()));
-        crate::view::add(
-            shown,
-            &OfCertificate {
-                valid_for,
-                valid_until,
-            },
-        );
-    }
-    // The time of the state stands still while nothing is written.
-    let wall = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default();
-    let now = state.time().max(Timestamp(0).plus_secs(wall.as_secs()));
-    if let Some(why) = why_unused(state, certificate, now) {
-        shown["available"] = false.into();
-        shown["problems"] = vec![why].into();
-    }
 }
 
 /// Why no client is shown a certificate at this time.

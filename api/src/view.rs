@@ -3,6 +3,7 @@
 //! An object is read as it was written, with `kind`, `revision`, `created_at`, `updated_at`,
 //! `available` and `problems` added, and with secrets taken out.
 
+mod certificate;
 mod nodes;
 mod placed;
 
@@ -133,7 +134,7 @@ pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value 
             let robot = Some(user.is_robot());
             add(&mut shown, &OfUser { robot });
         }
-        Object::Certificate(it) => crate::certificates::describe(state, it, &mut shown),
+        Object::Certificate(it) => certificate::describe(state, it, &mut shown),
         _ => {}
     }
     shown
