@@ -49,26 +49,6 @@ pub fn advice<T: AsRef<str>>(name: &str, known: &[T]) -> String {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_slip_is_recognised_and_another_word_is_not() {
-        let known = ["force", "limit", "after"];
-        for (written, meant) in [
-            ("Force", Some("force")),
-            ("forced", Some("force")),
-            ("lmit", Some("limit")),
-            ("aftre", Some("after")),
-            ("dryRun", None),
-            ("", None),
-        ] {
-            assert_eq!(nearest(written, known), meant, "{written}");
-        }
-    }
-}
-
 /// Describes the first character of a text that looks like another one, or is invisible.
 pub fn look_alike(text: &str) -> Option<String> {
     text.chars().find_map(|character| {
@@ -89,4 +69,24 @@ pub fn look_alike(text: &str) -> Option<String> {
             u32::from(character)
         ))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slip_is_recognised_and_another_word_is_not() {
+        let known = ["force", "limit", "after"];
+        for (written, meant) in [
+            ("Force", Some("force")),
+            ("forced", Some("force")),
+            ("lmit", Some("limit")),
+            ("aftre", Some("after")),
+            ("dryRun", None),
+            ("", None),
+        ] {
+            assert_eq!(nearest(written, known), meant, "{written}");
+        }
+    }
 }
