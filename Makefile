@@ -80,7 +80,11 @@ test: test_profile := default
 test-long: test_profile := long
 test test-long: payload previous
 	$(timed) "compile the tests" cargo test $(workspace) --no-run --quiet
-	$(timed) "run the tests" $(run_tests) --profile $(test_profile) $(TESTS)
+ifeq ($(TESTS),)
+	@# The tests of content share one rendering of everything, so they run in one process.
+	$(timed) "test the content" cargo test $(workspace) --test content
+endif
+	$(timed) "run the tests" $(run_tests) --profile $(test_profile) $(or $(TESTS),-E 'not binary(content)')
 	@[ $@ != test ] || $(scripts)/left-out.sh $(nextest) list $(workspace)
 
 # The OpenAPI document alone, with a generated client and schemathesis. Longer: `make test-api EXAMPLES=100 SEED=7`.
