@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::node::Member;
+use muster_chaos::lab::node::{Member, Node};
 use muster_chaos::lab::wait_until;
 
 use crate::{TIMEOUT, with_logs};
@@ -12,25 +12,35 @@ use crate::{TIMEOUT, with_logs};
 /// The time over which rates are measured.
 const WINDOW: Duration = Duration::from_secs(10);
 
+/// How often a node connects to others in [`WINDOW`], and how much processor time it takes.
+fn in_one_window(node: &Node) -> Result<(u64, Duration)> {
+    let (connects, worked) = (node.connects()?, node.processor_time()?);
+    std::thread::sleep(WINDOW);
+    Ok((
+        node.connects()? - connects,
+        node.processor_time()?.saturating_sub(worked),
+    ))
+}
+
 #[test]
 fn an_idle_leader_with_a_dead_follower_rests() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
         let leader = cluster.wait_leader(TIMEOUT)?;
         let follower = (leader + 1) % 3;
-        cluster.node(follower).kill()?;
         let (node, dead) = (cluster.node(leader), cluster.node(follower).name());
+        let (_, usual) = in_one_window(node)?;
+        cluster.node(follower).kill()?;
         wait_until("the death to be noticed", TIMEOUT, || {
             let status = node.quick_status()?;
             let gone = |member: &Member| member.name == dead && !member.live;
             Ok(status.nodes.iter().any(gone).then_some(()))
         })?;
 
-        let (connects, worked) = (node.connects()?, node.processor_time()?);
-        std::thread::sleep(WINDOW);
-        let connects = node.connects()? - connects;
-        let worked = node.processor_time()?.saturating_sub(worked);
-        println!("in {WINDOW:?}: {connects} connects, {worked:?} of processor time");
+        let (connects, worked) = in_one_window(node)?;
+        println!(
+            "in {WINDOW:?}: {connects} connects, {worked:?} of processor time, {usual:?} before"
+        );
         ensure!(
             cluster.leader()? == leader,
             "another node leads: this one had nothing to do"
@@ -41,7 +51,12 @@ fn an_idle_leader_with_a_dead_follower_rests() -> Result<()> {
             "{connects} connects in {seconds} s: it dials the dead"
         );
         ensure!(
-            worked < WINDOW.mul_f64(0.05),
+            worked < usual.mul_f64(1.5),
+            "{worked:?} in {seconds} s, but {usual:?} while all were live: the dead follower makes work"
+        );
+        // This finds a loop without a pause. A debug build takes about half of it on a slow host.
+        ensure!(
+            worked < WINDOW.mul_f64(0.1),
             "{worked:?} in {seconds} s: it is not idle"
         );
         cluster.node(follower).start()?;
