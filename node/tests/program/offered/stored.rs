@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::answer::{lacks, steady};
 use super::calls::{argument, exchange};
 use super::{is_recorded_now, kept, read, releases, three_runs};
+use crate::process::workstation::until;
 use crate::process::{Node, Operator, muster, serve, started};
 
 /// Everything that can be read, and a text that has a secret in it. The record of a version has what it knows of this.
@@ -51,9 +52,16 @@ fn open(dir: &Path) -> (Node, String, Value) {
     let mut command = serve(dir);
     let port = argument(&command, "--api-port");
     let node = started(&mut command, dir);
-    let answers = READ.iter().filter_map(|path| {
+    let get = |path: &str| {
         let socket = UnixStream::connect(dir.join("muster.sock")).unwrap();
-        let answer = exchange(socket, &format!("GET /api/v1/{path}"));
+        exchange(socket, &format!("GET /api/v1/{path}"))
+    };
+    // A restored node has a stand-in for a name until it has told the cluster its own.
+    until("the node's name", || {
+        get("nodes")["body"].to_string().contains(r#""name":"n1""#)
+    });
+    let answers = READ.iter().filter_map(|path| {
+        let answer = get(path);
         let body = &answer["body"];
         let items = body.get("items").unwrap_or(body).clone();
         (answer["code"] == "200").then(|| ((*path).to_owned(), items))
