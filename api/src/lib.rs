@@ -23,6 +23,7 @@ pub mod view;
 use std::sync::Arc;
 
 use muster_raft::Cluster;
+use muster_storage::{Command, State};
 use muster_types::Problem;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -43,6 +44,8 @@ pub struct App {
     pub(crate) stopping: CancellationToken,
     /// Room for backups.
     pub(crate) backups: Arc<Semaphore>,
+    /// Room for one large apply. It takes much memory.
+    pub(crate) large_apply: Semaphore,
 }
 
 /// [`App`], shared by all requests.
@@ -60,6 +63,7 @@ impl App {
             node: Box::new(node),
             stopping,
             backups: Arc::new(Semaphore::new(rest::BACKUPS_MAX)),
+            large_apply: Semaphore::new(1),
         })
     }
 
@@ -75,6 +79,14 @@ impl App {
             )
         };
         self.stopping.run_until_cancelled(endless).await;
+    }
+
+    /// Reads the state to check this many objects. For many it reads a copy without leases, so that writes go on.
+    pub(crate) fn read_for<T>(&self, objects: usize, read: impl FnOnce(&State) -> T) -> T {
+        match objects > Command::MANY_MAX {
+            true => read(self.cluster.read(State::rehearse).state()),
+            false => self.cluster.read(read),
+        }
     }
 
     /// Why an order was not carried out. Without a quorum that is for want of one, whatever the

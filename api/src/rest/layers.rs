@@ -21,7 +21,7 @@ use muster_types::routes::ROOT;
 use negotiate::Wanted;
 use sha2::Digest as _;
 
-use super::request::body::whole;
+use super::request::body::{limit, whole};
 use super::request::extract::{Params, text};
 use super::write::IdempotencyKey;
 use crate::{App, Shared, auth};
@@ -225,7 +225,8 @@ pub async fn idempotency(mut request: Request, next: Next) -> Result<Response, P
     let asked = if upload {
         asked
     } else {
-        let body = whole(std::mem::take(request.body_mut())).await?;
+        let limit = limit(request.extensions());
+        let body = whole(std::mem::take(request.body_mut()), limit).await?;
         let asked = asked.chain_update(&body);
         *request.body_mut() = body.into();
         asked

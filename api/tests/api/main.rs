@@ -28,6 +28,7 @@ mod history;
 mod idempotency;
 mod installs;
 mod journal;
+mod large_apply;
 mod leases;
 mod named;
 mod objects;

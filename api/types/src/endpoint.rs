@@ -102,6 +102,8 @@ pub struct Declaration {
     pub creates: bool,
     /// What the request is sent as.
     pub takes: Media,
+    /// The longest body, in bytes. Uploads have limits of their own.
+    pub body_max: usize,
     /// What the answer is sent as.
     pub sends: Media,
     /// The statuses of success. Default: 200, or 204 without a body.
@@ -120,6 +122,7 @@ macro_rules! methods {
             Declaration {
                 name: "", id: "", summary: "", method: stringify!($method), path, is_versioned: true, needs,
                 family: None, dry: Dry::Never, is_conditional: false, creates: false, takes: Media::Json,
+                body_max: crate::limits::BODY_MAX,
                 sends: Media::Json, statuses: &[], refusals: &[], request_headers: &[], answer_headers: &[],
             }
         }
@@ -146,6 +149,7 @@ impl Declaration {
         conditional() => is_conditional = true;
         creates() => creates = true;
         takes(media: Media) => takes = media;
+        takes_bundle() => body_max = crate::limits::BUNDLE_BYTES_MAX;
         sends(media: Media) => sends = media;
         statuses(statuses: &'static [u16]) => statuses = statuses;
         refuses(statuses: &'static [u16]) => refusals = statuses;

@@ -2,9 +2,13 @@
 
 use muster_model::Entry;
 
-/// Longest body of a request that is not an upload, in bytes. Enough for a bundle of about ten thousand
-/// machines.
+/// Longest body of a request that is neither an upload nor an apply, in bytes.
 pub const BODY_MAX: usize = 16 << 20;
+
+/// The most objects of one apply, and their size together in bytes.
+pub const BUNDLE_OBJECTS_MAX: usize = 250_000;
+/// See [`BUNDLE_OBJECTS_MAX`].
+pub const BUNDLE_BYTES_MAX: usize = 128 << 20;
 
 /// Items on a page when the client does not say.
 pub const PAGE_DEFAULT: usize = 1000;

@@ -88,10 +88,10 @@ pub enum Command {
     /// Manage the cluster: its nodes, keys and upgrades.
     #[command(subcommand)]
     Cluster(ClusterCommand),
-    /// Create or update machines, subnets and other objects from a file, in one step.
+    /// Create or update machines, subnets and other objects from files.
     ///
     /// Each object is a YAML document with a `kind`. The order does not matter. If one object is
-    /// refused, none is written.
+    /// refused, none is written. Up to 10,000 changes are written in one step.
     Apply(ApplyOptions),
     /// Show what `muster apply` would change.
     ///

@@ -2,10 +2,11 @@
 //! the line.
 
 mod ambiguous_values;
+mod listing;
 mod local_checks;
+mod text;
 
-use std::io::Read as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use clap::Args;
 use muster_client::Error as ClientError;
@@ -13,9 +14,12 @@ use muster_input::read::{self, Content, Field, Node};
 use muster_input::{Empty, fit_object};
 use muster_model::ObjectKind;
 use muster_types::writes::{Listed, ObjectProblem, ProblemBody};
+use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::Error;
+pub use listing::{Choice, Contents};
+pub use text::{secret, text};
 
 /// Fields that may stand beside `items` in a page of a list, as this API and other programs write
 /// it.
@@ -27,9 +31,8 @@ const WARNINGS_MAX: usize = 20;
 /// `-f`.
 #[derive(Clone, Debug, Args)]
 pub struct FileArgument {
-    /// Read this YAML or JSON file, all such files of this directory, or standard input (`-`).
-    #[arg(short = 'f', long = "file", value_name = "FILE")]
-    pub file: PathBuf,
+    #[command(flatten)]
+    pub choice: Choice,
     /// Write even if templates no longer render for some machines.
     #[arg(long)]
     pub force: bool,
@@ -49,23 +52,33 @@ struct Place {
     node: Node,
 }
 
-/// Reads all objects of a file, of the files in a directory, or of standard input (`-`). The items
-/// of a list are separate objects. An object without a `kind` of its own is of the given kind.
+/// Reads all objects of the chosen files. The items of a list are separate objects. An object without a `kind` of its
+/// own is of the given kind.
 ///
 /// # Errors
 /// If something cannot be read or is wrong. The error has everything that can be found in one pass.
-pub fn objects(path: &Path, kind: Option<ObjectKind>) -> Result<Written, Error> {
-    let written = objects_in(contents(path)?, kind)?;
+pub fn objects(choice: &Choice, kind: Option<ObjectKind>) -> Result<Written, Error> {
+    objects_of(choice, choice.list(kind)?.contents()?, kind)
+}
+
+/// As [`objects`], for files that are already read.
+pub fn objects_of(
+    choice: &Choice,
+    contents: Contents,
+    kind: Option<ObjectKind>,
+) -> Result<Written, Error> {
+    let written = objects_in(contents, kind)?;
     if written.objects.is_empty() {
-        eprintln!("muster: {}: no objects found", path.display());
+        eprintln!("muster: {}: no objects found", choice.names());
     }
     Ok(written)
 }
 
-/// Texts, each with the name that errors give to it.
-pub type Contents = Vec<(String, Vec<u8>)>;
+/// The contents of a file, or of the files in a directory.
+pub fn contents(path: &Path) -> Result<Contents, Error> {
+    Choice::of(path).list(None)?.contents()
+}
 
-/// As [`objects`], for texts that are already read.
 fn objects_in(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
     parse(contents, kind).inspect(Written::print_warnings)
 }
@@ -307,7 +320,7 @@ impl Place {
 
 /// What a refusal says about single objects.
 pub fn problems_in(refusal: &Value) -> Vec<ObjectProblem> {
-    let refusal: ProblemBody = crate::resource::read(refusal).unwrap_or_default();
+    let refusal: ProblemBody = ProblemBody::deserialize(refusal).unwrap_or_default();
     let of_object = |listed| match listed {
         Listed::Object(problem) => Some(problem),
         Listed::Text(_) => None,
@@ -329,152 +342,4 @@ pub fn lines(told: &[String]) -> String {
         .map(shown)
         .collect::<Vec<_>>()
         .join("\nmuster: ")
-}
-
-/// The contents of all files to read, each with its name.
-pub fn contents(path: &Path) -> Result<Contents, Error> {
-    if path.as_os_str() == "-" {
-        return Ok(vec![("standard input".to_owned(), bytes(path)?)]);
-    }
-    let files = files(path)?.into_iter();
-    files
-        .map(|file| Ok((file.display().to_string(), bytes(&file)?)))
-        .collect()
-}
-
-fn files(path: &Path) -> Result<Vec<PathBuf>, Error> {
-    if !path.is_dir() {
-        return Ok(vec![path.to_owned()]);
-    }
-    let all = listed(path).map_err(|source| unreadable(path, source))?;
-    for folder in skipped(&all) {
-        let folder = folder.display();
-        eprintln!(
-            "muster: {folder}: files in subdirectories are not read; apply this directory separately"
-        );
-    }
-    Ok(all.into_iter().filter(|file| is_ours(file)).collect())
-}
-
-/// Directories among these entries that have files of objects. They are not read.
-fn skipped(entries: &[PathBuf]) -> impl Iterator<Item = &PathBuf> {
-    entries
-        .iter()
-        .filter(|entry| listed(entry).is_ok_and(|inner| inner.iter().any(|file| is_ours(file))))
-}
-
-/// Refuses a directory from which objects may be missing by mistake, because pruning would delete them.
-pub fn check_complete(path: &Path) -> Result<(), Error> {
-    let all = listed(path).unwrap_or_default();
-    let is_hidden = |entry: &Path| {
-        entry
-            .file_name()
-            .is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
-    };
-    let folders = skipped(&all).filter(|folder| !is_hidden(folder));
-    let folders = folders.map(|it| {
-        (
-            it,
-            "files in subdirectories are not read; move them up, or out of this directory",
-        )
-    });
-    let empty = all
-        .iter()
-        .filter(|file| is_ours(file) && file.metadata().is_ok_and(|it| it.len() == 0));
-    match folders
-        .chain(empty.map(|it| (it, "the file is empty; delete it if you mean that")))
-        .next()
-    {
-        Some((entry, why)) => Err(Error::Usage(format!(
-            "{}: {why}. Nothing was applied or pruned",
-            entry.display()
-        ))),
-        None => Ok(()),
-    }
-}
-
-/// What is in a directory, in order.
-fn listed(path: &Path) -> std::io::Result<Vec<PathBuf>> {
-    let entries = std::fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
-    let mut entries = entries.collect::<std::io::Result<Vec<_>>>()?;
-    entries.sort();
-    Ok(entries)
-}
-
-/// Whether a file in a directory is read.
-pub fn is_ours(file: &Path) -> bool {
-    let text = |part: Option<&std::ffi::OsStr>| {
-        let part = part.unwrap_or_default().to_string_lossy();
-        part.to_lowercase()
-    };
-    let extension = text(file.extension());
-    // macOS writes `._site.yaml` beside `site.yaml` on foreign file systems.
-    matches!(extension.as_str(), "yaml" | "yml" | "json")
-        && !text(file.file_name()).starts_with("._")
-        && file.is_file()
-}
-
-/// All of a file, or of standard input.
-fn bytes(path: &Path) -> Result<Vec<u8>, Error> {
-    let mut bytes = Vec::new();
-    let read = if path.as_os_str() == "-" {
-        std::io::stdin().read_to_end(&mut bytes)
-    } else {
-        std::fs::File::open(path).and_then(|mut file| file.read_to_end(&mut bytes))
-    };
-    read.map_err(|source| unreadable(path, source))?;
-    Ok(bytes)
-}
-
-fn unreadable(path: &Path, source: std::io::Error) -> Error {
-    Error::Api(ClientError::File {
-        path: path.display().to_string(),
-        source,
-    })
-}
-
-/// A password from a file or standard input, without the line end.
-pub fn secret(path: &Path) -> Result<String, Error> {
-    Ok(text(path)?.trim_end_matches(['\r', '\n']).to_owned())
-}
-
-/// A text from a file or standard input.
-pub fn text(path: &Path) -> Result<String, Error> {
-    let bytes = bytes(path)?;
-    let text = read::text(&bytes).map_err(|fault| {
-        Error::Usage(format!(
-            "{}:{}: {}",
-            path.display(),
-            fault.line,
-            fault.problem
-        ))
-    })?;
-    Ok(text.into_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_password_is_what_was_typed_whatever_program_saved_it() {
-        let scratch = tempfile::tempdir().unwrap();
-        let path = scratch.path().join("password");
-        let typed = "\u{feff}größer \r\n";
-        let units = typed.encode_utf16();
-        for bytes in [
-            typed.as_bytes().to_vec(),
-            units.flat_map(u16::to_le_bytes).collect::<Vec<_>>(),
-        ] {
-            std::fs::write(&path, bytes).unwrap();
-            assert_eq!(secret(&path).unwrap(), "größer ");
-        }
-        std::fs::write(&path, b"gr\xf6\xdfer").unwrap();
-        assert!(
-            secret(&path)
-                .unwrap_err()
-                .to_string()
-                .contains("password:1: this is not UTF-8")
-        );
-    }
 }

@@ -16,6 +16,7 @@ mod doctor;
 mod examples;
 mod explain;
 mod files;
+mod folders;
 mod history;
 mod login;
 mod media;

@@ -18,7 +18,7 @@ const SPACES: [char; 3] = ['\u{a0}', '\u{202f}', '\u{3000}'];
 /// Reading a file stops after this many documents with errors.
 const FAULTS_MAX: usize = 20;
 
-/// How many values all aliases of a file may expand to.
+/// How many values all aliases of a file may expand to. A large file may have one for every two of its bytes.
 const REPEATED_MAX: usize = 1_000_000;
 
 /// Reads all documents. If the text is meant as JSON, a name without a value is an error, and so is a quote
@@ -236,7 +236,7 @@ impl<'a> Reader<'a> {
         };
         let (size, height) = node.extent();
         self.repeated += size;
-        if self.repeated > REPEATED_MAX || depth + height > DEPTH_MAX {
+        if self.repeated > REPEATED_MAX.max(self.text.len() / 2) || depth + height > DEPTH_MAX {
             return Err(Fault::new(line, "the aliases expand to too many values"));
         }
         Ok(Node {

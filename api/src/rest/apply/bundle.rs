@@ -1,7 +1,8 @@
-//! Writes many objects in one command: all of them, or none.
+//! Writes many objects. All are checked first: if one is refused, none is written.
 
 mod expectation;
 mod prune;
+mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,11 +17,13 @@ use muster_storage::model::{Object, ObjectKind, SetName};
 use muster_storage::{Command, Effect};
 use muster_types::Problem;
 use muster_types::apply::{self as api, Applied, AppliedObject, Became, Expectation};
-use muster_types::limits::DELETIONS_DEFAULT;
+use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::query::Force;
 use muster_types::values::Fields;
 use muster_types::writes::{Sides, Told};
 use serde_json::Value;
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
 
 use super::merged::merged;
 use super::problems::{self, Sent};
@@ -35,7 +38,7 @@ use crate::rest::write::conditions::unchanged_since;
 use crate::rest::write::dry_run::readable;
 use crate::rest::write::settle::{admitted, check_file, settle_together};
 use crate::rest::write::trial::{self, Report};
-use crate::rest::write::{ATTEMPTS, Caller, On, busy, permit, write};
+use crate::rest::write::{ATTEMPTS, Caller, On, busy, permit};
 use crate::{App, Shared};
 
 use prune::Pruning;
@@ -92,9 +95,42 @@ async fn apply(
         let of_sets = Command::ForgetSet { set: set.clone() };
         app.cluster.read(|state| state.check_needs(&of_sets))?;
     }
-    let sent = valid(&app, caller.rights(), &set, options, items).await?;
+    let has_many =
+        |state: &muster_storage::State| state.all_applied().nth(Command::MANY_MAX).is_some();
+    let is_large = items.len() > Command::MANY_MAX || options.prune && app.cluster.read(has_many);
+    let shared = app.clone();
+    let work = async move { read_and_apply(&shared, caller, set, options, force, items).await };
+    match is_large {
+        true => aside(&app, work).await.map(Json),
+        false => work.await.map(Json),
+    }
+}
+
+/// Does work that takes seconds on a thread of its own, until the client leaves or the node stops.
+async fn aside(
+    app: &App,
+    work: impl Future<Output = Result<Applied, Problem>> + Send + 'static,
+) -> Result<Applied, Problem> {
+    let _room = app.large_apply.acquire().await;
+    let (runtime, ended) = (Handle::current(), app.stopping.child_token());
+    let _client = ended.clone().drop_guard();
+    let done = spawn_blocking(move || runtime.block_on(ended.run_until_cancelled(work))).await;
+    let stopped = "this node is stopping; apply the files again to finish";
+    done.map_err(|error| Problem::new("internal", error.to_string()))?
+        .unwrap_or_else(|| Err(Problem::new("unavailable", stopped)))
+}
+
+async fn read_and_apply(
+    app: &App,
+    caller: Caller,
+    set: SetName,
+    options: api::Pruning,
+    force: Force,
+    items: Vec<Node>,
+) -> Result<Applied, Problem> {
+    let sent = valid(app, caller.rights(), &set, options, items).await?;
     let bundle = Bundle {
-        app: &app,
+        app,
         caller,
         set,
         options,
@@ -112,7 +148,7 @@ async fn apply(
                         .any(|name| problem.more.contains_key(*name)) => {}
             Err(problem) => {
                 return Err(problems::with_all(
-                    &app,
+                    app,
                     bundle.caller.rights(),
                     &bundle.set,
                     options.prune,
@@ -120,7 +156,7 @@ async fn apply(
                     problem,
                 ));
             }
-            Ok(answer) => return Ok(Json(answer)),
+            Ok(answer) => return Ok(answer),
         }
     }
     Err(busy())
@@ -134,10 +170,9 @@ async fn valid(
     options: api::Pruning,
     items: Vec<Node>,
 ) -> Result<Vec<Sent>, Problem> {
-    if items.len() > Command::MANY_MAX {
+    if items.len() > BUNDLE_OBJECTS_MAX {
         let detail = format!(
-            "at most {} objects can be written at once; split them into several requests",
-            Command::MANY_MAX
+            "at most {BUNDLE_OBJECTS_MAX} objects can be written at once; split them into several requests"
         );
         return Err(Problem::new("too_large", detail));
     }
@@ -251,11 +286,7 @@ impl Bundle<'_> {
             )?;
         }
         let commands = prepared.first.drain(..).chain(prepared.writes.drain(..));
-        let outcome = write(app, caller.clone(), None, Command::Many(commands.collect())).await?;
-        let effects = match outcome.result {
-            Ok(Effect::Many(effects)) => effects,
-            _ => Vec::new(),
-        };
+        let (effects, revision) = steps::write_all(app, caller, commands.collect()).await?;
         // The cluster says so again for a request that was sent twice.
         let created: BTreeSet<_> = effects.into_iter().filter_map(new).collect();
         for item in &mut prepared.items {
@@ -264,7 +295,7 @@ impl Bundle<'_> {
                 item.result = Became::Created;
             }
         }
-        Ok(self.answer(prepared, outcome.revision.0, report))
+        Ok(self.answer(prepared, revision.0, report))
     }
 
     fn prepare(&self, repeats: bool) -> Result<Prepared, Problem> {
@@ -275,9 +306,9 @@ impl Bundle<'_> {
             prepared.first = expectation::guards(app, rights, &self.sent)?;
         }
         let drafts = self.sent.iter().flat_map(|it| it.draft.clone()).collect();
-        let merged = app
-            .cluster
-            .read(|state| merged(rights, state, &self.set, drafts));
+        let merged = app.read_for(self.sent.len(), |state| {
+            merged(rights, state, &self.set, drafts)
+        });
         let (mut all, mut objects) = (Vec::new(), Vec::new());
         for (applying, draft) in merged.into_iter().collect::<Result<Vec<_>, _>>()? {
             let (place, read_at) = (place(&draft), draft.read_at.filter(|_| !repeats));
@@ -348,9 +379,10 @@ impl Bundle<'_> {
             }
             revision = cluster.read(muster_storage::State::revision).0;
         } else {
-            prepared
-                .told
-                .extend(cluster.read(|state| warnings_for(rights, state, &prepared.objects)));
+            for objects in prepared.objects.chunks(Command::MANY_MAX) {
+                let warnings = cluster.read(|state| warnings_for(rights, state, objects));
+                prepared.told.extend(warnings);
+            }
         }
         let told = Told {
             warnings: Some(prepare::told(&prepared.told)),

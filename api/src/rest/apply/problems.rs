@@ -178,7 +178,7 @@ fn parsed<'a>(
     findings: &mut Vec<Finding>,
 ) -> Vec<(&'a Sent, Object)> {
     let drafts = sent.iter().flat_map(|it| it.draft.clone()).collect();
-    let merged = app.cluster.read(|state| merged(rights, state, set, drafts));
+    let merged = app.read_for(sent.len(), |state| merged(rights, state, set, drafts));
     let mut merged = merged.into_iter();
     let mut objects = Vec::new();
     for it in sent {

@@ -6,17 +6,21 @@ use std::marker::PhantomData;
 use axum::body::{Body, Bytes};
 use axum::extract::{FromRequest, Request};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
+use axum::http::{Extensions, HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use flate2::read::MultiGzDecoder;
 use muster_input::read::{self, Content, Node};
 use muster_types::Problem;
 use muster_types::limits::BODY_MAX;
+use muster_types::routes::Route;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
 /// How many errors of a YAML body an answer names.
 const FAULTS_MAX: usize = 20;
+
+/// A longer body is parsed on a thread that may block.
+const QUICK_BYTES: usize = 1 << 20;
 
 /// The media types of bodies.
 const ACCEPTED: &str = "application/json, application/yaml";
@@ -46,7 +50,15 @@ impl<S: Send + Sync, B> FromRequest<S> for Document<B> {
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Response> {
         let (parts, body) = request.into_parts();
-        let read = whole(body).await.and_then(|body| document(&parts, body));
+        let read = match whole(body, limit(&parts.extensions)).await {
+            Ok(body) if body.len() <= QUICK_BYTES => document(&parts, body),
+            Ok(body) => {
+                let parts = parts.clone();
+                let read = tokio::task::spawn_blocking(move || document(&parts, body)).await;
+                read.unwrap_or_else(|error| Err(Problem::new("internal", error.to_string())))
+            }
+            Err(problem) => Err(problem),
+        };
         let meant = PhantomData;
         read.map(|node| Self { node, meant })
             .map_err(|problem| match problem.status {
@@ -69,7 +81,7 @@ fn accepted(parts: &Parts) -> (&'static str, &'static str) {
 fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
     let encoding = word(&parts.headers, header::CONTENT_ENCODING);
     let body = if encoding == "gzip" {
-        unpacked(&body)?
+        unpacked(&body, limit(&parts.extensions))?
     } else {
         body
     };
@@ -130,14 +142,14 @@ pub fn word(headers: &HeaderMap, name: HeaderName) -> String {
     first.unwrap_or_default().trim().to_ascii_lowercase()
 }
 
-fn unpacked(packed: &[u8]) -> Result<Bytes, Problem> {
+fn unpacked(packed: &[u8], limit: usize) -> Result<Bytes, Problem> {
     let mut bytes = Vec::new();
     match MultiGzDecoder::new(packed)
-        .take(BODY_MAX as u64 + 1)
+        .take(limit as u64 + 1)
         .read_to_end(&mut bytes)
     {
-        Ok(..=BODY_MAX) => Ok(bytes.into()),
-        Ok(_) => Err(too_large()),
+        Ok(length) if length <= limit => Ok(bytes.into()),
+        Ok(_) => Err(too_large(limit)),
         Err(error) => Err(Problem::new(
             "malformed",
             format!("the body is not valid gzip: {error}"),
@@ -145,16 +157,13 @@ fn unpacked(packed: &[u8]) -> Result<Bytes, Problem> {
     }
 }
 
-fn too_large() -> Problem {
-    Problem::new(
-        "too_large",
-        format!("the body has more than {BODY_MAX} bytes"),
-    )
+fn too_large(limit: usize) -> Problem {
+    Problem::new("too_large", format!("the body has more than {limit} bytes"))
 }
 
 /// Refuses a body if the request takes none. It may ask for something, such as `{"dryRun": ["All"]}`.
 pub async fn without_wishes(body: Body) -> Result<Bytes, Problem> {
-    let bytes = whole(body).await?;
+    let bytes = whole(body, BODY_MAX).await?;
     match bytes.trim_ascii() {
         b"" | b"{}" | b"null" => Ok(bytes),
         _ => Err(Problem::new(
@@ -164,13 +173,18 @@ pub async fn without_wishes(body: Body) -> Result<Bytes, Problem> {
     }
 }
 
+/// The longest body that the route of a request takes.
+pub fn limit(request: &Extensions) -> usize {
+    request.get::<&Route>().map_or(BODY_MAX, |it| it.body_max)
+}
+
 /// Reads the whole body of a request that is not an upload.
-pub async fn whole(body: Body) -> Result<Bytes, Problem> {
-    let body = http_body_util::Limited::new(body, BODY_MAX);
+pub async fn whole(body: Body, limit: usize) -> Result<Bytes, Problem> {
+    let body = http_body_util::Limited::new(body, limit);
     let collected = http_body_util::BodyExt::collect(body).await;
     let collected = collected.map_err(|error| {
         if error.is::<http_body_util::LengthLimitError>() {
-            too_large()
+            too_large(limit)
         } else {
             Problem::new("malformed", format!("the body cannot be read: {error}"))
         }

@@ -14,7 +14,11 @@ use crate::rest::lookup::{self, stored};
 
 /// Refuses a command that may not be written.
 pub fn command(app: &App, rights: &Rights, command: &Command) -> Result<(), Problem> {
-    app.cluster.read(|state| check(rights, state, command))
+    let count = match command {
+        Command::Many(commands) => commands.len(),
+        _ => 1,
+    };
+    app.read_for(count, |state| check(rights, state, command))
 }
 
 /// As [`command`]. A hidden object gets the answer of a missing one, with the same advice.

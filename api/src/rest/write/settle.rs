@@ -117,7 +117,8 @@ pub fn settle_together(
 /// What is wrong with the contents of objects, by their positions.
 pub fn faults(app: &App, rights: &Rights, objects: &[Object]) -> Vec<(usize, Problem)> {
     let cluster = &app.cluster;
-    let mut found = cluster.read(|state| prepare::check_all(state, objects))(objects);
+    let mut found =
+        app.read_for(objects.len(), |state| prepare::check_all(state, objects))(objects);
     for (index, object) in objects.iter().enumerate() {
         let checked = [
             certificates::check(cluster, object),

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
-use muster_model::Command;
 use muster_model::SetName;
 use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
-use muster_types::limits::DELETIONS_DEFAULT;
+use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::objects::GET_OBJECT;
 use muster_types::writes::{ObjectKey, ProblemBody};
 use serde_json::Value;
@@ -19,8 +18,15 @@ use super::{applied, diff, secrets};
 use crate::files::{self, FileArgument, Written};
 use crate::{Context, Error, confirm};
 
-/// How long a node may take to plan and write the largest apply with deletions.
+/// How long a node may take to plan and write an apply with a few deletions.
 const PRUNE_WAIT: Duration = Duration::from_secs(60);
+
+/// The same for an apply that may write or delete more than a few objects.
+const LARGE_WAIT: Duration = Duration::from_secs(30 * 60);
+const FEW_OBJECTS: usize = 2000;
+
+/// More objects than any cluster has.
+const DELETIONS_ANY: usize = 1_000_000_000;
 
 /// What `apply` and `diff` take.
 #[derive(Debug, Args)]
@@ -51,7 +57,7 @@ pub struct ApplyOptions {
     yes: bool,
 }
 
-/// `muster apply`: writes all objects or none, and prints the results or the errors.
+/// `muster apply`: writes the objects, and prints the results or the errors.
 pub async fn apply_bundle(context: &Context, options: &ApplyOptions) -> Result<(), Error> {
     let (items, missing) = options.read_and_send(context).await?;
     let deletions = items
@@ -97,7 +103,7 @@ pub async fn apply_kind(
     file: FileArgument,
     mode: Mode,
 ) -> Result<(), Error> {
-    let mut written = files::objects(&file.file, resource.parse().ok())?;
+    let mut written = files::objects(&file.choice, resource.parse().ok())?;
     for fields in written.objects.iter_mut().filter_map(Value::as_object_mut) {
         if fields
             .entry("kind")
@@ -122,7 +128,8 @@ pub async fn apply_kind(
     }
     .send(context, &written)
     .await?;
-    if mode.dry_run {
+    // Each object would take a request.
+    if mode.dry_run || results.len() > muster_model::Command::MANY_MAX {
         return applied::print(context.printer, results).map(|()| mode.remind());
     }
     let mut now = Vec::new();
@@ -139,25 +146,19 @@ impl ApplyOptions {
         &self,
         context: &Context,
     ) -> Result<(Vec<Sent<AppliedObject>>, Vec<String>), Error> {
-        let site = &self.site.file.file;
-        if self.site.prune {
-            files::check_complete(site)?;
-        }
-        let secrets = self
-            .site
-            .secrets
-            .as_ref()
-            .and_then(|it| it.canonicalize().ok());
-        if secrets
-            .zip(site.canonicalize().ok())
-            .is_some_and(|(file, dir)| file.parent() == Some(&dir) && files::is_ours(&file))
-        {
+        let choice = &self.site.file.choice;
+        let listing = choice.list(None)?;
+        if self.site.secrets.as_ref().is_some_and(|it| listing.has(it)) {
             return Err(Error::Usage(
-                "the file of --secrets is among the site files; move it out of their directory"
+                "the file of --secrets is among the site files; move it out of their directory, or add --exclude"
                     .to_owned(),
             ));
         }
-        let mut written = files::objects(site, None)?;
+        let contents = match self.site.prune {
+            true => listing.complete_contents()?,
+            false => listing.contents()?,
+        };
+        let mut written = files::objects_of(choice, contents, None)?;
         let sources = match &self.site.secrets {
             Some(path) => secrets::fill_in(&mut written, path)?,
             None => secrets::Sources::new(),
@@ -184,18 +185,22 @@ impl ApplyOptions {
         context: &Context,
         written: &Written,
     ) -> Result<Vec<Sent<AppliedObject>>, Error> {
+        let count = written.objects.len();
+        if count > BUNDLE_OBJECTS_MAX {
+            return Err(Error::Usage(format!(
+                "the files have {count} objects, and one apply takes {BUNDLE_OBJECTS_MAX}; apply them as several sets"
+            )));
+        }
         let mut allowed = match (self.yes, confirm::can_ask()) {
-            (true, _) => Command::MANY_MAX,
+            (true, _) => DELETIONS_ANY,
             (false, true) => 0,
             (false, false) => DELETIONS_DEFAULT,
         };
-        let objects = Bundle(written.objects.clone());
         let (answer, json) = loop {
-            match context
-                .client
-                .ask_with_json(self.call(allowed).body(&objects))
-                .await
-            {
+            let call = self
+                .call(allowed, count)
+                .body(&Bundle(written.objects.clone()));
+            match context.client.ask_with_json(call).await {
                 Err(ClientError::Problem { code, body, .. }) if code == "too_many_deletions" => {
                     allowed = confirm_deletions(&read(&body)?)?;
                 }
@@ -210,7 +215,7 @@ impl ApplyOptions {
         Sent::all(items(json))
     }
 
-    fn call(&self, deletions: usize) -> Call<Applied, Bundle, Pruning> {
+    fn call(&self, deletions: usize, objects: usize) -> Call<Applied, Bundle, Pruning> {
         let set = self.site.set.clone().unwrap_or_default();
         let of_set = Call::to(&APPLY_SET, &[&set.to_string()]).newer();
         let call = match (self.site.prune, set.is_default()) {
@@ -222,6 +227,13 @@ impl ApplyOptions {
                 .patience(PRUNE_WAIT),
             (false, false) => of_set,
             (false, true) => Call::to(&APPLY, &[]).cast(),
+        };
+        let may_be_large =
+            objects > FEW_OBJECTS || self.site.prune && (self.yes || self.mode.dry_run);
+        let call = if may_be_large {
+            call.patience(LARGE_WAIT)
+        } else {
+            call
         };
         self.mode.of(forced(call, self.site.file.force))
     }

@@ -133,7 +133,7 @@ pub async fn create(
         false => show(context, resource, answers),
     };
     let mut created = Vec::new();
-    let written = files::objects(&argument.file, resource.parse().ok())?;
+    let written = files::objects(&argument.choice, resource.parse().ok())?;
     for (index, object) in written.objects.iter().enumerate() {
         let call = Call::to(&CREATE_OBJECT, &[resource]).body(&ObjectBody(object.clone()));
         match context

@@ -10,18 +10,17 @@ use muster_storage::model::{
     Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet,
 };
 use muster_storage::state::Rehearsal;
-use muster_storage::{Command, Proposal, Rejection, RequestId, State};
+use muster_storage::{Command, Rejection, State};
 use muster_types::Problem;
 use muster_types::apply::{AppliedObject, Became};
 use muster_types::resource::Resource;
 use muster_types::values::to_json;
 use muster_types::writes::ObjectKey;
 use serde_json::Map;
-use uuid::Uuid;
 
 use super::super::merged::merged;
 use super::super::sets::members;
-use super::Prepared;
+use super::{Prepared, steps};
 use crate::App;
 use crate::access::visible;
 use crate::prepare::{Digests, became};
@@ -118,9 +117,8 @@ impl<'a> Pruning<'a> {
             copy,
         };
         let writes = std::mem::take(&mut pruning.prepared.writes);
-        pruning
-            .try_out(pruning.prepared.first.clone())
-            .map_err(|it| pruning.problem(it))?;
+        let first = pruning.prepared.first.clone();
+        pruning.try_out(&first).map_err(|it| pruning.problem(it))?;
 
         let objects = pruning.prepared.objects.iter();
         let named = objects
@@ -168,14 +166,6 @@ impl<'a> Pruning<'a> {
                 };
                 pruning.prepared.items.push(kept(kind, key, reason));
             }
-        }
-        if pruning.prepared.first.len() + pruning.prepared.writes.len() > Command::MANY_MAX {
-            let detail = format!(
-                "one apply can change and delete {} objects; apply the files without pruning first, and remove \
-                 fewer objects from them at a time",
-                Command::MANY_MAX
-            );
-            return Err(Problem::new("too_large", detail));
         }
         Ok(())
     }
@@ -226,22 +216,13 @@ impl<'a> Pruning<'a> {
 
     /// Adds commands to the bundle, if the copy accepts them.
     fn write(&mut self, commands: Vec<Command>) -> Result<(), Rejection> {
-        self.try_out(commands.clone())?;
+        self.try_out(&commands)?;
         self.prepared.writes.extend(commands);
         Ok(())
     }
 
-    fn try_out(&mut self, commands: Vec<Command>) -> Result<(), Rejection> {
-        let proposal = Proposal {
-            request: RequestId(Uuid::new_v4()),
-            actor: self.caller.access.actor.clone(),
-            origin: None,
-            if_match: None,
-            remember: None,
-            command: Command::Many(commands),
-        };
-        let applied = self.copy.apply(self.app.cluster.now(), proposal);
-        applied.map_or(Ok(()), |(outcome, _)| outcome.result.map(drop))
+    fn try_out(&mut self, commands: &[Command]) -> Result<(), Rejection> {
+        steps::try_out(self.app, self.caller, &mut self.copy, commands)
     }
 }
 

@@ -1,0 +1,65 @@
+//! An apply with more changes than one log entry holds.
+
+use muster_storage::Command;
+use muster_storage::model::Machine;
+use serde_json::{Value, json};
+
+use crate::common::Api;
+use crate::common::rack::{mac, machine};
+
+const COUNT: usize = Command::MANY_MAX + 1;
+const PRUNE: &str = "/api/v1/sets/site/apply?prune=true&max_deletions=100";
+
+fn results(answer: &Value, result: &str) -> usize {
+    let items = answer["items"].as_array().unwrap().iter();
+    items.filter(|it| it["result"] == result).count()
+}
+
+fn machines(api: &Api) -> usize {
+    api.cluster.read(|state| state.all::<Machine>().count())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_is_checked_before_the_first_step() {
+    let api = Api::new().await;
+    let mut site: Vec<Value> = (1..=COUNT).map(machine).collect();
+    site.push(json!({"kind": "machine", "name": "twin", "macs": [mac(1)]}));
+    let (_, detail) = api.apply(&site.into()).await.problem(409);
+    assert!(detail.contains("belongs to machine `m1`"), "{detail}");
+    assert_eq!(machines(&api), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deletions_come_last_and_a_second_run_does_the_rest() {
+    let api = Api::new().await;
+    let old = json!([
+        {"kind": "machine", "name": "gone", "macs": [mac(COUNT + 1)]},
+        {"kind": "machine", "name": "renamed", "macs": [mac(1)]},
+    ]);
+    api.post(PRUNE, &old).await.expect(200);
+    let reservation = json!({"kind": "reservation", "address": "10.77.0.9", "machine": "m1"});
+    let site: Value = (1..=COUNT).map(machine).chain([reservation]).collect();
+
+    // The client leaves after the first step.
+    let first_step = api
+        .cluster
+        .applied(muster_storage::Revision(api.revision() + 1));
+    tokio::select! {
+        answer = api.post(PRUNE, &site) => panic!("there was only one step: {}", answer.status),
+        _ = first_step => {}
+    }
+    let (written, has_old) = api.cluster.read(|state| {
+        (
+            state.all::<Machine>().count(),
+            state.machine("gone").is_some(),
+        )
+    });
+    assert!(written > 2 && (has_old || written >= COUNT), "{written}");
+
+    let answer = api.post(PRUNE, &site).await.expect(200).json();
+    assert!(results(&answer, "unchanged") >= written - 2);
+    assert_eq!(machines(&api), COUNT);
+    let owner = api.get("/api/v1/machines/10.77.0.9").await.expect(200);
+    assert_eq!(owner.json()["name"], "m1");
+    api.get("/api/v1/machines/renamed").await.expect(404);
+}
