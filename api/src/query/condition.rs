@@ -10,6 +10,7 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::field::Field;
+use super::pattern::second_reading;
 
 /// What an item must be like. [`Condition::parse`] reads one.
 #[derive(Clone, Debug)]
@@ -34,7 +35,7 @@ pub enum Test {
     /// It is an address of this network.
     Within(Ipv4Net),
     /// It matches a pattern.
-    Matches(Regex),
+    Matches { pattern: Regex, text: String },
     /// It is on the given side of a bound.
     Compares(Bound, fn(Ordering) -> bool),
 }
@@ -69,6 +70,35 @@ impl Condition {
         }
     }
 
+    /// The condition as it is meant if its first value that looks like a pattern of another tool is one, and how to
+    /// write that part. Asked only when nothing matches: `web.*` may also be meant as it is.
+    pub fn second_reading(&self) -> Option<(Self, String)> {
+        match self {
+            Self::All(parts) | Self::Any(parts) => {
+                let mut found = parts.iter().enumerate();
+                let (at, (part, written)) =
+                    found.find_map(|(at, it)| Some((at, it.second_reading()?)))?;
+                let mut parts = parts.clone();
+                *parts.get_mut(at)? = part;
+                let all = if matches!(self, Self::All(_)) {
+                    Self::All
+                } else {
+                    Self::Any
+                };
+                Some((all(parts), written))
+            }
+            Self::Test(field, test @ (Test::Is { text, .. } | Test::Matches { text, .. })) => {
+                let (pattern, text) = second_reading(text, matches!(test, Test::Matches { .. }))?;
+                let written = format!("{}~{}", field.path, muster_types::selector::quoted(&text));
+                Some((
+                    Self::Test(field.clone(), Test::Matches { pattern, text }),
+                    written,
+                ))
+            }
+            Self::Not(_) | Self::Test(..) => None,
+        }
+    }
+
     /// Whether it holds for an item whose fields have these values.
     pub(super) fn holds(&self, value_of: &impl Fn(&Field) -> Value) -> bool {
         match self {
@@ -100,7 +130,7 @@ impl Test {
             Self::Within(network) => text
                 .parse::<Ipv4Addr>()
                 .is_ok_and(|it| network.contains(&it)),
-            Self::Matches(pattern) => pattern.is_match(&text),
+            Self::Matches { pattern, .. } => pattern.is_match(&text),
             Self::Compares(bound, is_wanted) => bound.compare(&text).is_some_and(is_wanted),
         }
     }
@@ -112,7 +142,7 @@ impl Test {
             (Self::Is { text, .. }, Some(true)) => matches!(text.as_str(), "true" | "yes"),
             (Self::Is { text, .. }, Some(false)) => matches!(text.as_str(), "false" | "no"),
             (Self::Is { text, quoted }, None) => text == "null" && !quoted,
-            (Self::Within(_) | Self::Matches(_) | Self::Compares(..), _) => false,
+            (Self::Within(_) | Self::Matches { .. } | Self::Compares(..), _) => false,
         }
     }
 }

@@ -99,6 +99,12 @@ impl Field {
                 None => Holds::Anything,
             }
         };
+        let is_of_names = |c: char| c.is_ascii_alphanumeric() || "-_./".contains(c);
+        if top == "labels" && !path.chars().all(is_of_names) {
+            return Err(format!(
+                "no label can have the name in `{path}`; write labels.NAME=VALUE, or -l NAME=VALUE"
+            ));
+        }
         let holds = match top {
             "address" if resource != Resource::Nodes => Holds::Address,
             "mac" | "macs" => Holds::Mac,

@@ -6,6 +6,7 @@ mod condition;
 mod field;
 mod order;
 mod parse;
+mod pattern;
 mod rights;
 mod row;
 mod scan;

@@ -8,10 +8,10 @@ use muster_types::Problem;
 use muster_types::nearest::advice;
 use muster_types::resource::Resource;
 use muster_types::selector::label_condition;
-use regex::RegexBuilder;
 
 use super::condition::{Bound, Condition, Test, number, time};
 use super::field::{Field, Holds};
+use super::pattern;
 
 /// The longest condition, in bytes. There is room for a list of a thousand names.
 const LENGTH_MAX: usize = 16 << 10;
@@ -19,9 +19,8 @@ const LENGTH_MAX: usize = 16 << 10;
 /// The deepest nesting of parentheses and `not`.
 const DEPTH_MAX: usize = 32;
 
-/// The most patterns in a condition, and the most memory of each one, in bytes.
+/// The most patterns in a condition.
 const PATTERNS_MAX: usize = 32;
-const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 impl Condition {
     /// Reads a condition. An empty text is refused: it may come from a variable that was not set.
@@ -116,15 +115,16 @@ impl Parser<'_> {
         let signs = ["==", "=~", "=", "!=", "!~", "~", "<=", "<", ">=", ">"];
         let test = |test| Condition::Test(field.clone(), test);
         match signs.into_iter().find(|sign| self.sign(sign)) {
-            Some("=" | "==") => equals(field, self.value("")?),
-            Some("!=") => equals(field, self.value("")?).map(Condition::negated),
-            Some("~" | "=~") => self.pattern().map(test),
-            Some("!~") => self.pattern().map(test).map(Condition::negated),
+            Some("=" | "==") => self.equals(field),
+            Some("!=") => self.equals(field).map(Condition::negated),
+            Some(sign @ ("~" | "=~")) => self.pattern(field, sign == "=~").map(test),
+            Some("!~") => self.pattern(field, false).map(test).map(Condition::negated),
             Some("<") => self.bound(field, Ordering::is_lt).map(test),
             Some("<=") => self.bound(field, Ordering::is_le).map(test),
             Some(">") => self.bound(field, Ordering::is_gt).map(test),
             Some(_) => self.bound(field, Ordering::is_ge).map(test),
             None if self.keyword("in") => self.list(field),
+            None if self.keyword("notin") => self.list(field).map(Condition::negated),
             None if self.keyword("not") => match self.keyword("in") {
                 true => self.list(field).map(Condition::negated),
                 false => Err(self.expected("`in`")),
@@ -142,7 +142,7 @@ impl Parser<'_> {
             let value = self.value("]")?;
             let network = value.0.parse().map(Test::Within);
             if network.is_err() || field.holds != Holds::Address {
-                parts.push(equals(field, value)?);
+                parts.push(self.one_of(field, value)?);
             }
             parts.extend(network.map(|test| Condition::Test(field.clone(), test)));
             match end {
@@ -155,35 +155,47 @@ impl Parser<'_> {
         }
     }
 
-    fn pattern(&mut self) -> Parsed<Test> {
-        self.patterns += 1;
-        if self.patterns > PATTERNS_MAX {
-            return Err(format!(
-                "a condition can have at most {PATTERNS_MAX} patterns"
-            ));
-        }
-        let (text, _) = self.value("")?;
-        let expression = if text.is_empty() {
-            return Err("the pattern is empty; write `*` to match everything".to_owned());
-        } else if text.starts_with('^') || text.ends_with('$') {
-            text.clone()
-        } else if text.contains(['*', '?']) {
-            let parts = text.chars().map(|c| match c {
-                '*' => ".*".to_owned(),
-                '?' => ".".to_owned(),
-                c => regex::escape(&c.to_string()),
-            });
-            format!("(?s)^{}$", parts.collect::<String>())
-        } else {
-            regex::escape(&text)
+    fn equals(&mut self, field: &Field) -> Parsed<Condition> {
+        let value = self.value("")?;
+        self.one_of(field, value)
+    }
+
+    /// A value, or for names and labels all values of a range such as `n[01-10]`.
+    fn one_of(&mut self, field: &Field, (text, quoted): (String, bool)) -> Parsed<Condition> {
+        let (top, _) = field.split();
+        let range = match top {
+            // A long list must not compile a pattern for each of its items.
+            _ if quoted || !text.contains(['[', '{']) => None,
+            "name" => pattern::of_value(&text)?,
+            "labels" => pattern::of_value(&text).unwrap_or_default(),
+            _ => None,
         };
-        let built = RegexBuilder::new(&expression)
-            .case_insensitive(true)
-            .size_limit(PATTERN_BYTES_MAX)
-            .build();
-        built
-            .map(Test::Matches)
-            .map_err(|error| format!("`{text}` is not a valid pattern: {error}"))
+        let is = equals(field, (text.clone(), quoted))?;
+        let Some(pattern) = range else {
+            return Ok(is);
+        };
+        self.count_pattern()?;
+        Ok(Condition::Any(vec![
+            is,
+            Condition::Test(field.clone(), Test::Matches { pattern, text }),
+        ]))
+    }
+
+    fn pattern(&mut self, field: &Field, is_after_equals: bool) -> Parsed<Test> {
+        self.count_pattern()?;
+        let (text, _) = self.value("")?;
+        let pattern = pattern::read(field, &text, is_after_equals)?;
+        Ok(Test::Matches { pattern, text })
+    }
+
+    fn count_pattern(&mut self) -> Parsed<()> {
+        self.patterns += 1;
+        match self.patterns > PATTERNS_MAX {
+            true => Err(format!(
+                "a condition can have at most {PATTERNS_MAX} patterns"
+            )),
+            false => Ok(()),
+        }
     }
 
     fn bound(&mut self, field: &Field, is_wanted: fn(Ordering) -> bool) -> Parsed<Test> {
@@ -223,8 +235,7 @@ impl Parser<'_> {
                 Err("write straight quotes (\") instead of typographic ones".to_owned())
             }
             _ => {
-                let end = rest.find(|c: char| c.is_whitespace() || ends.contains(c));
-                let (word, after) = rest.split_at(end.unwrap_or(rest.len()));
+                let (word, after) = rest.split_at(word_length(rest, ends));
                 if word.is_empty() {
                     return Err(self.expected(what));
                 }
@@ -255,6 +266,31 @@ impl Parser<'_> {
             rest => format!("expected {what} before `{rest:.40}`"),
         }
     }
+}
+
+/// Where a word ends. A comma or a bracket inside `[1,3]` or `{a,b}` does not end it.
+fn word_length(text: &str, ends: &str) -> usize {
+    let is_end = |c: char| c.is_whitespace() || ends.contains(c);
+    let mut inside_until = 0;
+    for (at, c) in text.char_indices() {
+        if at < inside_until {
+            continue;
+        }
+        if is_end(c) {
+            return at;
+        }
+        if let Some(close) = [('[', ']'), ('{', '}')]
+            .into_iter()
+            .find_map(|(open, close)| (c == open).then_some(close))
+        {
+            let stop = |c: char| c == close || c.is_whitespace() || "()&|=<>[{".contains(c);
+            let inside = text[at + 1..].char_indices().find(|(_, c)| stop(*c));
+            inside_until = inside
+                .filter(|(_, c)| *c == close)
+                .map_or(0, |(length, _)| at + length + 2);
+        }
+    }
+    text.len()
 }
 
 fn equals(field: &Field, (text, quoted): (String, bool)) -> Parsed<Condition> {

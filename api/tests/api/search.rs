@@ -162,3 +162,71 @@ async fn pages_have_each_match_once_even_if_their_last_item_is_deleted() {
         assert_eq!(names, expected);
     }
 }
+
+#[tokio::test]
+async fn patterns_of_other_tools_work_or_are_refused() {
+    let api = Api::new().await;
+    let names = [
+        "db1",
+        "gpun02",
+        "n01",
+        "n02.example.org",
+        "n10",
+        "n11",
+        "web1",
+    ];
+    let machines = names.iter().zip(1..).map(|(name, number)| {
+        json!({"kind": "machine", "name": name, "macs": [crate::common::rack::mac(number)],
+            "labels": {"rack": format!("r{number}")}, "description": if number == 1 { "[old] 50% c++" } else { "c" }})
+    });
+    api.apply(&machines.collect()).await.expect(200);
+    let range = "n01 n02.example.org n10";
+    for (condition, names) in [
+        ("name~n[01-10]", range),
+        ("name~n[01:10]", range),
+        ("name~n{01..10}", range),
+        ("name=n[01-02,10]", range),
+        ("name in (n[01-10])", range),
+        ("name in [n[01-10],db1]", "db1 n01 n02.example.org n10"),
+        ("name!~n[01-10], name~n", "gpun02 n11"),
+        ("name~n1[01]", "n10 n11"),
+        ("name~n1[!0]", "n11"),
+        ("name~{web,db}*", "db1 web1"),
+        ("name~'web|db'", "db1 web1"),
+        (r"name~web\d", "web1"),
+        ("name~web[0-9]+", "web1"),
+        ("name=~web.*", "web1"),
+        ("name~.*eb1", "web1"),
+        ("name~/web/", "web1"),
+        ("name~n02.*", "n02.example.org"),
+        ("labels.rack=r[1-2]", "db1 gpun02"),
+        ("labels.rack notin (r[2-6])", "db1 web1"),
+        ("macs~52-54-00-00-00-07", "web1"),
+        ("macs~0000.0007", "web1"),
+        ("description~[old]", "db1"),
+        ("description~50%", "db1"),
+        ("description~c++", "db1"),
+        ("name~n[20-30]", ""),
+    ] {
+        assert_eq!(api.names(condition).await, names, "{condition}");
+    }
+    for (condition, advice) in [
+        ("name~web.*", r#"write name~"^web.*""#),
+        ("name~web%", "such as web*"),
+        ("labels.rack~r%", r#"write labels.rack~"r*""#),
+        ("labels.rack='r*'", r#"write labels.rack~"r*""#),
+        ("name=n0?", r#"write name~"n0?""#),
+        ("name='web1|db1'", "^(web1|db1)$"),
+        ("name~n[10-01]", "10 comes after 01"),
+        ("name~n[01-10", "closing ]"),
+        ("name~n[01:10:2]", "two numbers"),
+        ("labels.rack:r1", "labels.NAME=VALUE"),
+        ("address~10.77.0.0/24", "use `in`"),
+    ] {
+        let (_, detail) = api
+            .get(&url("search/machines", &[("where", condition)]))
+            .await
+            .problem(400);
+        assert!(detail.contains(advice), "{condition}: {detail}");
+    }
+}

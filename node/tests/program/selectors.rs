@@ -100,3 +100,34 @@ fn a_typo_is_answered_with_the_nearest_name() {
         user.check(line, code, meant);
     }
 }
+
+#[test]
+fn labels_are_chosen_as_with_other_tools() {
+    let (user, _site) = logged_in();
+    fs::write(user.path("site.yaml"), machines(1..=39)).unwrap();
+    user.done("apply -f site.yaml");
+    for (selector, count) in [
+        ("!rack", "1\n"),
+        ("rack in (r1,r2)", "20\n"),
+        ("rack notin (r1, r2),rack", "19\n"),
+        ("rack==r1", "10\n"),
+        ("rack = r1", "10\n"),
+        ("rack=r[1,3]", "20\n"),
+        ("rack!=r{1..3},rack", "9\n"),
+        ("rack~r?", "39\n"),
+    ] {
+        let output = user
+            .command("machines list --count -l")
+            .arg(selector)
+            .output()
+            .unwrap();
+        assert_eq!(crate::process::said(&output), count, "{selector}");
+    }
+    user.check("machines list -l rack=r1 -l rack=r2", 2, "rack in (r1, r2)");
+    user.check(
+        "machines delete -l rack=r* --yes",
+        1,
+        "if you mean a pattern",
+    );
+    user.check("machines list -l rack:r1", 1, "-l NAME=VALUE");
+}

@@ -70,6 +70,9 @@ async fn page(
     // Read first, so that a watch from this revision misses nothing.
     let revision = app.cluster.read(muster_storage::State::revision);
     let (found, count) = first(&access.rights, &app, resource, &asked, limit + 1).await?;
+    if found.is_empty() && asked.after.is_none() {
+        check_meant(&access.rights, &app, resource, &asked).await?;
+    }
 
     let reader = Reader::new(
         &access.rights,
@@ -105,6 +108,36 @@ async fn page(
         page += &format!(r#","count":{count}"#);
     }
     Ok(page + "}")
+}
+
+/// Refuses a condition that matches nothing only because its pattern is written as for another tool.
+async fn check_meant(
+    rights: &Rights,
+    app: &App,
+    resource: Resource,
+    asked: &SearchQuery,
+) -> Result<(), Problem> {
+    let condition = Condition::selector(resource, asked.r#where.as_deref(), None)?;
+    let Some((meant, written)) = condition.second_reading() else {
+        return Ok(());
+    };
+    let mut scan = Scan::new(
+        rights,
+        &app.cluster,
+        resource,
+        meant,
+        Order::default(),
+        None,
+    );
+    while let Some(matches) = scan.next().await? {
+        if !matches.is_empty() {
+            let advice = format!(
+                "nothing matches it as it is written; if you mean a pattern, write {written}"
+            );
+            return Err(Problem::of_parameter("where", &advice));
+        }
+    }
+    Ok(())
 }
 
 fn fields(resource: Resource, names: &str) -> Result<Vec<Field>, String> {

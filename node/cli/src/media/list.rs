@@ -18,7 +18,7 @@ pub async fn run(context: &Context, options: ListOptions) -> Result<(), Error> {
     if options.count || !options.fields.is_empty() {
         return resource::look(context, "media", Look::List(options)).await;
     }
-    let mut call = search("media", options.selector.condition().as_deref());
+    let mut call = search("media", options.selector.condition()?.as_deref());
     if let Some(sort) = options.sort {
         call = call.query("sort", sort);
     }

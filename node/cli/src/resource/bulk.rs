@@ -40,7 +40,7 @@ pub struct Many {
 impl Many {
     /// Whether a selector was given.
     pub fn selects(&self) -> bool {
-        self.selector.condition().is_some()
+        !self.selector.is_empty()
     }
 
     /// Does `verb` to each selected object. Objects that begin to match after the question are left alone.
@@ -52,7 +52,7 @@ impl Many {
         change: T,
         is_repeatable: bool,
     ) -> Result<(), Error> {
-        let condition = self.selector.condition();
+        let condition = self.selector.condition()?;
         let key = Resource::all()
             .find(|it| it.plural() == resource)
             .map_or("name", Resource::key_field);

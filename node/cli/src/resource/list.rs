@@ -46,7 +46,7 @@ pub fn search(resource: &str, condition: Option<&str>) -> Listing {
 }
 
 pub async fn run(context: &Context, resource: &str, options: &ListOptions) -> Result<(), Error> {
-    let condition = options.selector.condition();
+    let condition = options.selector.condition()?;
     let mut call = search(resource, condition.as_deref());
     if let Some(sort) = &options.sort {
         // Each page of a sorted list costs a whole search.

@@ -21,7 +21,7 @@ pub struct WatchOptions {
     #[arg(long, value_name = "MACHINE")]
     machine: Option<String>,
     /// Only changes that concern machines with this label: NAME, NAME=VALUE or NAME!=VALUE.
-    #[arg(short, long, value_name = "LABEL[=VALUE]", value_delimiter = ',')]
+    #[arg(short, long, value_name = "LABEL[=VALUE]")]
     label: Vec<String>,
 }
 
@@ -34,7 +34,7 @@ pub async fn run(
         label: options.label,
         conditions: Vec::new(),
     }
-    .condition();
+    .condition()?;
     let filters = [
         ("where", condition.as_deref()),
         ("machine", options.machine.as_deref()),
