@@ -277,6 +277,7 @@ fn lease(number: u32) -> Command {
         },
         address: (first + number).into(),
         node: NodeId(1),
+        sent: None,
     }))
 }
 

@@ -61,6 +61,7 @@ async fn a_lease_tells_why_its_address_is_kept() {
         client: client.clone(),
         address,
         node: api.cluster.node_id(),
+        sent: None,
     };
     api.propose(Command::Bind(Box::new(bind))).await;
     let bound = api.get(path).await.expect(200).json();

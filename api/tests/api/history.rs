@@ -533,6 +533,7 @@ async fn the_record_tells_who_had_an_address_and_when_it_does_not_know() {
             client,
             address,
             node,
+            sent: None,
         })))
     };
     let release = || {

@@ -22,6 +22,7 @@ async fn a_lease_has_a_story() {
         client: client(MAC),
         address,
         node: api.cluster.node_id(),
+        sent: None,
     };
     api.propose(Command::Bind(Box::new(bind))).await;
     let release = Command::Release {

@@ -24,6 +24,7 @@ async fn a_machine_is_known_by_name_uuid_mac_and_address() {
             client: client(mac),
             address: [10, 77, 0, last].into(),
             node: api.cluster.node_id(),
+            sent: None,
         };
         api.propose(Command::Bind(Box::new(bind)))
     };
@@ -126,6 +127,7 @@ async fn the_story_of_a_machine_is_that_of_the_card_it_boots_by() {
         client: client(MAC),
         address: [10, 77, 0, 100].into(),
         node: api.cluster.node_id(),
+        sent: None,
     };
     api.propose(Command::Bind(Box::new(bind))).await;
     let story = api.get("/api/v1/leases/m1/why").await.expect(200).json();

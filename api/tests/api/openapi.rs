@@ -109,6 +109,7 @@ async fn answers_have_the_fields_of_their_schemas_and_searches_know_them() {
         client: client("52:54:00:00:00:50"),
         address: [10, 77, 0, 50].into(),
         node: api.cluster.node_id(),
+        sent: None,
     };
     api.propose(Command::Bind(Box::new(bind))).await;
     api.put("/api/v1/machines/m1/lock", &json!({}))

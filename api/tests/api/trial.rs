@@ -204,6 +204,7 @@ async fn dhcp_options_of_a_machine_and_of_its_subnet_are_tried() {
         client: client("52:54:00:00:00:50"),
         address: [10, 77, 0, 10].into(),
         node: api.cluster.node_id(),
+        sent: None,
     };
     api.propose(Command::Bind(Box::new(bind))).await;
     let broken = json!({"contents": "{{ params.none }}"});

@@ -212,6 +212,7 @@ async fn streams_come_in_one_order_and_leases_only_by_name() {
         client: client.clone(),
         address,
         node: api.cluster.node_id(),
+        sent: None,
     })))
     .await;
     api.propose(Command::Release {

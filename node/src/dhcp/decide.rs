@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use dhcproto::v4::MessageType;
-use muster_storage::command::{Bind, Command, DhcpClient, Effect, Outcome, Traits};
+use muster_storage::command::{Bind, Command, DhcpClient, Effect, Outcome, Rejection, Traits};
 use muster_storage::model::{Lease, LeaseState, NodeId, Sha256, Subnet, SubnetMode, Timestamp};
 use muster_storage::state::{Claim, Grant, Offer, State};
 
@@ -160,6 +160,8 @@ pub fn conclude(
             Ok(Some(case.ack(lease, promised)))
         }
         Ok(_) => Err(Reason::Refused),
+        // The client has released the address since, and waits for no answer.
+        Err(Rejection::Stale { .. }) => Err(Reason::Stale),
         Err(_) => match case.client_state() {
             Some(ClientState::InitReboot(_) | ClientState::Renewing(_))
                 if request.kind == MessageType::Request =>
@@ -519,6 +521,7 @@ impl Case<'_> {
             client,
             address,
             node: self.view.node,
+            sent: None,
         })))
     }
 }

@@ -435,12 +435,15 @@ impl Service {
         }
     }
 
-    /// Adds to a RELEASE the time when it was sent: it must not end a lease that the client has got
-    /// since. Older nodes do not know this field.
+    /// Adds the time when a packet came. A late RELEASE must not end a lease that the client has got since, and a late
+    /// REQUEST must not bind an address that it has released since. Older nodes do not know these fields.
     fn dated(&self, mut command: Command, received: Instant) -> Command {
-        if let Command::Release { sent, .. } = &mut command
-            && self.cluster.read(State::schema) >= 2
-        {
+        let (sent, since_schema) = match &mut command {
+            Command::Release { sent, .. } => (sent, 2),
+            Command::Bind(bind) => (&mut bind.sent, 5),
+            _ => return command,
+        };
+        if self.cluster.read(State::schema) >= since_schema {
             let ago = u64::try_from(received.elapsed().as_millis()).unwrap_or(u64::MAX);
             *sent = Some(Timestamp(self.cluster.now().0.saturating_sub(ago)));
         }

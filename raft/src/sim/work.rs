@@ -409,6 +409,7 @@ impl Work {
                     client,
                     address,
                     node: NodeId(node),
+                    sent: None,
                 }));
                 let answer = self.propose(node, life, proposal(who, None, command)).await;
                 if let Some(Ok(outcome)) = &answer

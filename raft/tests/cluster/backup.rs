@@ -44,6 +44,7 @@ async fn fill(cluster: &Cluster) {
         address: cluster.read(offer).unwrap().address,
         client: client.clone(),
         node: cluster.node_id(),
+        sent: None,
     }));
     done(cluster, bind).await;
     let mut blob = cluster.blobs().writer().unwrap();

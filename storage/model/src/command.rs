@@ -508,4 +508,8 @@ pub struct Bind {
     pub address: Ipv4Addr,
     /// The node that answers the request.
     pub node: NodeId,
+    /// When the node received the request, by the cluster's time. The command is refused if the client has released the
+    /// address since. Since schema 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sent: Option<Timestamp>,
 }

@@ -86,6 +86,7 @@ impl World {
             client: client.clone(),
             address,
             node: NodeId(1),
+            sent: None,
         })));
         outcome.result.map(|effect| match effect {
             Effect::Bound(lease) => *lease,

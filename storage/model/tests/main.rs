@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod lease_world;
+mod schema_5;
 mod site;
 
 mod access;

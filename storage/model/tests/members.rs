@@ -25,6 +25,7 @@ fn bind(site: &mut Site, last: u8) -> Ipv4Addr {
         client,
         address: offer.address,
         node: NodeId(1),
+        sent: None,
     })));
     offer.address
 }

@@ -58,6 +58,7 @@ impl Api {
             client,
             address: [10, 77, 0, host].into(),
             node: self.cluster.node_id(),
+            sent: None,
         };
         self.propose(Command::Bind(Box::new(bind))).await;
     }

@@ -21,9 +21,6 @@ use muster_types::cluster::SYNTHETIC;
 /// quorum about a client that it does not know.
 const PATIENCE: Duration = Duration::from_millis(800);
 
-/// How long to wait for a slow node. It drops a REQUEST that is older than 3.5 s.
-const SLOWEST: Duration = Duration::from_secs(4);
-
 /// Size of the largest answer that is read, in octets.
 const PACKET_MAX: usize = 2048;
 
@@ -165,10 +162,8 @@ pub struct Dhcp {
     relay: Ipv4Addr,
     /// An address of the subnet.
     link: Ipv4Addr,
-    /// The address that the client requested last, and its server.
+    /// The address that the client has requested and not yet released, and its server.
     requested: Option<(Ipv4Addr, Ipv4Addr)>,
-    /// Whether that address has yet to be released.
-    holds: bool,
 }
 
 impl Dhcp {
@@ -188,14 +183,11 @@ impl Dhcp {
             relay,
             link,
             requested: None,
-            holds: false,
         })
     }
 
     async fn attempt(&mut self) -> io::Result<()> {
-        if self.holds {
-            self.release().await?;
-        }
+        self.release().await?;
         let xid = rand::random();
         let discover = self.message(MessageType::Discover, xid);
         let (address, server) = self.ask(&discover, MessageType::Offer).await?;
@@ -204,24 +196,16 @@ impl Dhcp {
         options.insert(DhcpOption::RequestedIpAddress(address));
         options.insert(DhcpOption::ServerIdentifier(server));
         // The node may have bound the address even if no ACK arrives.
-        (self.requested, self.holds) = (Some((address, server)), true);
+        self.requested = Some((address, server));
         self.ask(&request, MessageType::Ack).await?;
         self.release().await
     }
 
-    /// Waits, and releases the address once more. Several nodes may answer a REQUEST, and the slowest
-    /// then binds the address again after its release.
-    pub async fn leave(mut self) {
-        tokio::time::sleep(SLOWEST).await;
-        // If this message is lost, the lease expires by itself.
-        let _ = self.release().await;
-    }
-
-    async fn release(&mut self) -> io::Result<()> {
-        let Some((address, server)) = self.requested else {
+    /// Releases the address, if the client may have one. If this message is lost, the lease expires by itself.
+    pub async fn release(&mut self) -> io::Result<()> {
+        let Some((address, server)) = self.requested.take() else {
             return Ok(());
         };
-        self.holds = false;
         let mut release = self.message(MessageType::Release, rand::random());
         release.set_ciaddr(address);
         let options = release.opts_mut();

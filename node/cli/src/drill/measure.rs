@@ -124,19 +124,15 @@ impl Measuring {
     /// Stops all clients. Returns their attempts, and for how many milliseconds they ran.
     pub async fn end(self) -> (BTreeMap<String, Vec<Attempt>>, u64) {
         self.stop.cancel();
-        let (mut all, mut leaving) = (BTreeMap::new(), None);
+        let mut all = BTreeMap::new();
         for (name, task) in self.tasks {
             let (client, attempts) = task.await.ok().unzip();
             all.insert(name, attempts.unwrap_or_default());
-            if let Some(Prober::Dhcp(dhcp)) = client {
-                leaving = Some(dhcp);
+            if let Some(Prober::Dhcp(mut dhcp)) = client {
+                let _ = dhcp.release().await;
             }
         }
-        let length_ms = millis(self.begun.elapsed());
-        if let Some(dhcp) = leaving {
-            dhcp.leave().await;
-        }
-        (all, length_ms)
+        (all, millis(self.begun.elapsed()))
     }
 }
 

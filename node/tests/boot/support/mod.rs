@@ -176,6 +176,7 @@ impl Site {
             client,
             address,
             node: NodeId(1),
+            sent: None,
         };
         self.propose(Command::Bind(Box::new(bind))).await;
     }

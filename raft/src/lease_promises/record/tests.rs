@@ -78,6 +78,7 @@ impl Node {
             client: Self::client(),
             address: ADDRESS,
             node: NodeId(1),
+            sent: None,
         })));
     }
 
@@ -131,6 +132,7 @@ impl Node {
             client: client.clone(),
             address,
             node: NodeId(1),
+            sent: None,
         })));
         self.apply(Command::Release {
             client: Box::new(client),

@@ -31,6 +31,13 @@ impl State {
             .as_ref()
             .filter(|record| record.object.client == key)
             .map(|record| &record.object);
+        if let Some((record, sent)) = old.as_ref().zip(bind.sent)
+            && own.is_some_and(|lease| lease.state == LeaseState::Released)
+            && record.updated_at > sent
+        {
+            let current = record.revision;
+            return Err(Rejection::Stale { current });
+        }
         let running = own.filter(|lease| lease.state == LeaseState::Bound);
         let lease = Lease {
             address,

@@ -314,6 +314,7 @@ pub fn samples() -> Vec<(&'static str, Command)> {
                 client: client(),
                 address,
                 node: NodeId(1),
+                sent: None,
             })),
         ),
         (
@@ -337,6 +338,7 @@ pub fn samples() -> Vec<(&'static str, Command)> {
                 client: client(),
                 address,
                 node: NodeId(1),
+                sent: None,
             })),
         ),
         (

@@ -1,0 +1,63 @@
+//! The rules for leases that begin with schema 5.
+
+use muster_model::command::{Bind, DhcpClient};
+use muster_model::{
+    Command, LeaseState, Mac, NodeId, Object, Octets, Rejection, Reservation, Timestamp,
+};
+
+use crate::lease_world::{World, ip};
+use crate::site::{Site, member};
+
+fn world(schema: u16) -> World {
+    let mut world = World::new(10);
+    world.state = Site::founded(member(1, schema), 1).state;
+    world
+        .apply(Command::RaiseSchema { to: schema })
+        .result
+        .unwrap();
+    world.subnet(10);
+    world
+}
+
+fn client(mac: Option<Mac>, id: Option<&[u8]>) -> DhcpClient {
+    DhcpClient {
+        mac,
+        client_id: id.map(|it| Octets(it.to_vec())),
+        boots: mac.is_some(),
+        link: vec![ip(1)],
+        requested: None,
+        lease_secs: None,
+        hostname: None,
+        relay: None,
+        traits: Default::default(),
+    }
+}
+
+const MAC: Mac = Mac([0x00, 0x02, 0xc9, 0x12, 0x34, 0x56]);
+
+#[test]
+fn a_request_from_before_its_release_binds_nothing() {
+    let (mut world, client) = (world(5), client(Some(MAC), None));
+    let bind = |sent: Timestamp| {
+        let (client, address, node, sent) = (client.clone(), ip(100), NodeId(1), Some(sent));
+        Command::Bind(Box::new(Bind {
+            client,
+            address,
+            node,
+            sent,
+        }))
+    };
+    let request = bind(world.now);
+    world.apply(request.clone()).result.unwrap();
+    world.now = world.now.plus_secs(1);
+    world.apply(request.clone()).result.unwrap();
+    world.release(&client, ip(100)).result.unwrap();
+
+    let late = world.apply(request).result;
+    assert!(matches!(late, Err(Rejection::Stale { .. })), "{late:?}");
+    assert_eq!(
+        world.state.lease(ip(100)).unwrap().object.state,
+        LeaseState::Released
+    );
+    world.apply(bind(world.now)).result.unwrap();
+}
