@@ -147,6 +147,13 @@ fn plain(name: &str) -> String {
         .collect()
 }
 
+/// Whether options name a boot server (66) or a boot file (67).
+pub fn has_boot_data(options: &std::collections::BTreeMap<String, String>) -> bool {
+    options
+        .keys()
+        .any(|key| matches!(code_of(key), Ok(66 | 67)))
+}
+
 /// Whether these options make iPXE load something other than the script of Muster.
 pub fn names_boot_file(options: &BTreeMap<String, String>) -> bool {
     options

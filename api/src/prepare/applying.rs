@@ -18,7 +18,7 @@ use serde_json::Value;
 
 use super::digests::Digests;
 use super::sets::{Versions, contested, subtract};
-use super::{Warning, bootenv};
+use super::{Warning, bootenv, dhcp};
 use crate::view;
 
 /// Since this schema the cluster remembers what was applied.
@@ -244,6 +244,17 @@ impl Applying {
         let read = self.known.as_ref();
         let read = read.map_or_else(Revision::default, |record| record.revision);
         let stays = became.result == Became::Unchanged;
+        // Said once, because most sites mean it so.
+        let told_before = self
+            .known
+            .as_ref()
+            .and_then(|it| dhcp::withheld(&it.object));
+        let withheld = dhcp::withheld(&object).filter(|text| Some(text) != told_before.as_ref());
+        let warning = self.warning.clone().or(withheld.map(|text| Warning {
+            kind,
+            key: key.clone(),
+            text,
+        }));
         let (mut guard, mut write) = (None, None);
         if self.remembers {
             let digested_by = digests.newest();
@@ -277,7 +288,7 @@ impl Applying {
             guard,
             write,
             became,
-            warning: self.warning,
+            warning,
         }
     }
 

@@ -144,3 +144,35 @@ fn in_use(state: &State, subnet: &Subnet, written: &[Written<'_>]) -> Vec<String
         });
     routers.chain(servers).collect()
 }
+
+/// Says where an object has boot data that only firmware gets.
+pub(super) fn withheld(object: &Object) -> Option<String> {
+    let places: Vec<String> = match object {
+        Object::Machine(machine) => options::has_boot_data(&machine.options)
+            .then(|| "options".to_owned())
+            .into_iter()
+            .collect(),
+        Object::Subnet(subnet) => {
+            let classes = subnet.classes.iter().enumerate().filter(|(_, class)| {
+                let has_boot_data =
+                    class.next_server.is_some() || options::has_boot_data(&class.options);
+                // Only firmware says its architecture.
+                has_boot_data
+                    && !class.names_its_clients()
+                    && class.condition.architectures.is_empty()
+            });
+            let own = options::has_boot_data(&subnet.options).then(|| "options".to_owned());
+            own.into_iter()
+                .chain(classes.map(|(at, _)| format!("classes[{at}]")))
+                .collect()
+        }
+        _ => Vec::new(),
+    };
+    (!places.is_empty()).then(|| {
+        format!(
+            "{}: only PXE firmware, HTTP boot and iPXE get this boot server and file; for a switch or a U-Boot board, \
+             set them in a class that names it in `vendor_classes` or `user_classes`",
+            places.join(", ")
+        )
+    })
+}

@@ -87,3 +87,25 @@ async fn what_names_something_that_is_not_there_is_written_with_a_warning() {
         assert_eq!(read["warnings"], Value::Null);
     }
 }
+
+#[tokio::test]
+async fn an_apply_says_once_who_does_not_get_a_boot_file() {
+    let api = Api::new().await;
+    let class = |name: &str, condition| json!({"name": name, "match": condition, "options": {"67": "file"}});
+    let classes = [
+        class("switch", json!({"vendor_classes": ["Arista*"]})),
+        class("port", json!({"circuit_ids": ["1"]})),
+    ];
+    let site =
+        json!([{"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24", "classes": classes}]);
+    let first = api.apply(&site).await.expect(200).json();
+    let said = first["warnings"][0].as_str().unwrap();
+    assert!(
+        said.starts_with("subnet `lab`: classes[1]: only PXE firmware"),
+        "{said}"
+    );
+    assert_eq!(
+        api.apply(&site).await.expect(200).json()["warnings"],
+        json!([])
+    );
+}

@@ -20,7 +20,7 @@ pub struct Boot {
     pub server: Option<Ipv4Addr>,
     /// Option 66 as the subnet sets it, if it is a name and not an address.
     pub server_name: Option<String>,
-    /// `file` and option 67.
+    /// `file` and option 67. Empty for a device that gets only a server.
     pub file: String,
     /// Further options by code: 43, 60, 97, 175, 211.
     pub options: Vec<(u8, Vec<u8>)>,

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use muster_render::options::{self, BadOption, is_template};
 use muster_storage::State;
-use muster_storage::model::{Member, Sha256, Subnet};
+use muster_storage::model::{Class, Member, Sha256, Subnet};
 use muster_storage::state::{SignedLoader, UsualLoader};
 
 use super::decide::PeerView;
@@ -21,8 +21,11 @@ const BOOT_FILE: u8 = 67;
 /// Classless static routes, under both option codes that clients use.
 const ROUTES: [u8; 2] = [121, 249];
 
-/// Boot data, with what the subnet, the client's classes and its machine override; only for clients
-/// that ask for it.
+/// The vendor class of Debian's installer. It takes a boot file for its preseed.
+const DEBIAN_INSTALLER: &str = "d-i";
+
+/// Boot data, with what the subnet, the client's classes and its machine override; only for firmware, and for devices
+/// that a class names.
 pub fn boot(
     state: &State,
     request: &Request,
@@ -30,7 +33,9 @@ pub fn boot(
     view: &PeerView<'_>,
     proxy: bool,
 ) -> Option<Boot> {
-    request.firmware?;
+    if request.firmware.is_none() {
+        return for_device(state, request, subnet, view).filter(|_| !proxy);
+    }
     let client = &request.client;
     let is = |code: u8| move |(key, _): &(&str, &str)| options::code_of(key) == Ok(code);
     let text = |code: u8| {
@@ -57,6 +62,51 @@ pub fn boot(
     let (address, boot_port) =
         loader_server(state, request, subnet, view, &overrides, in_medium.as_ref());
     firmware::boot(request, address, boot_port, &overrides, proxy)
+}
+
+/// Boot data for a switch, a phone or a U-Boot board. It comes from the classes that name the client, and the options
+/// of its machine override theirs.
+fn for_device(
+    state: &State,
+    request: &Request,
+    subnet: &Subnet,
+    view: &PeerView<'_>,
+) -> Option<Boot> {
+    let client = &request.client;
+    let is_installer = client.traits.vendor_class.as_deref() == Some(DEBIAN_INSTALLER);
+    let is_meant = |class: &&Class| match is_installer {
+        true => class
+            .condition
+            .vendor_classes
+            .iter()
+            .any(|it| it == DEBIAN_INSTALLER),
+        false => class.names_its_clients(),
+    };
+    let classes = state.classes_of(client, subnet).map(|(_, class)| class);
+    let has_boot_data =
+        |class: &&Class| class.next_server.is_some() || options::has_boot_data(&class.options);
+    let classes: Vec<&Class> = classes.filter(is_meant).filter(has_boot_data).collect();
+    classes.first()?;
+    let machine = client.mac.and_then(|mac| state.machine_with_mac(mac));
+    let text = |code: u8| {
+        let own = machine.filter(|_| !is_installer).map(|it| &it.options);
+        let mut all = own
+            .into_iter()
+            .chain(classes.iter().map(|it| &it.options))
+            .flatten();
+        let (_, value) = all.find(|(key, _)| options::code_of(key) == Ok(code))?;
+        rendered(code, value, view).ok()
+    };
+    let (server_name, file) = (text(BOOT_SERVER_NAME), text(BOOT_FILE).unwrap_or_default());
+    let needs_server = !file.is_empty() && !file.contains("://") && server_name.is_none();
+    let server = classes.iter().find_map(|it| it.next_server);
+    let server = server.or_else(|| server_name.as_deref()?.parse().ok());
+    Some(Boot {
+        server: server.or(needs_server.then(|| subnet.next_server.unwrap_or(view.address))),
+        server_name,
+        file,
+        options: Vec::new(),
+    })
 }
 
 /// The shim or GRUB of a medium, if the client is to load that.
@@ -156,7 +206,7 @@ pub fn network(
     }
     for (key, value) in state.options_of(&request.client, subnet) {
         match written(key, value, view) {
-            // Boot data, which only boot clients get.
+            // Boot data, which not every client gets.
             Ok((BOOT_SERVER_NAME | BOOT_FILE, _)) => {}
             Ok((code, value)) => {
                 parameters.insert(code, value);

@@ -201,7 +201,7 @@ impl Reply {
         // The field must end with a NUL. A longer name goes only into option 67.
         let file = boot
             .map(|boot| boot.file.as_bytes())
-            .filter(|file| file.len() < 128);
+            .filter(|file| (1..128).contains(&file.len()));
         if let Some(file) = file {
             message.set_fname(file);
         }
@@ -253,7 +253,9 @@ impl Reply {
             needed.push((SUBNET_MASK, mask.clone()));
         }
         if let Some(boot) = &self.boot {
-            offered.insert(BOOT_FILE, boot.file.as_bytes().to_vec());
+            if !boot.file.is_empty() {
+                offered.insert(BOOT_FILE, boot.file.as_bytes().to_vec());
+            }
             let name = boot
                 .server_name
                 .clone()

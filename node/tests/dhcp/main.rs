@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+mod devices;
 #[path = "../boot/support/pcap.rs"]
 #[allow(dead_code)]
 mod pcap;

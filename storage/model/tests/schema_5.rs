@@ -61,3 +61,36 @@ fn a_request_from_before_its_release_binds_nothing() {
     );
     world.apply(bind(world.now)).result.unwrap();
 }
+
+#[test]
+fn on_infiniband_firmware_and_linux_get_the_same_reserved_address() {
+    let id = hex::decode("ff000000000002000002c9000002c90300123456").unwrap();
+    let (firmware, linux) = (client(Some(MAC), Some(&id)), client(None, Some(&id)));
+    let by_id = Reservation {
+        client_id: serde_json::from_value(format!("0x{}", hex::encode(&id)).into()).unwrap(),
+        ..Reservation::default()
+    };
+    let by_mac = Reservation {
+        mac: Some(MAC),
+        ..Reservation::default()
+    };
+    for reservation in [by_id, by_mac] {
+        let reservation = Object::Reservation(Reservation {
+            address: ip(9),
+            ..reservation
+        });
+        for schema in [4, 5] {
+            let mut world = world(schema);
+            world.put(reservation.clone()).result.unwrap();
+            world.bind(&firmware, ip(9)).unwrap();
+            assert_eq!(world.offer(&linux).unwrap().0 == ip(9), schema == 5);
+            if schema == 5 {
+                world.bind(&linux, ip(9)).unwrap();
+                world.bind(&firmware, ip(9)).unwrap();
+                world
+                    .bind(&client(None, Some(b"\xffanother port")), ip(9))
+                    .unwrap_err();
+            }
+        }
+    }
+}

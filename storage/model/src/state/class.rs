@@ -14,7 +14,7 @@ const REMOTE_ID: u8 = 2;
 
 impl State {
     /// The classes of `subnet` that match a client, in their order, each with its position.
-    pub(super) fn classes_of<'a>(
+    pub fn classes_of<'a>(
         &'a self,
         client: &'a DhcpClient,
         subnet: &'a Subnet,

@@ -9,11 +9,15 @@ use super::pool::Networks;
 use super::table::State;
 use crate::command::{DhcpClient, Rejection};
 use crate::{
-    ClientKey, Lease, LeaseState, Machine, Match, Pool, Record, Subnet, SubnetMode, Timestamp,
+    ClientKey, Lease, LeaseState, Mac, Machine, Match, Octets, Pool, Record, Subnet, SubnetMode,
+    Timestamp,
 };
 
 /// The shortest lease that a client can ask for, in seconds. Shorter ones would cause too many writes.
 const ASKED_SECS_MIN: u32 = 60;
+
+/// The shortest client identifier that ends with a GUID: a byte for its type, and the GUID.
+const INFINIBAND_ID_MIN: usize = 9;
 
 /// The subnet of a lease, if the lease is bound.
 fn bound_in(record: &Record<Lease>) -> Option<&str> {
@@ -323,12 +327,12 @@ impl State {
         client: &'a DhcpClient,
         subnet: &'a Subnet,
     ) -> impl Iterator<Item = Ipv4Addr> + 'a {
-        let machine = client.mac.and_then(|mac| self.machine_with_mac(mac));
+        let card = self.card_of(client.mac, client.client_id.as_ref());
+        let machine = card.and_then(|mac| self.machine_with_mac(mac));
         let by_machine = machine
             .into_iter()
             .flat_map(|machine| self.reservations.of_machine(machine.uuid));
-        let by_mac = client
-            .mac
+        let by_mac = card
             .into_iter()
             .flat_map(|mac| self.reservations.of_mac(mac));
         let by_id = client
@@ -395,13 +399,33 @@ impl State {
             Some(lease)
                 if own_reservation
                     && lease.state != LeaseState::Declined
-                    && lease.mac.is_some()
-                    && lease.mac == client.mac =>
+                    && self.is_same_card(lease, client) =>
             {
                 Ok(())
             }
             Some(_) => Err(Rejection::AddressTaken { address }),
         }
+    }
+
+    /// The MAC of a client. On InfiniBand only firmware sends one, which it makes of the GUID of the port. Linux sends
+    /// the GUID at the end of its client identifier (RFC 4390), and gets the same MAC here. Since schema 5.
+    fn card_of(&self, mac: Option<Mac>, id: Option<&Octets>) -> Option<Mac> {
+        mac.or_else(|| {
+            let id = id.filter(|id| id.0.len() >= INFINIBAND_ID_MIN && self.schema() >= 5)?;
+            let [a, b, c, _, _, d, e, f] = *id.0.last_chunk()?;
+            Some(Mac([a, b, c, d, e, f]))
+        })
+    }
+
+    /// Whether a lease is that of this client's network card, perhaps under another identity.
+    fn is_same_card(&self, lease: &Lease, client: &DhcpClient) -> bool {
+        let card = self.card_of(lease.mac, lease.client_id.as_ref());
+        let one_has_no_mac = lease.mac.is_none() || client.mac.is_none();
+        card.is_some() && card == self.card_of(client.mac, client.client_id.as_ref())
+            || self.schema() >= 5
+                && one_has_no_mac
+                && lease.client_id.is_some()
+                && lease.client_id == client.client_id
     }
 
     /// Checks whether the client can get a lease of exactly this address. Returns what is needed to write the lease.

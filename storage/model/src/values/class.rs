@@ -39,6 +39,15 @@ pub struct Class {
     pub next_server: Option<Ipv4Addr>,
 }
 
+impl Class {
+    /// Whether it is for clients of a vendor class or a user class that it names.
+    pub fn names_its_clients(&self) -> bool {
+        let names =
+            |patterns: &[String]| !patterns.is_empty() && patterns.iter().all(|it| it != "*");
+        names(&self.condition.vendor_classes) || names(&self.condition.user_classes)
+    }
+}
+
 /// Which clients are in a class. Of each list that is not empty, one item must match. An empty condition matches
 /// every client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
