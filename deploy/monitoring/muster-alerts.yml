@@ -169,7 +169,9 @@ groups:
           description: >-
             The clock of the node differs from the time of the cluster. Leases do not depend on it, but the certificates
             of API clients and the times in logs do.
-          action: Check the time service of the node with `timedatectl` and `chronyc tracking`.
+          action: >-
+            Check the time service of the node with `timedatectl` and `chronyc tracking`. If the clocks are right, run
+            `muster cluster correct-time`.
 
       - alert: MusterCertificateEnds
         expr: muster_raft_certificate_expiry_timestamp_seconds - time() < 90 * 86400

@@ -5,7 +5,9 @@
 //! cluster is founded, and after all nodes were down. After that they count the time with clocks that nobody
 //! can set, and tell it to each other. If a majority of the wall clocks agrees that the cluster's time is
 //! behind, the leader moves it forward, together with the ends of all leases, so that no lease is cut short.
-//! The time never moves back. See ADR 8.
+//!
+//! The count never moves back. When an administrator sets the time back, the state notes by how much, and everybody who
+//! reads the state subtracts that from the count. So no node can pair the new time with the old ends of leases. See ADR 8.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -47,7 +49,8 @@ impl Clock {
         self.host.wall()
     }
 
-    /// The cluster's time, in milliseconds since 1970; absent until it is known here.
+    /// The count: the cluster's time in milliseconds since 1970, plus [`muster_storage::State::time_set_back`]. Absent
+    /// until it is known here.
     pub fn now(&self) -> Option<u64> {
         let known = *self.known();
         known.map(|pair| at_boot(pair, self.host.boot()))
@@ -62,7 +65,7 @@ impl Clock {
         self.live.store(true, Ordering::Release);
     }
 
-    /// An entry was applied, and the state's time is this.
+    /// An entry was applied, and the count was this.
     pub fn applied(&self, time: Timestamp) {
         if self.live.load(Ordering::Acquire) {
             self.learn(time.0);
@@ -80,8 +83,8 @@ impl Clock {
 
     /// Measures how far this node's wall clock is from the cluster's time, and logs when that becomes
     /// too much. Called often.
-    pub fn watch(&self) {
-        let Some(now) = self.now() else {
+    pub fn watch(&self, set_back: u64) {
+        let Some(now) = self.now().map(|count| count.saturating_sub(set_back)) else {
             return;
         };
         let wall = self.wall();
@@ -92,7 +95,7 @@ impl Clock {
             tracing::error!(
                 offset_seconds = seconds,
                 "this node's clock is far from the cluster's time. Leases do not depend on it. Set the clock; if the \
-                 clock is right, stop all nodes at the same time and start them again"
+                 clock is right, run `muster cluster correct-time`"
             );
         } else if !wrong {
             self.wrong.store(false, Ordering::Release);

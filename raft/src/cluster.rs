@@ -354,6 +354,18 @@ impl Cluster {
         cluster_time::behind(&self.parts.node)
     }
 
+    /// Sets the cluster's time to that of the nodes' clocks, forward or back. Returns the time before and after.
+    pub async fn correct_time(&self, author: impl Into<Author>) -> Result<[Timestamp; 2], Error> {
+        let Parts {
+            node,
+            proposals,
+            reads,
+            ..
+        } = &*self.parts;
+        reads.barrier().await?;
+        cluster_time::correct(node, proposals, author.into()).await
+    }
+
     /// Notes that this node confirms `lease` to its client for `secs` more, without a write. To be
     /// called in the very [`Cluster::read`] that said so: no entry must come between.
     pub fn promise(&self, lease: &Lease, secs: u32) {

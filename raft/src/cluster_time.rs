@@ -1,12 +1,14 @@
-//! How nodes agree on the cluster's time: at first, and when it is behind. What one node knows of the
+//! How nodes agree on the cluster's time: at first, and when it is wrong. What one node knows of the
 //! time is in [`crate::clock`], which also says how the cluster counts it.
 
 use std::time::Duration;
 
-use muster_storage::{State, Timestamp};
+use muster_storage::{Command, Timestamp};
 
+use crate::Error;
 use crate::clock::{BEHIND, agreed};
 use crate::node::Node;
+use crate::proposals::{Author, Proposals};
 
 /// How long a first leader waits to hear what the time is.
 const HEARING: Duration = Duration::from_secs(2);
@@ -28,7 +30,12 @@ fn agreed_now(node: &Node) -> Option<u64> {
 /// The time for an entry that this node makes as leader.
 pub async fn stamp(node: &Node) -> Timestamp {
     let clock = node.memory.clock();
-    let last = || node.memory.read(State::time).0;
+    let count = |time: u64| {
+        node.memory.read(|state| {
+            time.max(state.time().0)
+                .saturating_add(state.time_set_back())
+        })
+    };
     let deadline = tokio::time::Instant::now() + HEARING;
     loop {
         if let Some(now) = clock.now() {
@@ -37,7 +44,7 @@ pub async fn stamp(node: &Node) -> Timestamp {
             return Timestamp(now);
         }
         if let Some(wall) = agreed_now(node) {
-            clock.learn(wall.max(last()));
+            clock.learn(count(wall));
         } else if tokio::time::Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(20)).await;
         } else {
@@ -45,14 +52,38 @@ pub async fn stamp(node: &Node) -> Timestamp {
                 "no majority of the nodes' clocks shows the same time. The cluster goes on from the time of its \
                  last entry, so leases end later than they should. Set the nodes' clocks"
             );
-            clock.learn(last());
+            clock.learn(count(0));
         }
     }
 }
 
 /// What the cluster's time is to be moved to, when it is behind.
 pub fn behind(node: &Node) -> Option<Timestamp> {
-    let now = node.memory.clock().now()?;
+    let now = node.memory.read(|state| node.memory.time_of(state))?.0;
     let agreed = agreed_now(node)?;
     (agreed > now.saturating_add(BEHIND)).then_some(Timestamp(agreed))
+}
+
+/// Sets the cluster's time to that of the nodes' clocks, forward or back. Returns the time before and after.
+pub async fn correct(
+    node: &Node,
+    proposals: &Proposals,
+    author: Author,
+) -> Result<[Timestamp; 2], Error> {
+    let disagree = "no majority of the nodes' clocks shows the same time; set the clocks first";
+    let to = Timestamp(agreed_now(node).ok_or_else(|| Error::Refused(disagree.to_owned()))?);
+    let from = node.memory.now();
+    let command = match to > from {
+        _ if to.0.abs_diff(from.0) <= BEHIND => return Ok([from, from]),
+        true => Command::CorrectTime { to },
+        false => Command::SetTimeBack { to },
+    };
+    let refused = |rejection: muster_storage::Rejection| Error::Refused(rejection.to_string());
+    node.memory
+        .read(|state| state.check_needs(&command))
+        .map_err(refused)?;
+    let outcome = proposals.command(author, command).await?;
+    outcome.result.map_err(refused)?;
+    node.wait_applied(outcome.revision.log_index()).await;
+    Ok([from, to])
 }

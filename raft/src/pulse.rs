@@ -178,7 +178,9 @@ impl Pulse {
             node.peers.refresh();
             node.minority.note(node.has_quorum());
             digests::compare(node, &self.drain);
-            node.memory.clock().watch();
+            node.memory
+                .clock()
+                .watch(node.memory.read(muster_storage::State::time_set_back));
             let members: BTreeSet<u64> =
                 node.members().into_iter().map(|member| member.0).collect();
             for peer in members.iter().filter(|peer| **peer != node.id.0) {

@@ -162,7 +162,7 @@ fn apply(
         command,
     });
     let entry = Entry {
-        at: Timestamp(Host::Real.wall()),
+        at: Timestamp(Host::Real.wall().saturating_add(state.time_set_back())),
         proposals: proposals.collect(),
     };
     let mut member = None;

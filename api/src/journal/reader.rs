@@ -138,7 +138,10 @@ impl Reader {
 
     fn source(&self, state: &State) -> Option<Source> {
         let (from, to) = (*self.numbers.start(), *self.numbers.end());
-        let (since, until) = (*self.times.start(), *self.times.end());
+        // A file may have entries from before and after the time was set back.
+        let slack = state.time_set_back();
+        let since = Timestamp(self.times.start().0.saturating_sub(slack));
+        let until = Timestamp(self.times.end().0.saturating_add(slack));
         let files = state.journal_files(self.stream);
         let mut files = files.filter(|it| {
             it.last >= from && it.first <= to && it.last_at >= since && it.first_at <= until

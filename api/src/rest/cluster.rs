@@ -13,11 +13,11 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use muster_storage::Command;
+use muster_storage::{Command, NodeId};
 use muster_types::Problem;
 use muster_types::cluster::{
     self as api, Cluster, Finalized, JOIN_TTL_SECS_MAX, JoinToken, NewJoinToken, NodeChoice,
-    Nothing, Replacement, Upgrade, UpgradeQuery,
+    Nothing, Replacement, TimeCorrection, Upgrade, UpgradeQuery,
 };
 
 use super::DONE;
@@ -27,7 +27,7 @@ use super::write::{On, write};
 use crate::cluster_error::OrProblem as _;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
-use crate::{Shared, audit, view};
+use crate::{App, Shared, audit, view};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_CLUSTER, status);
@@ -37,6 +37,7 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::DRAIN_NODE, drain);
     handlers.on(&api::GET_UPGRADE, upgrade);
     handlers.on(&api::FINALIZE_UPGRADE, finalize);
+    handlers.on(&api::CORRECT_TIME, correct_time);
     handlers.on(&api::REPLACE_NODE, replace);
     handlers.on(&api::RENEW_CERTIFICATES, renew_certificates);
     handlers.on(&muster_types::service::GET_AUTHORITY, authority);
@@ -90,17 +91,19 @@ async fn revoke_join_tokens(
     Ok(DONE)
 }
 
+/// The node that an order names.
+fn chosen(app: &App, body: Document<NodeChoice>) -> Result<Option<NodeId>, Problem> {
+    let node = body.read()?.node.map(|key| app.cluster.find(&key));
+    node.transpose().or_problem()
+}
+
 /// Hands leadership to a node, or to any other node if none is named.
 async fn transfer(
     State(app): State<Shared>,
     On(caller): On,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
-    let NodeChoice { node } = body.read()?;
-    let node = node
-        .map(|key| app.cluster.find(&key))
-        .transpose()
-        .or_problem()?;
+    let node = chosen(&app, body)?;
     orders::record(&app, &caller.access, node, "transfer leadership").await?;
     let handed_over = app.cluster.transfer(node).await;
     handed_over.map_err(|error| app.refusal(error))?;
@@ -132,11 +135,7 @@ async fn renew_certificates(
     On(caller): On,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
-    let NodeChoice { node } = body.read()?;
-    let node = node
-        .map(|key| app.cluster.find(&key))
-        .transpose()
-        .or_problem()?;
+    let node = chosen(&app, body)?;
     orders::record(&app, &caller.access, node, "renew certificates").await?;
     tracing::info!(
         node = node.map(tracing::field::display),
@@ -154,11 +153,7 @@ async fn drain(
     On(caller): On,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
-    let NodeChoice { node } = body.read()?;
-    let node = match node {
-        Some(key) => app.cluster.find(&key).or_problem()?,
-        None => app.cluster.node_id(),
-    };
+    let node = chosen(&app, body)?.unwrap_or(app.cluster.node_id());
     orders::record(&app, &caller.access, Some(node), "drain").await?;
     tracing::info!(%node, actor = caller.access.actor.0, "draining a node");
     let drained = app.cluster.drain(node).await;
@@ -207,6 +202,20 @@ async fn finalize(
         }
     }
     Ok(Json(Finalized { schema }))
+}
+
+async fn correct_time(
+    State(app): State<Shared>,
+    On(caller): On,
+    body: Document<Nothing>,
+) -> Result<Json<TimeCorrection>, Problem> {
+    let Nothing {} = body.read()?;
+    let author = orders::authorize(&app, &caller.access)?;
+    let corrected = app.cluster.correct_time(author).await;
+    let [from, to] = corrected
+        .map_err(|error| app.refusal(error))?
+        .map(Into::into);
+    Ok(Json(TimeCorrection { from, to }))
 }
 
 /// The certificate of the cluster's authority. It is no secret, and a client needs it before it can log in.

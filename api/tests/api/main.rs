@@ -48,6 +48,7 @@ mod site_names;
 mod size;
 mod stored;
 mod syslog;
+mod time;
 mod tokens;
 mod trial;
 mod uploads;

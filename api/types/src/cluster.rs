@@ -38,6 +38,8 @@ endpoints! {
     pub const GET_UPGRADE: Endpoint<Upgrade, (), UpgradeQuery> = get("/cluster/upgrade", READ);
     /// Switch to the newest schema that all nodes support. Older versions cannot start after that.
     pub const FINALIZE_UPGRADE: Endpoint<Finalized, Nothing> = post("/cluster/finalize", ADMIN);
+    /// Set the cluster's time to that of the nodes' clocks. Leases and tokens keep the time that they have left.
+    pub const CORRECT_TIME: Endpoint<TimeCorrection, Nothing> = post("/cluster/correct-time", ADMIN);
     /// Replace a dead node with a node that has joined.
     pub const REPLACE_NODE: Endpoint<Done, Replacement> = post("/cluster/replace", ADMIN).refuses(&[404]);
     /// Renew the key and certificate of a node. Default: all nodes, one after the other.
@@ -201,6 +203,14 @@ answers! {
         pub address: String = "10.77.0.11",
         /// The version of Muster that it runs.
         pub version: String = "0.2.0",
+    }
+
+    /// The cluster's time before and after a correction. They are the same if it was right.
+    pub struct TimeCorrection {
+        /// Before.
+        pub from: Time,
+        /// After.
+        pub to: Time,
     }
 
     /// How a node is doing.

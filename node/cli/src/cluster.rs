@@ -5,8 +5,8 @@ use std::time::Duration;
 use clap::Subcommand;
 use muster_client::{Call, Payload};
 use muster_types::cluster::{
-    CREATE_JOIN_TOKEN, Cluster, DELETE_NODE, GET_CLUSTER, NewJoinToken, NodeChoice,
-    RENEW_CERTIFICATES, REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS, Replacement,
+    CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, DELETE_NODE, GET_CLUSTER, NewJoinToken, NodeChoice,
+    Nothing, RENEW_CERTIFICATES, REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS, Replacement,
     TRANSFER_LEADERSHIP,
 };
 use serde_json::json;
@@ -83,6 +83,10 @@ pub enum ClusterCommand {
     /// From then on the cluster writes data that older versions do not know. The command is refused
     /// while a node is not live, or runs a version that does not know this data.
     Finalize,
+    /// Set the cluster's time to that of the nodes' clocks, after the clocks were wrong.
+    ///
+    /// Set the clocks first. Leases and tokens keep the time that they have left.
+    CorrectTime,
     /// Make a node fail on purpose, and measure how clients are affected.
     #[command(subcommand)]
     Drill(DrillCommand),
@@ -129,6 +133,10 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
         }
         ClusterCommand::RotateKeys => {
             let call = Call::to(&ROTATE_KEYS, &[]).payload(Payload::Json(json!({})));
+            printer.object(&client.json(call).await?)
+        }
+        ClusterCommand::CorrectTime => {
+            let call = Call::to(&CORRECT_TIME, &[]).body(&Nothing {});
             printer.object(&client.json(call).await?)
         }
         ClusterCommand::Drill(_) => Err(Error::Usage("drills are run elsewhere".to_owned())),

@@ -6,6 +6,7 @@ use muster_types::cluster::{Finding, Severity};
 use super::facts::Site;
 
 mod access;
+mod clocks;
 mod cluster;
 mod dhcp;
 mod journal;
@@ -27,6 +28,7 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     for node in &site.nodes {
         findings.extend(node::findings(node));
     }
+    findings.extend(clocks::findings(site));
     findings.sort_by(|one, other| one.severity.cmp(&other.severity));
     findings
 }

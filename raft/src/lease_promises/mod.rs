@@ -15,8 +15,8 @@ pub use vouch::{Hold, Keeper, Vouch, VouchedByAll};
 use std::sync::Arc;
 use std::time::Duration;
 
+use muster_storage::NodeId;
 use muster_storage::model::Lease;
-use muster_storage::{NodeId, Timestamp};
 use parking_lot::Mutex;
 
 use crate::node::Node;
@@ -69,14 +69,14 @@ impl LeasePromises {
         if broken(memory.host(), Mutant::ForgetPromises) {
             return Arc::new(Vouch::all_until(applied));
         }
-        let Some(time) = memory.clock().now().map(Timestamp) else {
+        let boot = memory.host().boot();
+        let vouch = memory.read(|state| {
+            let time = memory.time_of(state)?;
+            Some(self.promises.vouch(state, Moment { time, boot }))
+        });
+        let Some(mut vouch) = vouch else {
             return Arc::default();
         };
-        let boot = memory.host().boot();
-        let mut vouch = memory.read(|state| {
-            let time = time.max(state.time());
-            self.promises.vouch(state, Moment { time, boot })
-        });
         vouch.revision = vouch.revision.min(applied);
         let vouch = Arc::new(vouch);
         *self.told.lock() = Some((boot, Arc::clone(&vouch)));

@@ -91,8 +91,16 @@ impl Memory {
 
     /// The cluster's time. Until this node has heard it, the time of its own clock.
     pub fn now(&self) -> Timestamp {
-        let now = self.clock.now().unwrap_or_else(|| self.clock.wall());
-        Timestamp(now).max(self.read(State::time))
+        self.read(|state| {
+            let wall = || Timestamp(self.clock.wall()).max(state.time());
+            self.time_of(state).unwrap_or_else(wall)
+        })
+    }
+
+    /// The cluster's time as it goes with this state. Absent until this node has heard it.
+    pub fn time_of(&self, state: &State) -> Option<Timestamp> {
+        let count = self.clock.now()?;
+        Some(Timestamp(count.saturating_sub(state.time_set_back())).max(state.time()))
     }
 
     /// The digests of the state at agreed entries.

@@ -143,7 +143,7 @@ impl StateMachine {
         let mut state = self.memory.state.write();
         let outcomes = state.apply(Revision::new(index, 0), &entry);
         rows.append(&mut state.take_rows().map_err(invalid)?);
-        let time = state.time();
+        let time = muster_storage::Timestamp(state.time().0.saturating_add(state.time_set_back()));
         drop(state);
         self.memory.clock.applied(time);
         metrics::histogram!("muster_raft_apply_seconds").record(start.elapsed());

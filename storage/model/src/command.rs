@@ -68,7 +68,8 @@ pub enum Remember {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Entry {
-    /// The leader's clock when it made the entry. If this clock goes back, the time of the state does not.
+    /// The leader's clock when it made the entry, with [`State::time_set_back`](crate::State::time_set_back) in it. If
+    /// this clock goes back, the time of the state does not.
     pub at: Timestamp,
     /// The proposals, in the order of their revisions.
     pub proposals: Vec<Proposal>,
@@ -393,6 +394,12 @@ pub enum Command {
     TrimJournal,
     /// Stores how far a receiver of the journal has come.
     Delivered(Delivery),
+    /// Sets the cluster's time back, because it is ahead of real time. Leases and tokens keep the time that they have
+    /// left. Only an administrator orders this. Since schema 5.
+    SetTimeBack {
+        /// The time on which the clocks of a majority of the members agree.
+        to: Timestamp,
+    },
 }
 
 impl Command {

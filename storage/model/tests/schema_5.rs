@@ -94,3 +94,23 @@ fn on_infiniband_firmware_and_linux_get_the_same_reserved_address() {
         }
     }
 }
+
+#[test]
+fn a_lease_keeps_its_real_time_when_the_time_is_set_back() {
+    use crate::lease_world::{COMMITTED, MARGIN, START};
+    const FAST: u64 = 8 * 3_600_000;
+    let (mut world, other) = (world(5), client(None, Some(b"other")));
+    world.bind(&client(Some(MAC), None), ip(100)).unwrap();
+    let to = Timestamp(START.0 - FAST);
+    world.apply(Command::SetTimeBack { to }).result.unwrap();
+    assert_eq!(world.state.time(), to);
+
+    // Nodes go on counting as before.
+    world.now = START.plus_secs(COMMITTED + MARGIN - 1);
+    world.apply(Command::Expire);
+    world.bind(&other, ip(100)).unwrap_err();
+    world.now = world.now.plus_secs(1);
+    world.apply(Command::Expire);
+    let lease = world.bind(&other, ip(100)).unwrap();
+    assert_eq!(lease.bound_at, to.plus_secs(COMMITTED + MARGIN));
+}

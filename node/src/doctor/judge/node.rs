@@ -3,10 +3,6 @@
 use super::super::facts::{Host, Node, Process, Unheard};
 use super::{Finding, Severity, found, loaders};
 
-/// A clock that is off by more than this is a warning, in milliseconds.
-const CLOCK_WARNING: u64 = 2000;
-/// And by more than this an error, as certificates and logs are misread then.
-const CLOCK_ERROR: u64 = 60_000;
 /// A certificate with fewer days left is a warning: nodes renew theirs when 132 days are left, so the
 /// renewal must have failed.
 const CERTIFICATE_WARNING: i64 = 100;
@@ -22,7 +18,6 @@ const FILES_MIN: u64 = 32_768;
 /// All findings about one node.
 pub fn findings(node: &Node) -> Vec<Finding> {
     let mut findings = Vec::new();
-    findings.extend(clock(node));
     findings.extend(certificate(node));
     findings.extend(disk(&node.host));
     findings.extend(data(&node.host));
@@ -49,27 +44,6 @@ pub fn unheard(unheard: &Unheard) -> Finding {
             "run `muster doctor` on that node",
         )
     }
-}
-
-fn clock(node: &Node) -> Option<Finding> {
-    let clock = node.clock?;
-    let off = clock.wall.abs_diff(clock.cluster);
-    let severity = match off {
-        off if off > CLOCK_ERROR => Severity::Error,
-        off if off > CLOCK_WARNING => Severity::Warning,
-        _ => return None,
-    };
-    let (seconds, side) = match clock.wall > clock.cluster {
-        true => (off / 1000, "ahead of"),
-        false => (off / 1000, "behind"),
-    };
-    Some(found(
-        severity,
-        "clock",
-        format!("the clock is {seconds} s {side} the cluster's time"),
-        "leases do not depend on this clock, but certificates, logs and the time that machines get do",
-        "check that a time service runs (`timedatectl`, `chronyc tracking`)",
-    ))
 }
 
 fn certificate(node: &Node) -> Option<Finding> {

@@ -349,6 +349,28 @@ fn incomplete(holders: &[&str]) -> Incomplete {
     }
 }
 
+#[test]
+fn clocks_that_agree_are_not_blamed_for_the_time_of_the_cluster() {
+    let mut site = site();
+    for (node, behind) in site.nodes.iter_mut().zip([90_000, 90_500, 0]) {
+        node.clock = Some(clocks(-behind));
+    }
+    let found = judge(&site).into_iter().map(|it| (it.node, it.finding));
+    assert_eq!(
+        Vec::from_iter(found),
+        [
+            (
+                None,
+                "the cluster's time is 90 s ahead of the nodes' clocks".to_owned()
+            ),
+            (
+                Some("c".to_owned()),
+                "the clock is 90 s ahead of those of the other nodes".to_owned()
+            ),
+        ]
+    );
+}
+
 fn clocks(ahead: i64) -> Clock {
     Clock {
         wall: 1_000_000_u64.saturating_add_signed(ahead),

@@ -8,7 +8,7 @@ use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{Command, Effect, Entry, Outcome, Rejection};
 use crate::event::{Action, Change, Subject};
-use crate::{Applied, BootReport, NodeId, Revision, Step, Verdict};
+use crate::{Applied, BootReport, NodeId, Revision, Step, Timestamp, Verdict};
 
 /// How many characters of a callback its event has. The last callback of each machine is also stored completely.
 const REPORT_TOLD_MAX: usize = 1024;
@@ -19,7 +19,7 @@ impl State {
     /// `revision` is the revision of the first proposal in the entry. This function is deterministic: the same entries
     /// in the same order give the same rows, outcomes and changes on every node. A refused proposal changes nothing.
     pub fn apply(&mut self, revision: Revision, entry: &Entry) -> Vec<(Outcome, Vec<Arc<Change>>)> {
-        let at = self.meta.time.max(entry.at);
+        let at = Timestamp(entry.at.0.saturating_sub(self.time_set_back())).max(self.meta.time);
         let mut meta = self.meta_at(at);
         let last = entry.proposals.len().saturating_sub(1) as u64;
         meta.revision = Revision(revision.0.saturating_add(last));
@@ -125,6 +125,7 @@ impl State {
                 only,
             } => Ok(self.reclaim(context, *applied_by_all, only.as_deref())),
             Command::CorrectTime { to } => Ok(self.correct_time(context, *to)),
+            Command::SetTimeBack { to } => Ok(self.set_time_back(context, *to)),
             Command::EndLease { address } => self.end_lease(context, *address),
             Command::AddMember { member, token } => self.add_member(context, member, *token),
             Command::UpdateMember(member) => self.update_member(context, member),

@@ -44,6 +44,17 @@ impl State {
         if !self.has_roles() {
             return;
         }
+        if let Command::SetTimeBack { to } = command {
+            // Leases and tokens have other times now, but nothing has happened to them.
+            let detail = format!("set the time back from {} to {to}", context.at);
+            return self.append_act(
+                context,
+                Act {
+                    detail,
+                    ..context.act("ordered", "cluster", "")
+                },
+            );
+        }
         // What each row was before the proposal.
         let mut before = BTreeMap::new();
         for (key, row) in &self.undo {

@@ -29,6 +29,7 @@ mod row;
 mod sets;
 mod signed;
 mod table;
+mod time;
 mod timeline;
 mod tokens;
 mod upgrade;

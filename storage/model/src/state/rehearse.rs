@@ -60,7 +60,10 @@ impl Rehearsal {
         proposal: Proposal,
     ) -> Option<(Outcome, Vec<Arc<Change>>)> {
         let revision = Revision(self.0.revision().0.saturating_add(1));
-        let proposals = vec![proposal];
+        let (at, proposals) = (
+            Timestamp(at.0.saturating_add(self.0.time_set_back())),
+            vec![proposal],
+        );
         let applied = self.0.apply(revision, &Entry { at, proposals }).pop();
         self.0.take_rows().ok().and(applied)
     }

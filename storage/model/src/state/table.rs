@@ -79,7 +79,7 @@ pub struct State {
 pub struct Meta {
     /// The schema of the cluster.
     pub schema: u16,
-    /// The time of the last log entry. It never goes back.
+    /// The time of the last log entry. Only [`Command::SetTimeBack`](crate::Command) sets it back.
     pub time: Timestamp,
     /// The revision of the last proposal that was applied.
     pub revision: Revision,
@@ -96,6 +96,9 @@ pub struct Meta {
     /// When the time last jumped so far that it may be wrong. Since schema 4.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jumped_at: Option<Timestamp>,
+    /// See [`State::time_set_back`]. Since schema 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub set_back: Option<u64>,
 }
 
 /// An event in the history.
