@@ -422,6 +422,11 @@ fn alert(state: &State, alert: &Alert) -> Value {
             json!({"node": node, "machine": name, "uuid": machine, "bootenv": bootenv,
                 "since": time(*since)})
         }
+        Trouble::NodeCopied {
+            member,
+            address,
+            copy,
+        } => json!({"node": node, "member": member, "address": address, "copy": copy}),
         Trouble::ArtifactDamaged { sha256, problem } => {
             json!({"node": node, "sha256": sha256, "paths": paths(state, *sha256), "problem": problem})
         }

@@ -52,6 +52,7 @@ pub struct Parts {
     pub artifacts: Arc<Artifacts>,
     pub promises: Arc<LeasePromises>,
     pub questions: Questions,
+    pub copies: crate::copies::Copies,
     pub pulse: Arc<Pulse>,
     /// Whether this node has once since its start been as far as a leader's commit.
     pub caught_up: AtomicBool,

@@ -112,7 +112,14 @@ pub fn compare(node: &Arc<Node>, drain: &Arc<Drain>) {
         match judge(node.id.0, leader, &voters, live, &said) {
             Verdict::Same => {}
             Verdict::Others(others) => differing.extend(others),
-            Verdict::Out => return step_out(node, drain, index),
+            Verdict::Out => {
+                let why = format!(
+                    "its state differs from that of the other members, at log entry {index} or earlier, so its answers \
+                     cannot be trusted; {}",
+                    join_anew(&node.options.data_dir)
+                );
+                return step_out(node, drain, why);
+            }
         }
     }
     for peer in node.peers.set_differing(differing) {
@@ -125,13 +132,8 @@ pub fn compare(node: &Arc<Node>, drain: &Arc<Drain>) {
 }
 
 /// Takes this node out of service. It stays out after a restart.
-fn step_out(node: &Arc<Node>, drain: &Arc<Drain>, index: u64) {
-    let why = format!(
-        "its state differs from that of the other members, at log entry {index} or earlier, so its answers \
-         cannot be trusted; {}",
-        join_anew(&node.options.data_dir)
-    );
-    tracing::error!(index, "this node takes itself out of service: {why}");
+pub fn step_out(node: &Arc<Node>, drain: &Arc<Drain>, why: String) {
+    tracing::error!("this node takes itself out of service: {why}");
     metrics::gauge!("muster_raft_diverged").set(1.0);
     // After a restart, the node must not serve until the next comparison either.
     let files = Files::open(&node.options.data_dir);

@@ -51,6 +51,7 @@ mod upgrade;
 
 // What a node holds and promises, and what nodes tell each other.
 mod artifacts;
+mod copies;
 mod digests;
 mod lease_promises;
 mod pulse;

@@ -99,6 +99,11 @@ impl Default for Limits {
 }
 
 impl Options {
+    /// Where peers reach this node.
+    pub(crate) fn peer_address(&self) -> std::net::SocketAddr {
+        (self.advertise, self.peer_port).into()
+    }
+
     /// The member record of the node, without what its services add to it.
     pub(crate) fn member(&self, id: NodeId, key_hash: Sha256) -> Member {
         Member {

@@ -16,7 +16,6 @@ use tonic::{Code, Status, Streaming};
 use uuid::Uuid;
 
 use crate::artifacts::Artifacts;
-use crate::digests;
 use crate::drain::Drain;
 use crate::leadership::ended_leader;
 use crate::lease_promises::LeasePromises;
@@ -24,6 +23,7 @@ use crate::node::Node;
 use crate::peer::REMOVED;
 use crate::wire::proto;
 use crate::wire::proto::beat::Beat as Kind;
+use crate::{copies, digests};
 
 /// Between two statuses.
 const BEAT: Duration = Duration::from_millis(200);
@@ -108,6 +108,7 @@ impl Pulse {
             vouched: Some(node.memory.read(|state| vouch.plain(state)).0),
             vouch: Some(vouch.message()),
             holdings: Some(self.artifacts.mark()),
+            address: node.options.peer_address().to_string(),
         };
         proto::Beat {
             beat: Some(Kind::Status(status)),
@@ -261,11 +262,12 @@ fn beats(
 }
 
 async fn keep_dialling(pulse: Arc<Pulse>, peer: u64, stop: CancellationToken) {
+    let mut is_doubted = false;
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
             // The stream broke: dial again at once, and take a refusal for death.
-            heard = converse(&pulse, peer) => if heard { continue },
+            heard = converse(&pulse, peer, &mut is_doubted) => if heard { continue },
         }
         tokio::select! {
             () = stop.cancelled() => return,
@@ -274,9 +276,11 @@ async fn keep_dialling(pulse: Arc<Pulse>, peer: u64, stop: CancellationToken) {
     }
 }
 
-/// Talks to a peer until the stream ends. Returns whether anything was heard.
-async fn converse(pulse: &Arc<Pulse>, peer: u64) -> bool {
+/// Talks to a peer until the stream ends. Returns whether anything was heard. `is_doubted` says whether the peer took
+/// this node for a copy the last time.
+async fn converse(pulse: &Arc<Pulse>, peer: u64, is_doubted: &mut bool) -> bool {
     let node = &pulse.node;
+    let was_doubted = std::mem::take(is_doubted);
     let Ok(link) = node.links.to(peer) else {
         return false;
     };
@@ -291,6 +295,12 @@ async fn converse(pulse: &Arc<Pulse>, peer: u64) -> bool {
             }
             if let Some(cluster) = link.gate.stranger() {
                 met_stranger(node, peer, cluster).await;
+            } else if let Some(why) = copies::why_refused(node, &status) {
+                *is_doubted = true;
+                if was_doubted && node.check_running().is_ok() {
+                    digests::step_out(node, &pulse.drain, why);
+                }
+                tokio::time::sleep(copies::DOUBT).await;
             } else {
                 turned_away(node, peer, &status).await;
             }
@@ -332,7 +342,8 @@ async fn met_stranger(node: &Node, peer: u64, cluster: Uuid) {
 
 /// A peer answered with an error. If it refuses this node, wait before the next attempt.
 async fn turned_away(node: &Node, peer: u64, status: &Status) {
-    if status.code() != Code::PermissionDenied {
+    // A copy is refused again at its next attempt.
+    if status.code() != Code::PermissionDenied || copies::why_refused(node, status).is_some() {
         return;
     }
     if status.message() == REMOVED {

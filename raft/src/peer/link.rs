@@ -1,6 +1,7 @@
 //! The link to each peer. It has two channels, so that large transfers never delay a heartbeat.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -32,10 +33,11 @@ pub struct Route {
     cluster: MetadataValue<Ascii>,
     from: MetadataValue<Ascii>,
     to: MetadataValue<Ascii>,
+    address: MetadataValue<Ascii>,
 }
 
 impl Route {
-    fn new(cluster: Uuid, from: u64, to: u64) -> Result<Self, Error> {
+    fn new(cluster: Uuid, (from, address): (u64, SocketAddr), to: u64) -> Result<Self, Error> {
         let value = |text: String| {
             MetadataValue::try_from(text).map_err(|error| Error::Config(error.to_string()))
         };
@@ -43,6 +45,7 @@ impl Route {
             cluster: value(cluster.to_string())?,
             from: value(from.to_string())?,
             to: value(to.to_string())?,
+            address: value(address.to_string())?,
         })
     }
 }
@@ -53,6 +56,7 @@ impl Interceptor for Route {
         metadata.insert(header::CLUSTER, self.cluster.clone());
         metadata.insert(header::FROM, self.from.clone());
         metadata.insert(header::TO, self.to.clone());
+        metadata.insert(header::ADDRESS, self.address.clone());
         Ok(request)
     }
 }
@@ -73,7 +77,7 @@ type Lookup = dyn Fn(u64) -> Option<Target> + Send + Sync;
 /// The links to all peers, made when they are first needed.
 pub struct Links {
     cluster: Uuid,
-    me: u64,
+    me: (u64, SocketAddr),
     tls: Dialler,
     host: Host,
     lookup: Arc<Lookup>,
@@ -81,10 +85,10 @@ pub struct Links {
 }
 
 impl Links {
-    /// Links of node `me`. `lookup` says where a peer listens, and is called for each attempt to connect.
+    /// Links of the node with the id and the address `me`. `lookup` says where a peer listens, and is called for each attempt to connect.
     pub fn new(
         cluster: Uuid,
-        me: u64,
+        me: (u64, SocketAddr),
         tls: Dialler,
         host: Host,
         lookup: impl Fn(u64) -> Option<Target> + Send + Sync + 'static,

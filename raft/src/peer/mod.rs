@@ -22,6 +22,8 @@ pub mod header {
     pub const CLUSTER: &str = "muster-cluster";
     pub const FROM: &str = "muster-from";
     pub const TO: &str = "muster-to";
+    /// Where the caller listens. Nodes of 0.3.0 do not send it.
+    pub const ADDRESS: &str = "muster-address";
 }
 
 /// The largest message: an entry may hold a large bundle of objects.

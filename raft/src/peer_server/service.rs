@@ -1,6 +1,6 @@
 //! The calls of the peer protocol. Each caller is checked before its call reaches a part of the node.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 
@@ -83,6 +83,7 @@ impl Service {
         let caller = Caller {
             id: from,
             certificate: certificate.clone(),
+            address: field(header::ADDRESS).and_then(|text| text.parse().ok()),
         };
         self.admit(&caller, for_raft)?;
         Ok(caller)
@@ -94,6 +95,7 @@ impl Service {
     /// joined since then only from that leader. The certificate proves that the caller is of this cluster.
     fn admit(&self, caller: &Caller, for_raft: bool) -> Result<(), Status> {
         let from = caller.id;
+        self.parts.copies.check(from, caller.address)?;
         let node = &self.parts.node;
         let known = node.memory.read(|state| match state.member(NodeId(from)) {
             Some(member) => Known::Member(member.key_hash),
@@ -137,6 +139,8 @@ impl Service {
 struct Caller {
     id: u64,
     certificate: PeerCertificate,
+    /// Where it listens.
+    address: Option<SocketAddr>,
 }
 
 impl Caller {

@@ -15,6 +15,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::artifacts::{Artifacts, Uploads};
 use crate::cluster::{Cluster, Parts};
+use crate::copies::{self, Copies};
 use crate::credentials::{self, Credentials};
 use crate::disk::Disk;
 use crate::drain::Drain;
@@ -108,7 +109,7 @@ pub async fn assemble(
     let (view_sender, view) = watch::channel(Arc::<View>::default());
     let links = Arc::new(Links::new(
         identity.cluster_id,
-        identity.node_id,
+        (identity.node_id, options.peer_address()),
         tls::peer_client(&holder, &own.ca_pem)?,
         host,
         lookup(&memory, &view, bootstrap),
@@ -146,6 +147,13 @@ pub async fn assemble(
         _scratch: scratch,
     });
     let credentials = Credentials::new(&node, &secrets, files, own, holder)?;
+    if let Some(files) = files
+        && let Some(why) = copies::ask_former_address(&node).await
+    {
+        node.shut_down().await;
+        files.set_diverged(&why)?;
+        return Err(Error::Diverged(why));
+    }
     // Follows Raft to its very end, so that a fault is seen also while the node stops.
     node.tasks
         .spawn(node::follow(node.raft.clone(), view_sender));
@@ -160,6 +168,7 @@ pub async fn assemble(
             membership: Membership::new(&node, &proposals, &leadership, &secrets),
             pulse: Pulse::new(&node, &drain, &artifacts, &promises),
             questions: Questions::new(&node),
+            copies: Copies::new(&node, &proposals),
             caught_up: AtomicBool::new(false),
             stopped: OnceCell::new(),
             node,

@@ -7,6 +7,7 @@ mod common;
 mod artifacts;
 mod ask;
 mod backup;
+mod copies;
 mod damage;
 mod dead_follower;
 mod directory;

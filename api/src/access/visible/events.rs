@@ -56,7 +56,7 @@ pub fn subject(
             Trouble::ForeignServer { .. } | Trouble::AddressInUse { .. } => {
                 all(rights, ObjectKind::Subnet) && all(rights, Scope::Leases)
             }
-            Trouble::Minority { .. } => all(rights, Scope::Cluster),
+            Trouble::Minority { .. } | Trouble::NodeCopied { .. } => all(rights, Scope::Cluster),
             Trouble::ArtifactDamaged { .. } => all(rights, ObjectKind::Artifact),
         },
     };

@@ -234,6 +234,11 @@ fn alerts(cluster: &ClusterFacts) -> Vec<Finding> {
                 "the node moved the file aside and fetched it again",
                 "check the disk of that node: a file does not change by itself",
             ),
+            "node_copied" => (
+                "a copy of the node's data directory was started on a second host, as happens with a cloned VM; the \
+                 copy was refused",
+                "stop Muster on the host of the copy, and empty its data directory; it has the keys of the cluster",
+            ),
             _ => ("a node raised this alert", "see `muster events list`"),
         };
         found(

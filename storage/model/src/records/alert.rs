@@ -75,17 +75,27 @@ pub enum Trouble {
         /// What is wrong with the file.
         problem: String,
     },
+    /// A copy of a member's data directory was started on another host, and was refused. Since schema 5.
+    NodeCopied {
+        /// Name of the member.
+        member: String,
+        /// Where the member serves.
+        address: String,
+        /// Where the copy was started.
+        copy: String,
+    },
 }
 
 impl Trouble {
     /// All words that [`Trouble::label`] returns.
-    pub const LABELS: [&str; 6] = [
+    pub const LABELS: [&str; 7] = [
         "foreign_server",
         "address_in_use",
         "minority",
         "install_failed",
         "boot_stalled",
         "artifact_damaged",
+        "node_copied",
     ];
 
     /// The word for this problem. It is also the key of the event.
@@ -97,6 +107,7 @@ impl Trouble {
             Self::InstallFailed { .. } => "install_failed",
             Self::BootStalled { .. } => "boot_stalled",
             Self::ArtifactDamaged { .. } => "artifact_damaged",
+            Self::NodeCopied { .. } => "node_copied",
         }
     }
 }
