@@ -1,6 +1,7 @@
 //! The name and the addresses of a node, from its flags or from the host.
 
-use std::net::IpAddr;
+use std::io::ErrorKind;
+use std::net::{IpAddr, UdpSocket};
 use std::path::Path;
 
 use muster_raft::belongs_to_cluster;
@@ -27,7 +28,7 @@ impl Settings {
                 None => hostname()?,
             },
             advertise: match options.advertise {
-                Some(address) => address,
+                Some(address) => own(address)?,
                 None => only_global_address()?,
             },
             api_port: options.api_port,
@@ -81,17 +82,35 @@ fn hostname() -> Result<String, Error> {
     Ok(short.to_owned())
 }
 
-/// The address of this host that others can reach, if it has just one.
-fn only_global_address() -> Result<IpAddr, Error> {
+/// Refuses an address that this host does not have, before the node tells it to the cluster.
+fn own(address: IpAddr) -> Result<IpAddr, Error> {
+    if !UdpSocket::bind((address, 0))
+        .is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+    {
+        return Ok(address);
+    }
+    let has = match Vec::from_iter(global_addresses()?.iter().map(ToString::to_string)).join(", ") {
+        none if none.is_empty() => "none that others can reach".to_owned(),
+        some => some,
+    };
+    Err(Error::Service(format!(
+        "this host does not have the address {address} of --advertise (it has {has}); give it this address again, or \
+         set --advertise (MUSTER_ADVERTISE) to its new one"
+    )))
+}
+
+fn global_addresses() -> Result<Vec<IpAddr>, Error> {
     let all = getifaddrs().map_err(|error| Error::System {
         doing: "cannot list the network interfaces".to_owned(),
         source: error.into(),
     })?;
-    let addresses: Vec<IpAddr> = all
-        .filter_map(|entry| Some(IpAddr::V4(entry.address?.as_sockaddr_in()?.ip())))
-        .filter(is_global)
-        .collect();
-    match addresses.as_slice() {
+    let addresses = all.filter_map(|entry| Some(IpAddr::V4(entry.address?.as_sockaddr_in()?.ip())));
+    Ok(addresses.filter(is_global).collect())
+}
+
+/// The address of this host that others can reach, if it has just one.
+fn only_global_address() -> Result<IpAddr, Error> {
+    match global_addresses()?.as_slice() {
         [address] => Ok(*address),
         [] => Err(Error::Usage(
             "this host has no address that others can reach; set --advertise IP".to_owned(),

@@ -99,3 +99,15 @@ fn a_client_can_finish_sending_a_body_that_is_refused() {
     stream.read_to_string(&mut answer).unwrap();
     assert!(answer.starts_with("HTTP/1.1 400 "), "{answer}");
 }
+
+#[test]
+fn a_host_that_has_lost_its_address_names_the_flag() {
+    let user = crate::process::workstation::Workstation::new();
+    let line = "serve --found --data-dir a --advertise 192.0.2.77";
+    user.check(
+        line,
+        1,
+        "does not have the address 192.0.2.77 of --advertise",
+    );
+    assert!(!user.path("a/node.json").exists());
+}
