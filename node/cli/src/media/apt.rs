@@ -78,7 +78,7 @@ impl<'a> Release<'a> {
     pub async fn fetch(&self, cache: &Cache, apt: &Apt) -> Result<Build, FetchError> {
         if let Some(images) = &apt.images {
             match self.images(cache, apt, images).await {
-                Err(FetchError::Missing(_)) => {}
+                Err(FetchError::Missing(_) | FetchError::Forbidden(_)) => {}
                 Err(FetchError::Differs { url, .. }) => {
                     eprintln!(
                         "muster: {url} is not what the publisher signed; trying the package {}",

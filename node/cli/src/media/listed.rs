@@ -134,7 +134,8 @@ impl<'a> Folder<'a> {
     async fn signature(&self, name: &str) -> Result<Option<Vec<u8>>, FetchError> {
         for end in &self.rules.signatures {
             match self.mirror.read(&(self.path(name) + end)).await {
-                Err(FetchError::Missing(_)) => {}
+                // A bucket that may not be listed answers 403 for a file that it lacks.
+                Err(FetchError::Missing(_) | FetchError::Forbidden(_)) => {}
                 found => return found.map(Some),
             }
         }

@@ -36,6 +36,12 @@ pub enum FetchError {
     },
     #[error("cannot fetch {url}: {problem}; try again, or give another --mirror or --proxy")]
     Broken { url: String, problem: String },
+    #[error("the mirror refuses {0} (403 Forbidden); check the URL of the mirror and its password")]
+    Forbidden(String),
+    #[error(
+        "{0} is a web page, not the file; a proxy or the mirror may want you to sign in. Check the URL, or give another --mirror or --proxy"
+    )]
+    WebPage(String),
     #[error(transparent)]
     Other(#[from] Error),
 }
@@ -89,6 +95,39 @@ impl fmt::Display for Address {
 pub struct Mirror {
     pub address: Address,
     http: Client,
+    /// The proxy that requests go through and where it is set, for messages.
+    proxy: Option<String>,
+}
+
+/// The proxy that the environment names for a URL, and its variable. The variables are those that curl reads.
+fn proxy_of_environment(url: &Url) -> Option<(String, String)> {
+    let read = |name: &str| {
+        let names = [name.to_uppercase(), name.to_owned()].into_iter();
+        names
+            .filter_map(|name| Some((std::env::var(&name).ok()?, name)))
+            .find(|(value, _)| !value.is_empty())
+    };
+    let host = url.host_str()?;
+    let (exceptions, _) = read("no_proxy").unwrap_or_default();
+    let mut exceptions = exceptions
+        .split(',')
+        .map(|it| it.trim().trim_start_matches('.'));
+    let is_direct =
+        exceptions.any(|it| it == "*" || host == it || host.ends_with(&format!(".{it}")));
+    read(&format!("{}_proxy", url.scheme()))
+        .or_else(|| read("all_proxy"))
+        .filter(|_| !is_direct)
+}
+
+/// Whether a file that should be checksums, a signature or an index of apt is HTML.
+fn is_web_page(bytes: &[u8]) -> bool {
+    let start = String::from_utf8_lossy(bytes.get(..512).unwrap_or(bytes)).to_lowercase();
+    start
+        .trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}')
+        .starts_with('<')
+        && ["<!doctype html", "<html", "<head", "<body"]
+            .iter()
+            .any(|tag| start.contains(tag))
 }
 
 impl Mirror {
@@ -118,7 +157,20 @@ impl Mirror {
             .build()
             .or_else(|_| builder().tls_certs_only([]).build());
         let http = http.map_err(|error| Error::Failed(chain(&error)))?;
-        Ok(Self { address, http })
+        let proxy = match proxy {
+            Some(DIRECT) => None,
+            Some(given) => Some((given.to_owned(), String::new())),
+            None => proxy_of_environment(&address.0)
+                .map(|(url, name)| (url, format!(" of the variable {name}"))),
+        };
+        // Its URL may have a password.
+        let proxy = proxy
+            .map(|(url, from)| format!("{}{from}", url.rsplit('@').next().unwrap_or_default()));
+        Ok(Self {
+            address,
+            http,
+            proxy,
+        })
     }
 
     /// The URL of a file, for people.
@@ -142,17 +194,20 @@ impl Mirror {
         if from > 0 {
             request = request.header(header::RANGE, format!("bytes={from}-"));
         }
-        let response = request
-            .send()
-            .await
-            .map_err(|error| self.broken(path, chain(&error.without_url())))?;
+        let failed = |problem: String| match &self.proxy {
+            Some(proxy) => self.broken(path, format!("through the proxy {proxy}: {problem}")),
+            None => self.broken(path, problem),
+        };
+        let response = request.send().await;
+        let response = response.map_err(|error| failed(chain(&error.without_url())))?;
         match response.status() {
+            StatusCode::FORBIDDEN => Err(FetchError::Forbidden(self.shown(path))),
             StatusCode::NOT_FOUND | StatusCode::GONE => Err(FetchError::Missing(self.shown(path))),
             StatusCode::OK => Ok(response),
             StatusCode::PARTIAL_CONTENT | StatusCode::RANGE_NOT_SATISFIABLE if from > 0 => {
                 Ok(response)
             }
-            status => Err(self.broken(path, format!("the answer is {status}"))),
+            status => Err(failed(format!("the answer is {status}"))),
         }
     }
 
@@ -168,7 +223,7 @@ impl Mirror {
             .map_err(|error| self.broken(path, chain(&error.without_url())))
     }
 
-    /// A small file.
+    /// A small file, or the index page of a folder.
     pub async fn read(&self, path: &str) -> Result<Vec<u8>, FetchError> {
         let (mut response, mut bytes) = (self.get(path, 0).await?, Vec::new());
         while let Some(chunk) = self.chunk(path, &mut response).await? {
@@ -177,6 +232,9 @@ impl Mirror {
                 return Err(self.broken(path, "it is too large"));
             }
         }
-        Ok(bytes)
+        match is_web_page(&bytes) && !path.ends_with('/') {
+            true => Err(FetchError::WebPage(self.shown(path))),
+            false => Ok(bytes),
+        }
     }
 }

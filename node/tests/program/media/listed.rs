@@ -121,6 +121,30 @@ fn proxies_and_credentials_are_used_but_not_kept() {
 }
 
 #[test]
+fn a_failed_download_names_its_cause() {
+    let lab = Lab::new();
+    let mirror = rocky(&lab);
+    // The socket is bound, so nobody else gets its port, but it does not listen.
+    let dead = tokio::net::TcpSocket::new_v4().unwrap();
+    dead.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let dead = dead.local_addr().unwrap();
+    let cause = format!("through the proxy {dead} of the variable HTTP_PROXY");
+    lab.check(
+        &format!("HTTP_PROXY=http://me:hidden@{dead} {ADD}"),
+        1,
+        &cause,
+    );
+    mirror.traffic.lock().is_bucket = true;
+    lab.shell("cd mirror/isos/x86_64; mv CHECKSUM.sig CHECKSUM.asc");
+    lab.check(&format!("{ADD} --dry-run"), 0, "is signed by key");
+    lab.write(
+        "mirror/isos/x86_64/CHECKSUM.sig",
+        "\n<!DOCTYPE html><title>Sign in</title>",
+    );
+    lab.check(ADD, 1, "CHECKSUM.sig is a web page");
+}
+
+#[test]
 fn each_publisher_has_its_own_layout() {
     let lab = Lab::new();
     let mirror = Mirror::start(&lab);

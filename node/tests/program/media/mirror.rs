@@ -16,6 +16,8 @@ pub struct Traffic {
     /// Each connection breaks at this offset of its file.
     pub breaks_at: Option<usize>,
     pub ignores_ranges: bool,
+    /// Whether it answers 403 for what it lacks.
+    pub is_bucket: bool,
 }
 
 /// Serves the folder `mirror`. The keys `publisher` and `stranger` can sign; their public parts are in `NAME.asc`.
@@ -89,6 +91,7 @@ fn answer(mut stream: &TcpStream, root: &Path, traffic: &Mutex<Traffic>) {
         file
     });
     let (status, body, from) = match (body, range.filter(|_| !traffic.ignores_ranges)) {
+        (Err(_), _) if traffic.is_bucket => (403, Vec::new(), 0),
         (Err(_), _) => (404, Vec::new(), 0),
         (Ok(body), Some(from)) if from >= body.len() => (416, Vec::new(), 0),
         (Ok(body), Some(from)) => (206, body, from),
