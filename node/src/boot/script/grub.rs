@@ -246,7 +246,8 @@ fn again(script: &mut String, heading: &Heading, nodes: &[NodeView], wait_secs: 
     let _ = writeln!(script, "set muster_wait={wait_secs}");
     line(script, "if [ \"$muster_loop\" != yes ]; then");
     line(script, "  set muster_loop=yes");
-    line(script, "  while true; do");
+    // The signed GRUB of the RHEL family has no command `true`.
+    line(script, "  while [ 1 = 1 ]; do");
     line(script, "    sleep $muster_wait");
     read_again(script, heading, nodes, heading.names_build());
     line(script, "  done");
