@@ -1,11 +1,15 @@
 //! Checks the values of params against their schemas: before a write, when an object is shown, and when a schema
 //! changes.
 
+mod words;
+
+use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jsonschema::Validator;
+use muster_input::params::{is_cut_hash, netplan};
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
@@ -18,6 +22,9 @@ use serde_json::Value;
 /// How many values are checked when a schema changes, and how many objects are named if some do not fit.
 const LOOKED_AT_MAX: usize = 20_000;
 const NAMED_MAX: usize = 20;
+
+/// How many causes the refusal of one value names.
+const CAUSES_MAX: usize = 10;
 
 /// The problem of a secret that does not fit. It must not reveal more.
 const UNFIT: &str = "does not fit its schema";
@@ -64,6 +71,7 @@ pub struct Schemas(BTreeMap<String, ParamCheck>);
 
 struct ParamCheck {
     validator: Validator,
+    schema: Value,
     secure: bool,
     /// What its schema says about good values, to add to a refusal.
     advice: String,
@@ -77,6 +85,9 @@ fn advice(param: &Param) -> String {
                 "; it takes the hash of a password, which `muster params set {} --ask` makes",
                 param.name
             )
+        }
+        _ if netplan::is_wanted_by(schema) => {
+            "; for other settings, write the file of the system yourself and name it in param `network-hook`".to_owned()
         }
         Some(example) => format!("; a valid value is {example}"),
         None => String::new(),
@@ -95,6 +106,7 @@ impl Schemas {
                         name,
                         ParamCheck {
                             validator,
+                            schema: param.schema.clone().unwrap_or_default(),
                             secure,
                             advice: advice(param),
                         },
@@ -109,19 +121,34 @@ impl Schemas {
 
     /// Checks a value of a param. `field` is where it stands.
     pub fn check(&self, field: &str, param: &str, value: &Value) -> Result<(), (String, String)> {
-        let Some(schema) = self.0.get(param) else {
+        let Some(check) = self.0.get(param) else {
             return Ok(());
         };
-        schema.validator.validate(value).map_err(|error| {
-            // The message quotes the value, and the place the names in it.
-            match schema.secure {
-                true => (field.to_owned(), UNFIT.to_owned() + &schema.advice),
-                false => (
-                    format!("{field}{}", error.instance_path()),
-                    error.to_string() + &schema.advice,
-                ),
-            }
-        })
+        let value = match netplan::is_wanted_by(&check.schema) {
+            true => Cow::Owned(netplan::read(value)),
+            false => Cow::Borrowed(value),
+        };
+        if check.schema["format"] == "crypt" && value.as_str().is_some_and(is_cut_hash) {
+            let why = "the hash is cut off or too long, so no password would fit it";
+            return Err((field.to_owned(), why.to_owned() + &check.advice));
+        }
+        if check.validator.is_valid(&value) {
+            return Ok(());
+        }
+        // The causes quote the value, and their places the names in it.
+        if check.secure {
+            return Err((field.to_owned(), UNFIT.to_owned() + &check.advice));
+        }
+        let errors = Vec::from_iter(check.validator.iter_errors(&value).take(CAUSES_MAX));
+        let mut causes = errors.iter().filter_map(|error| {
+            let why = words::why(&check.schema, error, errors.len() == 1)?;
+            Some((format!("{field}{}", error.instance_path()), why))
+        });
+        let (place, first) = causes
+            .next()
+            .unwrap_or_else(|| (field.to_owned(), UNFIT.to_owned()));
+        let others = causes.map(|(place, why)| format!("; {place}: {why}"));
+        Err((place, first + &others.collect::<String>() + &check.advice))
     }
 
     /// The unencrypted params of an object that do not fit: where, and why.

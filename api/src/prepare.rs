@@ -9,6 +9,7 @@ mod check;
 mod content;
 mod dhcp;
 mod digests;
+mod install_params;
 mod odd;
 mod seal;
 mod sets;

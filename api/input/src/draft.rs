@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use crate::findings::LISTED_MAX;
 use crate::fit::fit_to;
+use crate::params::{self, Fitted};
 use crate::read::{Content, Node};
 use crate::{Empty, Finding, fit_object, refusal, required, rules};
 
@@ -38,6 +39,8 @@ pub struct Draft {
     pub(crate) sealed: BTreeMap<String, Sealed>,
     /// Whether a new user must have a password. So the copy of a person does not become a robot.
     needs_password: bool,
+    /// The values of params that have numbers which lose their spelling, as they were typed.
+    respelled: Vec<(String, Node)>,
 }
 
 impl Draft {
@@ -54,6 +57,11 @@ impl Draft {
     fn fitted(kind: Option<ObjectKind>, mut node: Node, empty: Empty) -> Result<Self, Problem> {
         let needs_password = is_person(&node);
         fit_object(kind, &mut node, empty);
+        let respelled = params::values_in(&mut node)
+            .into_iter()
+            .filter(|(_, value)| params::may_change(value, Fitted::Respelled))
+            .map(|(name, value)| (name, value.clone()))
+            .collect();
         let Value::Object(mut fields) = node.into() else {
             return Err(Problem::new(
                 "invalid",
@@ -102,6 +110,7 @@ impl Draft {
         Ok(Self {
             read_at,
             needs_password,
+            respelled,
             ..Self::of_fields(kind, fields)?
         })
     }
@@ -119,7 +128,30 @@ impl Draft {
                 read_at: None,
                 sealed: BTreeMap::new(),
                 needs_password: false,
+                respelled: Vec::new(),
             }),
+        }
+    }
+
+    /// Takes numbers in params as the text that was typed, where the schema of the param wants a text.
+    pub fn keep_spellings(&mut self, schema_of: impl Fn(&str) -> Option<Value>) {
+        for (name, mut typed) in std::mem::take(&mut self.respelled) {
+            let (schema, value) = match self.kind {
+                ObjectKind::Param => (
+                    self.fields.get("schema").cloned(),
+                    self.fields.get_mut("default"),
+                ),
+                _ => (
+                    None,
+                    self.fields
+                        .get_mut("params")
+                        .and_then(|it| it.get_mut(&name)),
+                ),
+            };
+            if let Some((schema, value)) = schema.or_else(|| schema_of(&name)).zip(value) {
+                params::fit(&mut typed, &schema, Fitted::Respelled);
+                *value = typed.into();
+            }
         }
     }
 

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::shape::{Shape, words};
 use crate::Form;
+use crate::params::{self, ssh_keys};
 use crate::read::{Content, Field, Node};
 
 /// Fields of names and addresses. None has a space at its ends or a comma in it, and people and
@@ -133,6 +134,11 @@ pub fn fit_object(kind: Option<ObjectKind>, node: &mut Node, empty: Empty) -> Op
         fit_fields(fields, known, empty, |name| {
             required.iter().any(|own| own == name)
         });
+    }
+    for (name, value) in params::values_in(node) {
+        if name == ssh_keys::PARAM {
+            ssh_keys::mend(value);
+        }
     }
     Some(kind)
 }

@@ -7,6 +7,7 @@ mod findings;
 mod fit;
 mod kept;
 pub mod merge;
+pub mod params;
 pub mod read;
 mod rules;
 mod shape;

@@ -7,6 +7,7 @@
 //! cannot pass the line on unchanged, the machine is held.
 
 mod files;
+mod loaders;
 
 use std::fmt;
 use std::iter;
@@ -15,6 +16,7 @@ use std::net::IpAddr;
 use muster_storage::model::{Mac, Sha256};
 
 pub use files::{in_medium, loaded, pinned};
+pub use loaders::Loaders;
 
 /// Longest line that every loader passes on completely, in bytes. Kernels take 2048 with the 0 at the end,
 /// and iPXE drops one more.

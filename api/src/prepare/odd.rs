@@ -11,6 +11,7 @@ use muster_types::Problem;
 use serde_json::Value;
 
 use super::check::Found;
+use super::install_params;
 
 /// A field, and its problem.
 type Odd = (String, String);
@@ -18,12 +19,12 @@ type Odd = (String, String);
 /// Refuses new problems. An object that already has the problem can still be written.
 pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
     let found = objects.iter().enumerate().flat_map(|(index, object)| {
-        let odd = odd(object);
+        let odd = odd(state, object);
         let known = match odd.is_empty() {
             true => None,
             false => state.object(object.kind(), &object.key()),
         };
-        let known = known.map(|record| self::odd(&record.object));
+        let known = known.map(|record| self::odd(state, &record.object));
         let known = known.unwrap_or_default();
         let is_new = move |(_, what): &Odd| known.iter().all(|(_, known)| known != what);
         let new = odd.into_iter().filter(is_new);
@@ -35,14 +36,15 @@ pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
 }
 
 /// Warnings about such values in a stored object.
-pub fn warnings(_: &State, object: &Object) -> Vec<String> {
-    let odd = odd(object).into_iter();
+pub fn warnings(state: &State, object: &Object) -> Vec<String> {
+    let odd = odd(state, object).into_iter();
     odd.map(|(field, what)| format!("{field}: {what}"))
         .collect()
 }
 
-fn odd(object: &Object) -> Vec<Odd> {
+fn odd(state: &State, object: &Object) -> Vec<Odd> {
     let mut odd = odd_fields(object);
+    odd.extend(install_params::unusable_key(state, object));
     odd.extend(
         object
             .params()

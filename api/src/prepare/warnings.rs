@@ -9,7 +9,7 @@ use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings};
 
 use super::size::too_large;
-use super::{dhcp, odd};
+use super::{dhcp, install_params, odd};
 use crate::access::visible;
 
 /// How many warnings one answer includes.
@@ -37,7 +37,13 @@ type Rule = fn(&State, &Object) -> Vec<String>;
 
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
 /// finds.
-const RULES: &[Rule] = &[odd::warnings, dhcp::warnings, is_too_large, is_outdated];
+const RULES: &[Rule] = &[
+    odd::warnings,
+    install_params::warnings,
+    dhcp::warnings,
+    is_too_large,
+    is_outdated,
+];
 
 /// As [`RULES`], but their warnings tell of other objects or of leases.
 const SITE_RULES: &[Rule] = &[dhcp::clashes, has_unfit_media];

@@ -1,26 +1,41 @@
-# The patterns keep each value one word or one line in every answer file. The tests try each example with each system.
+# The patterns keep each value one word or one line in every answer file. An error about a value says that it "is not"
+# the `description` beside its pattern. The tests try each example with each system.
 kind: param
 name: install-disk
 description: >-
-  The disk to erase and install on: a path, or one of path, serial, wwn and size. For raid1, a list of two. Without it,
+  The disk to erase and install on: a path, or one of path, serial, wwn, model and size. For raid1, a list of two. Without it,
   the machine must have exactly one disk.
 schema:
-  examples: [/dev/nvme0n1, {serial: S4EVNX0N}, {wwn: "0x5002538e40a1b2c3"}, {size: smallest}, {size: ">=1.5TB"}]
+  examples: [/dev/nvme0n1, {serial: S4EVNX0N}, {wwn: "0x5002538e40a1b2c3"}, {size: smallest}, {size: ">=1.5TB"},
+    {size: 447.1G}]
   if: {type: array}
   then: {minItems: 2, maxItems: 2, items: {$ref: "#/$defs/disk"}}
   else: {$ref: "#/$defs/disk"}
   $defs:
     disk:
+      description: a path below /dev, or a map with one of path, serial, wwn, model and size
       type: [string, object]
       pattern: &path '^/dev/[A-Za-z0-9_.:/+=@-]+$'
       minProperties: 1
       maxProperties: 1
       additionalProperties: false
       properties:
-        path: {type: string, pattern: *path}
-        serial: {type: [string, integer], minimum: 1, pattern: '^[!-~]([ -~]*[!-~])?$'}
-        wwn: {type: string, pattern: '^(0x|naa\.|eui\.)?[0-9A-Fa-f]{16,32}$'}
-        size: {type: string, pattern: '^(largest|smallest|(>=|<=)?[0-9]{1,6}(\.[0-9]{1,3})?[MGT]i?B)$'}
+        path: {description: a path below /dev, type: string, pattern: *path}
+        serial:
+          description: a serial in quotes, in ASCII and without spaces at its ends
+          type: [string, integer]
+          minimum: 1
+          maximum: 18446744073709551615
+          pattern: '^[!-~]([ -~]*[!-~])?$'
+        wwn:
+          description: a WWN of 16 to 32 hexadecimal digits
+          type: string
+          pattern: '^(0x|naa\.|eui\.)?[0-9A-Fa-f]{16,32}$'
+        model: {description: a part of the name of a model, type: string, pattern: '^[*]?[A-Za-z0-9][A-Za-z0-9 _.,()/+-]*[*]?$'}
+        size:
+          description: a size such as 480GB, 447.1G or >=1TB, nor largest or smallest
+          type: string
+          pattern: '^(largest|smallest|(>=|<=)? ?[0-9]{1,6}(\.[0-9]{1,3}|,[0-9]{1,2})? ?[MGTmgt](i?B|b)?)$'
 ---
 kind: param
 name: install-layout
@@ -50,6 +65,7 @@ name: admin-user
 description: A user who may use sudo. This user gets the SSH keys in place of root. It cannot be a system account.
 schema:
   type: string
+  description: the name of a new user, in lower case; the names of system accounts are taken
   pattern: '^[a-z][a-z0-9_-]{0,31}$'
   not:
     enum: [root, adm, backup, bin, daemon, ftp, games, halt, irc, list, lp, mail, man, news, nobody, operator, proxy,
@@ -71,29 +87,48 @@ name: ssh_authorized_keys
 description: The public SSH keys of those who may log in, as a list or as a text with one key on each line.
 schema:
   type: [array, string]
-  examples: [[ssh-ed25519 AAAAC3Nz ana], "ssh-ed25519 AAAAC3Nz ana\nssh-rsa AAAAB3Nz ben\n"]
+  examples:
+    - [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana]
+    - |
+      ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana
+      ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBAYIW8ccu9UVV610ePqXTZOcioNVJEs0KLAAuDQUyEBH6kgyaS15UjgWUKSdqisNlSsJTHKfuxJaI5iwUfftVR8= ben
 ---
 kind: param
 name: timezone
 description: The time zone. The default is UTC.
-schema: {type: string, pattern: '^[A-Z][A-Za-z0-9_+-]*(/[A-Z][A-Za-z0-9_+-]*){0,2}$', examples: [Europe/Berlin]}
+schema:
+  description: the name of a time zone, with its capital letters
+  type: string
+  pattern: '^[A-Z][A-Za-z0-9_+-]*(/[A-Z][A-Za-z0-9_+-]*){0,2}$'
+  examples: [Europe/Berlin]
 ---
 kind: param
 name: locale
 description: The language and formats of the system. The default is en_US.UTF-8.
-schema: {type: string, pattern: '^([a-z]{2,3}_[A-Z]{2}|C)\.UTF-8$', examples: [de_DE.UTF-8]}
+schema:
+  description: a language and a country with UTF-8
+  type: string
+  pattern: '^([a-z]{2,3}_[A-Z]{2}|C)\.UTF-8$'
+  examples: [de_DE.UTF-8]
 ---
 kind: param
 name: keyboard
 description: The layout of the keyboard, by its XKB name. The default is us.
-schema: {type: string, pattern: '^[a-z]{2,8}$', examples: [de]}
+schema:
+  description: the name of a keyboard layout in lower case, without a variant
+  type: string
+  pattern: '^[a-z]{2,8}$'
+  examples: [de]
 ---
 kind: param
 name: ntp-servers
 description: The time servers. Without it, the system uses those of its distribution.
 schema:
   type: array
-  items: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9.:-]*$'}
+  items:
+    description: a host name or an address
+    type: string
+    pattern: '^[A-Za-z0-9][A-Za-z0-9.:-]*$'
   examples: [[ntp1.example.org, 192.0.2.123]]
 ---
 kind: param
@@ -101,27 +136,39 @@ name: mirror
 description: For each system, the URL from which it takes packages. `muster media mirror SYSTEM URL` sets one.
 schema:
   type: object
-  additionalProperties: {type: string, pattern: '^https?://[A-Za-z0-9_.:\[\]-]+(/[A-Za-z0-9_.~:/%+=-]*)?$'}
+  additionalProperties:
+    description: an HTTP or HTTPS URL without a password and a query
+    type: string
+    pattern: '^https?://[A-Za-z0-9_.:\[\]-]+(/[A-Za-z0-9_.~:/%+=-]*)?$'
   examples: [{SYSTEM: "http://packages.example.org/linux"}]
 ---
 kind: param
 name: http-proxy
 description: The proxy through which the machine reaches its mirror. It cannot have a password.
-schema: {type: string, pattern: '^https?://[A-Za-z0-9_.:\[\]-]+/?$', examples: ["http://proxy.example.org:3128"]}
+schema:
+  description: the HTTP or HTTPS URL of a host and its port, without a password
+  type: string
+  pattern: '^https?://[A-Za-z0-9_.:\[\]-]+/?$'
+  examples: ["http://proxy.example.org:3128"]
 ---
 kind: param
 name: packages
-description: Packages to install beside the base system and the SSH server.
+description: >-
+  Packages to install beside the base system and the SSH server. The RHEL family also takes @GROUP, and -NAME to leave a
+  package out.
 schema:
   type: array
-  items: {type: string, pattern: '^[A-Za-z0-9@][A-Za-z0-9_.:+=~^/-]*$'}
-  examples: [[tmux, rsync]]
+  items:
+    description: the name of one package or group
+    type: string
+    pattern: '^-?([A-Za-z0-9*][A-Za-z0-9_.:+=~^/*?-]*|@[A-Za-z0-9_.:+=~^/() -]*)$'
+  examples: [[tmux, rsync], ["@Development Tools", -iwl*-firmware]]
 ---
 kind: param
 name: network
 description: >-
-  The network of the installed system, in a subset of netplan version 2: ethernets, bonds and vlans. Without it, the
-  system uses DHCP.
+  The network of the installed system, as netplan version 2: ethernets, bonds, bridges and vlans. Without it, the system
+  uses DHCP.
 schema:
   examples:
     - ethernets:
@@ -141,34 +188,80 @@ schema:
           link: bond0
           addresses: [198.51.100.10/24, "2001:db8::10/64"]
           routes: [{to: 203.0.113.0/24, via: 198.51.100.1, metric: 50}, {to: default, via: "2001:db8::1"}]
+    - network:
+        renderer: networkd
+        ethernets:
+          eno1: {dhcp4: "no", optional: true}
+          eno2: {match: {macaddress: "52:54:00:00:00:02"}}
+        bonds:
+          bond0: {interfaces: [eno1, eno2], parameters: {mode: active-backup, primary: eno2, lacp-rate: fast, up-delay: 200}}
+        bridges:
+          br0:
+            interfaces: [bond0]
+            parameters: {stp: false, forward-delay: 15}
+            addresses: [192.0.2.10/32]
+            dhcp6: true
+            routes: [{to: default, via: 198.51.100.1, on-link: true}, {to: 203.0.113.0/24, scope: link}]
+        vlans:
+          storage: {id: 20, link: br0, mtu: "9000", addresses: ["2001:db8::10/64"], gateway6: "2001:db8::1"}
+    - ethernets:
+        lan: {match: {name: "en*"}, dhcp4: true, dhcp4-overrides: {use-dns: false}, accept-ra: false}
+  # Muster checks the settings, and gives them to templates, in one spelling.
+  format: netplan
   type: object
   required: [ethernets]
   additionalProperties: false
   properties:
-    version: {const: 2}
+    version: {const: 2, description: "2, the only version that is read"}
     ethernets:
       type: object
       minProperties: 1
-      propertyNames: &name {type: string, pattern: '^[A-Za-z][A-Za-z0-9_.-]{0,14}$'}
+      propertyNames: &name
+        description: the name of an interface, with at most 15 letters, digits, dots and hyphens
+        type: string
+        pattern: '^[A-Za-z][A-Za-z0-9_.-]{0,14}$'
       additionalProperties:
-        $ref: "#/$defs/interface"
-        unevaluatedProperties: false
-        required: [match]
+        type: object
+        additionalProperties: false
         properties:
+          <<: &link
+            dhcp4: {type: boolean}
+            dhcp6: {type: boolean}
+            dhcp-identifier: {enum: [mac, duid]}
+            optional: {type: boolean}
+            critical: {type: boolean}
+            macaddress: {$ref: "#/$defs/mac"}
+            mtu: {type: integer, minimum: 576, maximum: 65535}
+            addresses: {type: array, items: {$ref: "#/$defs/prefix"}}
+            routes: {type: array, items: {$ref: "#/$defs/route"}}
+            nameservers: {$ref: "#/$defs/nameservers"}
+            # Only systems with netplan have these: see common/network-checks.
+            accept-ra: {type: boolean}
+            dhcp4-overrides: {type: object}
+            dhcp6-overrides: {type: object}
+            ipv6-mtu: {}
+            ipv6-privacy: {}
+            link-local: {type: array}
+            routing-policy: {type: array}
+          set-name: *name
+          wakeonlan: {type: boolean}
           match:
             type: object
-            required: [macaddress]
+            minProperties: 1
             additionalProperties: false
             properties:
-              macaddress: {type: string, pattern: '^[0-9A-Fa-f]{2}(:[0-9A-Fa-f]{2}){5}$'}
+              macaddress: {$ref: "#/$defs/mac"}
+              name: {description: the name of a card, type: string, pattern: '^[A-Za-z*][A-Za-z0-9_.*?\[\]-]*$'}
+              driver: {}
     bonds:
       type: object
       propertyNames: *name
       additionalProperties:
-        $ref: "#/$defs/interface"
-        unevaluatedProperties: false
+        type: object
         required: [interfaces]
+        additionalProperties: false
         properties:
+          <<: *link
           interfaces: {type: array, minItems: 1, uniqueItems: true, items: *name}
           parameters:
             type: object
@@ -176,58 +269,102 @@ schema:
             properties:
               mode: {enum: [balance-rr, active-backup, balance-xor, broadcast, 802.3ad, balance-tlb, balance-alb]}
               lacp-rate: {enum: [slow, fast]}
-              mii-monitor-interval: {type: integer, minimum: 0}
+              mii-monitor-interval: &count {type: integer, minimum: 0}
               transmit-hash-policy: {enum: [layer2, layer2+3, layer3+4, encap2+3, encap3+4]}
+              primary: *name
+              primary-reselect-policy: {enum: [always, better, failure]}
+              fail-over-mac-policy: {enum: [none, active, follow]}
+              ad-select: {enum: [stable, bandwidth, count]}
+              up-delay: *count
+              down-delay: *count
+              gratuitous-arp: *count
+              min-links: *count
+    bridges:
+      type: object
+      propertyNames: *name
+      additionalProperties:
+        type: object
+        required: [interfaces]
+        additionalProperties: false
+        properties:
+          <<: *link
+          interfaces: {type: array, uniqueItems: true, items: *name}
+          parameters:
+            type: object
+            additionalProperties: false
+            properties:
+              stp: {type: boolean}
+              forward-delay: {type: integer, minimum: 0, maximum: 30}
+              priority: {type: integer, minimum: 0, maximum: 65535}
     vlans:
       type: object
       propertyNames: *name
       additionalProperties:
-        $ref: "#/$defs/interface"
-        unevaluatedProperties: false
+        type: object
         required: [id, link]
+        additionalProperties: false
         properties:
+          <<: *link
           id: {type: integer, minimum: 1, maximum: 4094}
           link: *name
   $defs:
-    address: {type: string, pattern: '^((25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])(\.(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])){3}|([0-9A-Fa-f]{0,4}:){2,7}[0-9A-Fa-f]{0,4})$'}
-    prefix: {type: string, pattern: '^((25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])(\.(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])){3}/(3[0-2]|[12]?[0-9])|([0-9A-Fa-f]{0,4}:){2,7}[0-9A-Fa-f]{0,4}/(12[0-8]|(1[01]|[1-9])?[0-9]))$'}
-    interface:
+    mac: {description: a MAC with colons, type: string, pattern: '^[0-9A-Fa-f]{2}(:[0-9A-Fa-f]{2}){5}$'}
+    address:
+      description: an IP address
+      type: string
+      pattern: '^((25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])(\.(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])){3}|([0-9A-Fa-f]{0,4}:){2,7}[0-9A-Fa-f]{0,4})$'
+    prefix:
+      description: an IP address with the length of its prefix, such as 192.0.2.10/24
+      type: string
+      pattern: '^((25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])(\.(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])){3}/(3[0-2]|[12]?[0-9])|([0-9A-Fa-f]{0,4}:){2,7}[0-9A-Fa-f]{0,4}/(12[0-8]|(1[01]|[1-9])?[0-9]))$'
+    route:
       type: object
+      required: [to]
+      if: {required: [scope]}
+      else: {required: [via]}
+      additionalProperties: false
       properties:
-        dhcp4: {type: boolean}
-        mtu: {type: integer, minimum: 576, maximum: 65535}
-        addresses: {type: array, items: {$ref: "#/$defs/prefix"}}
-        routes:
-          type: array
-          items:
-            type: object
-            required: [to, via]
-            additionalProperties: false
-            properties:
-              to: {if: {const: default}, else: {$ref: "#/$defs/prefix"}}
-              via: {$ref: "#/$defs/address"}
-              metric: {type: integer, minimum: 0}
-        nameservers:
-          type: object
-          additionalProperties: false
-          properties:
-            addresses: {type: array, items: {$ref: "#/$defs/address"}}
-            search: {type: array, items: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9.-]*$'}}
+        to: {if: {const: default}, else: {$ref: "#/$defs/prefix"}}
+        via: {$ref: "#/$defs/address"}
+        metric: *count
+        on-link: {type: boolean}
+        scope: {enum: [global, link]}
+        from: {type: string}
+        mtu: *count
+        table: *count
+    nameservers:
+      type: object
+      additionalProperties: false
+      properties:
+        addresses: {type: array, items: {$ref: "#/$defs/address"}}
+        search: {type: array, items: {description: a domain name, type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9.-]*$'}}
 ---
 kind: param
 name: domain
 description: The DNS domain of the machine, unless its name has one.
-schema: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9-]*(\.[A-Za-z0-9][A-Za-z0-9-]*)*$', examples: [lab.example.org]}
+schema:
+  description: a domain name without a dot at either end
+  type: string
+  pattern: '^[A-Za-z0-9][A-Za-z0-9-]*(\.[A-Za-z0-9][A-Za-z0-9-]*)*$'
+  examples: [lab.example.org]
 ---
 kind: param
 name: console
 description: The console of the installer and of the installed system. Without it, the kernel chooses.
-schema: {type: string, pattern: '^(tty[A-Za-z]*|hvc)[0-9]+(,[0-9]+([noe][5-8]?r?)?)?$', examples: ["ttyS1,115200n8"]}
+schema:
+  description: a console of the kernel, with its speed if it is serial
+  type: string
+  pattern: '^(tty[A-Za-z]*|hvc)[0-9]+(,[0-9]+([noe][5-8]?r?)?)?$'
+  examples: ["ttyS1,115200n8"]
 ---
 kind: param
 name: kernel-args
 description: More kernel arguments for the installer and the installed system, separated by spaces.
-schema: {type: string, pattern: '^[A-Za-z0-9 _.,:=/@+!%\[\]-]*$', examples: [intel_iommu=on iommu=pt]}
+schema:
+  description: a line of words with letters, digits, pairs of double quotes and the signs _ . , = / @ + ! % [ ] - and colon
+  type: string
+  pattern: '^([A-Za-z0-9 _.,:=/@+!%\[\]-]|"[A-Za-z0-9 _.,:=/@+!%()\[\]-]*")*$'
+  examples: [intel_iommu=on iommu=pt, 'acpi_osi=! acpi_osi="Windows 2020"']
 ---
 kind: param
 name: boot-order

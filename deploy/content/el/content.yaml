@@ -1,4 +1,4 @@
 name: el
-version: 1.0.0
+version: 1.1.0
 description: The kickstart that RHEL, Rocky Linux, AlmaLinux, CentOS Stream and Fedora share
 requires: [common]

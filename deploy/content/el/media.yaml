@@ -6,7 +6,7 @@ arches:
 forms:
   - volume: ${volume}
     has:
-      .treeinfo: ['^(family|name) = ${product}$', '^version = ${release}\b', '^arch = ${arch}$']
+      .treeinfo: ['^(family|name) = ${product}$', '^version = ${release}\b', '^arch = ${arch}(_v2)?$']
     boot:
       kernel: images/pxeboot/vmlinuz
       initrds: [images/pxeboot/initrd.img]
@@ -19,3 +19,5 @@ forms:
     facts:
       # A boot ISO has none.
       repositories: {folders_with: repodata/repomd.xml}
+      # AlmaLinux has a build for older processors, with folders of its own on the mirrors.
+      arch: {volume: '(x86_64_v2)'}

@@ -2,6 +2,7 @@
 //! the line.
 
 mod ambiguous_values;
+mod declared;
 mod listing;
 mod local_checks;
 mod text;
@@ -17,7 +18,7 @@ use muster_types::writes::{Listed, ObjectProblem, ProblemBody};
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::Error;
+use super::{Context, Error};
 pub use listing::{Choice, Contents};
 pub use text::{secret, text};
 
@@ -57,17 +58,22 @@ struct Place {
 ///
 /// # Errors
 /// If something cannot be read or is wrong. The error has everything that can be found in one pass.
-pub fn objects(choice: &Choice, kind: Option<ObjectKind>) -> Result<Written, Error> {
-    objects_of(choice, choice.list(kind)?.contents()?, kind)
+pub async fn objects(
+    context: &Context,
+    choice: &Choice,
+    kind: Option<ObjectKind>,
+) -> Result<Written, Error> {
+    objects_of(context, choice, choice.list(kind)?.contents()?, kind).await
 }
 
 /// As [`objects`], for files that are already read.
-pub fn objects_of(
+pub async fn objects_of(
+    context: &Context,
     choice: &Choice,
     contents: Contents,
     kind: Option<ObjectKind>,
 ) -> Result<Written, Error> {
-    let written = objects_in(contents, kind)?;
+    let written = objects_in(context, contents, kind).await?;
     if written.objects.is_empty() {
         eprintln!("muster: {}: no objects found", choice.names());
     }
@@ -79,12 +85,19 @@ pub fn contents(path: &Path) -> Result<Contents, Error> {
     Choice::of(path).list(None)?.contents()
 }
 
-fn objects_in(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
-    parse(contents, kind).inspect(Written::print_warnings)
+async fn objects_in(
+    context: &Context,
+    contents: Contents,
+    kind: Option<ObjectKind>,
+) -> Result<Written, Error> {
+    let mut written = parse(contents, kind)?;
+    written.fit_params(context).await?;
+    written.print_warnings();
+    Ok(written)
 }
 
 /// As [`objects`], without the messages that quote values.
-pub fn secrets(path: &Path) -> Result<Written, Error> {
+pub async fn secrets(context: &Context, path: &Path) -> Result<Written, Error> {
     let contents = contents(path)?;
     let unread = contents
         .iter()
@@ -94,7 +107,9 @@ pub fn secrets(path: &Path) -> Result<Written, Error> {
             "{file}:{line}: this is not valid YAML in UTF-8 or UTF-16; indent with spaces, and put secrets in quotes"
         )));
     }
-    parse(contents, None)
+    let mut written = parse(contents, None)?;
+    written.fit_params(context).await?;
+    Ok(written)
 }
 
 fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
@@ -184,12 +199,16 @@ fn is_page(fields: &[Field]) -> bool {
 }
 
 /// As [`objects`], for a file that must have exactly one object.
-pub fn object(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
+pub async fn object(
+    context: &Context,
+    contents: Contents,
+    kind: Option<ObjectKind>,
+) -> Result<Written, Error> {
     let name = contents
         .first()
         .map_or("the directory", |(name, _)| name)
         .to_owned();
-    let found = objects_in(contents, kind)?;
+    let found = objects_in(context, contents, kind).await?;
     match found.objects.len() {
         1 => Ok(found),
         count => Err(Error::Usage(format!(

@@ -35,7 +35,7 @@ async fn site() -> Site {
         json!({"bootenv": {"name": "told", "kernel": "live/vmlinuz",
             "files": [{"path": "user-data", "template": "own"}, {"path": SEED, "template": "open"}]}}),
         json!({"machine": {"name": "m1", "macs": [MAC], "uuid": UUID, "bootenv": "live",
-            "params": {"rack": 7, "ssh_authorized_keys": ["ssh-ed25519 AAAA admin"]},
+            "params": {"rack": 7, "ssh_authorized_keys": ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG admin"]},
             "sealed": {"pw": sealed.unwrap()}}}),
     ] {
         site.apply(&object.to_string()).await;
@@ -101,7 +101,9 @@ async fn machine_reads_what_it_is_told_with_its_token_only() {
             "meta-data" => assert_eq!(value, json!({"instance-id": UUID, "local-hostname": "m1"})),
             "user-data" => {
                 assert!(text.starts_with("#cloud-config\n"), "{text}");
-                let keys = json!(["ssh-ed25519 AAAA admin"]);
+                let keys = json!([
+                    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG admin"
+                ]);
                 assert_eq!(value["ssh_authorized_keys"], keys);
             }
             "vendor-data" => assert!(text.starts_with("#cloud-config\n"), "{text}"),
@@ -169,7 +171,7 @@ async fn those_who_read_it_understand_it() {
         json!({"bootenv": {"name": "bare", "kernel": "live/vmlinuz",
             "kernel_args": "token={{ machine.token }}"}}),
         json!({"machine": {"name": "m1.lab.example", "macs": [MAC, OTHER], "uuid": UUID,
-            "bootenv": "bare", "params": {"ssh_authorized_keys": ["ssh-ed25519 AAAA admin"]}}}),
+            "bootenv": "bare", "params": {"ssh_authorized_keys": ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG admin"]}}}),
     ] {
         site.apply(&object.to_string()).await;
     }
@@ -200,7 +202,9 @@ async fn those_who_read_it_understand_it() {
     assert_eq!(told["user"]["fqdn"], "m1.lab.example");
     assert_eq!(
         told["user"]["ssh_authorized_keys"],
-        json!(["ssh-ed25519 AAAA admin"])
+        json!([
+            "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG admin"
+        ])
     );
     assert_eq!(told["vendor"], json!({}));
     // What an installer puts on the disk names the card that the machine boots from, and no other: one that is

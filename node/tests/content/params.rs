@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::assert_none;
-use crate::folders::{CATALOG, VALUES, systems};
+use crate::folders::{CATALOG, VALUES, merged, systems};
 use crate::process::said;
 use crate::renderings::{ALL, Purpose, Rendering};
 use crate::site::{MACHINE, Site, machine};
@@ -121,6 +121,13 @@ fn a_wrong_value_names_the_param_and_the_machine() {
                 said.contains(name) && said.contains(MACHINE),
                 "{name}: {value}: {said}"
             );
+            let is_jargon = |it| said.contains(it);
+            assert!(
+                !["^", "A-Z", "propert", "of type"]
+                    .into_iter()
+                    .any(is_jargon),
+                "{said}"
+            );
         }
     }
 }
@@ -132,7 +139,7 @@ fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
     fs::create_dir(home.join(".ssh")).unwrap();
     fs::write(
         home.join(".ssh/id_ed25519.pub"),
-        "ssh-ed25519 AAAAC3Nz ana\n",
+        "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana\n",
     )
     .unwrap();
     let bare = machine(&json!({}));
@@ -151,4 +158,52 @@ fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
         site.operator()
             .done(&["params", "unset", "ssh_authorized_keys"]);
     }
+}
+
+#[test]
+fn a_mirror_may_be_the_url_of_a_repository() {
+    let site = Site::start();
+    for (name, given, template, expected) in [
+        (
+            "rocky-9",
+            "/9/BaseOS/x86_64/os/",
+            "el/ks.cfg",
+            "--baseurl='http://m/9/AppStream/x86_64/os/'",
+        ),
+        (
+            "rocky-9",
+            "/9/isos/x86_64",
+            "el/ks.cfg",
+            "--url='http://m/9/BaseOS/x86_64/os/'",
+        ),
+        (
+            "debian-13",
+            "/debian/dists/trixie",
+            "debian/preseed.cfg",
+            "directory string /debian\n",
+        ),
+    ] {
+        let system = systems().find(|it| it.name == name).unwrap();
+        let params = json!({"mirror": {name: format!("http://m{given}")}});
+        site.assign(system, &machine(&merged(&VALUES.base, &params)));
+        let text = site.render(template).unwrap();
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn a_late_script_runs_as_it_is_meant() {
+    let site = Site::start();
+    let template = json!({"kind": "template", "name": "dos", "contents": "{# ours #}\r\n#!/bin/bash\r\necho a\r\n"});
+    site.operator().apply(&template.to_string());
+    site.replace(machine(&json!({"install-late": "dos"})));
+    assert_eq!(
+        site.render("debian/late.sh").unwrap(),
+        "#!/bin/bash\necho a\n"
+    );
+    let of_others = site.render("common/late.sh").unwrap();
+    assert!(
+        of_others.contains(r"printf '%s\n' '#!/bin/bash' 'echo a'"),
+        "{of_others}"
+    );
 }

@@ -359,7 +359,7 @@ fn params_are_set_as_people_type_them() {
     write(
         &user,
         "keys",
-        "\u{feff}# ours\r\nssh-ed25519 AAAA a: b\r\n\r\nssh-ed25519 AAAA c\r\n",
+        "\u{feff}# ours\r\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG a: b\r\n\r\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG c\r\n",
     );
     user.done("params set ssh_authorized_keys -f keys");
     user.check(
@@ -393,7 +393,7 @@ fn params_are_set_as_people_type_them() {
         .output();
     let expected = serde_json::json!({
         "root-password-hash": said(&openssl.unwrap()).trim(),
-        "ssh_authorized_keys": ["ssh-ed25519 AAAA a: b", "ssh-ed25519 AAAA c"],
+        "ssh_authorized_keys": ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG a: b", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG c"],
         "keyboard": "no",
         "install-disk": {"serial": "S1"},
     });

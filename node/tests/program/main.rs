@@ -22,6 +22,7 @@ mod login;
 mod media;
 mod offered;
 mod older_node;
+mod params;
 mod render;
 mod roles;
 mod secrets;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use muster_input::params::netplan;
 use muster_raft::{Cluster, Keyring, Peer, Purpose};
 use muster_storage::State;
 use muster_storage::model::{Bootenv, HIDDEN, Machine, Medium, Member, Sealed};
@@ -221,7 +222,13 @@ impl RenderContext<'_> {
         variables.insert("node".to_owned(), self.node.to_value());
         let nodes = self.nodes.iter().map(NodeView::to_value).collect();
         variables.insert("nodes".to_owned(), Value::Array(nodes));
-        let (params, secrets) = split(values);
+        let (mut params, secrets) = split(values);
+        for (name, value) in &mut params {
+            let schema = || state.param(name)?.schema.as_ref();
+            if value.is_object() && schema().is_some_and(netplan::is_wanted_by) {
+                *value = netplan::read(value);
+            }
+        }
         variables.insert(PARAMS.to_owned(), Value::Object(params));
         Seen {
             variables: Arc::new(Value::Object(variables)),

@@ -16,6 +16,7 @@ use muster_types::writes::{InTemplate, RenderFailure};
 
 use super::context::MEDIUM;
 use super::{Job, NodeView, Problem, RenderContext, Sources};
+use crate::kernel::Loaders;
 use crate::machine_token;
 use crate::options::{code_of, is_template};
 
@@ -36,6 +37,8 @@ pub struct Case {
     /// Its name.
     pub machine: String,
     texts: Vec<Text>,
+    /// What checks its kernel arguments, if they are among the texts.
+    loaders: Option<Loaders>,
 }
 
 impl Case {
@@ -65,6 +68,8 @@ impl Case {
 
 /// The place of a file starts with this.
 const FILES: &str = "files.";
+
+const KERNEL_ARGS: &str = "kernel_args";
 
 /// The place of the template that checks the params.
 const CHECKS: &str = "checks";
@@ -268,7 +273,7 @@ impl<'a> Overlay<'a> {
             bootenv.is_some_and(|it| it.system.is_none()) || seen.variables.get(MEDIUM).is_some();
         let (args, files) = (args.filter(|_| is_ready), files.filter(|_| is_ready));
         texts.extend(args.map(|args| Text {
-            place: "kernel_args".to_owned(),
+            place: KERNEL_ARGS.to_owned(),
             job: public(args),
         }));
         // Other checks already report a missing template. It only counts here if this write deletes it.
@@ -288,6 +293,9 @@ impl<'a> Overlay<'a> {
         Some(Case {
             machine: machine.name.clone(),
             texts,
+            loaders: args
+                .and(bootenv)
+                .map(|it| Loaders::of(self.state, it, machine, node.address)),
         })
     }
 
@@ -389,6 +397,11 @@ pub fn run_with(cases: Vec<Case>, mut others: Vec<Job>) -> (Tried, Vec<Result<St
         tried.machines += 1;
         let mut is_refused = false;
         for (text, (place, has_secrets)) in own.into_iter().zip(about) {
+            let loaders = case.loaders.as_ref().filter(|_| place == KERNEL_ARGS);
+            let text = text.and_then(|text| match loaders.and_then(|it| it.problem(&text)) {
+                Some(why) => Err(Problem::message(why)),
+                None => Ok(text),
+            });
             match text {
                 Err(problem) if problem.unreached => tried.complete = false,
                 Ok(printed) if place == CHECKS => {

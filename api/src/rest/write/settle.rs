@@ -36,9 +36,10 @@ pub async fn admitted(
     app: &App,
     rights: &Rights,
     key: &str,
-    draft: Draft,
+    mut draft: Draft,
     mode: PutMode,
 ) -> Result<Draft, Problem> {
+    draft.keep_spellings(|name| app.cluster.read(|state| state.param(name)?.schema.clone()));
     permit::draft(app, rights, key, &draft, mode)?;
     hashed(app, rights, key, draft).await
 }

@@ -4,14 +4,12 @@ pub mod insight;
 
 use std::collections::BTreeSet;
 
-use muster_render::kernel::{Language, Line, loaded};
-use muster_render::machine_token::{HIDDEN, as_long};
-use muster_render::options;
-use muster_render::template::trial::{Case, Failure, Overlay, Tried, run, run_with};
-use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_render::kernel::Loaders;
+use muster_render::template::trial::{Case, Failure, Overlay, Tried, run};
+use muster_render::template::{self, NodeView};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
-use muster_storage::model::{Machine, Medium, Object, ObjectKind, Subnet};
+use muster_storage::model::{Machine, Medium, Object, ObjectKind};
 use muster_types::Problem;
 use muster_types::query::Force;
 use muster_types::values::to_json;
@@ -24,6 +22,8 @@ use crate::{App, prepare};
 
 /// How many failures an answer lists.
 const TOLD_MAX: usize = 20;
+
+const HIDDEN_FILE: &str = "a file that it needs is missing or outdated, and somebody who may read the whole site sees which";
 
 /// The result of trying out a write.
 #[derive(Clone, Debug)]
@@ -176,33 +176,30 @@ pub async fn before_install(
         let mut missing = state.lacking(bootenv, Some(&machine));
         let medium = state.medium_of(&bootenv.name, Some(&machine));
         missing.extend(medium.and_then(outdated));
-if !missing.is_empty() && !visible::site(rights) {
-missing = vec!["a file that it needs is missing or outdated, and somebody who may read the whole site sees which".to_owned()];
-}
+        if !missing.is_empty() && !visible::site(rights) {
+            missing = vec![HIDDEN_FILE.to_owned()];
+        }
         if bootenv.kernel.is_none() && bootenv.system.is_none() {
             missing.push("the bootenv has no kernel".to_owned());
         }
-        let context = RenderContext {
-            machine: Some(&machine),
-            node: cases.node.clone(),
-            nodes: cases.nodes.clone(),
-            token: Some(HIDDEN.to_owned()),
-        };
-        let arguments = Job::text(state, &context, &bootenv.kernel_args);
-        let files = loaded(state, bootenv, medium, false);
-        let is_ipxe = !may_have_another_loader(state, &machine);
+        // Who reads the site sees the same reasons in the problems of a machine.
+        let explains = visible::site(rights) || insight::sees_texts(rights, state, &machine);
+        // The trial checks arguments that are a template.
+        if !bootenv.kernel_args.contains('{') {
+            let loaders = Loaders::of(state, bootenv, &machine, cases.node.address);
+            let problem = loaders.problem(&bootenv.kernel_args);
+            missing.extend(problem.map(|why| match explains {
+                true => why,
+                false => "its kernel arguments cannot be used".to_owned(),
+            }));
+        }
         let texts = cases.of(&Overlay::none(state), vec![&machine]);
-// Who reads the site sees the same reasons in the problems of a machine.
-let explains = visible::site(rights) || insight::sees_texts(rights, state, &machine);
-        Some((machine.name, missing, texts, explains, (arguments, files, is_ipxe)))
+        Some((machine.name, missing, texts, explains))
     });
-    let Some((machine, missing, texts, explains, (arguments, files, is_ipxe))) =
-        prepared.filter(|_| !force)
-    else {
+    let Some((machine, missing, texts, explains)) = prepared.filter(|_| !force) else {
         return Ok(None);
     };
-    let tried = template::on_pool(|| run_with(texts, vec![arguments])).await;
-    let (mut tried, arguments) = tried.unwrap_or_default();
+    let mut tried = try_out(texts).await;
     insight::conceal(
         rights,
         &BTreeSet::from_iter(explains.then(|| machine.clone())),
@@ -213,31 +210,8 @@ let explains = visible::site(rights) || insight::sees_texts(rights, state, &mach
         let detail = "this node is too busy to check the order; try again";
         return Err(Problem::new("unavailable", detail));
     }
-    let unusable = arguments.iter().flatten().filter_map(|text| {
-        let line = match Line::read(&as_long(text)) {
-            Ok(line) => line,
-            Err(problem) => return Some(problem),
-        };
-        let mut held = line.held_by(cases.node.address, &files);
-        let is_held = match is_ipxe {
-            true => held.iter().any(|(language, _)| *language == Language::Ipxe),
-            false => held.len() == Language::ALL.len(),
-        };
-        // iPXE is the first of them.
-        is_held.then(|| held.swap_remove(0).1)
-    });
     let failures = tried.failures.iter().map(Failure::for_machine);
-    let problems: Vec<String> = missing
-        .into_iter()
-        .chain(failures)
-        .chain(unusable.map(|why| {
-            if explains {
-                why
-            } else {
-                "its kernel arguments cannot be used".to_owned()
-            }
-        }))
-        .collect();
+    let problems: Vec<String> = missing.into_iter().chain(failures).collect();
     let told = problems.get(..TOLD_MAX).unwrap_or(&problems);
     let reasons = match told {
         [] => {
@@ -257,24 +231,6 @@ let explains = visible::site(rights) || insight::sees_texts(rights, state, &mach
 fn outdated(medium: &Medium) -> Option<String> {
     let advice = muster_input::outdated_advice(medium, medium.outdated.as_ref()?);
     Some(format!("medium `{}` {advice}", medium.name))
-}
-
-/// Whether the machine may get a loader other than iPXE, because somebody chose one: for the machine, or on the
-/// subnets where it has been. If it was on none, all subnets count.
-fn may_have_another_loader(state: &State, machine: &Machine) -> bool {
-    let sends =
-        |subnet: &Subnet| !subnet.loaders.is_empty() || options::subnet_names_boot_file(subnet);
-    let mut macs = machine.macs.iter();
-    let leased = state.bound_leases(machine).map(|lease| lease.address);
-    let own = leased.chain(state.kept_for(machine));
-    let mut own = own.filter_map(|it| state.subnet_with(&[it], it)).peekable();
-    let mut subnets = state.all::<Subnet>();
-    options::names_boot_file(&machine.options)
-        || macs.any(|mac| !state.chosen_loaders(*mac, None).is_empty())
-        || match own.peek() {
-            Some(_) => own.any(sends),
-            None => subnets.any(sends),
-        }
 }
 
 /// Those of these machines for which templates render now. The write would break them.

@@ -73,7 +73,7 @@ fn user_data_is_applied_by_the_cloud_init_of_two_debians() -> Result<()> {
         );
         let machine = format!(
             "kind: machine\nname: m1\nmacs: [\"{MAC}\"]\nbootenv: live\n\
-             params: {{ssh_authorized_keys: [ssh-ed25519 AAAA admin]}}\n"
+             params: {{ssh_authorized_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG admin]}}\n"
         );
         cluster.apply(&[content::SUBNET, &bootenv, &machine].join("---\n"))?;
         for suite in ["bookworm", "trixie"] {
@@ -89,7 +89,7 @@ fn user_data_is_applied_by_the_cloud_init_of_two_debians() -> Result<()> {
                 .env("LINE", &line)
                 .env("NETWORK", card.network()))?;
             for expected in [
-                "TOLD name m1, keys ssh-ed25519 AAAA admin",
+                "TOLD name m1, keys ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG admin",
                 ": eth0    inet 10.77.0.",
             ] {
                 ensure!(

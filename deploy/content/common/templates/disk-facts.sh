@@ -27,12 +27,13 @@ muster_wwns() {
     muster_lines "$(cat "/sys/block/$1/wwid")" "$(cat "/sys/block/$1/device/wwid")" \
         "$(muster_udev "$1" ID_WWN_WITH_EXTENSION)" | tr A-F a-f | sed -n 's/^naa\.//p; s/^eui\.//p; s/^0x//p'
 } 2>/dev/null
+muster_model() { muster_lines "$(cat "/sys/block/$1/device/model" 2>/dev/null)"; }
 muster_list_disks() (
     for disk in $(muster_all_disks); do
         size=$(muster_megabytes "$disk")
         printf '/dev/%s size=%d.%03dGB serial=%s wwn=%s model=%s%s\n' "$disk" $((size / 1000)) $((size % 1000)) \
             "$(muster_serials "$disk" | sed -n 1p)" "$(muster_wwns "$disk" | sed -n '1s/^/0x/p')" \
-            "$(muster_lines "$(cat "/sys/block/$disk/device/model" 2>/dev/null)")" \
+            "$(muster_model "$disk")" \
             "$(! muster_is_removable "$disk" || echo ' (removable: only its serial or wwn names it)')"
     done
 )

@@ -11,6 +11,7 @@ muster_disks_with() (
             path) [ "$(readlink -f "$2")" = "/dev/$disk" ] || continue ;;
             serial) muster_serials "$disk" | muster_has_line "$2" || continue ;;
             wwn) muster_wwns "$disk" | muster_has_line "$2" || continue ;;
+            model) muster_model "$disk" | tr A-Z_ 'a-z ' | grep -qF -e "$2" || continue ;;
             size) [ "$size" -ge "$2" ] && [ "$size" -le "${3:-$size}" ] || continue ;;
             largest | smallest)
                 [ "$1" = largest ] || size=-$size
@@ -35,9 +36,10 @@ $(muster_list_disks)"
 
 {% set given = params["install-disk"] | default(value={}) -%}
 {% set wanted = [{"path": it} if it is string else it for it in (given if given is array else [given])] -%}
-{#- The same size twice stands for a pair of equal disks. -#}
-{% set count = 2 if wanted | length == 2 and wanted[0] == wanted[1] and wanted[0].size else 1 -%}
-{% set megabytes = {"MB": 1, "GB": 1000, "TB": 1000000, "MiB": 1.048576, "GiB": 1073.741824, "TiB": 1099511.627776} -%}
+{#- The same size or model twice stands for a pair of equal disks. -#}
+{% set count = 2 if wanted | length == 2 and wanted[0] == wanted[1] and (wanted[0].size or wanted[0].model) else 1 -%}
+{% set decimal = {"M": 1, "G": 1000, "T": 1000000} -%}
+{% set binary = {"M": 1.048576, "G": 1073.741824, "T": 1099511.627776} -%}
 # muster_disks: prints the devices to install on, one on each line. If there is any doubt, it prints none and fails.
 muster_disks() (
     udevadm settle >/dev/null 2>&1 || true
@@ -46,12 +48,18 @@ muster_disks() (
     set -- $(muster_disks_with {% if it.path %}path {{ it.path | shell }}
     {%- elif it.serial %}serial {{ it.serial | shell }}
     {%- elif it.wwn %}wwn {{ it.wwn | lower | split(pat=".") | last | trim_start(pat="0x") | shell }}
+    {%- elif it.model %}model {{ it.model | lower | replace(from="_", to=" ") | trim(pat="*") | trim | shell }}
     {%- elif not it %}any
     {%- elif it.size in ["largest", "smallest"] %}{{ it.size }}
     {%- else %}
-        {%- set unit = it.size[-3:] if "i" in it.size else it.size[-2:] %}
-        {%- set size = it.size | split(pat="=") | last | trim_end(pat=unit) | float * megabytes[unit] %}
-        {%- set limits = [size] if ">" in it.size else ([0, size * 1.01] if "<" in it.size else [size * 0.99, size * 1.01]) -%}
+        {%- set written = it.size | upper | replace(from=",", to=".") %}
+        {%- set unit = [c for c in written if c in "MGT"] | first %}
+        {%- set each = decimal[unit] if unit ~ "B" in written else binary[unit] %}
+        {%- set size = [c for c in written if c in "0123456789."] | join(sep="") | float * each %}
+        {#- lsblk writes no B, and rounds to one decimal. #}
+        {%- set margin = size * 0.01 if "B" in written else each * 0.05 + 1 %}
+        {%- set least = size if "B" in written else size - margin %}
+        {%- set limits = [least] if ">" in written else [0 if "<" in written else size - margin, size + margin] -%}
         size {{ [limit | round(method="floor") | int for limit in limits] | join(sep=" ") }}
     {%- endif %})
     if [ $# -ne {{ count }} ]; then

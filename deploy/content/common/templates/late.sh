@@ -2,8 +2,7 @@
 muster_late() (
     script=/root/muster-late root=$1
     shift
-    {%- set script = render(template=params["install-late"]) %}
-    {%- set text = script if script is starting_with(pat="#!") else "#!/bin/sh\n" ~ script %}
+    {%- set text %}{% include "common/late-script" %}{% endset %}
     {% include "common/print" %} >"$root$script"
     chmod 700 "$root$script"
     "$@" "$script" </dev/null && rm "$root$script" && exit 0

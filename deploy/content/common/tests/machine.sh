@@ -5,10 +5,13 @@ PATH=$PATH:/usr/sbin:/sbin
 # machine DIR: makes one without disks. Its curl notes reports in /reports, and takes secrets from /files.
 machine() {
     root=$1
-    mkdir -p "$root"/{bin,etc,dev/disk/by-id,tmp,run/udev/data,sys/block,sys/firmware}
+    mkdir -p "$root"/{bin,etc,dev/disk/by-id,tmp,run/udev/data,sys/block,sys/class,sys/firmware}
+    ln -s ../block "$root/sys/class/block"
     cp "$cache/payload/busybox" "$root/bin/"
     chroot "$root" /bin/busybox --install -s /bin
     : >"$root/dev/null"
+    printf '#!/bin/sh\nprintf "%%s\\n" "$@" >/grubby\n' >"$root/bin/grubby"
+    chmod +x "$root/bin/grubby"
     cat >"$root/mocks" <<'END'
 curl() {
     for url; do :; done
@@ -20,6 +23,9 @@ curtin() { shift 3; chroot /target "$@"; }
 chown() { :; }
 restorecon() { :; }
 sync() { :; }
+sleep() { [ "$1" -lt 3600 ] || { : >/waits; return 1; }; }
+lvm() { cat /files/volumes; }
+for tool in wipefs blockdev udevadm dmsetup mdadm; do eval "$tool() { echo $tool \"\$@\" >>/commands; }"; done
 ip() { [ -e /files/no-router ] || echo default via 192.0.2.1; }
 # One installer or another lacks these.
 for tool in awk base64 install timeout; do eval "$tool() { echo $tool: not found >&2; return 127; }"; done

@@ -2,7 +2,7 @@
 
 # Every machine has these params, unless it is a case in a folder.
 base:
-  ssh_authorized_keys: [ssh-ed25519 AAAAC3Nz base]
+  ssh_authorized_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG base]
 
 # The templates that the examples of the hooks name. A comment is valid in the language of every installer.
 templates:
@@ -26,7 +26,7 @@ beside:
 
 # Texts that would break each script and answer file in which they were not quoted.
 odd:
-  ssh_authorized_keys: ["ssh-ed25519 AAAAC3Nz it's \" ` $( \\ #: {{ 1337 * 1337 }} &|;\n%end\nEND\nEOF"]
+  ssh_authorized_keys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG it's \" ` $( \\ #: {{ 1337 * 1337 }} &|; %end"]
   install-passphrase: "it's secret \" ` $( \\ # &|; MUSTER_DISK1 %s"
   registration: {organization: "it's our \" `", key: "its key $( \\ #"}
   install-late: odd-script
@@ -34,33 +34,33 @@ odd:
 
 # Values that the schemas refuse.
 wrong:
-  install-disk: [sda, "/dev/sda; reboot", {}, {serial: ""}, {size: big}, {serial: A, size: 1TB}, {model: X}, [/dev/sda]]
+  install-disk: [sda, "/dev/sda; reboot", {}, {serial: ""}, {size: big}, {serial: A, size: 1TB}, {vendor: X}, [/dev/sda]]
   install-layout: [zfs]
   install-passphrase: [short, "two lines\nof text"]
-  root-password-hash: [clear-text, $1$old$md5]
+  root-password-hash: [clear-text, $1$old$md5, $6$salt$cutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcut]
   admin-password-hash: [clear-text]
   admin-user: [root, operator, two words]
-  ssh_authorized_keys: [{ana: key}]
+  ssh_authorized_keys: [{ana: key}, [ssh-ed25519 AAAAC3Nz cut], "PuTTY-User-Key-File-3: ssh-ed25519"]
   timezone: ["UTC\n", ../etc]
   locale: [german]
-  keyboard: [false]
+  keyboard: [German]
   ntp-servers: [ntp.example.org, [a b]]
   mirror: ["http://example.org", {any: example.org}]
   http-proxy: ["http://ana:secret@proxy.example.org"]
   packages: [["%end"], [--force]]
   network:
-    - {ethernets: {lan: {dhcp4: true}}}
-    - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, gateway4: 192.0.2.1}}}
+    - {ethernets: {lan: {dhcp: true}}}
+    - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, gateway4: router}}}
     - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, addresses: [192.0.2.300/24]}}}
   domain: [.org]
   console: [serial]
-  kernel-args: [$(reboot)]
+  kernel-args: [$(reboot), 'a="b']
   boot-order: [usb]
   registration: [{key: alone}, a-key]
   architecture: [sparc]
   secure-boot: ["yes"]
-  install-medium: [7]
-  install-layout-hook: [7]
-  packages-hook: [7]
-  network-hook: [7]
+  install-medium: [[7]]
+  install-layout-hook: [[7]]
+  packages-hook: [[7]]
+  network-hook: [[7]]
   install-late: [[a list]]

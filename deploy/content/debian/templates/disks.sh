@@ -72,3 +72,13 @@ stage_disks() {
     answer partman-auto/disk "$*"
     answer grub-installer/bootdev "$*"
 }
+
+# The partitioner of Debian 12 has just marked the EFI partitions of all disks for use, and would take the first one.
+stage_other_disks() {
+    for place in /var/lib/partman/devices/*; do
+        case " $(cat $files/disks) " in *" $(cat "$place/device") "*) continue ;; esac
+        for method in "$place"/*/method; do
+            [ "$(cat "$method" 2>/dev/null)" != efi ] || rm "$method"
+        done
+    done
+}

@@ -1,1 +1,1 @@
-{% if params["install-late"] %}{{ render(template=params["install-late"]) }}{% endif -%}
+{% if params["install-late"] %}{% include "common/late-script" %}{% endif -%}

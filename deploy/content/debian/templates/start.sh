@@ -25,6 +25,11 @@ name_cards() {
         sed -i "s/@$(cat "$card/address")@/${card##*/}/g" $files/interfaces
     done
     unknown=$(sed -n 's/.*@\([0-9a-f:]\{17\}\)@.*/\1/p' $files/interfaces | sort -u)
+    {%- if params.network and not params["network-hook"] %}
+    {%- for card in params.network.ethernets | values %}{% if not card.match.macaddress %}
+    [ -e /sys/class/net/{{ card.match.name | shell }} ] || unknown="$unknown "{{ card.match.name | shell }}
+    {%- endif %}{% endfor %}
+    {%- endif %}
     [ -z "$unknown" ] || fail "The network settings name a card that the installer does not find: $unknown. Nothing was erased.
 $(grep . /sys/class/net/*/address | sed 's,/sys/class/net/,,; s,/address:, ,')"
 }
@@ -39,6 +44,7 @@ stage_start() {
     (preseed_location file://$files/preseed.cfg) || fail "The installer cannot read the preseed file."
     [ "$(debconf-get preseed/early_command)" = "$early" ] || preseed_command preseed/early_command
     plan disks /lib/partman/init.d/00muster
+    plan other_disks /lib/partman/init.d/51muster
     plan sources /usr/lib/post-base-installer.d/90muster
     plan system /usr/lib/finish-install.d/08muster
     plan done /usr/lib/finish-install.d/96muster

@@ -62,6 +62,15 @@ set_resolver() {
 # unasked COMMAND…: runs it in the new system. It is cut off from the installer's debconf, so no package can ask.
 unasked() { in-target sh -c 'DEBIAN_FRONTEND=noninteractive "$@" </dev/null 3>&-' sh "$@"; }
 
+# with_efi_variables COMMAND…: runs it in the new system. The in-target of Debian 12 does not mount these variables.
+with_efi_variables() {
+    in-target --pass-stdout sh -c 'place=/sys/firmware/efi/efivars own=
+        mountpoint -q $place || { mount -t efivarfs efivarfs $place && own=yes; }
+        "$@"; status=$?
+        [ -z "$own" ] || umount $place
+        exit $status' sh "$@"
+}
+
 run_late_script() {
     must cp $files/late.sh /target/root/install-late
     must chmod 700 /target/root/install-late
@@ -97,7 +106,13 @@ stage_system() {
     {%- if params["install-layout"] | default(value="") == "raid1" and not params["install-layout-hook"] %}
     copy_loader
     {%- endif %}
-    muster_boot_order in-target --pass-stdout
+    {%- set arguments %}{% include "common/kernel-args" %}{% endset %}
+    {%- if '"' in arguments %}
+    {%- set keep %}{% include "common/keep-args.sh" %}{% endset %}
+    must unasked sh -ec {{ keep | trim | shell }}
+    {%- endif %}
+    muster_notes=$files/notes
+    muster_boot_order with_efi_variables
     [ ! -s $files/interfaces ] || must cp $files/interfaces /target/etc/network/interfaces
     [ ! -s $files/late.sh ] || run_late_script
     # Last, because the new name servers may be out of reach until the restart.

@@ -24,8 +24,8 @@ raid / --device=root --level=RAID1 --fstype=xfs MUSTER_ENCRYPT raid.31 raid.32
 part /boot --fstype=xfs --size=2048
 {%- if layout == "lvm" %}
 part pv.1 --size=4096 --grow MUSTER_ENCRYPT
-volgroup vg_{{ hostname[:40] }} pv.1
-logvol / --vgname=vg_{{ hostname[:40] }} --name=root --fstype=xfs --size=3072 --grow
+volgroup MUSTER_GROUP pv.1
+logvol / --vgname=MUSTER_GROUP --name=root --fstype=xfs --size=3072 --grow
 {%- else %}
 part / --fstype=xfs --size=4096 --grow MUSTER_ENCRYPT
 {%- endif %}

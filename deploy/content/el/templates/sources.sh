@@ -3,11 +3,15 @@
 {%- set on_medium = [it for it in medium.facts.repositories | default(value="") | split(pat=" ") if it] -%}
 {%- set mirror = params.mirror | default(value={}) | get(key=medium.system, default="") -%}
 {%- set mirror = mirror if mirror or on_medium else medium.mirror | default(value="") -%}
-{%- set arch = "aarch64" if medium.arch == "arm64" else medium.arch -%}
+{%- set arch = "aarch64" if medium.arch == "arm64" else medium.facts.arch | default(value=medium.arch) -%}
+{%- set folders = folders | default(value=["BaseOS", "AppStream"]) -%}
+{#- People copy the URL of a repository, or of the folder with the ISOs. -#}
+{%- set ends = [it for it in [...folders, "isos"] if "/" ~ it ~ "/" ~ arch in mirror or (it != "isos" and "/" ~ it ~ "/" in mirror ~ "/")] -%}
+{%- set mirror = (mirror ~ "/") | split(pat="/" ~ ends[0] ~ "/") | first if ends else mirror -%}
 : >sources.ks
 {%- if mirror %}
 cat >>sources.ks <<'END'
-{%- for folder in folders | default(value=["BaseOS", "AppStream"]) %}
+{%- for folder in folders %}
 {% if loop.first %}url --url={% else %}repo --name={{ folder }} --baseurl={% endif -%}
 {{ (mirror | trim_end(pat="/") ~ "/" ~ folder ~ "/" ~ arch ~ "/os/") | shell }}
 {%- if params["http-proxy"] %} --proxy={{ params["http-proxy"] | shell }}{% endif %}

@@ -25,6 +25,23 @@ for rendering; do
     ! grep -q ' AAAA' "$rendering/params.json" || grep -rq --include=authorized_keys ' AAAA' "$root/mnt"
     [ ! -s "$rendering/encryption" ] || grep -qFf "$rendering/encryption" "$root/tmp/muster/disks.ks"
 
+    if [[ $rendering = *-install-layout ]] && grep -q lvm "$rendering/params.json"; then
+        # The disk is part of an array with a volume on it, and another disk has a group with the usual name.
+        machine_for "$rendering" bios
+        block=$root/sys/block
+        mkdir -p "$block"/{nvme0n1/nvme0n1p1/{partition,holders/md127},md127/holders/dm-0/dm}
+        echo old-root >"$block/md127/holders/dm-0/dm/name"
+        printf '  /dev/nvme0n1p2 vg_m1_2\n  /dev/sdb3      vg_m1  \n' >"$root/files/volumes"
+        inside pre >&2
+        rm -r "$block"/{nvme0n1/nvme0n1p1,md127}
+        [ "$(grep -o '^dmsetup.*\|^mdadm.*\|^wipefs.*' "$root/commands" | sed 's/.* //' | xargs)" = 'old-root /dev/md127 /dev/nvme0n1p1 /dev/nvme0n1' ]
+        grep -q '^volgroup vg_m1_2 ' "$root/tmp/muster/disks.ks"
+        echo "DBG ui.tui: Validation has been completed: ValidationReport(error_messages=['Too small'])" >"$root/tmp/anaconda.log"
+        inside onerror >&2
+        grep -q 'Too small' "$root/reports"
+        [ -e "$root/waits" ]
+    fi
+
     [[ $rendering = *-full ]] || continue
     machine_for "$rendering" bios
     mkdir -p "$root/tmp/muster/disks.ks"

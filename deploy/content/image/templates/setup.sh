@@ -13,14 +13,7 @@ proxy={{ params["http-proxy"] | shell }}
 [ ! -e /etc/locale.gen ] || echo {{ params.locale | shell }} UTF-8 >>/etc/locale.gen
 {%- endif %}
 {%- if arguments and not medium.facts.suite %}
-arguments={{ arguments | shell }}
-if command -v grubby >/dev/null; then
-    grubby --update-kernel=ALL --args="$arguments"
-else
-    mkdir -p /etc/default/grub.d
-    echo "GRUB_CMDLINE_LINUX_DEFAULT=\"\$GRUB_CMDLINE_LINUX_DEFAULT $arguments\"" >/etc/default/grub.d/99-muster.cfg
-    update-grub
-fi
+{% include "common/keep-args.sh" %}
 {%- endif %}
 {%- if params.keyboard %}
 if command -v setupcon >/dev/null; then

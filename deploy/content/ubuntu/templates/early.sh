@@ -25,7 +25,8 @@ for disk; do
     [ "/dev/$same" = "$disk" ] || stop "The installer cannot tell $same apart, which have the serial $serial. Detach all but one"
 done
 if [ -d /sys/firmware/efi ]; then uefi=true bios=false; else uefi=false bios=true; fi
-for pair in "DISK1=$1" "DISK2=${2:-none}" UEFI=$uefi BIOS=$bios KEYFILE=/run/muster/passphrase; do
+{% include "common/volume-group.sh" -%}
+for pair in "GROUP=$(muster_volume_group "$@")" "DISK1=$1" "DISK2=${2:-none}" UEFI=$uefi BIOS=$bios KEYFILE=/run/muster/passphrase; do
     sed -i "s|: MUSTER_${pair%=*}\$|: ${pair#*=}|" /autoinstall.yaml
 done
 muster_report "" "installing on $*" || true

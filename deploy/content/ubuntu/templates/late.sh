@@ -16,10 +16,16 @@ END
 {%- endif %}
 chmod 600 netplan/50-muster.yaml
 {%- endif %}
+{%- set arguments %}{% include "common/kernel-args" %}{% endset %}
+{%- if '"' in arguments %}
+{%- set keep %}{% include "common/keep-args.sh" %}{% endset %}
+curtin in-target --target=/target -- sh -ec {{ keep | trim | shell }}
+{%- endif %}
 {% if params["install-late"] %}{% include "common/late.sh" -%}
 muster_late /target curtin in-target --target=/target --
 {% endif -%}
 {% include "common/boot-order.sh" -%}
+muster_notes=/run/muster/notes
 muster_boot_order curtin in-target --target=/target --
 sync
-muster_report done installed
+muster_report done "$(echo installed $(cat $muster_notes 2>/dev/null))"

@@ -103,7 +103,7 @@ pub async fn apply_kind(
     file: FileArgument,
     mode: Mode,
 ) -> Result<(), Error> {
-    let mut written = files::objects(&file.choice, resource.parse().ok())?;
+    let mut written = files::objects(context, &file.choice, resource.parse().ok()).await?;
     for fields in written.objects.iter_mut().filter_map(Value::as_object_mut) {
         if fields
             .entry("kind")
@@ -158,9 +158,9 @@ impl ApplyOptions {
             true => listing.complete_contents()?,
             false => listing.contents()?,
         };
-        let mut written = files::objects_of(choice, contents, None)?;
+        let mut written = files::objects_of(context, choice, contents, None).await?;
         let sources = match &self.site.secrets {
-            Some(path) => secrets::fill_in(&mut written, path)?,
+            Some(path) => secrets::fill_in(context, &mut written, path).await?,
             None => secrets::Sources::new(),
         };
         let lacking = secrets::supply_files(context, &mut written, &sources, self.mode).await?;

@@ -111,7 +111,7 @@ impl Session<'_> {
     async fn save(&mut self) -> Result<(), Error> {
         let (context, kind) = (self.context, self.kind);
         let name = format!("{kind} {}", self.key);
-        let written = files::object(files::contents(&self.file)?, Some(kind))?;
+        let written = files::object(context, files::contents(&self.file)?, Some(kind)).await?;
         let edited = writable(written.objects.first().cloned().unwrap_or_default());
         if edited == self.base {
             return context.printer.done(&format!("{name} is unchanged"));

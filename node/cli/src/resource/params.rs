@@ -1,10 +1,9 @@
 //! `muster params`: declarations, and the values of one param in a machine or a profile.
 
-use std::path::PathBuf;
+mod given;
 
 use clap::{Args, Subcommand};
 use muster_client::{Call, Error as ClientError};
-use muster_input::read;
 use muster_model::ObjectKind;
 use muster_model::state::GLOBAL;
 use muster_types::headers::JSON_PATCH;
@@ -12,10 +11,10 @@ use muster_types::machines::GET_MACHINE_PARAMS;
 use muster_types::nearest::nearest;
 use muster_types::objects::{CREATE_OBJECT, Item, ObjectBody, PATCH_OBJECT, PatchBody};
 use serde_json::{Value, json};
-use sha_crypt::{PasswordHasher as _, ShaCrypt};
 
 use super::{Mode, Verb, forced, stored};
-use crate::{Context, Error, confirm, content, files};
+use crate::{Context, Error, content};
+use given::Given;
 use muster_content::Catalog;
 
 /// What can be done with params.
@@ -54,20 +53,6 @@ pub struct Place {
     mode: Mode,
 }
 
-/// Where a value comes from.
-#[derive(Debug, Args)]
-#[group(required = true, multiple = false)]
-pub struct Given {
-    /// The value: a text, or YAML as in '[vim, git]' or '{serial: S123}'.
-    value: Option<String>,
-    /// Read the value from this file; `-` for standard input. A list may have one item a line.
-    #[arg(short, long, value_name = "FILE")]
-    file: Option<PathBuf>,
-    /// Ask for a secret without showing it. For a password hash, type the password.
-    #[arg(long)]
-    ask: bool,
-}
-
 /// A verb on params.
 pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
     match verb {
@@ -81,7 +66,7 @@ pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
                 )));
             }
             place
-                .set(context, given.read(&declaration["schema"])?)
+                .set(context, given.read(&place.name, &declaration["schema"])?)
                 .await
         }
         ParamVerb::Unset(place) => {
@@ -232,97 +217,4 @@ pub async fn write_global<T>(
         Err(Error::Api(ClientError::Problem { status: 409, .. })) => send(patch).await,
         done => done,
     }
-}
-
-impl Given {
-    fn read(self, schema: &Value) -> Result<Value, Error> {
-        let text = match (self.value, self.file) {
-            (Some(value), _)
-                if value.ends_with(".pub") && !value.contains(' ') && takes(schema, "array") =>
-            {
-                return Err(Error::Usage(format!(
-                    "this looks like a file; to read it, write `-f {value}`"
-                )));
-            }
-            (Some(value), _) => value,
-            (None, Some(file)) => files::text(&file)?
-                .trim_end_matches(['\r', '\n'])
-                .to_owned(),
-            (None, None) if schema["format"] == "crypt" => crypt(&ask()?)?,
-            (None, None) => ask()?,
-        };
-        if text.contains("PRIVATE KEY-----") && takes(schema, "array") {
-            return Err(Error::Usage(
-                "this is a private key; give the public one, whose file ends in .pub".to_owned(),
-            ));
-        }
-        typed(&text, schema)
-    }
-}
-
-/// Whether a schema names this type for its values.
-fn takes(schema: &Value, kind: &str) -> bool {
-    let listed = |name: &str| schema[name].as_array().into_iter().flatten();
-    schema["type"] == kind
-        || listed("type").any(|it| it == kind)
-        || listed("oneOf")
-            .chain(listed("anyOf"))
-            .any(|it| takes(it, kind))
-}
-
-/// A text as the value that the schema of its param asks for.
-fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
-    if schema["type"] == "string" {
-        return Ok(text.into());
-    }
-    let lines = text.lines().map(str::trim);
-    let lines: Vec<_> = lines
-        .filter(|line| !line.is_empty() && !line.starts_with('#'))
-        .collect();
-    let is_yaml = lines
-        .first()
-        .is_some_and(|line| line.starts_with(['[', '{', '-']));
-    if takes(schema, "array") && !takes(schema, "object") && !is_yaml {
-        return Ok(lines.into());
-    }
-    let documents = read::documents(text.as_bytes()).map_err(|faults| {
-        let why = faults
-            .into_iter()
-            .map(|it| it.problem)
-            .next()
-            .unwrap_or_default();
-        Error::Usage(format!("the value is not valid YAML: {why}"))
-    })?;
-    Ok(documents
-        .into_iter()
-        .find(|it| !it.is_nothing())
-        .map_or_else(|| text.into(), Value::from))
-}
-
-/// A secret from the terminal, or else from standard input.
-fn ask() -> Result<String, Error> {
-    let secret = match confirm::can_ask() {
-        true => rpassword::prompt_password("Secret: ")?,
-        false => files::secret("-".as_ref())?,
-    };
-    if secret.is_empty() {
-        return Err(Error::Usage(
-            "the secret is empty; nothing was done".to_owned(),
-        ));
-    }
-    if confirm::can_ask() && rpassword::prompt_password("Once more: ")? != secret {
-        return Err(Error::Usage(
-            "the two entries differ; nothing was done".to_owned(),
-        ));
-    }
-    Ok(secret)
-}
-
-/// The hash of a password in the form that all systems read, SHA-512 crypt.
-fn crypt(password: &str) -> Result<String, Error> {
-    // Twelve bytes give the 16 characters that a salt may have.
-    let salt: [u8; 12] = rand::random();
-    let hash = ShaCrypt::default().hash_password_with_salt(password.as_bytes(), &salt);
-    let hash = hash.map_err(|error| Error::Failed(format!("cannot hash the password: {error}")))?;
-    Ok(hash.as_str().to_owned())
 }

@@ -35,8 +35,12 @@ fn identity(object: &Value) -> Option<(ObjectKind, String)> {
 
 /// Puts the secrets of a file where the objects have none. No message quotes the file, except for kinds and keys:
 /// what looks like the name of a field may be the rest of a secret.
-pub fn fill_in(written: &mut Written, path: &Path) -> Result<Sources, Error> {
-    let given = files::secrets(path)?;
+pub async fn fill_in(
+    context: &Context,
+    written: &mut Written,
+    path: &Path,
+) -> Result<Sources, Error> {
+    let given = files::secrets(context, path).await?;
     let objects = written.objects.iter_mut();
     let mut objects: BTreeMap<_, _> = objects.filter_map(|it| Some((identity(it)?, it))).collect();
     let (mut sources, mut errors) = (Sources::new(), Vec::new());

@@ -133,7 +133,7 @@ pub async fn create(
         false => show(context, resource, answers),
     };
     let mut created = Vec::new();
-    let written = files::objects(&argument.choice, resource.parse().ok())?;
+    let written = files::objects(context, &argument.choice, resource.parse().ok()).await?;
     for (index, object) in written.objects.iter().enumerate() {
         let call = Call::to(&CREATE_OBJECT, &[resource]).body(&ObjectBody(object.clone()));
         match context
@@ -215,7 +215,7 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
             )
             .await;
     }
-    let written = files::object(contents, resource.parse().ok())?;
+    let written = files::object(context, contents, resource.parse().ok()).await?;
     let changes = written.objects.first().cloned().unwrap_or_default();
     let Some(call) = call else {
         let call = forced(Call::to(&BULK_PATCH, &[resource]), target.force);

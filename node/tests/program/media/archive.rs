@@ -147,7 +147,7 @@ fn an_installer_that_is_older_than_its_mirror_is_noticed_before_a_machine_is() {
     let mirror = archive(&lab);
     lab.done(&format!("media mirror debian-12 {}", mirror.url));
     lab.done("media add debian-12");
-    lab.shell("echo ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 >key; muster params set ssh_authorized_keys -f key; cp -r mirror old");
+    lab.shell("echo ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG >key; muster params set ssh_authorized_keys -f key; cp -r mirror old");
     let install = "machines install a-1 --bootenv debian-12";
     for (noticing, code) in [
         ("media check", 1),

@@ -50,6 +50,20 @@ fn an_iso_of_each_system_is_recognised_and_served_from_within() {
 }
 
 #[test]
+fn almalinux_for_older_processors_takes_its_own_packages() {
+    let lab = Lab::new();
+    lab.iso("some.iso", "AlmaLinux-10-2-x86_64_v2-dvd", EL_BOOT);
+    lab.done("media import some.iso");
+    lab.done("media mirror alma-10 http://mirror.example.org/10");
+    lab.write(
+        "m.yaml",
+        "{kind: machine, name: m, macs: ['52:54:00:00:00:09']}",
+    );
+    lab.done("apply -f m.yaml");
+    lab.check("render m el/ks.cfg", 0, "/10/BaseOS/x86_64_v2/os/");
+}
+
+#[test]
 fn a_rebuilt_iso_is_recognised_by_its_files() {
     let lab = Lab::new();
     lab.write("tree/.treeinfo", "[header]\nversion = 1.2\n\n[release]\nname = Rocky Linux\nversion = 9.5\n\n[tree]\narch = aarch64\n");

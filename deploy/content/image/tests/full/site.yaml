@@ -2,7 +2,7 @@ kind: machine
 name: m1
 macs: ["52:54:00:00:00:01", "52:54:00:00:00:02"]
 params:
-  ssh_authorized_keys: ["ssh-ed25519 AAAAC3Nz ana's key: $(id)"]
+  ssh_authorized_keys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana's key: $(id)"]
   admin-user: ops
   admin-password-hash: $5$example$adminadminadminadminadminadminadminadminadm
   root-password-hash: $5$example$rootrootrootrootrootrootrootrootrootrootroo

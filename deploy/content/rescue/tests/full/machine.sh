@@ -2,8 +2,8 @@
 
 hostname 'm1-rescue'
 printf '127.0.0.1 localhost %s\n' "$(hostname)" >/etc/hosts
-printf '%s\n' 'ssh-ed25519 AAAAC3Nz ana'\''s key: $(id)
-ssh-rsa AAAAB3Nz ben' >/root/.ssh/authorized_keys
+printf '%s\n' 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana'\''s key: $(id)
+ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBAYIW8ccu9UVV610ePqXTZOcioNVJEs0KLAAuDQUyEBH6kgyaS15UjgWUKSdqisNlSsJTHKfuxJaI5iwUfftVR8= ben' >/root/.ssh/authorized_keys
 echo root:'$5$example$rootrootrootrootrootrootrootrootrootrootroo' | chpasswd --encrypted
 printf 'Acquire::http::Proxy "%s";\n' 'http://proxy.example.org:3128' >/etc/apt/apt.conf.d/90proxy
 

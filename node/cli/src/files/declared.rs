@@ -1,0 +1,52 @@
+//! Reads the values of params in files as their declarations want them.
+
+use std::collections::BTreeMap;
+
+use muster_client::Call;
+use muster_content::Catalog;
+use muster_input::params::{self, Fitted};
+use muster_model::ObjectKind;
+use muster_types::objects::LIST_OBJECTS;
+use serde_json::Value;
+
+use super::Written;
+use crate::resource::pages;
+use crate::{Context, Error};
+
+impl Written {
+    /// Only the files have the spelling of a value without quotes, and only the cluster knows whether it is a text.
+    pub(super) async fn fit_params(&mut self, context: &Context) -> Result<(), Error> {
+        let mut values = self
+            .places
+            .iter_mut()
+            .flat_map(|it| params::values_in(&mut it.node));
+        if !values.any(|(_, value)| params::may_change(value, Fitted::All)) {
+            return Ok(());
+        }
+        // The content that declares a param may be installed later.
+        let catalog = Catalog::built_in()?;
+        let built_in = catalog.iter().flat_map(|it| &it.declares);
+        let mut schemas: BTreeMap<String, (Value, Fitted)> = built_in
+            .filter_map(|it| Some((it.name.clone(), (it.schema.clone()?, Fitted::Respelled))))
+            .collect();
+        // To set a value, nobody needs a right on its declaration. Other failures show in the write.
+        let stored = pages(context, Call::to(&LIST_OBJECTS, &["params"]), None).await;
+        let own = self.objects.iter().zip(&self.places);
+        let own = own.filter(|(object, place)| {
+            place.kind == Some(ObjectKind::Param) && object.get("schema").is_some()
+        });
+        for param in stored.iter().flatten().chain(own.map(|(object, _)| object)) {
+            let name = param["name"].as_str().unwrap_or_default().to_owned();
+            schemas.insert(name, (param["schema"].clone(), Fitted::All));
+        }
+        for (object, place) in self.objects.iter_mut().zip(&mut self.places) {
+            for (name, value) in params::values_in(&mut place.node) {
+                if let Some((schema, which)) = schemas.get(&name) {
+                    params::fit(value, schema, *which);
+                }
+            }
+            *object = place.node.clone().into();
+        }
+        Ok(())
+    }
+}

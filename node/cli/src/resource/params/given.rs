@@ -1,0 +1,146 @@
+//! The value that `params set` is given, as the param wants it.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use muster_input::params::{self, Fitted, is_hash, ssh_keys, takes};
+use muster_input::read;
+use serde_json::Value;
+use sha_crypt::{PasswordHasher as _, ShaCrypt};
+
+use crate::{Error, confirm, files};
+
+/// Where a value comes from.
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+pub struct Given {
+    /// The value: a text, or YAML as in '[vim, git]' or '{serial: S123}'.
+    value: Option<String>,
+    /// Read the value from this file; `-` for standard input. A list may have one item a line.
+    #[arg(short, long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// Ask for a secret without showing it. For a password hash, type the password.
+    #[arg(long)]
+    pub ask: bool,
+}
+
+impl Given {
+    /// The value for the param of this name and schema.
+    pub fn read(self, name: &str, schema: &Value) -> Result<Value, Error> {
+        let is_list = takes(schema, "array");
+        let text = match (self.value, self.file) {
+            (Some(value), _) if value.ends_with(".pub") && !value.contains(' ') && is_list => {
+                return Err(Error::Usage(format!(
+                    "this looks like a file; to read it, write `-f {value}`"
+                )));
+            }
+            (Some(value), _) => value,
+            (None, Some(file)) => files::text(&file)?
+                .trim_end_matches(['\r', '\n'])
+                .to_owned(),
+            (None, None) => match ask()? {
+                secret if schema["format"] != "crypt" => secret,
+                hash if is_hash(hash.trim()) => {
+                    eprintln!("muster: this is a hash already, so it is taken as it is");
+                    hash.trim().to_owned()
+                }
+                password => crypt(&password)?,
+            },
+        };
+        let refused = |error: ssh_keys::KeyError| Error::Usage(error.to_string());
+        if ssh_keys::is_private(&text) && is_list {
+            return Err(refused(ssh_keys::KeyError::Private));
+        }
+        // A site may declare this name for something else.
+        if name == ssh_keys::PARAM && is_list && takes(schema, "string") && !is_yaml(&text) {
+            return match ssh_keys::read(&text).map_err(refused)? {
+                keys if keys.is_empty() => Err(Error::Usage(format!(
+                    "there is no key in this; to remove all keys, run `muster params unset {name}`, or give '[]'"
+                ))),
+                keys => Ok(keys.into()),
+            };
+        }
+        typed(&text, schema)
+    }
+}
+
+/// The lines of a text, without empty ones and comments.
+fn lines(text: &str) -> impl Iterator<Item = &str> {
+    let lines = text.lines().map(str::trim);
+    lines.filter(|line| !line.is_empty() && !line.starts_with('#'))
+}
+
+/// Whether a text is a list or a map of YAML, and not one item on each line.
+fn is_yaml(text: &str) -> bool {
+    lines(text).next().is_some_and(|line| {
+        line.starts_with(['[', '{']) || matches!(line.split(' ').next(), Some("-" | "---"))
+    })
+}
+
+/// A text as the value that the schema of its param asks for.
+fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
+    if schema["type"] == "string" {
+        return Ok(text.into());
+    }
+    let is_list = takes(schema, "array") && !takes(schema, "object");
+    if is_list && !is_yaml(text) {
+        return Ok(lines(text).collect());
+    }
+    let documents = match read::documents(text.as_bytes()) {
+        Ok(documents) => documents,
+        Err(faults) => {
+            // YAML wants quotes around an item such as `@Development Tools`.
+            let inside = text
+                .trim()
+                .strip_prefix('[')
+                .and_then(|it| it.strip_suffix(']'));
+            let is_plain = |it: &&str| is_list && !it.contains(['\'', '"', '[', '{', '#']);
+            if let Some(items) = inside.filter(is_plain) {
+                return Ok(items
+                    .split(',')
+                    .map(str::trim)
+                    .filter(|it| !it.is_empty())
+                    .collect());
+            }
+            let why = faults
+                .into_iter()
+                .next()
+                .map(|it| it.problem)
+                .unwrap_or_default();
+            return Err(Error::Usage(format!("the value is not valid YAML: {why}")));
+        }
+    };
+    let Some(mut value) = documents.into_iter().find(|it| !it.is_nothing()) else {
+        return Ok(text.into());
+    };
+    params::fit(&mut value, schema, Fitted::All);
+    Ok(value.into())
+}
+
+/// A secret from the terminal, or else from standard input.
+fn ask() -> Result<String, Error> {
+    let secret = match confirm::can_ask() {
+        true => rpassword::prompt_password("Secret: ")?,
+        false => files::secret("-".as_ref())?,
+    };
+    if secret.is_empty() {
+        return Err(Error::Usage(
+            "the secret is empty; nothing was done".to_owned(),
+        ));
+    }
+    if confirm::can_ask() && rpassword::prompt_password("Once more: ")? != secret {
+        return Err(Error::Usage(
+            "the two entries differ; nothing was done".to_owned(),
+        ));
+    }
+    Ok(secret)
+}
+
+/// The hash of a password in the form that all systems read, SHA-512 crypt.
+fn crypt(password: &str) -> Result<String, Error> {
+    // Twelve bytes give the 16 characters that a salt may have.
+    let salt: [u8; 12] = rand::random();
+    let hash = ShaCrypt::default().hash_password_with_salt(password.as_bytes(), &salt);
+    let hash = hash.map_err(|error| Error::Failed(format!("cannot hash the password: {error}")))?;
+    Ok(hash.as_str().to_owned())
+}

@@ -1,0 +1,145 @@
+//! Params take what people have.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::process::workstation::Workstation;
+use crate::site_files::logged_in;
+
+const KEY: &str =
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG";
+
+fn apply(user: &Workstation, documents: &str, code: i32, part: &str) {
+    fs::write(user.path("site.yaml"), documents).unwrap();
+    user.check("apply -f site.yaml", code, part);
+}
+
+fn params(user: &Workstation, profile: &str) -> Value {
+    let shown = user.done(&format!("profiles get {profile} -o json"));
+    serde_json::from_str::<Value>(&shown).unwrap()["params"].take()
+}
+
+#[test]
+fn only_keys_that_can_log_in_are_stored() {
+    let (user, _site) = logged_in();
+    let profile =
+        |keys: &str| format!("kind: profile\nname: p\nparams:\n  ssh_authorized_keys: {keys}\n");
+    let ppk = "PuTTY-User-Key-File-3: ssh-ed25519\nPrivate-Lines: 1\nAAAAsesame\n";
+    for (text, cause) in [
+        ("", "no key"),
+        (ppk, "private key"),
+        (&KEY[..70], "cut off"),
+    ] {
+        fs::write(user.path("keys"), text).unwrap();
+        user.check("params set ssh_authorized_keys -f keys", 2, cause);
+    }
+    apply(&user, &profile(&json!(ppk).to_string()), 1, "private key");
+    apply(
+        &user,
+        &profile(&format!("[{KEY}, {} ben]", &KEY[..70])),
+        1,
+        "key 2 (`ssh-ed25519 … ben`) is cut off",
+    );
+    apply(&user, &profile(&format!("\n  - {KEY} ssh:")), 0, "");
+    assert_eq!(
+        params(&user, "p")["ssh_authorized_keys"],
+        json!([format!("{KEY} ssh:")])
+    );
+    user.done("diff -f site.yaml");
+}
+
+#[test]
+fn a_hash_is_not_hashed_again() {
+    let (user, _site) = logged_in();
+    let hash = format!("$6$saltsalt${}", "a".repeat(86));
+    let set = |hash: &str| {
+        let script = format!("echo '{hash}' | muster params set root-password-hash --ask");
+        user.program("sh").args(["-c", &script]).output().unwrap()
+    };
+    assert!(crate::process::said(&set(&hash[..80])).contains("cut off"));
+    assert!(set(&hash).status.success());
+    let template = "{kind: template, name: t, contents: '{{ params[`root-password-hash`] }}'}";
+    apply(
+        &user,
+        &format!("{template}\n---\n{{kind: machine, name: m}}"),
+        0,
+        "",
+    );
+    assert_eq!(user.done("render m t").trim(), hash);
+}
+
+#[test]
+fn a_text_is_stored_as_it_was_typed() {
+    let (user, _site) = logged_in();
+    fs::write(user.path("disk"), "{wwn: 0x5002538e40a1b2c3}").unwrap();
+    user.done("params set install-disk -f disk");
+    assert_eq!(
+        params(&user, "global")["install-disk"],
+        json!({"wwn": "0x5002538e40a1b2c3"})
+    );
+    apply(
+        &user,
+        "{kind: param, name: release, schema: {type: string}}",
+        0,
+        "",
+    );
+    let values = "{release: 1.10, install-disk: {serial: 210412E00123}, other: 1.10}";
+    apply(
+        &user,
+        &format!("{{kind: profile, name: p, params: {values}}}"),
+        0,
+        "",
+    );
+    let expected =
+        json!({"release": "1.10", "install-disk": {"serial": "210412E00123"}, "other": 1.1});
+    assert_eq!(params(&user, "p"), expected);
+}
+
+#[test]
+fn mistakes_are_named_in_words_and_all_at_once() {
+    let (user, _site) = logged_in();
+    user.done("content install common");
+    user.check(
+        "params set timezone US/Easter",
+        0,
+        "did you mean `US/Eastern`",
+    );
+    user.check(
+        "params set timezone America/Berlin",
+        0,
+        "did you mean `Europe/Berlin`",
+    );
+    user.check("params set keyboard uk", 0, "did you mean `gb`");
+    user.check(
+        "params set locale german",
+        1,
+        "is not a language and a country",
+    );
+    let file = "network:\n  ethernets:\n    eno1: {adresses: [], gateway4: router, dhcp4: no}\n";
+    fs::write(user.path("net.yaml"), file).unwrap();
+    for cause in [
+        "did you mean `addresses`",
+        "\"router\" is not an IP address",
+        "network-hook",
+    ] {
+        user.check("params set network -f net.yaml", 1, cause);
+    }
+}
+
+#[test]
+fn kernel_arguments_that_would_hold_a_machine_are_refused_at_the_write() {
+    let (user, _site) = logged_in();
+    fs::write(user.path("kernel"), "k").unwrap();
+    user.done("artifacts upload kernel --path kernel");
+    let bootenv = "{kind: bootenv, name: b, kernel: kernel, kernel_args: '{{ params.more }}'}";
+    let machine =
+        |more: &str| format!("{{kind: machine, name: m, bootenv: b, params: {{more: '{more}'}}}}");
+    apply(&user, &format!("{bootenv}\n---\n{}", machine("a")), 0, "");
+    apply(&user, &machine("a || b"), 1, "kernel_args");
+    user.done("apply -f site.yaml --force");
+    assert!(
+        user.done("machines get m -o json")
+            .contains("\"available\": false")
+    );
+}
