@@ -6,16 +6,18 @@ mod tallies;
 
 pub(crate) use tallies::network;
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::http::Method;
 use muster_raft::Cluster;
-use muster_storage::journal::{Act, Ending, Proof};
-use muster_storage::{Command, Outcome, Proposal, Remember, State};
+use muster_storage::journal::{Act, Ending, Origin, Proof};
+use muster_storage::{Actor, Command, Outcome, Proposal, Remember, State};
 use muster_types::Problem;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::{Instant, timeout};
+use uuid::Uuid;
 
 use crate::App;
 use crate::access::Sender;
@@ -33,6 +35,9 @@ pub(crate) const WRITE_WAIT: Duration = Duration::from_secs(10);
 
 /// How long root waits for the record. It may have come to repair the cluster.
 const ROOT_WAIT: Duration = Duration::from_secs(3);
+
+/// How many params an entry of the audit record names.
+const NAMED_MAX: usize = 32;
 
 /// Acts that this node has seen, and that are not in the record yet.
 #[derive(Default)]
@@ -92,6 +97,38 @@ pub fn gather(app: &App, act: Act) {
         Ending::Refused | Ending::Failed => Budget::Strangers,
     };
     count(app, budget, act);
+}
+
+/// Gathers that a client with the token of a machine was given secure params. A boot does not wait for the record.
+pub fn given_to_machine(app: &App, machine: Uuid, address: IpAddr, names: &[String]) {
+    let origin = Origin {
+        proof: Proof::Token,
+        node: app.cluster.node_name().to_owned(),
+        address: Some(address.to_canonical()),
+        ..Origin::default()
+    };
+    let act = app.cluster.read(|state| {
+        let machine = state
+            .machine_with_uuid(machine)
+            .filter(|_| !names.is_empty())?;
+        let actor = Actor(format!("machine:{}", machine.name));
+        Some(Act {
+            detail: format!("its files can have {}", listed(names)),
+            labels: machine.labels.clone(),
+            ..Act::new(actor, Some(origin), "read", "secret", &machine.name)
+        })
+    });
+    if let Some(act) = act {
+        gather(app, act);
+    }
+}
+
+/// The names of secrets, for the detail of an act.
+pub(crate) fn listed(names: &[String]) -> String {
+    match names.split_at_checked(NAMED_MAX) {
+        Some((first, rest @ [_, ..])) => format!("{} and {} more", first.join(", "), rest.len()),
+        _ => names.join(", "),
+    }
 }
 
 /// Gathers a request of a known user that was refused or has failed.

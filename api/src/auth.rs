@@ -1,5 +1,6 @@
 //! Who sends a request: found by HTTP Basic, a bearer token, or as root on the socket of the node.
 
+mod former_tokens;
 mod guessing;
 mod hashing;
 mod informed;
@@ -7,6 +8,7 @@ mod passwords;
 mod socket;
 mod tokens;
 
+pub(crate) use former_tokens::former_token;
 pub use hashing::hash_password;
 pub(crate) use hashing::is_password;
 pub(crate) use informed::{catches_up, confirm, informed_for, is_informed};
@@ -25,6 +27,7 @@ use muster_types::bearer::{self, TOKEN_PREFIX};
 #[derive(Default)]
 pub(crate) struct Memory {
     confirmed: informed::Confirmed,
+    former_tokens: former_tokens::FormerTokens,
     guesses: guessing::Guesses,
     verified: passwords::Verified,
     pub sign_ons: passwords::SignOns,

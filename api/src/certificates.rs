@@ -7,7 +7,9 @@ use muster_storage::model::{Certificate, HIDDEN, Object, Settings};
 use muster_storage::{State, Timestamp};
 use muster_types::Problem;
 use rustls::pki_types::ServerName;
+use rustls::sign::CertifiedKey;
 
+use crate::prepare;
 use chain::Chain;
 
 /// The most certificates of a cluster. A handshake for a name of the site looks at each.
@@ -51,20 +53,27 @@ fn check_certificate(cluster: &Cluster, certificate: &Certificate) -> Result<(),
             format!("a cluster can have at most {CERTIFICATES_MAX} certificates; delete old ones");
         return Err(Problem::new("conflict", detail));
     }
-    let chain = Chain::parse(&certificate.chain).map_err(|why| Problem::invalid("chain", why))?;
+    let chain = Chain::of(certificate).map_err(|why| Problem::invalid("chain", why))?;
     // A site file can still be applied when the certificate in it has expired since.
     let is_new = stored
         .as_ref()
         .is_none_or(|it| it.chain != certificate.chain);
+    if is_new {
+        chain
+            .check_signatures()
+            .map_err(|why| Problem::invalid("chain", why))?;
+    }
     if is_new && chain.until < cluster.now() {
         return Err(Problem::invalid(
             "chain",
-            format!("the certificate expired at {}; get a new one", chain.until),
+            format!(
+                "the certificate or one of its issuers expired at {}; get a new one",
+                chain.until
+            ),
         ));
     }
-    let has_same_key = |stored: &Certificate| {
-        Chain::parse(&stored.chain).is_ok_and(|it| it.public_key == chain.public_key)
-    };
+    let has_same_key =
+        |stored: &Certificate| Chain::of(stored).is_ok_and(|it| it.public_key == chain.public_key);
     let checked = match (certificate.private_key.as_deref(), &stored) {
         (Some(given), _) if given != HIDDEN => chain.with_key(given).map(drop),
         (_, Some(stored)) if has_same_key(stored) => Ok(()),
@@ -78,14 +87,36 @@ fn check_certificate(cluster: &Cluster, certificate: &Certificate) -> Result<(),
 
 /// Why no client is shown a certificate at this time.
 pub fn why_unused(state: &State, certificate: &Certificate, now: Timestamp) -> Option<String> {
-    match Chain::parse(&certificate.chain) {
+    match Chain::of(certificate) {
         Err(why) => Some(why),
         Ok(chain) if chain.until < now => Some(format!("it expired at {}", chain.until)),
-        Ok(chain) if !site_names(state).iter().any(|name| chain.covers(name)) => Some(
+        Ok(chain) if !certificate.for_syslog && !site_names(state).iter().any(|name| chain.covers(name)) => Some(
             "it is for no name of the site; add its DNS name to `site_names` in the settings (names of nodes do not count)".to_owned(),
         ),
         Ok(chain) => (now < chain.from).then(|| format!("it is not valid before {}", chain.from)),
     }
+}
+
+/// The certificate that the syslog server gets: of those that have begun, the one that ends last.
+pub(crate) fn for_syslog(cluster: &Cluster) -> Result<Option<CertifiedKey>, String> {
+    let all = cluster.read(|state| {
+        Vec::from_iter(
+            state
+                .all::<Certificate>()
+                .filter(|it| it.for_syslog)
+                .cloned(),
+        )
+    });
+    let chains = all
+        .into_iter()
+        .filter_map(|it| Some((Chain::of(&it).ok()?, it)));
+    let begun = chains.filter(|(chain, _)| chain.from <= cluster.now());
+    let Some((chain, certificate)) = begun.max_by_key(|(chain, _)| chain.until) else {
+        return Ok(None);
+    };
+    let key =
+        prepare::open_secret(cluster, &Object::Certificate(certificate)).map_err(|it| it.detail)?;
+    chain.with_key(&key).map(Some)
 }
 
 /// Until when a name of the site has a certificate of the company, without a gap.
@@ -105,7 +136,7 @@ pub struct Covered {
 pub fn coverage(state: &State, now: Timestamp) -> Vec<Covered> {
     let all = state.all::<Certificate>();
     let mut chains: Vec<_> = all
-        .filter_map(|it| Some((&it.name, Chain::parse(&it.chain).ok()?)))
+        .filter_map(|it| Some((&it.name, Chain::of(it).ok()?)))
         .collect();
     chains.sort_by_key(|(_, chain)| chain.from);
     let covered = site_names(state).into_iter().filter_map(|name| {

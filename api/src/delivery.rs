@@ -4,6 +4,7 @@
 //! replicated, and the next leader goes on from there. No write ever waits for a receiver.
 
 mod backlog;
+mod body;
 mod courier;
 mod events;
 mod guard;
@@ -21,7 +22,7 @@ use muster_client::outbound;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Receiver;
-use muster_storage::model::{Object, Webhook};
+use muster_storage::model::{HIDDEN, Object, Webhook};
 use muster_types::Problem;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
@@ -68,6 +69,10 @@ pub fn check(object: &Object) -> Result<(), Problem> {
     let wrong = |field: &'static str| move |why: String| Problem::invalid(field, why);
     let trust = |ca: Option<&str>| ca.map_or(Ok(()), |pem| outbound::tls(Some(pem)).map(drop));
     match object {
+        Object::Webhook(it) if it.url.ends_with(HIDDEN) => Err(Problem::invalid(
+            "url",
+            format!("`{HIDDEN}` stands for a path that was not shown; write the whole URL"),
+        )),
         Object::Webhook(it) => {
             guard::url(&it.url).map_err(wrong("url"))?;
             events::check(&it.events).map_err(wrong("events"))?;

@@ -130,14 +130,37 @@ pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value 
             let locked = state.lock(machine.uuid).map(|it| lock(state, it));
             add(&mut shown, &OfMachine { install, locked });
         }
-        Object::User(user) => {
-            let robot = Some(user.is_robot());
-            add(&mut shown, &OfUser { robot });
-        }
+        Object::User(user) => add(&mut shown, &of_user(state, user)),
         Object::Certificate(it) => certificate::describe(state, it, &mut shown),
         _ => {}
     }
     shown
+}
+
+/// What the cluster adds to a user.
+pub fn of_user(state: &State, user: &muster_storage::model::User) -> OfUser {
+    let mut given = Vec::from_iter(
+        user.roles
+            .iter()
+            .flatten()
+            .map(|role| (role, "the user".to_owned())),
+    );
+    given.extend(
+        state
+            .roles_by_group(user)
+            .map(|(group, role)| (role, format!("group {group}"))),
+    );
+    given.sort();
+    let mut roles = Vec::from_iter(given.iter().map(|(role, _)| (*role).clone()));
+    roles.dedup();
+    let from = given
+        .iter()
+        .map(|(role, from)| format!("{role} from {from}"));
+    OfUser {
+        robot: Some(user.is_robot()),
+        effective_roles: user.identity.is_some().then_some(roles),
+        roles_from: user.identity.is_some().then(|| from.collect()),
+    }
 }
 
 /// Adds a group of fields to the JSON form of an object.

@@ -187,6 +187,11 @@ impl Job {
         !self.masks && !self.seen.secrets.is_empty()
     }
 
+    /// The secure params that the template can read.
+    pub fn secret_names(&self) -> Vec<String> {
+        self.seen.secrets.iter().map(|it| it.name.clone()).collect()
+    }
+
     /// Gives the template access to secrets. Use this only if the reader may see them.
     #[must_use]
     pub fn with_secrets(self, keyring: Keyring) -> Self {

@@ -10,7 +10,7 @@ pub use events::{act, change, scopes_of, subject};
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::journal::Tenure;
-use muster_storage::model::{Lease, Mac, Object, ObjectKind, Record};
+use muster_storage::model::{HIDDEN, Lease, Mac, Object, ObjectKind, Record};
 use muster_types::fields::{INSTALL, OWNED_BY};
 use muster_types::leases;
 use serde_json::Value;
@@ -70,6 +70,9 @@ pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> 
     {
         *problems = vec![HIDDEN_REASON.into()];
     }
+    if !reads_url(rights, &target) {
+        hide_webhook_path(object, &mut shown);
+    }
     if let Object::Reservation(reservation) = object
         && let Some((uuid, name)) = reservation.machine.zip(shown.get_mut("machine"))
         && !rights.sees(&machine(state, uuid))
@@ -78,6 +81,24 @@ pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> 
         *name = uuid.to_string().into();
     }
     Some(shown)
+}
+
+/// Whether the whole URL of a webhook may be read. True for all other kinds.
+pub fn reads_url(rights: &Rights, target: &Target<'_>) -> bool {
+    target.scope != ObjectKind::Webhook.into() || rights.may(Verb::Write, &target.field("url"))
+}
+
+/// Leaves of the URL of a webhook only its host. For many receivers the rest is the password.
+pub fn hide_webhook_path(object: &Object, shown: &mut Value) {
+    if let (Object::Webhook(_), Some(url)) = (object, shown.get_mut("url")) {
+        *url = match url.as_str().map(reqwest::Url::parse) {
+            Some(Ok(it)) if it.path() == "/" && it.query().is_none() && it.password().is_none() => {
+                return;
+            }
+            Some(Ok(it)) => format!("{}/{HIDDEN}", it.origin().ascii_serialization()).into(),
+            _ => HIDDEN.into(),
+        };
+    }
 }
 
 fn readable_fields(rights: &Rights, target: &Target<'_>, mut shown: Value) -> Option<Value> {

@@ -5,6 +5,7 @@ use muster_storage::State;
 use muster_storage::access::Scope;
 use muster_storage::journal::{Act, Ending};
 use muster_types::Problem;
+use muster_types::routes::{DRY_RUN, ROOT};
 use serde_json::Value;
 
 use crate::access::Sender;
@@ -29,11 +30,6 @@ pub fn act(state: &State, sender: &Sender, problem: &Problem, method: &Method, p
     let machine = state
         .machine(key)
         .filter(|_| scope == Some(Scope::MACHINES));
-    let action = said("verb").unwrap_or(match *method {
-        Method::GET | Method::HEAD => "read",
-        Method::DELETE => "delete",
-        _ => "write",
-    });
     let (outcome, why) = match problem.code {
         "forbidden" | "unauthorized" => (Ending::Refused, problem.detail.as_str()),
         "conflict" | "unavailable" if matches!(scope, Some(Scope::Cluster | Scope::Backups)) => {
@@ -49,11 +45,67 @@ pub fn act(state: &State, sender: &Sender, problem: &Problem, method: &Method, p
         Some(scope @ (Scope::Cluster | Scope::Metrics | Scope::Audit)) => scope.word(),
         None => "request",
     };
+    let exists = match scope {
+        Some(Scope::Objects(kind)) => machine.is_some() || state.object(kind, key).is_some(),
+        _ => true,
+    };
+    let route = path.strip_prefix(ROOT).unwrap_or(path);
+    let route = Vec::from_iter(
+        route
+            .strip_prefix(DRY_RUN)
+            .unwrap_or(route)
+            .split('/')
+            .skip(1),
+    );
+    let is_about_path = scope == in_path.map(|(scope, _)| scope);
+    let (action, kind) = match of_route(method, &route).filter(|_| is_about_path) {
+        Some(words) => words,
+        None => (
+            action(method, &route, said("verb"), exists || key.is_empty()),
+            kind,
+        ),
+    };
     Act {
         outcome,
         detail: format!("{method} {path}: {why}"),
         labels: machine.map(|it| it.labels.clone()).unwrap_or_default(),
         ..sender.act(action, kind, machine.map_or(key, |it| &it.name))
+    }
+}
+
+/// The action and the kind that the record has when a request to one of these routes is done.
+fn of_route(method: &Method, route: &[&str]) -> Option<(&'static str, &'static str)> {
+    Some(match (method.as_str(), route) {
+        ("POST", ["machines", _, "install"] | ["bulk", "machines", "install"]) => {
+            ("ordered", "install")
+        }
+        ("DELETE", ["machines", _, "install"]) => ("cancelled", "install"),
+        ("POST" | "PUT", ["machines", _, "lock"]) => ("created", "lock"),
+        ("DELETE", ["machines", _, "lock"]) => ("deleted", "lock"),
+        ("GET", ["machines", _, "secrets"]) => ("read", "secret"),
+        ("POST", ["users", _, "tokens"]) => ("created", "token"),
+        ("DELETE", ["users", _, "tokens"] | ["tokens", ..]) => ("revoked", "token"),
+        ("POST", ["cluster", "join-tokens"]) => ("created", "join_token"),
+        ("DELETE", ["cluster", "join-tokens"]) => ("revoked", "join_token"),
+        ("POST", ["cluster", "finalize"]) => ("finalized", "cluster"),
+        ("GET", ["audit", "verify"]) => ("verified", "audit"),
+        ("DELETE", ["sets", _]) => ("deleted", "set"),
+        _ => return None,
+    })
+}
+
+/// The action of any other request. `verb` is that of the right that was missing.
+fn action<'a>(method: &Method, route: &[&str], verb: Option<&'a str>, exists: bool) -> &'a str {
+    match (method.as_str(), route, verb) {
+        (.., Some(verb @ ("read" | "use" | "render"))) => verb,
+        ("GET", ["cluster", "backup"], _) => "created",
+        ("GET" | "HEAD", ..) | (.., Some("secrets")) => "read",
+        ("DELETE", ..) | (_, ["bulk", _, "delete"], _) | (.., Some("delete")) => "deleted",
+        ("POST", ["cluster" | "nodes", ..], _) => "ordered",
+        ("POST", ["apply"], _) | ("PUT", [_, _] | ["artifacts", ..], _) if !exists => "created",
+        ("POST", ["apply"], _) => "updated",
+        ("POST", [_] | ["undelete", ..], _) => "created",
+        _ => "updated",
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use muster_storage::journal::{Act, Ending, Origin};
 use muster_storage::{Actor, Timestamp};
+use muster_types::bearer;
 use tokio::time::Instant;
 
 /// The least time between two entries of a tally.
@@ -211,7 +212,7 @@ impl Tallies {
     }
 }
 
-/// An act whose texts are short and have no control characters. Parts of them come from the sender.
+/// An act whose texts are short and have no tokens or control characters. Parts of them come from the sender.
 pub fn bounded(mut act: Act) -> Act {
     let detail_max = match act.outcome {
         Ending::Done => DONE_DETAIL_MAX,
@@ -223,6 +224,7 @@ pub fn bounded(mut act: Act) -> Act {
         (&mut act.detail, detail_max),
     ];
     for (text, max) in texts {
+        *text = bearer::masked(std::mem::take(text));
         let more = text.chars().nth(max).map(|_| '…');
         let kept = text
             .chars()

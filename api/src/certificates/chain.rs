@@ -3,10 +3,11 @@
 use std::net::IpAddr;
 
 use muster_storage::Timestamp;
+use muster_storage::model::Certificate;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
-use x509_parser::prelude::{ASN1Time, FromDer as _, GeneralName, X509Certificate};
+use x509_parser::prelude::{ASN1Time, FromDer as _, GeneralName, X509Certificate, X509Error};
 
 /// The most bytes of a chain. Every handshake sends it, and clients accept no longer one.
 const PEM_MAX: usize = 64 << 10;
@@ -24,7 +25,9 @@ pub struct Chain {
 }
 
 impl Chain {
-    pub fn parse(pem: &str) -> Result<Self, String> {
+    /// Reads the chain of a certificate. One for syslog has no names, so that no client of the API gets it.
+    pub fn of(certificate: &Certificate) -> Result<Self, String> {
+        let pem = certificate.chain.as_str();
         if pem.len() > PEM_MAX {
             return Err(format!(
                 "it has more than {PEM_MAX} bytes; give only the server's certificate and its issuers"
@@ -36,19 +39,14 @@ impl Chain {
         let certificates: Result<Vec<_>, _> =
             CertificateDer::pem_slice_iter(without_marks(pem).as_bytes()).collect();
         let certificates = certificates.map_err(|_| DAMAGED)?;
-        let parsed = certificates
-            .iter()
-            .map(|der| X509Certificate::from_der(der).map(|(_, it)| it));
-        let parsed: Vec<_> = parsed.collect::<Result<_, _>>().map_err(|_| DAMAGED)?;
+        let parsed = parse_all(&certificates)?;
         let server = parsed.first().ok_or_else(|| why_empty(pem))?;
         check_order(&parsed)?;
-        let time =
-            |it: ASN1Time| Timestamp(0).plus_secs(it.timestamp().try_into().unwrap_or_default());
-        let (from, until) = (
-            time(server.validity().not_before),
-            time(server.validity().not_after),
-        );
-        let names = server_names(server)?;
+        let (from, until) = validity(&parsed);
+        let names = match certificate.for_syslog {
+            true => check_for_clients(server).map(|()| Vec::new())?,
+            false => server_names(server)?,
+        };
         let public_key = server.public_key().raw.to_vec();
         Ok(Self {
             certificates,
@@ -57,6 +55,31 @@ impl Chain {
             from,
             until,
         })
+    }
+
+    /// Refuses an authority that has the name of an issuer, but another key.
+    pub fn check_signatures(&self) -> Result<(), String> {
+        let chain = parse_all(&self.certificates)?;
+        for (place, authority) in chain.iter().enumerate().skip(1) {
+            let mut issued = chain
+                .iter()
+                .take(place)
+                .filter(|it| is_issuer(authority, it));
+            // What this program cannot check, clients may.
+            let is_signed = |it: &X509Certificate<'_>| {
+                !matches!(
+                    it.verify_signature(Some(authority.public_key())),
+                    Err(X509Error::SignatureVerificationError)
+                )
+            };
+            if !issued.any(is_signed) {
+                return Err(format!(
+                    "certificate {} has the name of an issuer, but its key has signed none of those before it; take the chain that came with the certificate",
+                    place + 1
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Whether it is for this DNS name. A `*` stands for one label (RFC 9525 §6.3).
@@ -93,6 +116,50 @@ impl Chain {
     }
 }
 
+fn parse_all<'a>(
+    chain: &'a [CertificateDer<'_>],
+) -> Result<Vec<X509Certificate<'a>>, &'static str> {
+    let parsed = chain
+        .iter()
+        .map(|der| X509Certificate::from_der(der).map(|(_, it)| it));
+    parsed.collect::<Result<_, _>>().map_err(|_| DAMAGED)
+}
+
+fn is_issuer(authority: &X509Certificate<'_>, of: &X509Certificate<'_>) -> bool {
+    authority.subject().as_raw() == of.issuer().as_raw()
+}
+
+/// When the first certificate and its issuers are all valid. Of several certificates of one issuer, the one counts that
+/// lasts longest.
+fn validity(chain: &[X509Certificate<'_>]) -> (Timestamp, Timestamp) {
+    let time = |it: ASN1Time| Timestamp(0).plus_secs(it.timestamp().try_into().unwrap_or_default());
+    let mut later: Vec<(&X509Certificate<'_>, (Timestamp, Timestamp))> = Vec::new();
+    for own in chain.iter().rev() {
+        let (from, until) = (
+            time(own.validity().not_before),
+            time(own.validity().not_after),
+        );
+        let issuers = later.iter().filter(|(it, _)| is_issuer(it, own));
+        let best = issuers
+            .map(|(_, times)| *times)
+            .max_by_key(|(_, until)| *until);
+        later.push((
+            own,
+            best.map_or((from, until), |it| (from.max(it.0), until.min(it.1))),
+        ));
+    }
+    later.last().map(|(_, times)| *times).unwrap_or_default()
+}
+
+fn check_for_clients(certificate: &X509Certificate<'_>) -> Result<(), &'static str> {
+    match certificate.extended_key_usage().map_err(|_| DAMAGED)? {
+        Some(usage) if !usage.value.client_auth => Err(
+            "the certificate is not for clients; get one with the extended key usage clientAuth",
+        ),
+        _ => Ok(()),
+    }
+}
+
 /// A byte order mark would hide the certificate behind it.
 fn without_marks(pem: &str) -> String {
     pem.replace('\u{feff}', "")
@@ -111,11 +178,10 @@ fn why_empty(pem: &str) -> &'static str {
 /// Each further certificate must be the issuer of one before it (RFC 8446 §4.4.2).
 fn check_order(chain: &[X509Certificate<'_>]) -> Result<(), String> {
     for (place, certificate) in chain.iter().enumerate().skip(1) {
-        let subject = certificate.subject().as_raw();
         if !chain
             .iter()
             .take(place)
-            .any(|it| it.issuer().as_raw() == subject)
+            .any(|it| is_issuer(certificate, it))
         {
             return Err(format!(
                 "the order is wrong: certificate {} has issued none of those before it; put the server's first, then its issuer, and so on",

@@ -24,14 +24,27 @@ pub struct Gap {
 
 impl Gap {
     /// What the receiver is told.
-    pub fn shown(&self) -> Value {
+    pub fn shown(&self, detail: &str) -> Value {
         let (stream, first, last) = (self.stream.word(), self.first, self.last);
-        let detail = "these entries were no longer kept when they could be sent";
         json!({"id": format!("gap-{stream}-{first}-{last}"), "stream": stream, "first": first, "last": last, "detail": detail})
     }
 }
 
 impl Item {
+    /// The gap that it would leave.
+    pub fn as_gap(&self) -> Gap {
+        let (stream, last) = self.end();
+        let first = match self {
+            Self::Entry(_) => last,
+            Self::Gap(gap) => gap.first,
+        };
+        Gap {
+            stream,
+            first,
+            last,
+        }
+    }
+
     /// Its stream, and the last number that it stands for.
     pub fn end(&self) -> (Stream, u64) {
         match self {

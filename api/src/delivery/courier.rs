@@ -8,9 +8,10 @@ use muster_storage::{Command, Revision};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use super::backlog::Backlog;
+use super::backlog::{Backlog, Item};
 use super::progress::Progress;
 use super::target::{Event, Target};
+use super::webhook::Undelivered;
 use super::{syslog, webhook};
 use crate::audit;
 
@@ -52,6 +53,8 @@ enum Link {
 
 struct Failure {
     why: String,
+    /// How many attempts in a row have failed.
+    count: u32,
     backoff: Duration,
     at: Instant,
 }
@@ -85,6 +88,7 @@ pub async fn serve(cluster: Cluster, receiver: Receiver, changes: watch::Receive
     let now = Instant::now();
     let failure = problem.map(|why| Failure {
         why,
+        count: 0,
         backoff: Duration::ZERO,
         at: now,
     });
@@ -137,14 +141,14 @@ impl Courier {
         let Ok(mut backlog) = self.backlog() else {
             return;
         };
-        while self.step(&mut backlog).await == Ok(true) {}
+        while matches!(self.step(&mut backlog).await, Ok(true)) {}
         if let Some(Link::Syslog(link)) = &mut self.link {
             link.close().await;
         }
     }
 
     /// Sends what the journal has now.
-    async fn catch_up(&mut self) -> Result<(), String> {
+    async fn catch_up(&mut self) -> Result<(), Undelivered> {
         let mut backlog = self.backlog()?;
         while self.is_current() && self.step(&mut backlog).await? {
             self.store_when_due().await;
@@ -177,7 +181,7 @@ impl Courier {
     }
 
     /// Sends or passes over one item. Returns whether there was one.
-    async fn step(&mut self, backlog: &mut Backlog) -> Result<bool, String> {
+    async fn step(&mut self, backlog: &mut Backlog) -> Result<bool, Undelivered> {
         self.watch_link()?;
         let item = backlog
             .next()
@@ -190,7 +194,7 @@ impl Courier {
                 .map(|rights| self.target.event(&rights, state, &item))
         })?;
         if let Some(event) = event {
-            self.send(event).await?;
+            self.send(&item, event).await?;
             metrics::counter!(SENT, "receiver" => self.sort()).increment(1);
         }
         let (stream, number) = item.end();
@@ -198,17 +202,19 @@ impl Courier {
         Ok(true)
     }
 
-    async fn send(&mut self, event: Event) -> Result<(), String> {
+    async fn send(&mut self, item: &Item, event: Event) -> Result<(), Undelivered> {
         let mut link = match (self.link.take(), &self.target) {
             (Some(link), _) => link,
             (None, Target::Webhook(it, _)) => {
                 Link::Webhook(webhook::Link::open(&self.cluster, it).await?.into())
             }
-            (None, Target::Syslog(it)) => Link::Syslog(syslog::Link::open(it).await?.into()),
+            (None, Target::Syslog(it)) => {
+                Link::Syslog(syslog::Link::open(&self.cluster, it).await?.into())
+            }
         };
         match &mut link {
             Link::Webhook(link) => {
-                link.send(&self.cluster, event).await?;
+                self.post(link, item, &event).await?;
                 self.note_arrival();
             }
             Link::Syslog(link) => {
@@ -218,6 +224,39 @@ impl Courier {
         }
         self.link = Some(link);
         Ok(())
+    }
+
+    /// An event is passed over only if the receiver keeps refusing it, but takes the news of that.
+    async fn post(
+        &self,
+        link: &webhook::Link,
+        item: &Item,
+        event: &Event,
+    ) -> Result<(), Undelivered> {
+        let failures = self.failure.as_ref().map_or(0, |it| it.count);
+        let refusal = match link.send(&self.cluster, event).await {
+            Err(refusal)
+                if refusal.wait.is_zero()
+                    && refusal.suspect_after.is_some_and(|it| failures >= it) =>
+            {
+                refusal
+            }
+            sent => return sent,
+        };
+        let gap = Event::of_gap(
+            &item.as_gap(),
+            event.at,
+            "the receiver has refused this entry",
+        );
+        link.send(&self.cluster, &gap).await?;
+        // The receiver may have just come back.
+        match link.send(&self.cluster, event).await {
+            Err(again) if again.why == refusal.why => {
+                tracing::warn!(receiver = ?self.receiver, event = event.id, error = again.why, "an event is passed over, because its receiver takes others");
+                Ok(())
+            }
+            sent => sent,
+        }
     }
 
     /// Syslog has no answers. A message counts as arrived when the connection has outlived it for some time.
@@ -239,20 +278,19 @@ impl Courier {
         self.has_news = true;
     }
 
-    fn fail(&mut self, why: String) {
+    fn fail(&mut self, Undelivered { why, wait, .. }: Undelivered) {
         if self.failure.is_none() {
             tracing::warn!(receiver = ?self.receiver, error = why, "cannot send events; they are kept and sent later");
         }
         metrics::counter!(FAILURES, "receiver" => self.sort()).increment(1);
         self.link = None;
         self.progress.rewind();
-        let backoff = self
-            .failure
-            .as_ref()
-            .map_or(Duration::ZERO, |it| it.backoff * 2);
+        let count = self.failure.as_ref().map_or(0, |it| it.count);
+        let backoff = BACKOFF_MIN.saturating_mul(2_u32.saturating_pow(count));
         self.failure = Some(Failure {
             why,
-            backoff: backoff.clamp(BACKOFF_MIN, BACKOFF_MAX),
+            count: count.saturating_add(1),
+            backoff: backoff.min(BACKOFF_MAX).max(wait),
             at: Instant::now(),
         });
     }

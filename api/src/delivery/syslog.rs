@@ -11,13 +11,16 @@ use muster_raft::Cluster;
 use muster_storage::model::Syslog;
 use nix::sys::socket::{setsockopt, sockopt};
 use rustls::pki_types::ServerName;
+use rustls::sign::SingleCertAndKey;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use super::body;
 use super::target::Event;
+use crate::certificates;
 
 /// RFC 5425 §4.1.
 const PORT: u16 = 6514;
@@ -64,9 +67,13 @@ pub fn server(address: &str) -> Result<(ServerName<'static>, u16), String> {
 pub struct Link(TlsStream<TcpStream>);
 
 impl Link {
-    pub async fn open(syslog: &Syslog) -> Result<Self, String> {
+    pub async fn open(cluster: &Cluster, syslog: &Syslog) -> Result<Self, String> {
         let (name, port) = server(&syslog.address)?;
-        let tls = TlsConnector::from(Arc::new(outbound::load_tls(syslog.ca.clone()).await?));
+        let mut tls = outbound::load_tls(syslog.ca.clone()).await?;
+        if let Some(own) = certificates::for_syslog(cluster)? {
+            tls.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(own));
+        }
+        let tls = TlsConnector::from(Arc::new(tls));
         let connect = async {
             let stream = TcpStream::connect((name.to_str().into_owned(), port)).await?;
             setsockopt(&stream, sockopt::TcpUserTimeout, &UNACKNOWLEDGED_MILLIS)?;
@@ -119,6 +126,9 @@ fn failure(error: &io::Error) -> String {
         io::ErrorKind::UnexpectedEof => {
             "the syslog server has closed the connection; see its log".to_owned()
         }
+        _ if error.to_string().contains("CertificateRequired") => {
+            "the syslog server wants a client certificate; add one with `muster certificates set NAME --for-syslog`".to_owned()
+        }
         _ => format!("cannot reach the syslog server: {}", outbound::cause(error)),
     }
 }
@@ -141,8 +151,10 @@ fn message(cluster: &Cluster, Event { name, at, data, .. }: Event) -> String {
         .collect();
     let head =
         format!("<{priority}>1 {at} {host} muster - {name} [{DATA_ID} cluster=\"{id}\"{params}] ");
-    let text = fitted(data, MESSAGE_MAX.saturating_sub(head.len()));
-    head + &text
+    let data = body::fitted(data, MESSAGE_MAX.saturating_sub(head.len()), |it| {
+        ascii(it).len()
+    });
+    head + &ascii(&data)
 }
 
 /// A field of the header.
@@ -164,28 +176,6 @@ fn param(name: &str, value: &str) -> String {
         }
     }
     text + "\""
-}
-
-/// JSON of at most so many bytes. The largest fields are left out until it fits, and `omitted` names them.
-fn fitted(data: Value, room: usize) -> String {
-    let Value::Object(mut fields) = data else {
-        return ascii(&data);
-    };
-    let mut by_size: Vec<_> = fields
-        .iter()
-        .map(|(name, value)| (ascii(value).len(), name.clone()))
-        .collect();
-    by_size.sort_unstable();
-    let mut omitted = Vec::new();
-    loop {
-        let text = ascii(&fields.clone().into());
-        let Some((_, name)) = by_size.pop().filter(|_| text.len() > room) else {
-            return text;
-        };
-        fields.remove(&name);
-        omitted.push(name);
-        fields.insert("omitted".to_owned(), omitted.clone().into());
-    }
 }
 
 /// JSON in printable ASCII. UTF-8 would need a byte order mark (RFC 5424 §6.4), which parsers of JSON refuse.

@@ -7,7 +7,7 @@ use muster_storage::{State, Timestamp};
 use muster_types::values::to_json;
 use serde_json::Value;
 
-use super::backlog::Item;
+use super::backlog::{Gap, Item};
 use super::events;
 use crate::journal;
 
@@ -19,6 +19,19 @@ pub struct Event {
     pub name: String,
     pub at: Timestamp,
     pub data: Value,
+}
+
+impl Event {
+    /// Tells a receiver of entries that it does not get.
+    pub fn of_gap(gap: &Gap, at: Timestamp, why: &str) -> Self {
+        let data = gap.shown(why);
+        Self {
+            id: data["id"].as_str().unwrap_or_default().to_owned(),
+            name: "gap".to_owned(),
+            at,
+            data,
+        }
+    }
 }
 
 #[derive(PartialEq)]
@@ -70,15 +83,11 @@ impl Target {
     /// The message for an item. None if the receiver does not want it, or may not see it.
     pub fn event(&self, rights: &Rights, state: &State, item: &Item) -> Option<Event> {
         match item {
-            Item::Gap(gap) => {
-                let data = gap.shown();
-                Some(Event {
-                    id: data["id"].as_str()?.to_owned(),
-                    name: "gap".to_owned(),
-                    at: state.time(),
-                    data,
-                })
-            }
+            Item::Gap(gap) => Some(Event::of_gap(
+                gap,
+                state.time(),
+                "these entries were no longer kept when they could be sent",
+            )),
             Item::Entry(found) => {
                 let (name, at) = (events::type_of(&found.entry.body), found.entry.at);
                 if matches!(self, Self::Webhook(webhook, _) if !events::wants(&webhook.events, &name))

@@ -1,22 +1,97 @@
 //! Posts events to a webhook, signed as Standard Webhooks says.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
 use muster_client::outbound;
 use muster_raft::Cluster;
-use muster_storage::model::{Object, Webhook};
-use reqwest::{Client, Url, header, redirect};
+use muster_storage::model::{Object, Webhook, WebhookFormat};
+use reqwest::{Client, Response, StatusCode, Url, header, redirect};
 use ring::hmac;
 use serde_json::json;
 
+use super::body;
 use super::guard::{self, Guarded};
 use super::target::Event;
 use crate::prepare;
 
 /// How long a receiver has for its answer.
 const ANSWER_WAIT: Duration = Duration::from_secs(15);
+
+/// The most bytes of an event's data, and the same after the receiver has found it too large.
+const DATA_MAX: usize = 256 << 10;
+const SHORT_DATA_MAX: usize = 2000;
+
+/// The longest wait that a receiver can ask for.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
+
+/// Why an event has not arrived.
+pub struct Undelivered {
+    pub why: String,
+    /// How long the receiver wants to be left alone.
+    pub wait: Duration,
+    /// After how many failures the event itself may be the cause, if this answer can mean that.
+    pub suspect_after: Option<u32>,
+}
+
+impl From<String> for Undelivered {
+    fn from(why: String) -> Self {
+        Self {
+            why,
+            wait: Duration::ZERO,
+            suspect_after: None,
+        }
+    }
+}
+
+impl From<&Response> for Undelivered {
+    fn from(response: &Response) -> Self {
+        let status = response.status();
+        let asked = response.headers().get(header::RETRY_AFTER);
+        let wait = asked
+            .and_then(|it| retry_after(it.to_str().ok()?))
+            .unwrap_or_default();
+        let (advice, wait) = match status {
+            StatusCode::GONE => (
+                ", so nothing more is sent until the webhook is changed; correct its `url`, or delete it",
+                Duration::MAX,
+            ),
+            _ if status.is_redirection() => {
+                (", and redirects are not followed; correct the `url`", wait)
+            }
+            _ => ("; see its log", wait),
+        };
+        Self {
+            why: format!("the receiver answers {status}{advice}"),
+            wait,
+            suspect_after: match status.as_u16() {
+                413 => Some(0),
+                400 | 409 | 422 => Some(2),
+                // A firewall may dislike a text, and a program may fail on it. More often they refuse everything.
+                403 | 406 | 500 => Some(6),
+                _ => None,
+            },
+        }
+    }
+}
+
+/// Seconds or a date (RFC 9110 §10.2.3).
+fn retry_after(text: &str) -> Option<Duration> {
+    let until = || {
+        httpdate::parse_http_date(text)
+            .ok()?
+            .duration_since(SystemTime::now())
+            .ok()
+    };
+    let wait = text
+        .trim()
+        .parse()
+        .ok()
+        .map(Duration::from_secs)
+        .or_else(until)?;
+    Some(wait.min(RETRY_AFTER_MAX))
+}
 
 /// Begins a secret that is written in base64.
 const ENCODED: &str = "whsec_";
@@ -41,6 +116,7 @@ pub struct Link {
     client: Client,
     url: Url,
     key: hmac::Key,
+    format: Option<WebhookFormat>,
 }
 
 impl Link {
@@ -65,13 +141,27 @@ impl Link {
             client: client.build().map_err(failure)?,
             url,
             key: key(&secret)?,
+            format: webhook.format,
         })
     }
 
+    /// Sends an event, and a short form of it if the receiver finds it too large.
+    pub async fn send(&self, cluster: &Cluster, event: &Event) -> Result<(), Undelivered> {
+        let body = |room| {
+            body::of_webhook(self.format, json!(cluster.cluster_id()), event, room).to_string()
+        };
+        let mut response = self.post(&event.id, body(DATA_MAX)).await?;
+        if response.status() == StatusCode::PAYLOAD_TOO_LARGE {
+            response = self.post(&event.id, body(SHORT_DATA_MAX)).await?;
+        }
+        match response.status().is_success() {
+            true => Ok(()),
+            false => Err((&response).into()),
+        }
+    }
+
     /// The body of the answer is never read: it could be a page that only the node may see.
-    pub async fn send(&self, cluster: &Cluster, event: Event) -> Result<(), String> {
-        let Event { id, name, at, data } = event;
-        let body = json!({"id": id, "type": name, "timestamp": at.to_string(), "cluster": cluster.cluster_id(), "data": data}).to_string();
+    async fn post(&self, id: &str, body: String) -> Result<Response, String> {
         // Not the cluster's time, because the receiver compares it with its wall clock.
         let now = jiff::Timestamp::now().as_second();
         let signature = hmac::sign(&self.key, format!("{id}.{now}.{body}").as_bytes());
@@ -85,13 +175,7 @@ impl Link {
                 "webhook-signature",
                 format!("v1,{}", STANDARD.encode(signature)),
             );
-        match request.body(body).send().await.map_err(failure)?.status() {
-            status if status.is_success() => Ok(()),
-            status if status.is_redirection() => Err(format!(
-                "the receiver answers {status}, and redirects are not followed; correct the `url`"
-            )),
-            status => Err(format!("the receiver answers {status}; see its log")),
-        }
+        request.body(body).send().await.map_err(failure)
     }
 }
 

@@ -36,13 +36,61 @@ impl Filter {
             |wanted: &Option<String>, found: &String| wanted.as_ref().is_none_or(|it| it == found);
         let login = act.origin.as_ref().and_then(|it| it.login.as_ref());
         (is(&self.actor, &act.actor.0) || self.actor.as_ref() == login)
-            && is(&self.kind, &act.kind)
+            && (is(&self.kind, &act.kind) || self.kind.as_deref() == broader_kind(act))
             && is(&self.key, &act.key)
             && self
                 .action
                 .as_ref()
-                .is_none_or(|it| act.action.starts_with(it))
+                .is_none_or(|it| act.action.starts_with(it) || is_other_word(it, act))
             && self.outcome.is_none_or(|it| it == act.outcome)
+    }
+}
+
+/// The actions of what was done, with the words that 0.3.0 has stored and searched for when the same was not done.
+const WORDS_OF_REFUSALS: [(&str, &str); 9] = [
+    ("created", "write"),
+    ("updated", "write"),
+    ("ordered", "write"),
+    ("ordered", "install"),
+    ("cancelled", "install"),
+    ("deleted", "delete"),
+    ("revoked", "delete"),
+    ("signed_on", "sign_on"),
+    ("read", "secrets"),
+];
+
+/// Whether a word of either vocabulary means what was not done.
+fn is_other_word(word: &str, act: &Act) -> bool {
+    let of_route = |end: &str| {
+        act.detail
+            .split(':')
+            .next()
+            .is_some_and(|it| it.ends_with(end))
+    };
+    let is_same = match (word, act.action.as_str()) {
+        ("cancelled", "install" | "delete") => {
+            act.detail.starts_with("DELETE") && of_route("/install")
+        }
+        ("ordered", "write" | "install") => {
+            act.detail.starts_with("POST") && (of_route("/install") || act.kind == "cluster")
+        }
+        ("revoked", _) => act.detail.starts_with("DELETE") && of_route("tokens"),
+        ("secrets", _) => act.kind == "secret",
+        ("install", _) => act.kind == "install",
+        pair => WORDS_OF_REFUSALS.contains(&pair) || WORDS_OF_REFUSALS.contains(&(pair.1, pair.0)),
+    };
+    act.outcome != Ending::Done && (is_same || act.detail.contains(&format!("the right `{word}`")))
+}
+
+/// The kind under which 0.3.0 has stored what was not done.
+fn broader_kind(act: &Act) -> Option<&'static str> {
+    match act.kind.as_str() {
+        _ if act.outcome == Ending::Done => None,
+        "install" | "lock" | "secret" => Some("machine"),
+        "token" => Some("user"),
+        "join_token" => Some("cluster"),
+        "set" => Some("request"),
+        _ => None,
     }
 }
 
@@ -68,9 +116,11 @@ impl Search {
                 Order::Newest => Reader::backward(cluster, stream, from.unwrap_or(u64::MAX)),
                 Order::Oldest => Reader::forward(cluster, stream, from.unwrap_or(1)),
             };
-            let texts = [&filter.key, &filter.actor, &filter.action, &filter.kind]
+            // What was not done may be stored under other words.
+            let words = [&filter.action, &filter.kind]
                 .into_iter()
-                .flatten();
+                .filter(|_| stream == Stream::Audit);
+            let texts = words.chain([&filter.key, &filter.actor]).flatten();
             let reader = texts.fold(reader, |reader, text| reader.mentioning(text.as_bytes()));
             let has_none = filter
                 .outcome

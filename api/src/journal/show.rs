@@ -6,6 +6,7 @@ use muster_storage::event::Subject;
 use muster_storage::journal::{Act, Body, Ending, JournalEntry, Tenure};
 use muster_storage::model::{HIDDEN, Object};
 use muster_types::audit::{AuditEntry, FieldChange};
+use muster_types::bearer;
 use muster_types::leases::PastLease;
 use muster_types::values::Fields;
 use serde_json::Value;
@@ -75,7 +76,9 @@ fn shown_act(
     let (object, changes) = match act.subject.as_deref() {
         Some(Subject::Object(object)) => {
             let version = |object: &Object| {
-                let fields = view::version_fields(state, object, entry.revision);
+                let mut fields = view::version_fields(state, object, entry.revision);
+                // The record is copied to other systems.
+                visible::hide_webhook_path(object, &mut fields);
                 visible::object(rights, state, object, fields)
             };
             let after = version(object);
@@ -102,9 +105,9 @@ fn shown_act(
         origin: act.origin.as_ref().filter(|_| audits).map(Into::into),
         action: act.action.clone(),
         kind: act.kind.clone(),
-        key: act.key.clone(),
+        key: bearer::masked(act.key.clone()),
         outcome: act.outcome.into(),
-        detail: act.detail.clone(),
+        detail: bearer::masked(act.detail.clone()),
         count: act.count,
         object: object.map(Fields),
         changes,

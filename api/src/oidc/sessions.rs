@@ -1,17 +1,24 @@
 //! Begins and ends sessions on the word of a provider. Each of its tokens has an effect only once in the cluster.
 
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use muster_client::oidc::claims::{Claims, Purpose, quoted};
+use muster_client::oidc::remote::Remote;
 use muster_storage::journal::{Act, Ending, Origin, Proof, digest};
 use muster_storage::model::{Identity, Provider, Session, Sha256, Token, User};
 use muster_storage::{Actor, Command, Proposal, Remember, RequestId, State};
 use muster_types::access as api;
 use muster_types::{Problem, bearer};
+use ring::digest::{SHA256, SHA384, SHA512};
 
 use super::{keys, signature};
 use crate::cluster_error::OrProblem as _;
 use crate::{App, audit};
+
+/// How long each request for the groups of a person may take.
+const USER_INFO_WAIT: Duration = Duration::from_secs(5);
 
 /// A token that a provider has signed for this cluster.
 struct Verified {
@@ -30,6 +37,37 @@ impl Verified {
 
     fn claim(&self, name: &str) -> Option<String> {
         self.claims.text(name).map(str::to_owned)
+    }
+
+    /// The groups in the token, or else those that the provider names for the access token.
+    async fn groups(&self, access_token: Option<&str>) -> Result<Vec<String>, String> {
+        let Self {
+            provider, claims, ..
+        } = self;
+        let is_absent = claims
+            .find(provider.groups_claim.as_deref().unwrap_or("groups"))
+            .is_none();
+        let (lacking, access_token) = match (claims.groups(provider), access_token) {
+            (Err(lacking), Some(access_token)) if is_absent => (lacking, access_token),
+            (groups, _) => return groups,
+        };
+        let asked = async {
+            if claims
+                .text("at_hash")
+                .is_some_and(|hash| !is_hash_of(hash, access_token))
+            {
+                return Err("the access token did not come with this ID token".to_owned());
+            }
+            let remote =
+                Remote::discover(&provider.issuer, provider.ca.clone(), USER_INFO_WAIT).await?;
+            claims.user_info(remote.user_info(access_token).await?)
+        };
+        match asked.await {
+            Ok(claims) => claims.groups(provider).map_err(|_| lacking),
+            Err(why) => Err(format!(
+                "the ID token has no groups, and this node cannot ask the provider for them: {why}"
+            )),
+        }
     }
 
     /// Writes what the token says. False if it was used for something other than `asked` before.
@@ -58,15 +96,28 @@ impl Verified {
     }
 }
 
+/// OpenID Connect Core §3.1.3.6. The algorithm of the ID token chooses the digest.
+fn is_hash_of(hash: &str, access_token: &str) -> bool {
+    [&SHA256, &SHA384, &SHA512].into_iter().any(|algorithm| {
+        let digest = ring::digest::digest(algorithm, access_token.as_bytes());
+        let half = digest.as_ref().get(..algorithm.output_len() / 2);
+        half.is_some_and(|it| URL_SAFE_NO_PAD.encode(it) == hash.trim_end_matches('='))
+    })
+}
+
 /// Exchanges an ID token for a session.
-pub async fn sign_on(app: &App, origin: Origin, id_token: &str) -> Result<api::Session, Problem> {
+pub async fn sign_on(
+    app: &App,
+    origin: Origin,
+    given: &api::SignOn,
+) -> Result<api::Session, Problem> {
     let failed = |actor: &str, origin: &Origin, problem: &Problem| {
-        gather(app, actor, origin, "sign_on", problem)
+        gather(app, actor, origin, "signed_on", problem)
     };
     app.cluster.read_linear(|_| ()).await.or_problem()?;
-    let verified = verify(app, &origin, id_token, Purpose::SignOn).await;
+    let verified = verify(app, &origin, &given.id_token, Purpose::SignOn).await;
     let verified = verified.inspect_err(|problem| failed(audit::ANONYMOUS, &origin, problem))?;
-    let groups = verified.claims.groups(&verified.provider);
+    let groups = verified.groups(given.access_token.as_deref()).await;
     let identity = Identity {
         issuer: verified.provider.issuer.clone(),
         subject: verified.claim("sub").unwrap_or_default(),
@@ -237,6 +288,17 @@ async fn begin(
     }
     if !verified.spend(app, user, hash, command).await? {
         return Err(refused("it was used already; sign on again"));
+    }
+    // The session has an entry of its own. This one stands beside those of passwords.
+    let act = Act::new(
+        Actor(user.clone()),
+        Some(verified.origin.clone()),
+        "signed_on",
+        "user",
+        user,
+    );
+    if audit::record(app, act.clone()).await.is_err() {
+        audit::gather(app, act);
     }
     Ok(api::Session {
         token: secret,

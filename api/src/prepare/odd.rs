@@ -7,7 +7,7 @@ use muster_input::{lacking, no_value};
 use muster_render::options::{self, code_of};
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, Mac, Object};
-use muster_types::Problem;
+use muster_types::{Problem, bearer};
 use serde_json::Value;
 
 use super::check::Found;
@@ -44,6 +44,12 @@ pub fn warnings(state: &State, object: &Object) -> Vec<String> {
 
 fn odd(state: &State, object: &Object) -> Vec<Odd> {
     let mut odd = odd_fields(object);
+    if bearer::has_token(&object.key()) {
+        odd.push((
+            object.kind().key_field().to_owned(),
+            bearer::NO_NAME.to_owned(),
+        ));
+    }
     odd.extend(install_params::unusable_key(state, object));
     odd.extend(
         object

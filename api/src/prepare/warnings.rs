@@ -6,7 +6,7 @@ use std::fmt;
 use muster_input::outdated_advice;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings};
+use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
 
 use super::size::too_large;
 use super::{dhcp, install_params, odd};
@@ -70,6 +70,7 @@ pub fn warnings_for<'a>(
     let mut meant = Meant::new();
     let of_one = |object: &Object| {
         let mut texts = names_nothing(rights, state, object, &mut meant);
+        texts.extend(stops_webhooks(rights, state, object));
         texts.extend(
             RULES
                 .iter()
@@ -89,6 +90,25 @@ pub fn warnings_for<'a>(
         .filter(is_readable)
         .flat_map(of_one)
         .collect()
+}
+
+fn stops_webhooks(rights: &Rights, state: &State, object: &Object) -> Option<String> {
+    let Object::User(user) = object else {
+        return None;
+    };
+    let own = state
+        .all::<Webhook>()
+        .filter(|it| user.disabled && it.owner == user.name);
+    let names = own.map(
+        |it| match rights.sees(&Target::named(ObjectKind::Webhook, &*it.name)) {
+            true => format!("`{}`", it.name),
+            false => "one that you may not read".to_owned(),
+        },
+    );
+    let names = Some(Vec::from_iter(names).join(", ")).filter(|it| !it.is_empty())?;
+    Some(format!(
+        "while it is disabled, its webhooks send nothing: {names}; to let one go on, run `muster webhooks patch NAME -p 'owner: USER'`"
+    ))
 }
 
 fn is_outdated(_: &State, object: &Object) -> Vec<String> {

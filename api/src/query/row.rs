@@ -72,6 +72,10 @@ impl Field {
                 Resource::MACHINES,
                 "install" | "locked" | "address" | "phase" | "last_seen"
             ) | (Resource::Leases, "machine" | "node")
+                | (
+                    Resource::Objects(ObjectKind::User),
+                    "roles" | "effective_roles" | "roles_from"
+                )
         )
     }
 }
@@ -111,7 +115,8 @@ impl Reader {
         };
         Self {
             rights: rights.clone(),
-            reads_all: visible::all(rights, resource.scope()),
+            reads_all: visible::all(rights, resource.scope())
+                && visible::reads_url(rights, &Target::all(resource.scope())),
             checks: Checks::of(cluster, kind),
             placement: view::placement(cluster, kind),
             joined: joined.map(|it| it.split().0.to_owned()).collect(),
@@ -190,7 +195,10 @@ impl Reader {
     }
 
     fn row(&self, state: &State, item: Item) -> Row {
-        let is_partial = !self.reads_all && !self.rights.may(Verb::Read, &item.target(state));
+        let is_partial = !self.reads_all && {
+            let target = item.target(state);
+            !self.rights.may(Verb::Read, &target) || !visible::reads_url(&self.rights, &target)
+        };
         let whole = OnceCell::new();
         let whole = || whole.get_or_init(|| self.show(state, &item));
         let shown = is_partial.then(whole).and_then(Value::as_object);
@@ -223,6 +231,11 @@ impl Reader {
                     .is_empty()
                     .into(),
             ),
+            // Who searches for a role wants everybody who has it.
+            (Object::User(user), "roles" | "effective_roles") => view::of_user(state, user)
+                .effective_roles
+                .map(Value::from)
+                .or_else(|| user.roles.clone().map(Value::from)),
             (Object::Machine(machine), _) => of_machine(state, machine, name),
             _ => None,
         }

@@ -91,7 +91,7 @@ fn described(asked: &AuditQuery) -> Result<String, Problem> {
     Ok(words.join(", "))
 }
 
-/// What was done has an action such as `deleted`. What was refused has its verb, such as `delete`.
+/// An action such as `deleted`, or the verb of a right that was missing, such as `delete`.
 fn action(word: &str) -> Result<String, Problem> {
     let done = event_kinds().flat_map(|(_, actions)| actions).copied();
     let known: Vec<&str> = done

@@ -97,7 +97,7 @@ impl Candidate {
         let Object::Certificate(certificate) = &record.object else {
             return None;
         };
-        let chain = Chain::parse(&certificate.chain).ok()?;
+        let chain = Chain::of(certificate).ok()?;
         Some(Arc::new(Self {
             record,
             chain,

@@ -12,7 +12,7 @@ use crate::certificates::{self, chain::Chain};
 
 /// Adds the names and the end of a certificate to its JSON form, and why no client is shown it.
 pub fn describe(state: &State, certificate: &Certificate, shown: &mut Value) {
-    if let Ok(chain) = Chain::parse(&certificate.chain) {
+    if let Ok(chain) = Chain::of(certificate) {
         let (valid_for, valid_until) = (Some(chain.names), Some(chain.until.into()));
         add(
             shown,

@@ -342,3 +342,74 @@ async fn diagnosis_and_logs_are_for_those_who_may_read_what_they_name() {
         json!([["auditor", "log"]])
     );
 }
+
+#[tokio::test]
+async fn what_was_not_done_has_the_words_of_what_was() {
+    let api = Api::new().await;
+    api.put("/api/v1/machines/m1", &json!({})).await.expect(201);
+    let viewer = api.robot("eve", rule("read", "machines")).await;
+    for request in [
+        "DELETE /machines/m1",
+        "DELETE /machines/m1/install",
+        "PUT /machines/m2",
+        "PATCH /machines/m1",
+    ] {
+        api.by(&viewer, request, json!({})).await.expect(403);
+    }
+    audit::flush(&api.app).await;
+    for (query, expected) in [
+        ("action=deleted", json!([["deleted", "machine"]])),
+        (
+            "action=delete&kind=machine",
+            json!([["deleted", "machine"]]),
+        ),
+        ("action=cancelled", json!([["cancelled", "install"]])),
+        (
+            "action=install&kind=machines",
+            json!([["cancelled", "install"]]),
+        ),
+        ("action=created", json!([["created", "machine"]])),
+        ("action=write&key=m1", json!([["updated", "machine"]])),
+    ] {
+        let found = entries(
+            &api,
+            &format!("outcome=refused&{query}"),
+            &["action", "kind"],
+        )
+        .await;
+        assert_eq!(found, expected, "{query}");
+    }
+    api.get("/api/v1/audit?action=removed").await.expect(400);
+}
+
+#[tokio::test]
+async fn tokens_are_named_by_id_and_never_shown() {
+    let api = Api::new().await;
+    let header = api.robot("ci", rule("read", "machines")).await;
+    let token = header.rsplit(' ').next().unwrap();
+    let refusal = api
+        .delete(&format!("/api/v1/users/{token}"))
+        .await
+        .expect(404);
+    api.post("/api/v1/profiles", &json!({"name": token}))
+        .await
+        .expect(422);
+    api.delete("/api/v1/users/ci/tokens").await.expect(204);
+    api.by(&header, "GET /machines", Value::Null)
+        .await
+        .expect(401);
+    audit::flush(&api.app).await;
+    let found = entries(
+        &api,
+        "action=signed_on&outcome=refused",
+        &["actor", "origin/token"],
+    )
+    .await;
+    assert_eq!(
+        found,
+        json!([["ci", muster_types::bearer::token_id(token)]])
+    );
+    let record = api.get(&format!("/api/v1/audit?actor={token}")).await.text
+        + &api.get("/api/v1/audit").await.text;
+    assert!(record.contains("mst_<secure>") && !(record + &refusal.text).contains(token));
+}

@@ -30,6 +30,7 @@ mod installs;
 mod journal;
 mod large_apply;
 mod leases;
+mod missing;
 mod named;
 mod objects;
 mod openapi;

@@ -509,3 +509,43 @@ async fn nothing_of_a_person_outlasts_what_the_provider_said() {
         .expect(200);
     assert_eq!(reads(&api, &alice).await, 401);
 }
+
+#[tokio::test]
+async fn groups_may_come_by_user_info_and_their_roles_are_shown() {
+    let (api, issuer) = site().await;
+    for (access_token, at_hash, status) in [
+        ("ben", None, 403),
+        ("ana", Some("other"), 403),
+        ("ana", None, 201),
+    ] {
+        let claims =
+            json!({"sub": "ana", "preferred_username": "ana", "groups": null, "at_hash": at_hash});
+        let body = json!({"id_token": issuer.token(claims), "access_token": access_token});
+        api.send(
+            Request::post("/sign-on")
+                .body(body.to_string().into())
+                .unwrap(),
+        )
+        .await
+        .expect(status);
+    }
+    let shown = api.get("/api/v1/users/sso:ana").await.expect(200).json();
+    assert_eq!(shown["roles_from"], json!(["operator from group ops"]));
+    let written = api
+        .put("/api/v1/users/sso:ana", &shown)
+        .await
+        .expect(200)
+        .json();
+    assert_eq!(written["roles"], json!([]));
+    let found = api
+        .get("/api/v1/search/users?where=roles%3Doperator&fields=name,roles")
+        .await;
+    assert_eq!(
+        found.expect(200).json()["items"],
+        json!([{"name": "sso:ana", "roles": ["operator"]}])
+    );
+    let signed_on = api
+        .get("/api/v1/audit?kind=user&action=signed_on&outcome=done")
+        .await;
+    assert_eq!(signed_on.json()["items"][0]["key"], "sso:ana");
+}

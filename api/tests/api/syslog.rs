@@ -174,3 +174,35 @@ fn an_address_is_a_host_with_or_without_a_port() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_server_that_asks_for_a_client_certificate_gets_it() {
+    let api = Api::new().await.working();
+    let key = rcgen::KeyPair::generate().unwrap();
+    let mut params = rcgen::CertificateParams::default();
+    params.extended_key_usages = vec![rcgen::ExtendedKeyUsagePurpose::ClientAuth];
+    let own = params.self_signed(&key).unwrap();
+    let certificate =
+        json!({"chain": own.pem(), "private_key": key.serialize_pem(), "for_syslog": true});
+    let stored = api
+        .put("/api/v1/certificates/logs", &certificate)
+        .await
+        .expect(201);
+    assert_eq!(stored.json()["available"], true);
+
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add(own.der().clone()).unwrap();
+    let crypto = std::sync::Arc::new(muster_raft::crypto());
+    let clients =
+        rustls::server::WebPkiClientVerifier::builder_with_provider(roots.into(), crypto.clone());
+    let Server(listener, usual) = Server::of(&api).await;
+    let strict = rustls::ServerConfig::builder_with_provider(crypto)
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_client_cert_verifier(clients.build().unwrap())
+        .with_cert_resolver(usual.config().cert_resolver.clone());
+    let mut connection = Server(listener, std::sync::Arc::new(strict).into())
+        .accept()
+        .await;
+    assert_eq!(connection.next().await.1["kind"], "settings");
+}

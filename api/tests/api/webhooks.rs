@@ -1,6 +1,7 @@
 //! What the receiver of a webhook gets.
 
 pub mod receiver;
+mod refusals;
 mod written;
 
 use base64::Engine as _;

@@ -102,6 +102,9 @@ pub struct NewPassword {
 pub struct SignOn {
     /// An ID token of a provider, at most ten minutes old. It can be used once.
     pub id_token: String,
+    /// The access token that came with it. If the ID token has no groups, the node asks the provider for them with this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_token: Option<String>,
 }
 
 /// What a provider sends when its session has ended (OpenID Connect Back-Channel Logout).
@@ -133,6 +136,9 @@ pub struct SignOnOffer {
     /// Where the browser returns to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redirect_url: Option<String>,
+    /// The claim with the groups. If an ID token lacks it, send the access token too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub groups_claim: Option<String>,
 }
 
 impl From<Provider> for SignOnOffer {
@@ -145,6 +151,7 @@ impl From<Provider> for SignOnOffer {
             ca: provider.ca,
             scopes: provider.scopes,
             redirect_url: provider.redirect_url,
+            groups_claim: provider.groups_claim.or_else(|| Some("groups".to_owned())),
         }
     }
 }

@@ -14,6 +14,8 @@ pub const ADDED: &[&str] = &[
     "total_bytes",
     "uploaded_at",
     "robot",
+    "effective_roles",
+    "roles_from",
     "valid_for",
     "valid_until",
     OWNED_BY,

@@ -198,6 +198,10 @@ answers! {
     pub struct OfUser {
         /// Whether it has no password, and gets in by tokens only.
         pub robot?: Option<bool>,
+        /// Of a person from a provider: all roles that count, also those of its groups.
+        pub effective_roles?: Option<Vec<String>> = ["operator"],
+        /// Where each of them comes from.
+        pub roles_from?: Option<Vec<String>> = ["operator from group ops"],
     }
 
     /// What the cluster adds to a certificate.

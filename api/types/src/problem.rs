@@ -193,7 +193,8 @@ impl Problem {
         Self {
             status,
             code,
-            detail: detail.into(),
+            // Somebody may have typed a token in place of a name, and programs log their errors.
+            detail: crate::bearer::masked(detail.into()),
             more: Map::new(),
         }
     }

@@ -36,6 +36,9 @@ pub struct SetOptions {
     /// of the chain, or else the stored one].
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
+    /// Show it as a client to the syslog server, and not to clients of the API.
+    #[arg(long)]
+    for_syslog: bool,
     #[command(flatten)]
     mode: Mode,
 }
@@ -52,6 +55,9 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
     let name = &options.name;
     let (chain, included) = split_off_key(&pem(&options.chain)?);
     let mut body = json!({"name": name, "chain": chain});
+    if options.for_syslog {
+        body["for_syslog"] = true.into();
+    }
     // Standard input can be read only once.
     match options.key.filter(|file| *file != options.chain) {
         Some(file) => body["private_key"] = pem(&file)?.into(),

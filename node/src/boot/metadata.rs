@@ -21,7 +21,7 @@ pub const NAMES: [&str; 6] = [
 ];
 
 /// The param with the authorized SSH keys: a list, or a text with one key on each line.
-const SSH_KEYS: &str = "ssh_authorized_keys";
+const SSH_KEYS: &str = muster_input::params::ssh_keys::PARAM;
 
 /// Where cloud-init finds these files on a disk. A client that fetches them below this path writes them there.
 const ON_DISK: &str = "var/lib/cloud/seed/nocloud/";

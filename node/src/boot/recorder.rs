@@ -7,9 +7,10 @@
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
+use muster_api::{App, Shared, audit};
 use muster_raft::{Cluster, Error};
 use muster_storage::model::{Seen, Step};
 use muster_storage::{Command, State, Timestamp};
@@ -50,6 +51,8 @@ pub struct Recorder {
     requesters: Arc<Mutex<HashMap<IpAddr, Uuid>>>,
     /// Until when nothing is noted about the clients that read from media.
     readers: Arc<Mutex<foldhash::HashMap<IpAddr, Instant>>>,
+    /// What writes the audit record, once it runs.
+    app: Arc<OnceLock<Weak<App>>>,
     cluster: Cluster,
 }
 
@@ -76,7 +79,20 @@ impl Recorder {
             queue,
             requesters: Arc::default(),
             readers: Arc::default(),
+            app: Arc::default(),
             cluster,
+        }
+    }
+
+    /// From now on, the secrets that machines get are in the audit record.
+    pub fn audit_by(&self, app: &Shared) {
+        self.app.get_or_init(|| Arc::downgrade(app));
+    }
+
+    /// Notes in the audit record that a client with the token of a machine was given these secure params.
+    pub fn gave_secrets(&self, machine: Uuid, address: IpAddr, names: &[String]) {
+        if let Some(app) = self.app.get().and_then(Weak::upgrade) {
+            audit::given_to_machine(&app, machine, address, names);
         }
     }
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::process::said;
-use crate::process::workstation::{Site, Workstation};
+use crate::process::workstation::{Site, Workstation, until};
 use crate::site_files::logged_in;
 
 const FILES: &[(&str, &str)] = &[
@@ -481,6 +481,18 @@ fn check_pin_is_withheld((user, site): (Workstation, Site)) {
         params.contains("red") && !params.contains("sesame"),
         "{params}"
     );
+
+    apply(
+        &user,
+        "{kind: param, name: own, secure: true, default: given}",
+        0,
+        "",
+    );
+    assert!(fetch(&user, &format!("{base}/params.json")).contains("given"));
+    until("the entry of the secret", || {
+        let record = user.done("audit list --kind secret --actor machine:a-1 -o json");
+        record.contains("can have own\"") && record.contains("127.0.0.1")
+    });
 }
 
 #[test]

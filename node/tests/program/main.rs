@@ -20,6 +20,7 @@ mod folders;
 mod history;
 mod login;
 mod media;
+mod missing;
 mod offered;
 mod older_node;
 mod params;

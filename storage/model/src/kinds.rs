@@ -43,7 +43,7 @@ pub use settings::{ArtifactSettings, JournalSettings, Settings, Syslog};
 pub use subnet::{ConflictDetection, Match, Subnet, SubnetMode};
 pub use template::Template;
 pub use user::{Identity, User};
-pub use webhook::Webhook;
+pub use webhook::{Webhook, WebhookFormat};
 
 use std::fmt;
 use std::str::FromStr;

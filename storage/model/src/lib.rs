@@ -24,7 +24,7 @@ pub use kinds::{
     HIDDEN, Identity, JournalSettings, Kind, LOCAL, Listed, Machine, Match, Medium, Object,
     ObjectKind, Param, Params, ParamsMut, Profile, Provider, Reference, RenderedFile, Reservation,
     Role, SecretField, Settings, Subnet, SubnetMode, Syslog, Template, UnknownKind, User, Webhook,
-    schema_of,
+    WebhookFormat, schema_of,
 };
 pub use records::{
     Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt, BootReport, BootStep,

@@ -129,14 +129,28 @@ impl Claims {
         ))
     }
 
-    /// The groups of the person, sorted. An error says why they are not known.
-    pub fn groups(&self, provider: &Provider) -> Result<Vec<String>, String> {
-        let name = provider.groups_claim.as_deref().unwrap_or("groups");
+    /// A claim by its name, or by a path with dots.
+    pub fn find(&self, name: &str) -> Option<&Value> {
         let nested = || {
             name.split('.')
                 .try_fold(&self.all, |value, part| value.get(part))
         };
-        let listed = self.all.get(name).or_else(nested).map(words);
+        self.all.get(name).or_else(nested)
+    }
+
+    /// The claims of the UserInfo endpoint, if they are about the same person (OpenID Connect Core §5.3.2).
+    pub fn user_info(&self, all: Value) -> Result<Self, String> {
+        let media_type = String::new();
+        match all["sub"] == self.all["sub"] {
+            true => Ok(Self { all, media_type }),
+            false => Err("the access token is of another person".to_owned()),
+        }
+    }
+
+    /// The groups of the person, sorted. An error says why they are not known.
+    pub fn groups(&self, provider: &Provider) -> Result<Vec<String>, String> {
+        let name = provider.groups_claim.as_deref().unwrap_or("groups");
+        let listed = self.find(name).map(words);
         if !self.all["_claim_names"][name].is_null()
             || name == "groups" && is_true(&self.all["hasgroups"])
         {
@@ -145,7 +159,7 @@ impl Claims {
         }
         match listed {
             None => Err(format!(
-                "the ID token has no claim {}; let the provider send it, or set `scopes` or `groups_claim`",
+                "the provider sends no claim {}; let it send that, or set `scopes` or `groups_claim`",
                 quoted(name)
             )),
             Some(_) if name == "email" && !is_true(&self.all["email_verified"]) => {

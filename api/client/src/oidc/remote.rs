@@ -83,6 +83,20 @@ impl Remote {
         get(&self.http, self.endpoint("jwks_uri")?.as_str()).await
     }
 
+    /// What it says about the person who has this access token (OpenID Connect Core §5.3).
+    pub async fn user_info(&self, access_token: &str) -> Result<Value, String> {
+        let request = self
+            .http
+            .get(self.endpoint("userinfo_endpoint")?)
+            .bearer_auth(access_token);
+        match send(request).await? {
+            (StatusCode::OK, Some(claims)) => Ok(claims),
+            (status, _) => Err(format!(
+                "its UserInfo endpoint answered {status}, without claims as JSON"
+            )),
+        }
+    }
+
     /// Sends a form to an endpoint. A refusal with an `error` (RFC 6749 §5.2) is an answer too.
     pub async fn post(&self, endpoint: &str, form: &[(&str, &str)]) -> Result<Value, String> {
         let url = self.endpoint(endpoint)?;

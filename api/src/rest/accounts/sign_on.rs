@@ -97,8 +97,8 @@ async fn sign_on(
     let expected = "JSON with `id_token`";
     let body = body.map_err(|error| unreadable(error.status(), expected))?;
     let body = read::json(&body).map_err(|_| unreadable(StatusCode::BAD_REQUEST, expected))?;
-    let SignOn { id_token } = muster_input::read_as(body.into())?;
-    let granted = oidc::sign_on(&app, origin(&app, &parts), &id_token).await?;
+    let given: SignOn = muster_input::read_as(body.into())?;
+    let granted = oidc::sign_on(&app, origin(&app, &parts), &given).await?;
     Ok(Encoded::created(NO_STORE, granted))
 }
 

@@ -50,6 +50,9 @@ async fn create(
             format!("must be from 1 to {TOKEN_TTL_SECS_MAX}"),
         ));
     }
+    if name.as_deref().is_some_and(bearer::has_token) {
+        return Err(Problem::invalid("name", bearer::NO_NAME));
+    }
     let (secret, hash) = bearer::new_token()?;
     let expires_at = app.cluster.now().plus_secs(ttl_secs);
     let mut token = Token {
@@ -192,6 +195,18 @@ async fn revoke_all(
     On(caller): On,
     Key(user): Key,
 ) -> Result<StatusCode, Problem> {
+    let missing = |state: &Remembered| match state.user(&user) {
+        Some(_) => Ok(()),
+        None => Err(lookup::not_found(
+            caller.rights(),
+            state,
+            ObjectKind::User,
+            &user,
+        )),
+    };
+    if !caller.repeats(&app) {
+        app.cluster.read(missing)?;
+    }
     write(&app, caller, None, Command::RevokeTokens { user }).await?;
     Ok(DONE)
 }

@@ -122,9 +122,17 @@ async fn by_unknown_token(
         .into_iter()
         .chain(of_upload)
         .find_map(|hash| by_token(app, hash, origin));
-    sender
-        .ok_or_else(auth::unknown_token)
-        .inspect_err(|problem| note_failure(app, None, origin, problem))
+    if let Some(sender) = sender {
+        return Ok(sender);
+    }
+    let (problem, former) = (auth::unknown_token(), auth::former_token(app, hash).await);
+    let (token, user) = former.unzip();
+    let origin = Origin {
+        token,
+        ..origin.clone()
+    };
+    note_failure(app, user.as_deref(), &origin, &problem);
+    Err(problem)
 }
 
 async fn by_password(
@@ -177,7 +185,7 @@ fn note_failure(app: &App, user: Option<&str>, origin: &Origin, problem: &Proble
     let act = Act::new(
         actor,
         Some(origin.clone()),
-        "sign_on",
+        "signed_on",
         "user",
         user.unwrap_or_default(),
     );
@@ -185,7 +193,12 @@ fn note_failure(app: &App, user: Option<&str>, origin: &Origin, problem: &Proble
         app,
         Act {
             outcome: Ending::Refused,
-            detail: problem.detail.clone(),
+            detail: match &origin.token {
+                Some(id) => {
+                    format!("token {id} has expired or was revoked, or its user is disabled")
+                }
+                None => problem.detail.clone(),
+            },
             ..act
         },
     );

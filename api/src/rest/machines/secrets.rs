@@ -23,9 +23,6 @@ use crate::{Shared, audit, auth};
 /// Keeps an answer with secrets out of caches.
 pub const NO_STORE: [(header::HeaderName, &str); 1] = [(header::CACHE_CONTROL, "no-store")];
 
-/// How many params an entry of the audit record names.
-const NAMED_MAX: usize = 32;
-
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_MACHINE_SECRETS, secrets);
 }
@@ -123,12 +120,7 @@ pub fn source(owner: Owner<'_>) -> String {
 
 /// The act of reading these secrets of a machine. None if there are none.
 pub fn reading(sender: &Sender, machine: &Machine, how: &str, names: &[String]) -> Option<Act> {
-    let detail = match names.split_at_checked(NAMED_MAX) {
-        Some((first, rest @ [_, ..])) => {
-            format!("{how} {} and {} more", first.join(", "), rest.len())
-        }
-        _ => format!("{how} {}", names.join(", ")),
-    };
+    let detail = format!("{how} {}", audit::listed(names));
     (!names.is_empty()).then(|| Act {
         detail,
         labels: machine.labels.clone(),

@@ -56,7 +56,7 @@ impl Issuer {
         type Shared = State<Arc<Mutex<Published>>>;
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let metadata = json!({"issuer": url, "jwks_uri": format!("{url}/keys")});
+        let metadata = json!({"issuer": url, "jwks_uri": format!("{url}/keys"), "userinfo_endpoint": format!("{url}/me")});
         let published = Arc::new(Mutex::new(Published {
             metadata,
             ..Published::default()
@@ -66,7 +66,13 @@ impl Issuer {
             it.lock().fetches += 1;
             Json(it.lock().keys.clone())
         };
+        // An access token is the name of its person.
+        let user_info = |headers: axum::http::HeaderMap| async move {
+            let sent = headers["authorization"].to_str().unwrap();
+            Json(json!({"sub": sent.strip_prefix("Bearer "), "groups": ["ops"]}))
+        };
         let router = Router::new()
+            .route("/me", get(user_info))
             .route("/.well-known/openid-configuration", get(describe))
             .route("/keys", get(keys));
         tokio::spawn(axum::serve(listener, router.with_state(published.clone())).into_future());

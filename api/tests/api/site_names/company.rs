@@ -276,3 +276,46 @@ async fn what_clients_could_not_use_is_refused_with_its_cause() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_issuers_in_a_chain_must_have_signed_it_and_be_valid() {
+    let site = Site::new(json!({"site_names": [NAME]})).await;
+    let issued_under = |days: Range<i64>| {
+        let mut params = params(&[], days.start * DAY..days.end * DAY);
+        params
+            .distinguished_name
+            .push(DnType::CommonName, "Servers");
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
+        Company {
+            root: issuer.pem(),
+            issuer,
+        }
+        .issue(&[NAME], -1..90)
+    };
+    let good = issued_under(-1..10);
+    let until = site.store("site", &good).await["valid_until"].take();
+    let until: jiff::Timestamp = until.as_str().unwrap().parse().unwrap();
+    assert!(until.as_second() <= jiff::Timestamp::now().as_second() + 10 * DAY);
+
+    let mut forged = issued_under(-1..90);
+    let first = forged
+        .chain
+        .split_inclusive("-----END CERTIFICATE-----\n")
+        .next()
+        .unwrap();
+    forged.chain = first.to_owned() + &Company::new().issuer.pem();
+    for (issued, cause) in [
+        (forged, "has signed none"),
+        (issued_under(-9..-1), "issuers expired"),
+    ] {
+        let answer = site
+            .api
+            .put(
+                PATH,
+                &json!({"chain": issued.chain, "private_key": issued.key}),
+            )
+            .await;
+        assert!(answer.expect(422).text.contains(cause), "{cause}");
+    }
+}

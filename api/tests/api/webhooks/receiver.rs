@@ -151,8 +151,10 @@ async fn hand_over(
         body,
         status,
     });
+    let status = answer.await.unwrap_or(500);
     Response::builder()
-        .status(answer.await.unwrap_or(500))
+        .status(status)
         .header("location", "/elsewhere")
+        .header("retry-after", if status == 429 { "3" } else { "0" })
         .body("an inner page".into())
 }

@@ -5,7 +5,7 @@ mod device;
 mod flow;
 
 use muster_client::{Call, Client, Error as ClientError};
-use muster_types::access::{LIST_SIGN_ON_OFFERS, SIGN_ON, Session, SignOn, SignOnOffer};
+use muster_types::access::{LIST_SIGN_ON_OFFERS, SIGN_ON, Session, SignOnOffer};
 use muster_types::nearest::advice;
 
 use super::not_a_node;
@@ -61,15 +61,12 @@ pub async fn sign_on(
             "{why}\nLocal users can still log in, with --username."
         ))
     })?;
-    let id_token = match on_device {
-        true => device::id_token(&flow).await,
-        false => browser::id_token(&flow).await,
+    let tokens = match on_device {
+        true => device::tokens(&flow).await,
+        false => browser::tokens(&flow).await,
     };
-    let id_token = id_token.map_err(failed)?;
-    let granted = match client
-        .ask(Call::to(&SIGN_ON, &[]).body(&SignOn { id_token }))
-        .await
-    {
+    let tokens = tokens.map_err(failed)?;
+    let granted = match client.ask(Call::to(&SIGN_ON, &[]).body(&tokens)).await {
         // The usual advice is about passwords and tokens.
         Err(ClientError::Problem {
             status: 401,

@@ -80,10 +80,24 @@ pub async fn print_usual(
         return print(context, &plain.unwrap_or(search), &[]).await;
     }
     let columns = columns(resource);
-    match (
-        print(context, &search.query("fields", columns.join(",")), columns).await,
-        plain,
-    ) {
+    let table = async |columns: &[&str]| {
+        print(
+            context,
+            &search.clone().query("fields", columns.join(",")),
+            columns,
+        )
+        .await
+    };
+    let printed = match (table(columns).await, columns) {
+        // Nodes of 0.3.0 do not know this field.
+        (Err(Error::Api(ClientError::Problem { detail, .. })), [others @ .., "roles_from"])
+            if detail.contains("`roles_from`") =>
+        {
+            table(others).await
+        }
+        (printed, _) => printed,
+    };
+    match (printed, plain) {
         (Err(Error::Api(ClientError::OlderNode(_))), Some(plain)) => {
             print(context, &plain, &stored_columns(resource)).await
         }

@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::{Call, Error as ClientError};
 use muster_model::ObjectKind;
+use muster_model::access::ADMIN;
 use muster_types::access::{
     CHECK_RIGHT, CREATE_TOKEN, Decision, LIST_TOKENS, NewPassword, NewToken, REVOKE_TOKENS,
-    RightQuery, SET_PASSWORD,
+    RightQuery, SET_PASSWORD, WHOAMI,
 };
 use muster_types::objects::{CREATE_OBJECT, ObjectBody};
 use serde_json::json;
@@ -47,9 +48,8 @@ pub enum UserVerb {
     ///
     /// Without `--password-file` the command makes a random password, and prints it.
     Passwd {
-        /// Name of the user.
-        #[arg(default_value = "admin")]
-        name: String,
+        /// Name of the user [default: yourself; for root on a node, admin].
+        name: Option<String>,
         /// Read the new password from this file; `-` for standard input [default: a random
         /// password].
         #[arg(long, value_name = "FILE")]
@@ -127,6 +127,10 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
             password_file,
         } => {
             let password = new_password(password_file.as_deref())?;
+            let name = match name {
+                Some(name) => name,
+                None => own_name(context).await?,
+            };
             let body = NewPassword {
                 password: password.clone(),
             };
@@ -142,6 +146,14 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
                     .done(&format!("the password of {name} is set")),
             }
         }
+    }
+}
+
+async fn own_name(context: &Context) -> Result<String, Error> {
+    match context.client.ask(Call::to(&WHOAMI, &[]).newer()).await {
+        // Nodes of 0.2.0 cannot tell, and there every user is an administrator.
+        Err(ClientError::OlderNode(_)) => Ok(ADMIN.to_owned()),
+        own => Ok(own?.user),
     }
 }
 

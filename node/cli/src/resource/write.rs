@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use muster_client::Call;
 use muster_input::read;
+use muster_model::ObjectKind;
 use muster_types::apply::{APPLY, Bundle};
 use muster_types::bulk::{BULK_DELETE, BULK_PATCH, DeleteAll, PatchAll};
 use muster_types::endpoint::Endpoint;
@@ -14,7 +15,9 @@ use serde_json::Value;
 
 use super::bulk::Many;
 use super::diff;
-use super::requests::{forced, items, matching, show, singular, tell, tell_of_trial, told_in};
+use super::requests::{
+    forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in,
+};
 use crate::files::{self, Contents, FileArgument};
 use crate::{Context, Error};
 
@@ -172,15 +175,11 @@ pub async fn create(
 pub async fn delete(context: &Context, resource: &str, target: Target) -> Result<(), Error> {
     match target.call(&DELETE_OBJECT, resource).zip(target.key) {
         Some((call, key)) => {
-            target
-                .many
-                .mode
-                .write(
-                    context,
-                    call,
-                    &format!("{} {key} is deleted", singular(resource)),
-                )
-                .await
+            let mut done = format!("{} {key} is deleted", singular(resource));
+            if resource == ObjectKind::User.plural() {
+                done += &webhooks_of(context, &key).await;
+            }
+            target.many.mode.write(context, call, &done).await
         }
         None => {
             let call = forced(Call::to(&BULK_DELETE, &[resource]), target.force);
@@ -189,6 +188,16 @@ pub async fn delete(context: &Context, resource: &str, target: Target) -> Result
                 .run(context, (resource, "delete"), call, DeleteAll {}, true)
                 .await
         }
+    }
+}
+
+/// Words about the webhooks that go with a user. None if they cannot be read.
+async fn webhooks_of(context: &Context, user: &str) -> String {
+    let all = pages(context, list_of(ObjectKind::Webhook), None).await;
+    let own = all.iter().flatten().filter(|it| it["owner"] == user);
+    match Vec::from_iter(own.filter_map(|it| it["name"].as_str())).join(", ") {
+        names if names.is_empty() => names,
+        names => format!(", and so are its webhooks: {names}"),
     }
 }
 

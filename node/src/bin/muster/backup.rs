@@ -7,8 +7,8 @@ use muster_cli::host::RestoreOptions;
 use muster_raft::Backup;
 use muster_storage::command::PutMode;
 use muster_storage::journal::JournalFile;
-use muster_storage::model::{Object, ObjectKind, Webhook};
-use muster_storage::{Command, State, journal_file};
+use muster_storage::model::{Object, ObjectKind, User, Webhook};
+use muster_storage::{Command, State, Timestamp, journal_file};
 use serde_json::{Value, json};
 
 use crate::DataError;
@@ -16,12 +16,20 @@ use crate::DataError;
 /// The name of the restored node until it starts with its own name.
 const NAME: &str = "restored";
 
+const USERS_NAMED_MAX: usize = 20;
+
 /// Prepares a data directory from a backup.
 pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result<(), DataError> {
     let passphrase = options.passphrase()?;
     super::keep_private();
-    let mut has_receivers = false;
+    let (mut has_receivers, mut users) = (false, Vec::new());
     let restored = muster_raft::restore(&options.file, dir, &passphrase, NAME, |state| {
+        users.extend(
+            state
+                .all::<User>()
+                .filter(|it| !it.disabled)
+                .map(|it| it.name.clone()),
+        );
         let removals = removals_of_receivers(state);
         has_receivers = !removals.is_empty();
         match has_receivers && options.without_receivers {
@@ -34,6 +42,7 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
             "muster: once started, this cluster sends to the webhooks and the syslog server of the old one; for a test, restore with --without-receivers"
         );
     }
+    tell_of_users(users, restored.header.at);
     let missing: Vec<&String> = restored.missing.iter().map(|note| &note.path).collect();
     printer.object(&json!({
         "data_dir": dir,
@@ -51,6 +60,18 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
         "Make sure that no node of the old cluster runs. Then start this node with `muster serve` on \
          this directory, and let the other nodes join with empty directories.",
 )?)
+}
+
+fn tell_of_users(mut users: Vec<String>, at: Timestamp) {
+    if users.len() > USERS_NAMED_MAX {
+        let more = users.split_off(USERS_NAMED_MAX).len();
+        users.push(format!("and {more} more"));
+    }
+    eprintln!(
+        "muster: users, their roles and their passwords are back as they were at {at}, also those that were deleted or disabled since; \
+         check `muster users list`. These users are enabled: {}",
+        users.join(", ")
+    );
 }
 
 fn removals_of_receivers(state: &State) -> Vec<Command> {

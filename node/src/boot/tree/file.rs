@@ -1,6 +1,7 @@
 //! What is below `/machines/UUID/`: the rendered files of the machine's bootenv, and data about the
 //! machine. Files with secrets need the machine's token. By HTTPS every file needs it, and an address of the machine.
 
+use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
@@ -19,8 +20,8 @@ use crate::spans::Protocol;
 enum Found {
     /// A file of the bootenv: its public rendering, and the one with secrets.
     File { open: Job, whole: Job },
-    /// The default metadata.
-    Metadata(String),
+    /// The default metadata, and the secure params that it was made with.
+    Metadata(String, Vec<String>),
     /// Something that this client does not get, whatever its token.
     Refused(Problem),
 }
@@ -62,10 +63,20 @@ impl Tree {
         let private = token.is_some();
         let text = match found {
             Found::Refused(problem) => return Err(problem),
-            Found::Metadata(_) if !private => return Err(Problem::Private),
+            Found::Metadata(..) if !private => return Err(Problem::Private),
             _ if !private && metadata::NAMES.contains(&path) => return Err(Problem::Private),
-            Found::Metadata(text) => text,
-            Found::File { whole, .. } if private => rendered(whole).await?,
+            Found::Metadata(text, secrets) => {
+                self.recorder
+                    .gave_secrets(machine, client.address, &secrets);
+                text
+            }
+            Found::File { whole, .. } if private => {
+                let secrets = whole.secret_names();
+                let text = rendered(whole).await?;
+                self.recorder
+                    .gave_secrets(machine, client.address, &secrets);
+                text
+            }
             Found::File { open, whole } => public_text(open, whole).await?,
         };
         Ok(Content {
@@ -95,8 +106,11 @@ impl Tree {
                     withhold_secrets(state, machine, &mut params);
                 }
                 let text = metadata::text(state, machine, &params, path)?;
+                let has_all = path.ends_with(metadata::PARAMS);
+                let given = params.keys().filter(|it| has_all || *it == ssh_keys::PARAM);
+                let secrets = given.filter(|it| state.is_secure(it)).cloned().collect();
                 return Some((
-                    Found::Metadata(text),
+                    Found::Metadata(text, secrets),
                     Provenance::of(state, Some(machine), None, []),
                 ));
             };

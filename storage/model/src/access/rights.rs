@@ -171,18 +171,25 @@ impl State {
 
     /// The names of a user's roles: its own, and those that its provider gives to its groups. A name may come twice.
     pub fn roles_of<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a String> {
-        let by_groups = user.identity.iter().flat_map(|identity| {
+        let by_groups = self.roles_by_group(user).map(|(_, role)| role);
+        user.roles.iter().flatten().chain(by_groups)
+    }
+
+    /// The groups of a person, each with a role that the provider gives to it.
+    pub fn roles_by_group<'a>(
+        &'a self,
+        user: &'a User,
+    ) -> impl Iterator<Item = (&'a String, &'a String)> {
+        user.identity.iter().flat_map(|identity| {
             let providers = self
                 .all::<Provider>()
                 .filter(|it| it.issuer == identity.issuer);
-            providers.flat_map(|provider| {
-                identity
-                    .groups
-                    .iter()
-                    .filter_map(|it| provider.groups.get(it))
-                    .flatten()
+            providers.flat_map(move |provider| {
+                identity.groups.iter().flat_map(move |group| {
+                    let roles = provider.groups.get(group).into_iter().flatten();
+                    roles.map(move |role| (group, role))
+                })
             })
-        });
-        user.roles.iter().flatten().chain(by_groups)
+        })
     }
 }

@@ -31,6 +31,10 @@ pub struct Certificate {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub private_key_sealed: Option<Sealed>,
+    /// Whether the nodes show it as a client to the syslog server, and not to clients of the API.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub for_syslog: bool,
 }
 
 impl Kind for Certificate {

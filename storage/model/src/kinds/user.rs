@@ -88,6 +88,7 @@ impl Kind for User {
         "disabled",
         "created_at",
         "updated_at",
+        "roles_from",
     ];
 
     fn key(&self) -> String {

@@ -22,7 +22,7 @@ pub struct Webhook {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["Keeps the inventory up to date"]))]
     pub description: Option<String>,
-    /// Where events are posted. To change it, you must give the secret again.
+    /// Where events are posted. To change it, you must give the secret again. Only who may change it sees its path.
     #[schemars(extend("examples" = ["https://cmdb.example.org/muster"]))]
     pub url: String,
     /// The events to send: `KIND` or `KIND.ACTION`, as in the audit record. Default: all.
@@ -45,6 +45,22 @@ pub struct Webhook {
     #[serde(default)]
     #[schemars(skip_serializing_if = "String::is_empty", extend("examples" = ["admin"]))]
     pub owner: String,
+    /// The body of the requests. Default: `standard`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["slack"]))]
+    pub format: Option<WebhookFormat>,
+}
+
+/// What the receiver of a webhook takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum WebhookFormat {
+    /// The whole event as JSON, for programs.
+    Standard,
+    /// A line for people, as Slack, Mattermost, Rocket.Chat and Google Chat take it.
+    Slack,
+    /// The same as a card, for a workflow of Microsoft Teams.
+    Teams,
 }
 
 impl Kind for Webhook {

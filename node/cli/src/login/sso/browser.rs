@@ -8,6 +8,7 @@ use axum::extract::Query;
 use axum::http::StatusCode;
 use muster_client::oidc::claims::Claims;
 use muster_client::oidc::remote::redirect_address;
+use muster_types::access::SignOn;
 use reqwest::Url;
 use serde_json::Value;
 use tokio::net::TcpListener;
@@ -22,7 +23,7 @@ const REDIRECT: &str = "http://127.0.0.1/callback";
 /// How long the browser gets to take its last page. It may keep unused connections open.
 const PAGE_WAIT: Duration = Duration::from_millis(500);
 
-pub async fn id_token(flow: &Flow<'_>) -> Result<String, String> {
+pub async fn tokens(flow: &Flow<'_>) -> Result<SignOn, String> {
     let (listener, redirect) =
         listen(flow.offer.redirect_url.as_deref().unwrap_or(REDIRECT)).await?;
     let (state, nonce) = (random(), random());
@@ -51,11 +52,11 @@ pub async fn id_token(flow: &Flow<'_>) -> Result<String, String> {
         ("redirect_uri", &redirect),
     ];
     let answer = flow.redeem(&grant).await?;
-    let id_token = field(&answer, "id_token")?;
-    let claims = Claims::unverified(id_token)
+    let tokens = flow.tokens(&answer)?;
+    let claims = Claims::unverified(&tokens.id_token)
         .ok_or("its ID token cannot be read; let it sign with RS256 or ES256, and not encrypt")?;
     match claims.text("nonce") == Some(&nonce) {
-        true => Ok(id_token.to_owned()),
+        true => Ok(tokens),
         false => Err("its ID token belongs to another sign-on".to_owned()),
     }
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use muster_client::oidc::claims::quoted;
+use muster_types::access::SignOn;
 use reqwest::Url;
 
 use super::flow::{Flow, PERSON_WAIT, TOO_LATE, field};
@@ -15,7 +16,7 @@ const PAUSE: Duration = Duration::from_secs(5);
 /// How many requests in a row may get no answer.
 const FAILURES_MAX: u32 = 3;
 
-pub async fn id_token(flow: &Flow<'_>) -> Result<String, String> {
+pub async fn tokens(flow: &Flow<'_>) -> Result<SignOn, String> {
     if flow.remote.metadata[ENDPOINT].is_null() {
         return Err("it has no device flow; log in without --device".to_owned());
     }
@@ -46,7 +47,7 @@ pub async fn id_token(flow: &Flow<'_>) -> Result<String, String> {
         .map_err(|_| TOO_LATE)?
 }
 
-async fn poll(flow: &Flow<'_>, device_code: &str, mut pause: Duration) -> Result<String, String> {
+async fn poll(flow: &Flow<'_>, device_code: &str, mut pause: Duration) -> Result<SignOn, String> {
     let grant = [
         ("grant_type", "urn:ietf:params:oauth:grant-type:device_code"),
         ("device_code", device_code),
@@ -60,7 +61,7 @@ async fn poll(flow: &Flow<'_>, device_code: &str, mut pause: Duration) -> Result
             Ok(answer) if answer["error"] == "authorization_pending" => {}
             Ok(answer) if answer["error"] == "slow_down" => pause += PAUSE,
             Err(_) if failures < FAILURES_MAX => pause *= 2,
-            answer => return field(&answer?, "id_token").map(str::to_owned),
+            answer => return flow.tokens(&answer?),
         }
     }
 }

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use muster_client::oidc::claims::quoted;
+use muster_client::oidc::claims::{Claims, quoted};
 use muster_client::oidc::remote::Remote;
-use muster_types::access::SignOnOffer;
+use muster_types::access::{SignOn, SignOnOffer};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
@@ -90,6 +90,22 @@ impl<'a> Flow<'a> {
         let mut form = grant.to_vec();
         form.push(("code_verifier", &self.verifier));
         self.post("token_endpoint", &form).await
+    }
+
+    /// What the node gets of the provider's answer. It gets the access token only if it has to ask for the groups.
+    pub fn tokens(&self, answer: &Value) -> Result<SignOn, String> {
+        let id_token = field(answer, "id_token")?.to_owned();
+        let claims = Claims::unverified(&id_token).zip(self.offer.groups_claim.as_deref());
+        let is_needed = claims.is_some_and(|(claims, name)| claims.find(name).is_none())
+            && !self.remote.metadata["userinfo_endpoint"].is_null();
+        let access_token = answer["access_token"]
+            .as_str()
+            .filter(|_| is_needed)
+            .map(str::to_owned);
+        Ok(SignOn {
+            id_token,
+            access_token,
+        })
     }
 }
 

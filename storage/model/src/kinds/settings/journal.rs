@@ -54,7 +54,8 @@ impl Default for JournalSettings {
     }
 }
 
-/// A syslog server that gets the audit record over TLS (RFC 5424 and 5425).
+/// A syslog server that gets the audit record over TLS (RFC 5424 and 5425). If it asks for a client
+/// certificate, it gets the certificate that has `for_syslog`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Syslog {

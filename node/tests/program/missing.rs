@@ -1,0 +1,108 @@
+//! No command about something that does not exist ends as if it was done, and none acts on somebody else by default.
+
+use std::fs;
+
+use clap::{Command, CommandFactory as _};
+use muster_cli::Cli;
+
+use crate::process::said;
+use crate::site_files::logged_in;
+
+/// Commands whose argument is no name of something that must exist, or that wait until it does.
+const OF_NEW_NAMES: [&str; 12] = [
+    "add",
+    "backup",
+    "completion",
+    "import",
+    "labelled",
+    "login",
+    "restore",
+    "set",
+    "upload",
+    "wait",
+    "why",
+    "bundle",
+];
+
+/// Each command with the names that it takes, all mistyped.
+fn lines(command: &Command, before: &str, found: &mut Vec<String>) {
+    let line = format!("{before} {}", command.get_name());
+    for inner in command.get_subcommands() {
+        lines(inner, &line, found);
+    }
+    let names = command.get_positionals().enumerate();
+    let names = names.filter(|(at, it)| it.is_required_set() || *at == 0);
+    let names = Vec::from_iter(names.map(|(_, it)| match it.get_id().as_str() {
+        "kind" => "machines",
+        "verb" => "read",
+        "thing" => "machines",
+        _ if line.contains("leases") => "192.0.2.9",
+        _ => "typo",
+    }));
+    if names.is_empty() || OF_NEW_NAMES.contains(&command.get_name()) {
+        return;
+    }
+    let flags = command
+        .get_arguments()
+        .filter_map(|it| match it.get_long()? {
+            "patch" => Some("--patch {}".to_owned()),
+            "yes" if !command.get_arguments().any(|it| it.get_id() == "selector") => {
+                Some("--yes".to_owned())
+            }
+            long => it.is_required_set().then(|| format!("--{long} 1")),
+        });
+    found.push(format!(
+        "{line} {} {}",
+        names.join(" "),
+        Vec::from_iter(flags).join(" ")
+    ));
+}
+
+#[test]
+fn every_command_with_a_name_refuses_one_that_does_not_exist() {
+    let (user, _site) = logged_in();
+    let mut all = [
+        "users token typo --revoke",
+        "params set a b --machine typo",
+        "params set a b --profile typo",
+        "machines label typo a=b",
+    ]
+    .map(str::to_owned)
+    .to_vec();
+    for command in Cli::command().get_subcommands() {
+        lines(command, "", &mut all);
+    }
+    assert!(all.len() > 70, "{all:?}");
+    let done = all.iter().filter_map(|line| {
+        let output = user.command(line).output().unwrap();
+        output
+            .status
+            .success()
+            .then(|| format!("{line}: {}", said(&output)))
+    });
+    assert_eq!(Vec::from_iter(done), [""; 0]);
+}
+
+#[test]
+fn a_second_administrator_sets_the_own_password_and_is_told_of_webhooks() {
+    let (user, _site) = logged_in();
+    fs::write(user.path("new"), "a long new password").unwrap();
+    user.done("users add eve --roles admin --robot");
+    user.done("users add ci --roles viewer --robot");
+    let token = user.done("users token eve");
+    let as_eve = format!(
+        "MUSTER_TOKEN={} users passwd --password-file new",
+        token.trim()
+    );
+    user.check(&as_eve, 0, "the password of eve is set");
+
+    let hook = "{kind: webhook, name: cmdb, url: 'https://192.0.2.1/', secret: s, owner: ci}";
+    fs::write(user.path("hook.yaml"), hook).unwrap();
+    user.done("apply -f hook.yaml");
+    user.check(
+        r#"users patch ci -p {"disabled":true}"#,
+        0,
+        "its webhooks send nothing: `cmdb`",
+    );
+    user.check("users delete ci", 0, "so are its webhooks: cmdb");
+}
