@@ -89,5 +89,5 @@ pub async fn former_token(app: &App, hash: Sha256) -> Option<(String, String)> {
         Some(user) => user,
         None => tokio::time::timeout(WAIT, recorded).await.ok()??,
     };
-    Some((id, user))
+    Some((id.clone(), user))
 }

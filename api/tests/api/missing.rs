@@ -47,7 +47,7 @@ async fn every_route_with_a_name_refuses_one_that_does_not_exist() {
                 body,
             )
             .await;
-        if !(400..500).contains(&answer.status) {
+        if !answer.status.is_client_error() {
             wrong.push(format!("{method} {path}: {}", answer.status));
         }
     }

@@ -11,6 +11,7 @@ mod boot;
 mod class;
 mod content;
 mod fixed;
+mod indexes;
 mod install;
 mod journal;
 mod keyring;

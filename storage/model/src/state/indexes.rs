@@ -1,0 +1,105 @@
+//! Keeps the indexes of objects and leases in step with their tables.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+use super::State;
+use crate::{Lease, Object, ObjectKind, Record};
+
+impl State {
+    pub(super) fn index_object(
+        &mut self,
+        kind: ObjectKind,
+        key: &str,
+        new: Option<Record<Object>>,
+    ) -> Option<Arc<Record<Object>>> {
+        let new = new.map(Arc::new);
+        let table = self.objects.entry(kind).or_default();
+        let old = match &new {
+            Some(record) => table.insert(key.to_owned(), Arc::clone(record)),
+            None => table.remove(key),
+        };
+        let (before, after) = (
+            old.as_ref().map(|record| &record.object),
+            new.as_ref().map(|record| &record.object),
+        );
+        if let Some(Object::Machine(machine)) = before {
+            self.machines_by_uuid.remove(&machine.uuid);
+            for mac in &machine.macs {
+                self.machines_by_mac.remove(mac);
+            }
+        }
+        if let Some(Object::Machine(machine)) = after {
+            self.machines_by_uuid.insert(machine.uuid, key.to_owned());
+            for mac in &machine.macs {
+                self.machines_by_mac.insert(*mac, key.to_owned());
+            }
+        }
+        if kind == ObjectKind::Subnet {
+            let subnet = match after {
+                Some(Object::Subnet(subnet)) => Some(&**subnet),
+                _ => None,
+            };
+            self.pools.set_subnet(key, subnet, &self.leases);
+        }
+        if kind == ObjectKind::Reservation {
+            if let Some(Object::Reservation(reservation)) = before {
+                self.reservations.remove(reservation);
+                self.pools.unreserve(reservation.address, &self.leases);
+            }
+            if let Some(Object::Reservation(reservation)) = after {
+                self.reservations.insert(reservation);
+                self.pools.reserve(reservation.address);
+            }
+        }
+        old
+    }
+
+    pub(super) fn index_lease(
+        &mut self,
+        address: Ipv4Addr,
+        new: Option<Arc<Record<Lease>>>,
+    ) -> Option<Arc<Record<Lease>>> {
+        let old = match &new {
+            Some(record) => self.leases.insert(address, Arc::clone(record)),
+            None => self.leases.remove(&address),
+        };
+        let (before, after) = (
+            old.as_ref().map(|record| &record.object.client),
+            new.as_ref().map(|record| &record.object.client),
+        );
+        if before != after {
+            if let Some(before) = before
+                && let Some(held) = self.leases_by_client.get_mut(before)
+            {
+                held.retain(|held| *held != address);
+                if held.is_empty() {
+                    self.leases_by_client.remove(before);
+                }
+            }
+            if let Some(after) = after {
+                let held = self.leases_by_client.entry(after.clone()).or_default();
+                if let Err(place) = held.binary_search(&address) {
+                    held.insert(place, address);
+                }
+            }
+        }
+        if let Some(record) = &old {
+            self.leases_due.remove(&(record.object.held_until, address));
+            self.leases_released.remove(&(record.revision, address));
+        }
+        if let Some(record) = &new {
+            let lease = &record.object;
+            if !lease.free {
+                self.leases_due.insert((lease.held_until, address));
+                if lease.is_returned() {
+                    self.leases_released.insert((record.revision, address));
+                }
+            }
+        }
+        let free = new.as_ref().is_none_or(|record| record.object.free);
+        self.pools.set_leased(address, !free);
+        self.count_bound(old.as_deref(), new.as_deref());
+        old
+    }
+}
