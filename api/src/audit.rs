@@ -111,7 +111,7 @@ pub fn given_to_machine(app: &App, machine: Uuid, address: IpAddr, names: &[Stri
         let machine = state
             .machine_with_uuid(machine)
             .filter(|_| !names.is_empty())?;
-        let actor = Actor(format!("machine:{}", machine.name));
+        let actor = Actor(format!("machine:{}", machine.uuid));
         Some(Act {
             detail: format!("its files can have {}", listed(names)),
             labels: machine.labels.clone(),
@@ -119,7 +119,7 @@ pub fn given_to_machine(app: &App, machine: Uuid, address: IpAddr, names: &[Stri
         })
     });
     if let Some(act) = act {
-        gather(app, act);
+        count(app, Budget::Machines, act);
     }
 }
 

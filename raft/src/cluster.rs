@@ -37,7 +37,7 @@ use crate::secrets::Secrets;
 use crate::status::{self, Peer, Status};
 use crate::upgrade::{self, Schemas, Upgrade};
 use crate::wire::proto::{self, manage_request::Change};
-use crate::{Error, backup, cluster_time, tls};
+use crate::{Error, backup, cluster_time, time_correction, tls};
 
 /// The parts of a node. Each has its own subject, and knows only the parts that it needs.
 pub struct Parts {
@@ -364,7 +364,7 @@ impl Cluster {
             ..
         } = &*self.parts;
         reads.barrier().await?;
-        cluster_time::correct(node, proposals, author.into()).await
+        time_correction::correct(node, proposals, author.into()).await
     }
 
     /// Notes that this node confirms `lease` to its client for `secs` more, without a write. To be

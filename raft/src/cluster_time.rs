@@ -3,18 +3,16 @@
 
 use std::time::Duration;
 
-use muster_storage::{Command, Timestamp};
+use muster_storage::Timestamp;
 
-use crate::Error;
 use crate::clock::{BEHIND, agreed};
 use crate::node::Node;
-use crate::proposals::{Author, Proposals};
 
 /// How long a first leader waits to hear what the time is.
 const HEARING: Duration = Duration::from_secs(2);
 
 /// The wall clocks of a majority of the voters as they are now, if they agree.
-fn agreed_now(node: &Node) -> Option<u64> {
+pub fn agreed_now(node: &Node) -> Option<u64> {
     let voters = node.view().all_voters();
     let told = voters.iter().filter_map(|id| {
         if *id == node.id.0 {
@@ -62,28 +60,4 @@ pub fn behind(node: &Node) -> Option<Timestamp> {
     let now = node.memory.read(|state| node.memory.time_of(state))?.0;
     let agreed = agreed_now(node)?;
     (agreed > now.saturating_add(BEHIND)).then_some(Timestamp(agreed))
-}
-
-/// Sets the cluster's time to that of the nodes' clocks, forward or back. Returns the time before and after.
-pub async fn correct(
-    node: &Node,
-    proposals: &Proposals,
-    author: Author,
-) -> Result<[Timestamp; 2], Error> {
-    let disagree = "no majority of the nodes' clocks shows the same time; set the clocks first";
-    let to = Timestamp(agreed_now(node).ok_or_else(|| Error::Refused(disagree.to_owned()))?);
-    let from = node.memory.now();
-    let command = match to > from {
-        _ if to.0.abs_diff(from.0) <= BEHIND => return Ok([from, from]),
-        true => Command::CorrectTime { to },
-        false => Command::SetTimeBack { to },
-    };
-    let refused = |rejection: muster_storage::Rejection| Error::Refused(rejection.to_string());
-    node.memory
-        .read(|state| state.check_needs(&command))
-        .map_err(refused)?;
-    let outcome = proposals.command(author, command).await?;
-    outcome.result.map_err(refused)?;
-    node.wait_applied(outcome.revision.log_index()).await;
-    Ok([from, to])
 }

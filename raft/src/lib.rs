@@ -21,6 +21,7 @@ mod identity;
 mod options;
 mod passwords;
 mod telemetry;
+mod time_correction;
 mod tls;
 mod types;
 mod wire;

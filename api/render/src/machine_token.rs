@@ -41,7 +41,7 @@ pub enum Grant {
 pub fn issue(state: &State, keyring: &Keyring, machine: Uuid, now: Timestamp) -> Option<String> {
     let grant = match open_attempt(state, machine) {
         Some(attempt) => Grant::Install(attempt),
-        None => Grant::Boot(end_of_boot(now)),
+        None => Grant::Boot(end_of_boot(steady(state, now))),
     };
     text(keyring, machine, grant)
 }
@@ -91,10 +91,22 @@ pub fn is_good(cluster: &Cluster, machine: Uuid, token: &str) -> bool {
         Some(Grant::Install(attempt)) => cluster.read(|state| state.admits(machine, attempt)),
         // What is read while a machine is installed is for who installs it.
         Some(Grant::Boot(until)) => {
-            cluster.now() < until && cluster.read(|state| open_attempt(state, machine).is_none())
+            !has_ended(cluster, until)
+                && cluster.read(|state| open_attempt(state, machine).is_none())
         }
         None => false,
     }
+}
+
+/// Whether the token of a boot has expired.
+pub fn has_ended(cluster: &Cluster, until: Timestamp) -> bool {
+    let now = cluster.now();
+    cluster.read(|state| steady(state, now)) >= until
+}
+
+/// The time as if it had never been set back. Nothing can change the end that is written in a token.
+fn steady(state: &State, now: Timestamp) -> Timestamp {
+    Timestamp(now.0.saturating_add(state.time_set_back()))
 }
 
 fn end_of_boot(now: Timestamp) -> Timestamp {

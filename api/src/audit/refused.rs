@@ -20,6 +20,9 @@ pub fn act(state: &State, sender: &Sender, problem: &Problem, method: &Method, p
             .filter(|it| !it.is_empty())
     };
     let in_path = named_in(path);
+    // What may not be used is not what the request was about. The detail names it.
+    let is_about_other = said("verb") == Some("use") && in_path.is_some();
+    let said = |name: &str| said(name).filter(|_| !is_about_other);
     let scope = said("kind")
         .and_then(Scope::named)
         .or(in_path.map(|(scope, _)| scope));

@@ -31,6 +31,8 @@ const DONE_DETAIL_MAX: usize = 4096;
 pub enum Budget {
     /// What was done while there was no quorum.
     Done,
+    /// Secure params that machines were given.
+    Machines,
     /// Refusals of those who have proved who they are.
     Users,
     /// Failed sign-ons, whichever user they name.
@@ -42,6 +44,7 @@ impl Budget {
     fn limits(self) -> (usize, usize) {
         match self {
             Self::Done => (2048, 1024),
+            Self::Machines => (12_000, 64),
             Self::Users => (512, 64),
             Self::Strangers => (48, 16),
         }
@@ -49,7 +52,7 @@ impl Budget {
 
     fn is_same_sender(self, one: &Cause, other: &Cause) -> bool {
         match self {
-            Self::Done | Self::Users => one.actor == other.actor,
+            Self::Done | Self::Machines | Self::Users => one.actor == other.actor,
             Self::Strangers => one.origin.address == other.origin.address,
         }
     }
@@ -58,6 +61,7 @@ impl Budget {
     fn dropped(self, node: &Actor) -> Act {
         let (outcome, what) = match self {
             Self::Done => (Ending::Done, "acts without a quorum"),
+            Self::Machines => (Ending::Done, "fetches of secure params by machines"),
             Self::Users => (Ending::Refused, "refused requests"),
             Self::Strangers => (Ending::Refused, "failed sign-ons"),
         };

@@ -1,6 +1,7 @@
 //! Reads a chain of certificates and its key. No message quotes the input, because it may be a key.
 
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 
 use muster_storage::Timestamp;
 use muster_storage::model::Certificate;
@@ -20,8 +21,11 @@ pub struct Chain {
     /// Its DNS names. They can begin with `*.`.
     pub names: Vec<String>,
     pub public_key: Vec<u8>,
+    /// When the certificate and its issuers are all valid.
     pub from: Timestamp,
     pub until: Timestamp,
+    /// When the certificate itself is. Clients may know a way around an issuer that has expired.
+    pub own_validity: RangeInclusive<Timestamp>,
 }
 
 impl Chain {
@@ -43,6 +47,7 @@ impl Chain {
         let server = parsed.first().ok_or_else(|| why_empty(pem))?;
         check_order(&parsed)?;
         let (from, until) = validity(&parsed);
+        let own = validity(std::slice::from_ref(server));
         let names = match certificate.for_syslog {
             true => check_for_clients(server).map(|()| Vec::new())?,
             false => server_names(server)?,
@@ -54,6 +59,7 @@ impl Chain {
             public_key,
             from,
             until,
+            own_validity: own.0..=own.1,
         })
     }
 
@@ -65,12 +71,16 @@ impl Chain {
                 .iter()
                 .take(place)
                 .filter(|it| is_issuer(authority, it));
-            // What this program cannot check, clients may.
-            let is_signed = |it: &X509Certificate<'_>| {
-                !matches!(
-                    it.verify_signature(Some(authority.public_key())),
-                    Err(X509Error::SignatureVerificationError)
-                )
+            let key = authority.public_key();
+            let is_signed = |it: &X509Certificate<'_>| match it.verify_signature(Some(key)) {
+                Ok(()) => true,
+                Err(X509Error::SignatureVerificationError) => false,
+                // What this program cannot check, clients may. The ids of RSA, ECDSA and EdDSA each begin alike.
+                Err(_) => {
+                    let [made_by, own] = [&it.signature_algorithm, &key.algorithm]
+                        .map(|it| it.algorithm.to_id_string());
+                    made_by.split('.').take(4).eq(own.split('.').take(4))
+                }
             };
             if !issued.any(is_signed) {
                 return Err(format!(

@@ -53,8 +53,9 @@ enum Link {
 
 struct Failure {
     why: String,
-    /// How many attempts in a row have failed.
+    /// How many attempts in a row have failed, and how many of them for this cause.
     count: u32,
+    repeats: u32,
     backoff: Duration,
     at: Instant,
 }
@@ -89,6 +90,7 @@ pub async fn serve(cluster: Cluster, receiver: Receiver, changes: watch::Receive
     let failure = problem.map(|why| Failure {
         why,
         count: 0,
+        repeats: 0,
         backoff: Duration::ZERO,
         at: now,
     });
@@ -233,16 +235,18 @@ impl Courier {
         item: &Item,
         event: &Event,
     ) -> Result<(), Undelivered> {
-        let failures = self.failure.as_ref().map_or(0, |it| it.count);
-        let refusal = match link.send(&self.cluster, event).await {
-            Err(refusal)
-                if refusal.wait.is_zero()
-                    && refusal.suspect_after.is_some_and(|it| failures >= it) =>
-            {
-                refusal
-            }
-            sent => return sent,
+        let Err(refusal) = link.send(&self.cluster, event).await else {
+            return Ok(());
         };
+        let before = self.failure.as_ref().filter(|it| it.why == refusal.why);
+        let repeats = before.map_or(0, |it| it.repeats);
+        let Some(suspicion) = refusal.suspicion.filter(|it| repeats >= it.shorten_after) else {
+            return Err(refusal);
+        };
+        match link.send(&self.cluster, &event.shortened()).await {
+            Err(again) if again.why == refusal.why && repeats >= suspicion.pass_after => {}
+            sent => return sent,
+        }
         let gap = Event::of_gap(
             &item.as_gap(),
             event.at,
@@ -252,7 +256,7 @@ impl Courier {
         // The receiver may have just come back.
         match link.send(&self.cluster, event).await {
             Err(again) if again.why == refusal.why => {
-                tracing::warn!(receiver = ?self.receiver, event = event.id, error = again.why, "an event is passed over, because its receiver takes others");
+                tracing::warn!(receiver = ?self.receiver, entries = event.id, error = again.why, "an event is passed over, because its receiver takes others");
                 Ok(())
             }
             sent => sent,
@@ -287,7 +291,9 @@ impl Courier {
         self.progress.rewind();
         let count = self.failure.as_ref().map_or(0, |it| it.count);
         let backoff = BACKOFF_MIN.saturating_mul(2_u32.saturating_pow(count));
+        let same = self.failure.as_ref().filter(|it| it.why == why);
         self.failure = Some(Failure {
+            repeats: same.map_or(0, |it| it.repeats).saturating_add(1),
             why,
             count: count.saturating_add(1),
             backoff: backoff.min(BACKOFF_MAX).max(wait),

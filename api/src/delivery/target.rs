@@ -22,6 +22,24 @@ pub struct Event {
 }
 
 impl Event {
+    /// The same without the contents of its object.
+    pub fn shortened(&self) -> Self {
+        let mut data = self.data.clone();
+        if let Some(fields) = data.as_object_mut() {
+            let omitted = ["object", "changes"]
+                .into_iter()
+                .filter(|it| fields.remove(*it).is_some());
+            let omitted = Value::from_iter(omitted);
+            fields.insert("omitted".to_owned(), omitted);
+        }
+        Self {
+            id: self.id.clone(),
+            name: self.name.clone(),
+            at: self.at,
+            data,
+        }
+    }
+
     /// Tells a receiver of entries that it does not get.
     pub fn of_gap(gap: &Gap, at: Timestamp, why: &str) -> Self {
         let data = gap.shown(why);

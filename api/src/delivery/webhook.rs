@@ -19,9 +19,8 @@ use crate::prepare;
 /// How long a receiver has for its answer.
 const ANSWER_WAIT: Duration = Duration::from_secs(15);
 
-/// The most bytes of an event's data, and the same after the receiver has found it too large.
+/// The most bytes of an event's data.
 const DATA_MAX: usize = 256 << 10;
-const SHORT_DATA_MAX: usize = 2000;
 
 /// The longest wait that a receiver can ask for.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
@@ -31,8 +30,15 @@ pub struct Undelivered {
     pub why: String,
     /// How long the receiver wants to be left alone.
     pub wait: Duration,
-    /// After how many failures the event itself may be the cause, if this answer can mean that.
-    pub suspect_after: Option<u32>,
+    /// What to try if the event itself may be the cause.
+    pub suspicion: Option<Suspicion>,
+}
+
+/// After how many such answers in a row an event is shortened, and after how many it may be passed over.
+#[derive(Clone, Copy)]
+pub struct Suspicion {
+    pub shorten_after: u32,
+    pub pass_after: u32,
 }
 
 impl From<String> for Undelivered {
@@ -40,7 +46,7 @@ impl From<String> for Undelivered {
         Self {
             why,
             wait: Duration::ZERO,
-            suspect_after: None,
+            suspicion: None,
         }
     }
 }
@@ -62,16 +68,22 @@ impl From<&Response> for Undelivered {
             }
             _ => ("; see its log", wait),
         };
+        let after = match status.as_u16() {
+            413 => Some((0, 0)),
+            400 | 409 | 422 => Some((2, 2)),
+            // A firewall may dislike a text, and a program may fail on it. More often they are broken for a while.
+            403 | 406 | 500 => Some((6, 64)),
+            _ => None,
+        };
         Self {
             why: format!("the receiver answers {status}{advice}"),
             wait,
-            suspect_after: match status.as_u16() {
-                413 => Some(0),
-                400 | 409 | 422 => Some(2),
-                // A firewall may dislike a text, and a program may fail on it. More often they refuse everything.
-                403 | 406 | 500 => Some(6),
-                _ => None,
-            },
+            suspicion: after
+                .filter(|_| wait.is_zero())
+                .map(|(shorten_after, pass_after)| Suspicion {
+                    shorten_after,
+                    pass_after,
+                }),
         }
     }
 }
@@ -145,15 +157,9 @@ impl Link {
         })
     }
 
-    /// Sends an event, and a short form of it if the receiver finds it too large.
     pub async fn send(&self, cluster: &Cluster, event: &Event) -> Result<(), Undelivered> {
-        let body = |room| {
-            body::of_webhook(self.format, json!(cluster.cluster_id()), event, room).to_string()
-        };
-        let mut response = self.post(&event.id, body(DATA_MAX)).await?;
-        if response.status() == StatusCode::PAYLOAD_TOO_LARGE {
-            response = self.post(&event.id, body(SHORT_DATA_MAX)).await?;
-        }
+        let body = body::of_webhook(self.format, json!(cluster.cluster_id()), event, DATA_MAX);
+        let response = self.post(&event.id, body.to_string()).await?;
         match response.status().is_success() {
             true => Ok(()),
             false => Err((&response).into()),

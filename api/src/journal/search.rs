@@ -1,7 +1,7 @@
 //! Searches the audit record: its two streams, merged in the order in which they were written.
 
 use muster_raft::Cluster;
-use muster_storage::journal::{Act, Ending, Stream};
+use muster_storage::journal::{Act, Ending, Proof, Stream};
 use muster_storage::{Revision, Timestamp};
 use muster_types::Problem;
 use muster_types::audit::Order;
@@ -82,9 +82,15 @@ fn is_other_word(word: &str, act: &Act) -> bool {
     act.outcome != Ending::Done && (is_same || act.detail.contains(&format!("the right `{word}`")))
 }
 
-/// The kind under which 0.3.0 has stored what was not done.
+/// The other kind that finds an act. It is the one under which 0.3.0 has stored what was not done.
 fn broader_kind(act: &Act) -> Option<&'static str> {
+    let is_by_provider = act
+        .origin
+        .as_ref()
+        .is_some_and(|it| it.proof == Proof::Provider);
     match act.kind.as_str() {
+        // A sign-on by password has an entry of this kind beside that of its session.
+        "token" if is_by_provider && act.action == "signed_on" => Some("user"),
         _ if act.outcome == Ending::Done => None,
         "install" | "lock" | "secret" => Some("machine"),
         "token" => Some("user"),
@@ -117,10 +123,13 @@ impl Search {
                 Order::Oldest => Reader::forward(cluster, stream, from.unwrap_or(1)),
             };
             // What was not done may be stored under other words.
-            let words = [&filter.action, &filter.kind]
-                .into_iter()
+            let kind = filter.kind.as_ref().filter(|it| *it != "user");
+            let words = filter
+                .action
+                .iter()
+                .chain(kind)
                 .filter(|_| stream == Stream::Audit);
-            let texts = words.chain([&filter.key, &filter.actor]).flatten();
+            let texts = words.chain(&filter.key).chain(&filter.actor);
             let reader = texts.fold(reader, |reader, text| reader.mentioning(text.as_bytes()));
             let has_none = filter
                 .outcome

@@ -39,8 +39,12 @@ impl Verified {
         self.claims.text(name).map(str::to_owned)
     }
 
-    /// The groups in the token, or else those that the provider names for the access token.
-    async fn groups(&self, access_token: Option<&str>) -> Result<Vec<String>, String> {
+    /// The groups in the token, or else those that the provider names for the access token. The inner error says why the
+    /// provider names none, and the outer one why it could not be asked.
+    async fn groups(
+        &self,
+        access_token: Option<&str>,
+    ) -> Result<Result<Vec<String>, String>, String> {
         let Self {
             provider, claims, ..
         } = self;
@@ -49,7 +53,7 @@ impl Verified {
             .is_none();
         let (lacking, access_token) = match (claims.groups(provider), access_token) {
             (Err(lacking), Some(access_token)) if is_absent => (lacking, access_token),
-            (groups, _) => return groups,
+            (groups, _) => return Ok(groups),
         };
         let asked = async {
             if claims
@@ -63,7 +67,7 @@ impl Verified {
             claims.user_info(remote.user_info(access_token).await?)
         };
         match asked.await {
-            Ok(claims) => claims.groups(provider).map_err(|_| lacking),
+            Ok(claims) => Ok(claims.groups(provider).map_err(|_| lacking)),
             Err(why) => Err(format!(
                 "the ID token has no groups, and this node cannot ask the provider for them: {why}"
             )),
@@ -118,9 +122,25 @@ pub async fn sign_on(
     let verified = verify(app, &origin, &given.id_token, Purpose::SignOn).await;
     let verified = verified.inspect_err(|problem| failed(audit::ANONYMOUS, &origin, problem))?;
     let groups = verified.groups(given.access_token.as_deref()).await;
+    let subject = verified.claim("sub").unwrap_or_default();
+    let has_groups = |state: &State| {
+        let known = state.person(&verified.provider.issuer, &subject);
+        known
+            .and_then(|it| it.identity.as_ref())
+            .is_some_and(|it| !it.groups.is_empty())
+    };
+    let groups = match groups {
+        // Otherwise one failure would take away the person's roles, and end all sessions.
+        Err(why) if app.cluster.read(has_groups) => {
+            let problem = Problem::new("unavailable", format!("{why}; try again"));
+            failed(audit::ANONYMOUS, &verified.origin, &problem);
+            return Err(problem);
+        }
+        groups => groups.and_then(|it| it),
+    };
     let identity = Identity {
         issuer: verified.provider.issuer.clone(),
-        subject: verified.claim("sub").unwrap_or_default(),
+        subject,
         groups: groups.clone().unwrap_or_default(),
         changed_secs: Some(verified.claims.issued_secs()),
     };
@@ -288,17 +308,6 @@ async fn begin(
     }
     if !verified.spend(app, user, hash, command).await? {
         return Err(refused("it was used already; sign on again"));
-    }
-    // The session has an entry of its own. This one stands beside those of passwords.
-    let act = Act::new(
-        Actor(user.clone()),
-        Some(verified.origin.clone()),
-        "signed_on",
-        "user",
-        user,
-    );
-    if audit::record(app, act.clone()).await.is_err() {
-        audit::gather(app, act);
     }
     Ok(api::Session {
         token: secret,

@@ -163,6 +163,7 @@ pub(super) fn withheld(object: &Object) -> Option<String> {
             });
             let own = options::has_boot_data(&subnet.options).then(|| "options".to_owned());
             own.into_iter()
+                .chain(subnet.next_server.map(|_| "next_server".to_owned()))
                 .chain(classes.map(|(at, _)| format!("classes[{at}]")))
                 .collect()
         }
@@ -170,8 +171,8 @@ pub(super) fn withheld(object: &Object) -> Option<String> {
     };
     (!places.is_empty()).then(|| {
         format!(
-            "{}: only PXE firmware, HTTP boot and iPXE get this boot server and file; for a switch or a U-Boot board, \
-             set them in a class that names it in `vendor_classes` or `user_classes`",
+            "{}: only PXE firmware, HTTP boot and iPXE always get this boot server and file; a switch or a U-Boot board needs \
+             a class that names it in `vendor_classes` or `user_classes`, and gets those of that class or of its machine",
             places.join(", ")
         )
     })

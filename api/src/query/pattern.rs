@@ -16,8 +16,12 @@ const DIGITS_MAX: usize = 12;
 
 /// What only regular expressions have.
 static REGEX_MARK: LazyLock<Result<Regex, regex::Error>> = LazyLock::new(|| {
-    Regex::new(r"\\[dws.]|\||[.\])]\+|\[\[:|[\])]\{\d+,?\d*\}|\(\?|(^|[-_\])])\.\*")
+    Regex::new(r"\\[dws.]|\||[.\])]\+|\[\[:|[\])]\{\d+,?\d*\}|\(\?|(^|[-_)])\.\*")
 });
+
+/// A range of a host list. A regular expression would read it as single digits.
+static RANGE: LazyLock<Result<Regex, regex::Error>> =
+    LazyLock::new(|| Regex::new(r"\[\d+-\d\d+\]"));
 
 /// The pattern after `~`. After `=~`, as in Perl and Prometheus, `.*` belongs to a regular expression.
 pub fn read(field: &Field, text: &str, is_after_equals: bool) -> Result<Regex, String> {
@@ -35,6 +39,11 @@ pub fn read(field: &Field, text: &str, is_after_equals: bool) -> Result<Regex, S
     let is_name = field.path == "name";
     let is_regex = REGEX_MARK.as_ref().is_ok_and(|it| it.is_match(text))
         || is_after_equals && text.contains(".*");
+    if is_regex && is_name && RANGE.as_ref().is_ok_and(|it| it.is_match(text)) {
+        return Err(format!(
+            "`{text}` mixes a range of numbers with a regular expression; write a pattern such as {{n,m}}[01-10]*"
+        ));
+    }
     let in_slashes = text.strip_prefix('/').and_then(|it| it.strip_suffix('/'));
     let foreign = match in_slashes.filter(|_| is_name).or(is_regex.then_some(text)) {
         // One that matches the empty text would select everything.
@@ -75,6 +84,8 @@ pub fn of_value(text: &str) -> Result<Option<Regex>, String> {
 pub fn second_reading(text: &str, is_pattern: bool) -> Option<(Regex, String)> {
     let expression = if text.contains(".*") && !text.starts_with('^') && !text.ends_with('$') {
         format!("^{text}")
+    } else if text.contains("[0-9]") || text.contains("[a-z]") {
+        format!("^{}", text.trim_start_matches('^'))
     } else if text.contains('|') && !is_pattern {
         format!("^({text})$")
     } else if text.contains('%') || !is_pattern && text.contains(['*', '?']) {
@@ -107,7 +118,11 @@ fn part_of_mac(text: &str) -> String {
     let digits = Vec::from_iter(digits.map(|c| wildcards(&c.to_string()))).join(":?");
     match text.contains(['-', '.']) || !text.contains(':') {
         true if text.contains(['*', '?']) => format!("^{digits}$"),
-        true if !digits.is_empty() => digits,
+        true if !digits.is_empty() => {
+            let digits = Vec::from_iter(text.chars().filter(|c| !":-.".contains(*c)));
+            let pairs = digits.chunks(2).map(|it| escape(&String::from_iter(it)));
+            format!("(^|:){}", Vec::from_iter(pairs).join(":"))
+        }
         _ => escape(text),
     }
 }

@@ -47,8 +47,7 @@ impl Choice {
         })?;
         let now = self.cluster.now();
         let mut candidates = self.candidates(records);
-        candidates
-            .retain(|it| (it.chain.from..=it.chain.until).contains(&now) && it.chain.covers(&name));
+        candidates.retain(|it| it.chain.own_validity.contains(&now) && it.chain.covers(&name));
         candidates.sort_by_key(|it| (it.chain.until, it.record.created_at));
         let mut keys = candidates
             .iter()

@@ -203,9 +203,9 @@ async fn refusals_of_one_cause_get_one_entry_a_minute() {
     tokio::time::resume();
     until("the others are written", || refusals(&api) > 2).await;
     let expected = json!([
-        ["delete", "machine", "m0", 1],
+        ["deleted", "machine", "m0", 1],
         ["read", "template", "os/seed", 1],
-        ["delete", "machine", "m1", 50]
+        ["deleted", "machine", "m1", 50]
     ]);
     assert_eq!(
         entries(
@@ -243,7 +243,7 @@ async fn strangers_can_neither_fill_the_record_nor_crowd_out_users() {
         401
     );
     for row in [
-        json!([100, "sign_on", "2001:db8::1"]),
+        json!([100, "signed_on", "2001:db8::1"]),
         json!([253, "dropped", null]),
         json!([1, "read", null]),
     ] {
@@ -346,7 +346,9 @@ async fn diagnosis_and_logs_are_for_those_who_may_read_what_they_name() {
 #[tokio::test]
 async fn what_was_not_done_has_the_words_of_what_was() {
     let api = Api::new().await;
-    api.put("/api/v1/machines/m1", &json!({})).await.expect(201);
+    api.put("/api/v1/machines/m1", &json!({"macs": []}))
+        .await
+        .expect(201);
     let viewer = api.robot("eve", rule("read", "machines")).await;
     for request in [
         "DELETE /machines/m1",

@@ -210,7 +210,7 @@ async fn arguments_that_loaders_do_not_hand_over_are_explained() {
         ("quiet a=\"b c\"", "/kernel_args", "quiet a=\"b c\""),
     ] {
         let bootenv = json!({"kernel_args": arguments, "installs": false});
-        api.patch("/api/v1/bootenvs/deb", &bootenv)
+        api.patch("/api/v1/bootenvs/deb?force=true", &bootenv)
             .await
             .expect(200);
         let explained = api.get(&format!("/api/v1/boot/explain?mac={MAC}")).await;

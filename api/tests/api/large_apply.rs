@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::common::Api;
 use crate::common::rack::{mac, machine};
+use crate::nodes::until;
 
 const COUNT: usize = Command::MANY_MAX + 1;
 const PRUNE: &str = "/api/v1/sets/site/apply?prune=true&max_deletions=100";
@@ -41,9 +42,7 @@ async fn deletions_come_last_and_a_second_run_does_the_rest() {
     let site: Value = (1..=COUNT).map(machine).chain([reservation]).collect();
 
     // The client leaves after the first step.
-    let first_step = api
-        .cluster
-        .applied(muster_storage::Revision(api.revision() + 1));
+    let first_step = until("the first step is written", || machines(&api) > 2);
     tokio::select! {
         answer = api.post(PRUNE, &site) => panic!("there was only one step: {}", answer.status),
         _ = first_step => {}

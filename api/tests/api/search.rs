@@ -217,6 +217,7 @@ async fn patterns_of_other_tools_work_or_are_refused() {
         ("labels.rack='r*'", r#"write labels.rack~"r*""#),
         ("name=n0?", r#"write name~"n0?""#),
         ("name='web1|db1'", "^(web1|db1)$"),
+        ("name~\"n[01-10]|m[01-10]\"", "mixes a range"),
         ("name~n[10-01]", "10 comes after 01"),
         ("name~n[01-10", "closing ]"),
         ("name~n[01:10:2]", "two numbers"),

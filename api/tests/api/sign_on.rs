@@ -72,7 +72,7 @@ async fn groups_give_roles_for_twelve_hours_and_the_record_says_so() {
         .json();
     assert_eq!(
         offers["items"],
-        json!([{"name": "company", "issuer": issuer.url, "client_id": "muster"}])
+        json!([{"name": "company", "issuer": issuer.url, "client_id": "muster", "groups_claim": "groups"}])
     );
     let alice = session(&api, &issuer, json!({})).await;
     assert_eq!(

@@ -111,7 +111,7 @@ async fn tokens_are_listed_and_revoked_one_by_one() {
         .await
         .problem(401);
     assert_eq!(status(&api, &laptop, "GET /machines").await, 200);
-    let entry = recorded(&api, "action=revoked").await[0].to_string();
+    let entry = recorded(&api, "action=revoked&outcome=done").await[0].to_string();
     assert!(entry.contains(&id) && entry.contains("laptop"), "{entry}");
 }
 

@@ -62,9 +62,12 @@ fn tokens_in(text: &str) -> impl Iterator<Item = Range<usize>> {
             let rest = text.get(start..)?;
             let length = rest.find(|c: char| !c.is_ascii_alphanumeric() && !"_-".contains(c));
             let secret = rest.get(..length.unwrap_or(rest.len()))?;
-            // A long name that people wrote has one letter case.
-            let is_random =
-                secret.contains(char::is_uppercase) && secret.contains(char::is_lowercase);
+            // A long name that people wrote has one letter case, and no long row of hexadecimal digits.
+            let is_proof =
+                |it: &str| it.len() >= LENGTH_MIN && it.bytes().all(|it| it.is_ascii_hexdigit());
+            let is_random = secret.contains(char::is_uppercase)
+                && secret.contains(char::is_lowercase)
+                || secret.split('_').any(is_proof);
             (secret.len() >= LENGTH_MIN && is_random).then_some(start..start + secret.len())
         })
 }

@@ -152,7 +152,9 @@ fn verdict(
     };
     let attempt = match machine_token::read(&keyring, machine, token) {
         Some(Grant::Install(attempt)) => attempt,
-        Some(Grant::Boot(until)) if tree.cluster().now() < until => return Ok(None),
+        Some(Grant::Boot(until)) if !machine_token::has_ended(tree.cluster(), until) => {
+            return Ok(None);
+        }
         Some(Grant::Boot(_)) => return refused("the token has expired"),
         None => return refused("the token is not valid for this machine"),
     };

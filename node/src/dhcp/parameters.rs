@@ -85,11 +85,14 @@ fn for_device(
     let classes = state.classes_of(client, subnet).map(|(_, class)| class);
     let has_boot_data =
         |class: &&Class| class.next_server.is_some() || options::has_boot_data(&class.options);
-    let classes: Vec<&Class> = classes.filter(is_meant).filter(has_boot_data).collect();
+    let classes: Vec<&Class> = classes.filter(is_meant).collect();
     classes.first()?;
     let machine = client.mac.and_then(|mac| state.machine_with_mac(mac));
+    let own = machine.filter(|_| !is_installer).map(|it| &it.options);
+    if !classes.iter().any(has_boot_data) && !own.is_some_and(options::has_boot_data) {
+        return None;
+    }
     let text = |code: u8| {
-        let own = machine.filter(|_| !is_installer).map(|it| &it.options);
         let mut all = own
             .into_iter()
             .chain(classes.iter().map(|it| &it.options))

@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use dhcproto::v4::{CLIENT_PORT, MessageType};
 use muster_raft::Cluster;
+use muster_storage::command::Sent;
 use muster_storage::model::{NodeId, Step};
 use muster_storage::{Command, Outcome, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard, RwLock};
@@ -399,9 +400,9 @@ impl Service {
         if self.progress(exchange).is_none() {
             self.announce(&[Notice::Exchange(exchange.hash, Progress::Proposed)]);
         }
-        let proposal = self
-            .cluster
-            .own_proposal(self.dated(command, exchange.received));
+        let proposal =
+            self.cluster
+                .own_proposal(self.dated(command, exchange.received, exchange.request.xid));
         let commit = self.cluster.propose(proposal);
         let outcome: Outcome = match tokio::time::timeout(COMMIT_TIMEOUT, commit).await {
             Ok(Ok(outcome)) => outcome,
@@ -437,15 +438,13 @@ impl Service {
 
     /// Adds the time when a packet came. A late RELEASE must not end a lease that the client has got since, and a late
     /// REQUEST must not bind an address that it has released since. Older nodes do not know these fields.
-    fn dated(&self, mut command: Command, received: Instant) -> Command {
-        let (sent, since_schema) = match &mut command {
-            Command::Release { sent, .. } => (sent, 2),
-            Command::Bind(bind) => (&mut bind.sent, 5),
-            _ => return command,
-        };
-        if self.cluster.read(State::schema) >= since_schema {
-            let ago = u64::try_from(received.elapsed().as_millis()).unwrap_or(u64::MAX);
-            *sent = Some(Timestamp(self.cluster.now().0.saturating_sub(ago)));
+    fn dated(&self, mut command: Command, received: Instant, xid: u32) -> Command {
+        let ago = u64::try_from(received.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let at = Timestamp(self.cluster.now().0.saturating_sub(ago));
+        match (&mut command, self.cluster.read(State::schema)) {
+            (Command::Release { sent, .. }, 2..) => *sent = Some(at),
+            (Command::Bind(bind), 5..) => bind.sent = Some(Sent { at, xid }),
+            _ => {}
         }
         command
     }

@@ -177,6 +177,12 @@ fn a_mirror_may_be_the_url_of_a_repository() {
             "--url='http://m/9/BaseOS/x86_64/os/'",
         ),
         (
+            "fedora",
+            "/42/Server/x86_64/os",
+            "fedora/ks.cfg",
+            "--url='http://m/42/Everything/x86_64/os/'",
+        ),
+        (
             "debian-13",
             "/debian/dists/trixie",
             "debian/preseed.cfg",

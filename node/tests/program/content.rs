@@ -490,7 +490,7 @@ fn check_pin_is_withheld((user, site): (Workstation, Site)) {
     );
     assert!(fetch(&user, &format!("{base}/params.json")).contains("given"));
     until("the entry of the secret", || {
-        let record = user.done("audit list --kind secret --actor machine:a-1 -o json");
+        let record = user.done("audit list --kind secret --key a-1 -o json");
         record.contains("can have own\"") && record.contains("127.0.0.1")
     });
 }

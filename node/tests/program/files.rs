@@ -185,7 +185,7 @@ fn what_is_not_written_or_may_be_meant_otherwise_is_told() {
         assert!(applied.status.success(), "{}", errors(&applied));
         let told = errors(&applied);
         let expected = format!(
-            "muster: {0}/old: files in subdirectories are not read; apply this directory separately\n\
+            "muster: {0}/old/b.yaml: files in subdirectories are not read; add -R to read them\n\
              muster: {0}/a.yaml:3: profile p: params.release: this is read as a number, so that 1.10 becomes \
              1.1; put it in quotes if it is text\n\
              muster: {0}/a.yaml:3: profile p: params.raid: `no` is read as text; write false if you mean \

@@ -54,6 +54,17 @@ fn a_prune_refuses_what_it_has_not_read() {
         }
         fs::remove_file(user.path(link)).unwrap();
     }
+    write(
+        &user,
+        ".gitmodules",
+        "[submodule \"rack2\"]\n\tpath = site/dc1/rack2\n",
+    );
+    user.check(
+        &format!("{PRUNE} -R"),
+        2,
+        "this submodule is not checked out",
+    );
+    fs::remove_file(user.path(".gitmodules")).unwrap();
     fs::create_dir(user.path("submodule")).unwrap();
     user.check(
         &format!("{PRUNE} -f submodule"),

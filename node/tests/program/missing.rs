@@ -9,10 +9,11 @@ use crate::process::said;
 use crate::site_files::logged_in;
 
 /// Commands whose argument is no name of something that must exist, or that wait until it does.
-const OF_NEW_NAMES: [&str; 12] = [
+const OF_NEW_NAMES: [&str; 13] = [
     "add",
     "backup",
     "completion",
+    "export",
     "import",
     "labelled",
     "login",

@@ -62,7 +62,7 @@ fn a_hash_is_not_hashed_again() {
     let template = "{kind: template, name: t, contents: '{{ params[`root-password-hash`] }}'}";
     apply(
         &user,
-        &format!("{template}\n---\n{{kind: machine, name: m}}"),
+        &format!("{template}\n---\n{{kind: machine, macs: [], name: m}}"),
         0,
         "",
     );
@@ -133,8 +133,9 @@ fn kernel_arguments_that_would_hold_a_machine_are_refused_at_the_write() {
     fs::write(user.path("kernel"), "k").unwrap();
     user.done("artifacts upload kernel --path kernel");
     let bootenv = "{kind: bootenv, name: b, kernel: kernel, kernel_args: '{{ params.more }}'}";
-    let machine =
-        |more: &str| format!("{{kind: machine, name: m, bootenv: b, params: {{more: '{more}'}}}}");
+    let machine = |more: &str| {
+        format!("{{kind: machine, macs: [], name: m, bootenv: b, params: {{more: '{more}'}}}}")
+    };
     apply(&user, &format!("{bootenv}\n---\n{}", machine("a")), 0, "");
     apply(&user, &machine("a || b"), 1, "kernel_args");
     user.done("apply -f site.yaml --force");

@@ -515,8 +515,17 @@ pub struct Bind {
     pub address: Ipv4Addr,
     /// The node that answers the request.
     pub node: NodeId,
-    /// When the node received the request, by the cluster's time. The command is refused if the client has released the
-    /// address since. Since schema 5.
+    /// Tells a late copy of a request from a new one. Since schema 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sent: Option<Timestamp>,
+    pub sent: Option<Sent>,
+}
+
+/// The packet of a request. Several nodes may get it, and each proposes a [`Bind`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Sent {
+    /// When the node received it, by the cluster's time.
+    pub at: Timestamp,
+    /// Its transaction id.
+    pub xid: u32,
 }

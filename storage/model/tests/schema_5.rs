@@ -1,6 +1,6 @@
 //! The rules for leases that begin with schema 5.
 
-use muster_model::command::{Bind, DhcpClient};
+use muster_model::command::{Bind, DhcpClient, Sent};
 use muster_model::{
     Command, LeaseState, Mac, NodeId, Object, Octets, Rejection, Reservation, Timestamp,
 };
@@ -38,8 +38,9 @@ const MAC: Mac = Mac([0x00, 0x02, 0xc9, 0x12, 0x34, 0x56]);
 #[test]
 fn a_request_from_before_its_release_binds_nothing() {
     let (mut world, client) = (world(5), client(Some(MAC), None));
-    let bind = |sent: Timestamp| {
-        let (client, address, node, sent) = (client.clone(), ip(100), NodeId(1), Some(sent));
+    let bind = |at: Timestamp, xid| {
+        let (client, address, node, sent) =
+            (client.clone(), ip(100), NodeId(1), Some(Sent { at, xid }));
         Command::Bind(Box::new(Bind {
             client,
             address,
@@ -47,19 +48,28 @@ fn a_request_from_before_its_release_binds_nothing() {
             sent,
         }))
     };
-    let request = bind(world.now);
+    let (request, older) = (bind(world.now, 2), bind(world.now, 1));
+    let released_at = world.now.plus_secs(1);
     world.apply(request.clone()).result.unwrap();
-    world.now = world.now.plus_secs(1);
+    // One copy gets into the log while the RELEASE is on its way, and the others after it.
+    world.now = Timestamp(released_at.0 + 100);
     world.apply(request.clone()).result.unwrap();
-    world.release(&client, ip(100)).result.unwrap();
+    let release = Command::Release {
+        client: Box::new(client.clone()),
+        address: ip(100),
+        sent: Some(released_at),
+    };
+    world.apply(release).result.unwrap();
 
-    let late = world.apply(request).result;
-    assert!(matches!(late, Err(Rejection::Stale { .. })), "{late:?}");
+    for late in [request, older] {
+        let late = world.apply(late).result;
+        assert!(matches!(late, Err(Rejection::Stale { .. })), "{late:?}");
+    }
     assert_eq!(
         world.state.lease(ip(100)).unwrap().object.state,
         LeaseState::Released
     );
-    world.apply(bind(world.now)).result.unwrap();
+    world.apply(bind(released_at, 3)).result.unwrap();
 }
 
 #[test]

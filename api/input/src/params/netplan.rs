@@ -61,7 +61,7 @@ pub fn read(written: &Value) -> Value {
     if let Some(version) = settings.get_mut("version").filter(|it| **it == "2") {
         *version = 2.into();
     }
-    settings.retain(|name, value| !(KINDS.contains(&name.as_str()) && value.is_null()));
+    settings.retain(|_, value| !value.is_null() && *value != json!({}));
     for kind in KINDS {
         let links = settings.get_mut(kind).and_then(Value::as_object_mut);
         for (name, link) in links.into_iter().flatten() {

@@ -64,6 +64,7 @@ pub enum KeyError {
 }
 
 const NO_KEY: &str = "is not a public SSH key; write its type, its data and an optional comment on one line, as the .pub file has them";
+const FOLDED: &str = "shares its line with a `#` comment that has a key; put each on a line of its own, and in YAML write `|` in place of `>`";
 const DAMAGED: &str = "is cut off or damaged; copy all of it again from its .pub file";
 
 /// The keys of a text, without empty lines and comments.
@@ -86,7 +87,14 @@ pub fn read(text: &str) -> Result<Vec<String>, KeyError> {
         let number = keys.len() + 1;
         keys.push(key.map_err(|why| KeyError::Unusable(number, named(line), why))?);
     }
-    Ok(keys)
+    match keys.is_empty() && text.contains(DATA) {
+        true => Err(KeyError::Unusable(
+            1,
+            String::new(),
+            "is inside of a `#` comment, and there is no other; in YAML write `|` in place of `>`",
+        )),
+        false => Ok(keys),
+    }
 }
 
 /// Whether a text has a private key.
@@ -243,6 +251,9 @@ fn from_line<'a>(mut line: &'a str, lines: &mut VecDeque<&'a str>) -> Result<Str
     let mut comment = rest.to_owned();
     if let Some((own, ..)) = split(rest).filter(|(.., data)| !data.is_empty()) {
         // Its options would become part of this comment, and limit nothing.
+        if own.contains('#') {
+            return Err(FOLDED);
+        }
         if own.split(' ').any(is_option) {
             return Err(
                 "is followed by a key with options on the same line; put each key on a line of its own",
@@ -366,6 +377,8 @@ mod tests {
             ),
             (format!("web1 {A}"), "no option of sshd"),
             (format!("{A} a restrict {B}"), "a line of its own"),
+            (format!("{A} ana # {B} left"), "a `#` comment"),
+            (format!("# ours {A} ana"), "a `#` comment"),
             (format!("{A}\ngh:ben"), "key 2 is not a public SSH key"),
             (
                 "SHA256:abc ana (ED25519)".to_owned(),

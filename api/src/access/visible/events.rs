@@ -22,6 +22,9 @@ pub fn change(rights: &Rights, state: &State, change: &Change) -> Option<Event> 
     let mut shown = view::change(state, change);
     let object = &mut shown.object.as_mut()?.0;
     *object = subject(rights, state, &change.subject, object.take())?;
+    if let Subject::Object(it) = &change.subject {
+        super::hide_webhook_path(it, object);
+    }
     Some(shown)
 }
 

@@ -13,9 +13,12 @@ async fn no_single_event_holds_up_the_others() {
     let mut receiver = subscribe(&api, "hook", json!({"events": ["machine", "template"]})).await;
     for (name, length) in [("huge", 300_000), ("large", 50_000)] {
         let params = json!({"text": "x".repeat(length)});
-        api.post("/api/v1/machines", &json!({"name": name, "params": params}))
-            .await
-            .expect(201);
+        api.post(
+            "/api/v1/machines",
+            &json!({"name": name, "macs": [], "params": params}),
+        )
+        .await
+        .expect(201);
     }
     assert_eq!(
         receiver.expect("machine.created huge").await["omitted"],

@@ -11,7 +11,7 @@ muster_disks_with() (
             path) [ "$(readlink -f "$2")" = "/dev/$disk" ] || continue ;;
             serial) muster_serials "$disk" | muster_has_line "$2" || continue ;;
             wwn) muster_wwns "$disk" | muster_has_line "$2" || continue ;;
-            model) muster_model "$disk" | tr A-Z_ 'a-z ' | grep -qF -e "$2" || continue ;;
+            model) { muster_model "$disk"; muster_udev "$disk" ID_MODEL; } 2>/dev/null | tr A-Z_ 'a-z ' | grep -qF -e "$2" || continue ;;
             size) [ "$size" -ge "$2" ] && [ "$size" -le "${3:-$size}" ] || continue ;;
             largest | smallest)
                 [ "$1" = largest ] || size=-$size

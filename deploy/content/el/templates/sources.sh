@@ -6,7 +6,11 @@
 {%- set arch = "aarch64" if medium.arch == "arm64" else medium.facts.arch | default(value=medium.arch) -%}
 {%- set folders = folders | default(value=["BaseOS", "AppStream"]) -%}
 {#- People copy the URL of a repository, or of the folder with the ISOs. -#}
-{%- set ends = [it for it in [...folders, "isos"] if "/" ~ it ~ "/" ~ arch in mirror or (it != "isos" and "/" ~ it ~ "/" in mirror ~ "/")] -%}
+{%- set above = (mirror ~ "/") | split(pat="/" ~ arch ~ "/") -%}
+{%- set is_below = above | length > 1 and (above[1] | split(pat="/") | first in ["os", "iso", "kickstart"] or above[0] is ending_with(pat="/isos")) -%}
+{%- set steps = above[0] | split(pat="/") -%}
+{%- set mirror = steps[:-1] | join(sep="/") if is_below else mirror -%}
+{%- set ends = [it for it in folders if "/" ~ it ~ "/" in mirror ~ "/"] -%}
 {%- set mirror = (mirror ~ "/") | split(pat="/" ~ ends[0] ~ "/") | first if ends else mirror -%}
 : >sources.ks
 {%- if mirror %}

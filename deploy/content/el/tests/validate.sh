@@ -16,6 +16,7 @@ for rendering; do
         inside pre >&2
         inside post >&2
         check_end
+        [ "$(cat "$root/commands" | grep -c ^wipefs || true)" = 0 ]
         # Each disk of a RAID needs a biosboot. Anaconda only warns of the second one, but ksvalidator fails on warnings.
         sed -i '/^part biosboot/{n;/^part biosboot/d}' "$root/tmp/muster/disks.ks"
         sed -e "/^%include.*sources/r $root/tmp/muster/sources.ks" -e "/^%include.*disks/r $root/tmp/muster/disks.ks" \

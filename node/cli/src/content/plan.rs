@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use muster_model::Content;
 
 use super::{Catalogs, Error};
-use muster_content::Names;
+use muster_content::{Catalog, Names};
 
 /// How the version of one content compares with that of another.
 pub fn age(one: &Content, other: &Content) -> Ordering {
@@ -70,6 +70,28 @@ impl Catalogs {
         }
     }
 
+    /// These names, and installed content of the same source that is older and shares something with them. Content that
+    /// comes together was tested together.
+    fn with_older_users(&self, names: &[String], source: &Catalog) -> Result<Vec<String>, Error> {
+        let is_older = |it: &&Content| {
+            self.installed
+                .get(&it.name)
+                .is_some_and(|old| age(old, it).is_lt())
+        };
+        let upgraded = Vec::from_iter(self.with_required(names)?.into_iter().filter(is_older));
+        let mut all = names.to_vec();
+        for other in source.iter().filter(is_older) {
+            let required = self.with_required(std::slice::from_ref(&other.name))?;
+            if required
+                .iter()
+                .any(|it| it.name != other.name && upgraded.contains(it))
+            {
+                all.push(other.name.clone());
+            }
+        }
+        Ok(all)
+    }
+
     /// What differs from the installed content.
     pub(super) fn to_upgrade(
         &self,
@@ -101,7 +123,7 @@ impl Catalogs {
         let names = if names.is_empty() {
             all.collect()
         } else {
-            names.to_vec()
+            self.with_older_users(names, source)?
         };
         let mut changed = Vec::new();
         for new in self.with_required(&names)? {

@@ -138,6 +138,19 @@ enum Entry {
     Unreadable(String),
 }
 
+/// Whether a directory is empty, and git has a repository for its place.
+fn is_absent_submodule(folder: &Path) -> bool {
+    let is_empty = folder.read_dir().is_ok_and(|mut it| it.next().is_none());
+    let Some(folder) = folder.canonicalize().ok().filter(|_| is_empty) else {
+        return false;
+    };
+    folder.ancestors().any(|top| {
+        let listed = std::fs::read_to_string(top.join(".gitmodules")).unwrap_or_default();
+        let mut settings = listed.lines().filter_map(|it| it.split_once('='));
+        settings.any(|(name, path)| name.trim() == "path" && top.join(path.trim()) == folder)
+    })
+}
+
 impl Walk {
     fn read(&self, folder: &Path, recursive: bool, listing: &mut Listing) -> Result<Found, Error> {
         let mut found = Found::default();
@@ -210,6 +223,12 @@ impl Walk {
             return None;
         }
         match target {
+            Ok(it) if it.is_dir() && !is_hidden && is_absent_submodule(path) => {
+                Some(Entry::Unreadable(
+                    "this submodule is not checked out; run `git submodule update --init`"
+                        .to_owned(),
+                ))
+            }
             Ok(it) if it.is_dir() => (!is_hidden).then_some(Entry::Folder),
             Ok(_) if !has_ending => None,
             Ok(it) if !it.is_file() => {

@@ -80,6 +80,11 @@ async fn list_mirrors(
 ) -> Result<(), Error> {
     let all = mirrors(context, systems).await?.into_iter();
     let chosen = all.filter(|(system, _)| only.is_none_or(|it| it == system));
+    let chosen = Vec::from_iter(chosen);
+    if let Some(name) = only.filter(|_| chosen.is_empty()) {
+        check_name(context, systems, name).await?;
+    }
+    let chosen = chosen.into_iter();
     if context.printer.for_programs() {
         let items = chosen.map(|(system, url)| json!({"system": system, "url": url}));
         return context.printer.object(&items.collect());

@@ -179,6 +179,11 @@ pub fn lacks(before: &Value, now: &Value) -> impl Iterator<Item = String> {
 fn compare(before: &Value, now: &Value, place: &str, gone: &mut Vec<String>) {
     match (before, now) {
         (Value::String(any), _) if any == ANY => {}
+        // Built-in content gets newer versions.
+        (Value::String(before), Value::String(now))
+            if (place.ends_with(".installed") || place.ends_with(".offered"))
+                && before.starts_with("1.")
+                && now.starts_with("1.") => {}
         (Value::Object(before), Value::Object(now)) => {
             for (name, value) in before {
                 let place = format!("{place}.{name}");

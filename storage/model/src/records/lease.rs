@@ -69,6 +69,9 @@ pub struct Lease {
     /// Option 97 as it was last received. Only firmware sends it, operating systems do not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uuid: Option<Uuid>,
+    /// The transaction id of the request that it was last written for. Since schema 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub xid: Option<u32>,
 }
 
 impl Lease {

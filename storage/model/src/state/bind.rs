@@ -20,6 +20,9 @@ const EXPIRE_MAX: usize = 1000;
 /// The committed end of a lease is at most this many seconds later than the end that the client was told.
 const AHEAD_SECS_MAX: u64 = 3600;
 
+/// A new request can seem older than the release before it by so much, because the time of a node follows the leader's.
+const CLOCK_LAG_MS: u64 = 500;
+
 impl State {
     pub(super) fn bind(&mut self, context: Context<'_>, bind: &Bind) -> Result<Effect, Rejection> {
         let (client, address, at) = (&bind.client, bind.address, context.at);
@@ -31,12 +34,19 @@ impl State {
             .as_ref()
             .filter(|record| record.object.client == key)
             .map(|record| &record.object);
-        if let Some((record, sent)) = old.as_ref().zip(bind.sent)
-            && own.is_some_and(|lease| lease.state == LeaseState::Released)
-            && record.updated_at > sent
-        {
-            let current = record.revision;
-            return Err(Rejection::Stale { current });
+        if let Some(((record, lease), sent)) = old.as_ref().zip(own).zip(bind.sent) {
+            let is_copy = lease.xid == Some(sent.xid) && record.updated_at >= sent.at;
+            let is_overtaken = record.updated_at.0 > sent.at.0.saturating_add(CLOCK_LAG_MS);
+            match lease.state {
+                // If this wrote the lease again, a RELEASE that is on its way would count as late.
+                LeaseState::Bound if is_copy => return Ok(Effect::Bound(Box::new(lease.clone()))),
+                LeaseState::Released if is_copy || is_overtaken => {
+                    return Err(Rejection::Stale {
+                        current: record.revision,
+                    });
+                }
+                _ => {}
+            }
         }
         let running = own.filter(|lease| lease.state == LeaseState::Bound);
         let lease = Lease {
@@ -84,6 +94,7 @@ impl State {
                 .traits
                 .uuid
                 .or_else(|| own.and_then(|lease| lease.uuid)),
+            xid: bind.sent.map(|it| it.xid),
         };
         // A client has only one address in a network. Its other leases there are released.
         let on_link = |name: &str| {
@@ -236,6 +247,7 @@ impl State {
             boots: own.is_some_and(|lease| lease.boots),
             relay: None,
             uuid: own.and_then(|lease| lease.uuid),
+            xid: None,
         };
         let created_at = old.as_ref().map_or(at, |record| record.created_at);
         self.write_lease(context, lease, created_at, Action::Updated);

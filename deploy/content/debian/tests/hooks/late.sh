@@ -1,1 +1,2 @@
+#!/bin/sh
 echo "it's m1" >/etc/motd

@@ -1,0 +1,33 @@
+//! Sets the cluster's time on the order of an administrator.
+
+use muster_storage::{Command, Timestamp};
+
+use crate::Error;
+use crate::clock::BEHIND;
+use crate::cluster_time::agreed_now;
+use crate::node::Node;
+use crate::proposals::{Author, Proposals};
+
+/// Sets the cluster's time to that of the nodes' clocks, forward or back. Returns the time before and after.
+pub async fn correct(
+    node: &Node,
+    proposals: &Proposals,
+    author: Author,
+) -> Result<[Timestamp; 2], Error> {
+    let disagree = "no majority of the nodes' clocks shows the same time; set the clocks first";
+    let to = Timestamp(agreed_now(node).ok_or_else(|| Error::Refused(disagree.to_owned()))?);
+    let from = node.memory.now();
+    let command = match to > from {
+        _ if to.0.abs_diff(from.0) <= BEHIND => return Ok([from, from]),
+        true => Command::CorrectTime { to },
+        false => Command::SetTimeBack { to },
+    };
+    let refused = |rejection: muster_storage::Rejection| Error::Refused(rejection.to_string());
+    node.memory
+        .read(|state| state.check_needs(&command))
+        .map_err(refused)?;
+    let outcome = proposals.command(author, command).await?;
+    outcome.result.map_err(refused)?;
+    node.wait_applied(outcome.revision.log_index()).await;
+    Ok([from, to])
+}
