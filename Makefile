@@ -106,7 +106,7 @@ test-upgrade: setup previous
 	$(stories) --profile long -E 'test(/^upgrade::/)'
 
 # Debian's own installers by every firmware, whole installs, and the media image, rescue and memtest: several hours.
-# CASES has parts of the names of the tests to run: `make test-systems CASES='debian_13_arm64 lvm images'`.
+# CASES has parts of the names of the tests to run: `make test-systems CASES='debian_13_arm64 used_disks images'`.
 CASES ?=
 test-systems: payload
 	$(stories) --profile systems $(subst -,_,$(CASES))

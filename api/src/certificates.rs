@@ -7,9 +7,7 @@ use muster_storage::model::{Certificate, HIDDEN, Object, Settings};
 use muster_storage::{State, Timestamp};
 use muster_types::Problem;
 use rustls::pki_types::ServerName;
-use rustls::sign::CertifiedKey;
 
-use crate::prepare;
 use chain::Chain;
 
 /// The most certificates of a cluster. A handshake for a name of the site looks at each.
@@ -95,28 +93,6 @@ pub fn why_unused(state: &State, certificate: &Certificate, now: Timestamp) -> O
         ),
         Ok(chain) => (now < chain.from).then(|| format!("it is not valid before {}", chain.from)),
     }
-}
-
-/// The certificate that the syslog server gets: of those that have begun, the one that ends last.
-pub(crate) fn for_syslog(cluster: &Cluster) -> Result<Option<CertifiedKey>, String> {
-    let all = cluster.read(|state| {
-        Vec::from_iter(
-            state
-                .all::<Certificate>()
-                .filter(|it| it.for_syslog)
-                .cloned(),
-        )
-    });
-    let chains = all
-        .into_iter()
-        .filter_map(|it| Some((Chain::of(&it).ok()?, it)));
-    let begun = chains.filter(|(chain, _)| chain.from <= cluster.now());
-    let Some((chain, certificate)) = begun.max_by_key(|(chain, _)| chain.until) else {
-        return Ok(None);
-    };
-    let key =
-        prepare::open_secret(cluster, &Object::Certificate(certificate)).map_err(|it| it.detail)?;
-    chain.with_key(&key).map(Some)
 }
 
 /// Until when a name of the site has a certificate of the company, without a gap.

@@ -8,10 +8,10 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use muster_client::outbound;
 use muster_raft::Cluster;
-use muster_storage::model::Syslog;
+use muster_storage::model::{Certificate, Object, Syslog};
 use nix::sys::socket::{setsockopt, sockopt};
 use rustls::pki_types::ServerName;
-use rustls::sign::SingleCertAndKey;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -20,7 +20,8 @@ use tokio_rustls::client::TlsStream;
 
 use super::body;
 use super::target::Event;
-use crate::certificates;
+use crate::certificates::chain::Chain;
+use crate::prepare;
 
 /// RFC 5425 §4.1.
 const PORT: u16 = 6514;
@@ -70,7 +71,7 @@ impl Link {
     pub async fn open(cluster: &Cluster, syslog: &Syslog) -> Result<Self, String> {
         let (name, port) = server(&syslog.address)?;
         let mut tls = outbound::load_tls(syslog.ca.clone()).await?;
-        if let Some(own) = certificates::for_syslog(cluster)? {
+        if let Some(own) = own_certificate(cluster)? {
             tls.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(own));
         }
         let tls = TlsConnector::from(Arc::new(tls));
@@ -110,6 +111,28 @@ impl Link {
             let _ = self.0.read_u8().await;
         }
     }
+}
+
+/// The certificate that the syslog server gets: of those that have begun, the one that ends last.
+fn own_certificate(cluster: &Cluster) -> Result<Option<CertifiedKey>, String> {
+    let all = cluster.read(|state| {
+        Vec::from_iter(
+            state
+                .all::<Certificate>()
+                .filter(|it| it.for_syslog)
+                .cloned(),
+        )
+    });
+    let chains = all
+        .into_iter()
+        .filter_map(|it| Some((Chain::of(&it).ok()?, it)));
+    let begun = chains.filter(|(chain, _)| chain.from <= cluster.now());
+    let Some((chain, certificate)) = begun.max_by_key(|(chain, _)| chain.until) else {
+        return Ok(None);
+    };
+    let key =
+        prepare::open_secret(cluster, &Object::Certificate(certificate)).map_err(|it| it.detail)?;
+    chain.with_key(&key).map(Some)
 }
 
 async fn in_time<T>(work: impl Future<Output = io::Result<T>>) -> Result<T, String> {

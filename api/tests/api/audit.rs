@@ -346,9 +346,12 @@ async fn diagnosis_and_logs_are_for_those_who_may_read_what_they_name() {
 #[tokio::test]
 async fn what_was_not_done_has_the_words_of_what_was() {
     let api = Api::new().await;
-    api.put("/api/v1/machines/m1", &json!({"macs": []}))
-        .await
-        .expect(201);
+    api.put(
+        "/api/v1/machines/m1",
+        &json!({"macs": ["52:54:00:00:00:01"]}),
+    )
+    .await
+    .expect(201);
     let viewer = api.robot("eve", rule("read", "machines")).await;
     for request in [
         "DELETE /machines/m1",

@@ -42,7 +42,9 @@ fn a_device_gets_boot_data_only_from_a_class_that_names_it() {
         (MAC, 77, "phone", "0.0.0.0", "tftp.example.org", ""),
         (MAC, 60, "cisco", "10.77.0.9", "10.77.0.9", "a.cfg"),
         (OTHER, 60, "cisco", "10.77.0.9", "10.77.0.9", "own"),
-        (OTHER, 60, "udhcp 1.36", "0.0.0.0", "", ""),
+        (OTHER, 60, "udhcp 1.36", "10.77.0.1", "10.77.0.1", "own"),
+        (MAC, 60, "udhcp 1.36", "0.0.0.0", "", ""),
+        (OTHER, 60, "MSFT 5.0", "0.0.0.0", "", ""),
         (OTHER, 60, "d-i", "0.0.0.0", "", ""),
         (MAC, 60, "MSFT 5.0", "0.0.0.0", "", ""),
     ] {

@@ -106,12 +106,12 @@ fn refuse(mut stream: impl Write, status: u16, code: &str) {
     );
     let head = "content-type: application/problem+json\r\nmuster-node: n1\r\nconnection: close";
     let length = body.len();
-    write!(
-        stream,
-        "HTTP/1.1 {status} No\r\n{head}\r\ncontent-length: {length}\r\n\r\n{body}"
-    )
-    .unwrap();
-    stream.flush().unwrap();
+    let answer =
+        format!("HTTP/1.1 {status} No\r\n{head}\r\ncontent-length: {length}\r\n\r\n{body}");
+    // A client may leave as soon as it has seen that the node is an older one.
+    let _ = stream
+        .write_all(answer.as_bytes())
+        .and_then(|()| stream.flush());
 }
 
 /// Makes a node look like one of 0.2.0 at another socket. It has only the operations and the parameters that the

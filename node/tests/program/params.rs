@@ -62,7 +62,7 @@ fn a_hash_is_not_hashed_again() {
     let template = "{kind: template, name: t, contents: '{{ params[`root-password-hash`] }}'}";
     apply(
         &user,
-        &format!("{template}\n---\n{{kind: machine, macs: [], name: m}}"),
+        &format!("{template}\n---\n{{kind: machine, macs: ['52:54:00:00:00:09'], name: m}}"),
         0,
         "",
     );
@@ -134,7 +134,9 @@ fn kernel_arguments_that_would_hold_a_machine_are_refused_at_the_write() {
     user.done("artifacts upload kernel --path kernel");
     let bootenv = "{kind: bootenv, name: b, kernel: kernel, kernel_args: '{{ params.more }}'}";
     let machine = |more: &str| {
-        format!("{{kind: machine, macs: [], name: m, bootenv: b, params: {{more: '{more}'}}}}")
+        format!(
+            "{{kind: machine, macs: ['52:54:00:00:00:09'], name: m, bootenv: b, params: {{more: '{more}'}}}}"
+        )
     };
     apply(&user, &format!("{bootenv}\n---\n{}", machine("a")), 0, "");
     apply(&user, &machine("a || b"), 1, "kernel_args");

@@ -11,11 +11,14 @@ use super::{HOOK, create, machine, problem, subscribe};
 async fn no_single_event_holds_up_the_others() {
     let api = isolated().await.working();
     let mut receiver = subscribe(&api, "hook", json!({"events": ["machine", "template"]})).await;
-    for (name, length) in [("huge", 300_000), ("large", 50_000)] {
+    for (name, length, mac) in [
+        ("huge", 300_000, "52:54:00:00:01:01"),
+        ("large", 50_000, "52:54:00:00:01:02"),
+    ] {
         let params = json!({"text": "x".repeat(length)});
         api.post(
             "/api/v1/machines",
-            &json!({"name": name, "macs": [], "params": params}),
+            &json!({"name": name, "macs": [mac], "params": params}),
         )
         .await
         .expect(201);

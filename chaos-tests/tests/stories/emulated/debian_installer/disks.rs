@@ -36,26 +36,41 @@ mod long {
     use super::*;
 
     cases! {
-        unnamed: story("unnamed", Firmware::Bios, End::Refused);
-        raid1: story("raid1", Firmware::Bios, End::Partitioned);
-        encrypted: story("encrypted", Firmware::Bios, End::Partitioned);
-        lvm: story("lvm", Firmware::Uefi, End::Reached("admin@10.77.0.60"));
-        plain: story("plain", Firmware::Bios, End::Reached("root@10.77.0.60"));
-        server: story("server", Firmware::SecureBoot, End::Reached("root@10.77.0.60"));
+        unnamed: story(Firmware::Bios, &[("unnamed", End::Refused)]);
+        plain: story(Firmware::Bios, &[("plain", End::Reached("root@10.77.0.60"))]);
+        server: story(Firmware::SecureBoot, &[("server", End::Reached("root@10.77.0.60"))]);
+        used_disks_by_bios: layouts_in_turn(Firmware::Bios, End::Partitioned);
+        used_disks_by_uefi: layouts_in_turn(Firmware::Uefi, End::Reached("admin@10.77.0.60"));
     }
 }
 
-fn story(name: &str, firmware: Firmware, end: End) -> Result<()> {
-    let site = Site::new(SYSTEM, firmware)?;
-    with_logs(&site.cluster, || install(&site, name, end))
+/// Each layout is written over what the one before has left on the disks.
+fn layouts_in_turn(firmware: Firmware, last: End) -> Result<()> {
+    let [lvm, raid1, encrypted] =
+        ["lvm", "raid1", "encrypted"].map(|name| (name, End::Partitioned));
+    story(firmware, &[lvm, encrypted, raid1, ("lvm", last)])
 }
 
-fn install(site: &Site, name: &str, end: End) -> Result<()> {
+fn story(firmware: Firmware, installs: &[(&str, End)]) -> Result<()> {
+    let site = Site::new(SYSTEM, firmware)?;
+    with_logs(&site.cluster, || {
+        let (mirror, hardware) = (mirror(&site)?, hardware(&site)?);
+        installs.iter().try_for_each(|(name, end)| {
+            install(&site, (&mirror, &hardware), name, *end).with_context(|| format!("case {name}"))
+        })
+    })
+}
+
+fn install(
+    site: &Site,
+    (mirror, hardware): (&Mirror, &[String]),
+    name: &str,
+    end: End,
+) -> Result<()> {
     let own = fixture(&format!("{name}.yaml"))?;
     site.cluster
         .apply(&format!("{}---\n{own}", fixture("lab.yaml")?))?;
-    let mirror = mirror(site)?;
-    let mut machine = site.install(&mirror, &hardware(site)?)?;
+    let mut machine = site.install(mirror, hardware)?;
     site.wait_report(&mut machine, "has started", STEP)?;
     match end {
         End::Refused => {
@@ -66,7 +81,13 @@ fn install(site: &Site, name: &str, end: End) -> Result<()> {
         }
         End::Partitioned => {
             site.wait_report(&mut machine, "erases /dev/vdb", STEP)?;
-            machine.wait_for("Installing the base system", STEP)?;
+            site.wait_screen(&mut machine, "Installing the base system")?;
+            println!(
+                "{name} is partitioned {} s after power-on",
+                machine.age().as_secs()
+            );
+            drop(machine);
+            site.cluster.cli(&["machines", "cancel", "web1"])?.ok()?;
             is_untouched(site, "data")
         }
         End::Reached(target) => {

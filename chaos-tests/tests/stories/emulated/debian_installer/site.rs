@@ -125,6 +125,23 @@ impl Site {
         Ok(reports)
     }
 
+    /// Waits for a text on the console, unless the install fails first.
+    pub(super) fn wait_screen(&self, machine: &mut Machine, text: &str) -> Result<()> {
+        let has_failed = wait_until(&format!("{text:?} on the console"), STEP, || {
+            let is_there = machine.wait_for(text, PACE).is_ok();
+            let has_failed = !machine.is_on() || self.phase()? == "failed";
+            Ok((is_there || has_failed).then_some(has_failed))
+        })
+        .with_context(|| machine.tail())?;
+        ensure!(
+            !has_failed,
+            "{}\n{}",
+            self.muster(&["machines", "report", "web1"])?,
+            machine.tail()
+        );
+        Ok(())
+    }
+
     /// Runs a script at `USER@ADDRESS`, as soon as SSH answers there.
     pub(super) fn ssh(&self, target: &str, script: &str) -> Result<String> {
         let options = [
