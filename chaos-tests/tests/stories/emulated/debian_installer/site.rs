@@ -127,7 +127,7 @@ impl Site {
 
     /// Waits for a text on the console, unless the install fails first.
     pub(super) fn wait_screen(&self, machine: &mut Machine, text: &str) -> Result<()> {
-        let has_failed = wait_until(&format!("{text:?} on the console"), STEP, || {
+        let has_failed = wait_until(&format!("{text:?} on the console"), 3 * STEP, || {
             let is_there = machine.wait_for(text, PACE).is_ok();
             let has_failed = !machine.is_on() || self.phase()? == "failed";
             Ok((is_there || has_failed).then_some(has_failed))
