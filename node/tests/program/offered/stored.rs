@@ -56,9 +56,11 @@ fn open(dir: &Path) -> (Node, String, Value) {
         let socket = UnixStream::connect(dir.join("muster.sock")).unwrap();
         exchange(socket, &format!("GET /api/v1/{path}"))
     };
-    // A restored node has a stand-in for a name until it has told the cluster its own.
+    // A restored node has a stand-in for a name until it has told the cluster its own. `nodes` shows its own name
+    // from the start, but the holders of artifacts are named as the cluster knows them.
     until("the node's name", || {
-        get("nodes")["body"].to_string().contains(r#""name":"n1""#)
+        let answer = get("artifacts");
+        answer["code"] == "200" && !answer["body"].to_string().contains(r#""restored""#)
     });
     let answers = READ.iter().filter_map(|path| {
         let answer = get(path);
