@@ -139,6 +139,14 @@ pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value 
 
 /// What the cluster adds to a user.
 pub fn of_user(state: &State, user: &muster_storage::model::User) -> OfUser {
+    let robot = Some(user.is_robot());
+    if user.identity.is_none() {
+        return OfUser {
+            robot,
+            effective_roles: None,
+            roles_from: None,
+        };
+    }
     let mut given = Vec::from_iter(
         user.roles
             .iter()
@@ -157,9 +165,9 @@ pub fn of_user(state: &State, user: &muster_storage::model::User) -> OfUser {
         .iter()
         .map(|(role, from)| format!("{role} from {from}"));
     OfUser {
-        robot: Some(user.is_robot()),
-        effective_roles: user.identity.is_some().then_some(roles),
-        roles_from: user.identity.is_some().then(|| from.collect()),
+        robot,
+        effective_roles: Some(roles),
+        roles_from: Some(from.collect()),
     }
 }
 

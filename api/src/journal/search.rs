@@ -61,6 +61,9 @@ const WORDS_OF_REFUSALS: [(&str, &str); 9] = [
 
 /// Whether a word of either vocabulary means what was not done.
 fn is_other_word(word: &str, act: &Act) -> bool {
+    if act.outcome == Ending::Done {
+        return false;
+    }
     let of_route = |end: &str| {
         act.detail
             .split(':')
@@ -79,7 +82,7 @@ fn is_other_word(word: &str, act: &Act) -> bool {
         ("install", _) => act.kind == "install",
         pair => WORDS_OF_REFUSALS.contains(&pair) || WORDS_OF_REFUSALS.contains(&(pair.1, pair.0)),
     };
-    act.outcome != Ending::Done && (is_same || act.detail.contains(&format!("the right `{word}`")))
+    is_same || act.detail.contains(&format!("the right `{word}`"))
 }
 
 /// The other kind that finds an act. It is the one under which 0.3.0 has stored what was not done.

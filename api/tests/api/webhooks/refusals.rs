@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use muster_storage::journal::Receiver;
 use serde_json::{Value, json};
 
-use super::receiver::isolated;
+use super::receiver::{isolated, until};
 use super::{HOOK, create, machine, problem, subscribe};
 
 #[tokio::test]
@@ -65,9 +66,17 @@ async fn a_receiver_may_ask_for_a_pause_or_for_the_end() {
     let again = receiver.call().await;
     assert!(asked_at.elapsed() >= Duration::from_secs(3));
     again.answer(410);
-    while !problem(&api, "hook").await.contains("410") {
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    until(&api, "the problem of the 410", |state| {
+        let delivery = state
+            .delivery(&Receiver::Webhook("hook".to_owned()))
+            .unwrap();
+        delivery
+            .problem
+            .as_ref()
+            .is_some_and(|it| it.contains("410"))
+    })
+    .await;
+    assert!(problem(&api, "hook").await.contains("410"));
     assert!(receiver.is_quiet());
     api.patch(HOOK, &json!({"description": "it is back"}))
         .await
