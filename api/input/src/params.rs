@@ -21,15 +21,12 @@ pub enum Fitted {
 
 /// Reads values without quotes as the schema of their param wants them: as the text that was typed, or `yes` as true.
 pub fn fit(value: &mut Node, schema: &Value, which: Fitted) {
-    let value = match &mut value.content {
-        Content::Map(fields) if netplan::is_wanted_by(schema) => {
-            match fields.iter_mut().find(|it| it.name == netplan::TOP) {
-                Some(top) => return fit(&mut top.value, schema, which),
-                None => value,
-            }
-        }
-        _ => value,
-    };
+    if netplan::is_wanted_by(schema)
+        && let Content::Map(fields) = &mut value.content
+        && let Some(top) = fields.iter_mut().find(|it| it.name == netplan::TOP)
+    {
+        return fit(&mut top.value, schema, which);
+    }
     fit_to(value, vec![schema], schema, which);
 }
 
