@@ -37,9 +37,12 @@ for rendering; do
         rm -r "$block"/{nvme0n1/nvme0n1p1,md127}
         [ "$(grep -o '^dmsetup.*\|^mdadm.*\|^wipefs.*' "$root/commands" | sed 's/.* //' | xargs)" = 'old-root /dev/md127 /dev/nvme0n1p1 /dev/nvme0n1' ]
         grep -q '^volgroup vg_m1_2 ' "$root/tmp/muster/disks.ks"
-        echo "DBG ui.tui: Validation has been completed: ValidationReport(error_messages=['Too small'])" >"$root/tmp/anaconda.log"
-        inside onerror >&2
-        grep -q 'Too small' "$root/reports"
+        # Anaconda of RHEL 10 logs the first text, and that of RHEL 9 the second.
+        for text in 'Validation has been completed' 'Partitioning has been applied'; do
+            echo "DBG ui.tui: $text: ValidationReport(error_messages=['Too small after $text'])" >"$root/tmp/anaconda.log"
+            inside onerror >&2
+            grep -q "Too small after $text" "$root/reports"
+        done
         [ -e "$root/waits" ]
     fi
 
