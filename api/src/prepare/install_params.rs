@@ -3,6 +3,7 @@
 //! They go by name, because people set params before the content that declares them is installed. A site that declares
 //! such a name itself may mean something else by it.
 
+use muster_input::params::netplan;
 use muster_input::params::ssh_keys::{self, KeyError};
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, Object, ObjectKind};
@@ -57,15 +58,27 @@ pub fn unusable_key(state: &State, object: &Object) -> Option<(String, String)> 
     counts.then(|| (field, problem.to_string()))
 }
 
-/// Names that no system is likely to know. They are not refused, because a system may be newer than this program.
+/// Values that are unlikely to work. They are not refused, because a system may be newer than this program.
 pub fn warnings(state: &State, object: &Object) -> Vec<String> {
-    type Rule = fn(&str) -> Option<String>;
-    let rules: [(&str, Rule); 2] = [("timezone", unknown_zone), ("keyboard", unknown_keyboard)];
+    type Rule = fn(&Value) -> Vec<String>;
+    let rules: [(&str, Rule); 3] = [
+        ("timezone", |it| {
+            Vec::from_iter(it.as_str().and_then(unknown_zone))
+        }),
+        ("keyboard", |it| {
+            Vec::from_iter(it.as_str().and_then(unknown_keyboard))
+        }),
+        ("network", |it| netplan::doubts(&netplan::read(it))),
+    ];
     let told = rules.into_iter().filter_map(|(name, rule)| {
         let (field, value) = value_of(object, name).filter(|_| !is_the_sites(state, name))?;
-        Some(format!("{field}: {}", rule(value.as_str()?)?))
+        Some(
+            rule(value)
+                .into_iter()
+                .map(move |it| format!("{field}: {it}")),
+        )
     });
-    told.collect()
+    told.flatten().collect()
 }
 
 fn unknown_zone(name: &str) -> Option<String> {

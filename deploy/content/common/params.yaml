@@ -212,7 +212,7 @@ schema:
   required: [ethernets]
   additionalProperties: false
   properties:
-    version: {const: 2, description: "2, the only version that is read"}
+    version: {const: 2, description: "2, or 1 with the list `config` of cloud-init"}
     ethernets:
       type: object
       minProperties: 1

@@ -125,6 +125,14 @@ fn mistakes_are_named_in_words_and_all_at_once() {
     ] {
         user.check("params set network -f net.yaml", 1, cause);
     }
+    let version_1 = "version: 1\nconfig:\n- type: physical\n  name: eno1\n  subnets:\n  \
+        - {type: static, address: 192.0.2.10, netmask: 255.255.255.0, gateway: 192.0.3.1}\n";
+    fs::write(user.path("net.yaml"), version_1).unwrap();
+    user.check(
+        "params set network -f net.yaml",
+        0,
+        "eno1 has the gateway 192.0.3.1",
+    );
 }
 
 #[test]

@@ -2,8 +2,13 @@
 //!
 //! The stored value stays as it was written. What cannot be read stays as it is, and its schema refuses it.
 
+mod doubts;
+mod version_1;
+
+use ipnet::IpNet;
 use serde_json::{Map, Value, json};
 
+pub use self::doubts::doubts;
 use super::truth;
 
 /// The key around the settings in a whole file.
@@ -53,9 +58,10 @@ pub fn read(written: &Value) -> Value {
     while let Some(top) = inner.get(TOP) {
         inner = top;
     }
-    let Some(mut settings) = inner.as_object().cloned() else {
+    let Some(settings) = inner.as_object() else {
         return written.clone();
     };
+    let mut settings = version_1::convert(settings).unwrap_or_else(|| settings.clone());
     // Each system uses the service that it has.
     settings.remove("renderer");
     if let Some(version) = settings.get_mut("version").filter(|it| **it == "2") {
@@ -81,6 +87,12 @@ pub fn read(written: &Value) -> Value {
         raise_lower_links(&mut settings);
     }
     settings.into()
+}
+
+/// The valid addresses in a list.
+fn prefixes(list: Option<&Value>) -> impl Iterator<Item = IpNet> {
+    let items = list.and_then(Value::as_array).into_iter().flatten();
+    items.filter_map(|it| it.as_str()?.parse().ok())
 }
 
 fn read_link(link: &mut Map<String, Value>) {
