@@ -49,7 +49,7 @@ impl Verified {
             provider, claims, ..
         } = self;
         let is_absent = claims
-            .find(provider.groups_claim.as_deref().unwrap_or("groups"))
+            .find(muster_types::access::groups_claim(provider))
             .is_none();
         let (lacking, access_token) = match (claims.groups(provider), access_token) {
             (Err(lacking), Some(access_token)) if is_absent => (lacking, access_token),

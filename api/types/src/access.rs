@@ -141,8 +141,14 @@ pub struct SignOnOffer {
     pub groups_claim: Option<String>,
 }
 
+/// The name of the claim in which a provider lists the groups of a person.
+pub fn groups_claim(provider: &Provider) -> &str {
+    provider.groups_claim.as_deref().unwrap_or("groups")
+}
+
 impl From<Provider> for SignOnOffer {
     fn from(provider: Provider) -> Self {
+        let groups_claim = Some(groups_claim(&provider).to_owned());
         Self {
             name: provider.name,
             issuer: provider.issuer,
@@ -151,7 +157,7 @@ impl From<Provider> for SignOnOffer {
             ca: provider.ca,
             scopes: provider.scopes,
             redirect_url: provider.redirect_url,
-            groups_claim: provider.groups_claim.or_else(|| Some("groups".to_owned())),
+            groups_claim,
         }
     }
 }

@@ -13,6 +13,9 @@ use crate::Problem;
 /// Starts each of our tokens, so that scanners find leaked ones.
 pub const TOKEN_PREFIX: &str = "mst_";
 
+/// How tokens begin: those of users, installs, boots and joining nodes.
+pub const PREFIXES: [&str; 4] = [TOKEN_PREFIX, "mmt_", "mbt_", "muster1-"];
+
 /// 256 random bits as text: a password or the secret part of a token.
 pub fn random_secret() -> Result<String, Problem> {
     let mut bytes = [0; 32];
@@ -51,11 +54,11 @@ pub fn hash(token: &str) -> Sha256 {
 /// The problem of a name that is a token.
 pub const NO_NAME: &str = "is a token, which everybody could read here; give a name, and revoke the token if others have seen it";
 
-/// The places of tokens in a text: of users, installs, boots and joining nodes. A part of one counts too.
+/// The places of tokens in a text. A part of one counts too.
 fn tokens_in(text: &str) -> impl Iterator<Item = Range<usize>> {
     const LENGTH_MIN: usize = 30;
-    let starts = [TOKEN_PREFIX, "mmt_", "mbt_", "muster1-"].into_iter();
-    starts
+    PREFIXES
+        .into_iter()
         .flat_map(|prefix| text.match_indices(prefix))
         .filter_map(|(at, prefix)| {
             let start = at + prefix.len();

@@ -149,7 +149,7 @@ impl Claims {
 
     /// The groups of the person, sorted. An error says why they are not known.
     pub fn groups(&self, provider: &Provider) -> Result<Vec<String>, String> {
-        let name = provider.groups_claim.as_deref().unwrap_or("groups");
+        let name = muster_types::access::groups_claim(provider);
         let listed = self.find(name).map(words);
         if !self.all["_claim_names"][name].is_null()
             || name == "groups" && is_true(&self.all["hasgroups"])

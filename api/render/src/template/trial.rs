@@ -42,14 +42,6 @@ pub struct Case {
 }
 
 impl Case {
-    /// Keeps only its files and its checks.
-    #[must_use]
-    pub fn files(mut self) -> Self {
-        self.texts
-            .retain(|text| text.place.starts_with(FILES) || text.place == CHECKS);
-        self
-    }
-
     /// Lets its templates see only that secrets are set, and not their values.
     pub fn mask(&mut self) {
         for text in &mut self.texts {
@@ -238,6 +230,35 @@ impl<'a> Overlay<'a> {
         nodes: &[NodeView],
         keyring: Option<&Keyring>,
     ) -> Option<Case> {
+        let mut case = self.texts(machine, node, nodes, keyring)?;
+        if case.texts.iter().any(|text| text.place == KERNEL_ARGS) {
+            let bootenv = self.get::<Bootenv>(&machine.bootenv);
+            case.loaders = bootenv.map(|it| Loaders::of(self.state, it, machine, node.address));
+        }
+        Some(case)
+    }
+
+    /// Only the files and the checks of a machine.
+    pub fn files(
+        &self,
+        machine: &Machine,
+        node: &NodeView,
+        nodes: &[NodeView],
+        keyring: Option<&Keyring>,
+    ) -> Option<Case> {
+        let mut case = self.texts(machine, node, nodes, keyring)?;
+        case.texts
+            .retain(|text| text.place.starts_with(FILES) || text.place == CHECKS);
+        Some(case)
+    }
+
+    fn texts(
+        &self,
+        machine: &Machine,
+        node: &NodeView,
+        nodes: &[NodeView],
+        keyring: Option<&Keyring>,
+    ) -> Option<Case> {
         let bootenv = self.get::<Bootenv>(&machine.bootenv);
         let options: Vec<(String, &str)> = self.options(machine).collect();
         let args = bootenv.map(|bootenv| bootenv.kernel_args.as_str());
@@ -293,9 +314,7 @@ impl<'a> Overlay<'a> {
         Some(Case {
             machine: machine.name.clone(),
             texts,
-            loaders: args
-                .and(bootenv)
-                .map(|it| Loaders::of(self.state, it, machine, node.address)),
+            loaders: None,
         })
     }
 

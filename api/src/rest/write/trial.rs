@@ -275,9 +275,10 @@ pub async fn problem_of_files(app: &App, machine: &str) -> Option<String> {
     let cases = Cases::new(app);
     let case = app.cluster.read(|state| {
         let machine = state.machine(machine)?;
-        Some(cases.of(&Overlay::none(state), vec![machine]))
+        let keyring = cases.keyring.as_ref();
+        Overlay::none(state).files(machine, &cases.node, &cases.nodes, keyring)
     })?;
-    let tried = try_out(case.into_iter().map(Case::files).collect()).await;
+    let tried = try_out(vec![case]).await;
     tried.failures.first().map(Failure::for_machine)
 }
 

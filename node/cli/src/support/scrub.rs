@@ -26,10 +26,9 @@ const WORDS: [&str; 13] = [
     "-key",
 ];
 
-/// How secrets begin: tokens of users, installs, boots and joining nodes, keys of webhooks, and hashes of passwords.
-const PREFIXES: [&str; 14] = [
-    "mst_", "mmt_", "mbt_", "muster1-", "whsec_", "$1$", "$2a$", "$2b$", "$2y$", "$5$", "$6$",
-    "$7$", "$y$", "$argon2",
+/// How other secrets than tokens begin: keys of webhooks, and hashes of passwords.
+const PREFIXES: [&str; 10] = [
+    "whsec_", "$1$", "$2a$", "$2b$", "$2y$", "$5$", "$6$", "$7$", "$y$", "$argon2",
 ];
 
 /// How lines in answer files begin that set a password without a `=` or `:` before it.
@@ -131,7 +130,8 @@ fn prefixes(line: &str) -> String {
     let mut rest = line;
     let mut kept = String::with_capacity(line.len());
     loop {
-        let found = PREFIXES.iter().filter_map(|prefix| rest.find(prefix));
+        let all = muster_types::bearer::PREFIXES.iter().chain(&PREFIXES);
+        let found = all.filter_map(|prefix| rest.find(prefix));
         let Some((before, from)) = found.min().and_then(|at| rest.split_at_checked(at)) else {
             kept.push_str(rest);
             return kept;

@@ -320,9 +320,9 @@ fn plan(
         initrds: files.collect(),
         card: medium.map(|_| mac),
         args: nodes.iter().map(argument).collect(),
-        case: plan.machine.zip(nodes.first()).and_then(|(machine, node)| {
-            let case = Overlay::none(state).case(machine, node, nodes, keyring);
-            case.map(Case::files)
-        }),
+        case: plan
+            .machine
+            .zip(nodes.first())
+            .and_then(|(machine, node)| Overlay::none(state).files(machine, node, nodes, keyring)),
     })
 }
