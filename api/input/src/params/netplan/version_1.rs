@@ -56,9 +56,16 @@ pub fn convert(settings: &Fields) -> Option<Fields> {
         links.push((kind, name, link(kind, entry)));
     }
     let mut converted = Fields::from_iter([("version".to_owned(), 2.into())]);
+    let lacks = |it: &Fields| it.contains_key("addresses") && !it.contains_key("nameservers");
+    let lacking = Vec::from_iter(
+        links
+            .iter()
+            .filter(|it| lacks(&it.2))
+            .map(|it| it.1.clone()),
+    );
     for (kind, entry) in others {
         let is_placed = match kind.as_str() {
-            "nameserver" => place_nameservers(&entry, &mut links),
+            "nameserver" => place_nameservers(&entry, &lacking, &mut links),
             "route" => place_route(entry.clone(), &mut links),
             _ => false,
         };
@@ -173,13 +180,16 @@ fn add_nameservers(link: &mut Fields, addresses: Option<Value>, search: Option<V
     }
 }
 
-/// Gives name servers to the link that they name, or else to each link that has addresses and no name servers.
-fn place_nameservers(entry: &Fields, links: &mut [(&str, String, Fields)]) -> bool {
+/// Gives name servers to the link that they name, or else to those with addresses that are `lacking` their own.
+fn place_nameservers(
+    entry: &Fields,
+    lacking: &[String],
+    links: &mut [(&str, String, Fields)],
+) -> bool {
     let named = entry.get("interface");
     let mut is_placed = named.is_none();
     for (_, name, link) in links {
-        let lacks = link.contains_key("addresses") && !link.contains_key("nameservers");
-        if named.map_or(lacks, |it| it == name.as_str()) {
+        if named.map_or(lacking.contains(name), |it| it == name.as_str()) {
             let [addresses, search] = ["address", "search"].map(|key| entry.get(key).cloned());
             add_nameservers(link, addresses, search);
             is_placed = true;
@@ -242,7 +252,7 @@ mod tests {
                 "subnets": [{"type": "static", "address": "192.0.2.10", "netmask": "255.255.255.0", "gateway": "192.0.2.1"}]},
             {"type": "vlan", "id": "bond0.20", "name": "bond0.20", "vlan_id": 20, "vlan_link": "bond0",
                 "subnets": [{"type": "static", "address": "198.51.100.10/24", "dns_nameservers": ["198.51.100.53"]}]},
-            {"type": "nameserver", "address": "192.0.2.53", "search": ["example.org"]},
+            {"type": "nameserver", "address": "192.0.2.53"}, {"type": "nameserver", "search": ["example.org"]},
             {"type": "route", "destination": "203.0.113.0/24", "gateway": "198.51.100.1", "metric": 5}]}});
         let expected = json!({"version": 2,
             "ethernets": {"eno1": {"match": {"macaddress": "52:54:00:00:00:01"}},
