@@ -89,7 +89,7 @@ pub fn grub_dir() -> Result<PathBuf> {
     dir("grub")
 }
 
-/// The directory with the iPXE of a later Debian: `undionly.kpxe`, `snponly.efi` and `virtio.rom`.
+/// The directory with the iPXE of a later Debian: its loaders, and `virtio.rom`.
 pub fn ipxe() -> Result<PathBuf> {
     assemble("ipxe", &["undionly.kpxe", "snponly.efi", "virtio.rom"])
 }

@@ -95,24 +95,31 @@ impl Site {
 
     /// The phase of the install.
     pub(super) fn phase(&self) -> Result<Value> {
+        self.of_install("phase")
+    }
+
+    fn of_install(&self, field: &str) -> Result<Value> {
         let described: Value = self.cluster.cli(&["machines", "get", "web1"])?.json()?;
-        described
-            .pointer("/install/phase")
+        described["install"]
+            .get(field)
             .cloned()
             .context("no install")
     }
 
-    /// Waits for a report with this text, or for the install to fail without it. Returns all reports.
+    /// Waits for a report with this text, or for the install to fail without it. Returns all reports of
+    /// this install.
     pub(super) fn wait_report(
         &self,
         machine: &mut Machine,
         text: &str,
         timeout: Duration,
     ) -> Result<String> {
+        let order = self.of_install("order")?.to_string();
         let reports = wait_until(&format!("a report with {text:?}"), timeout, || {
             std::thread::sleep(PACE);
             let is_over = !machine.is_on() || self.phase()? == "failed";
-            let reports = self.muster(&["events", "list", "--kind", "report"])?;
+            let reports =
+                self.muster(&["events", "list", "--kind", "report", "--after", &order])?;
             Ok((is_over || reports.contains(text)).then_some(reports))
         })
         .with_context(|| machine.tail())?;

@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::proof::Degree;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::mirror::Mirror;
+use muster_chaos::lab::{content, payload};
 
 use super::site::{STEP, Site};
 use crate::with_logs;
@@ -31,12 +32,30 @@ mod long {
         debian_13_uefi_healthy: story("debian-13", Firmware::Uefi, false);
         debian_13_secure_boot_healthy: story("debian-13", Firmware::SecureBoot, false);
         debian_13_arm64_healthy: story("debian-13", Firmware::Arm64, false);
+        debian_13_arm64_by_ipxe_node_dies: arm64_by_ipxe();
     }
 }
 
 fn story(system: &'static str, firmware: Firmware, dies: bool) -> Result<()> {
     let site = Site::new(system, firmware)?;
     with_logs(&site.cluster, || start(&site, firmware, dies))
+}
+
+/// Without `ipxe-arm64.efi`, which Debian 12 lacks, arm64 machines get GRUB.
+fn arm64_by_ipxe() -> Result<()> {
+    const LOADER: &str = "ipxe-arm64.efi";
+    let site = Site::new("debian-13", Firmware::Arm64)?;
+    with_logs(&site.cluster, || {
+        content::upload(&site.cluster, &payload::ipxe()?.join(LOADER), LOADER)?;
+        start(&site, Firmware::Arm64, true)?;
+        let steps = site
+            .cluster
+            .cli(&["machines", "timeline", "web1"])?
+            .ok()?
+            .stdout;
+        ensure!(steps.contains(LOADER) && !steps.contains("grub"), "{steps}");
+        Ok(())
+    })
 }
 
 fn start(site: &Site, firmware: Firmware, dies: bool) -> Result<()> {
