@@ -1,5 +1,6 @@
 //! Writes of many objects in one step: `muster apply`, its sets, and content.
 
+pub mod built_in;
 pub mod bundle;
 pub mod content;
 pub mod merged;

@@ -183,27 +183,30 @@ async fn admit(app: &App, access: &Access) -> Result<(), Problem> {
     }
 }
 
-/// Records a read, unless the cursor proves that this was done. Returns the proof for the next page.
+/// Records a read, unless the request proves that this was done. Returns the proofs for the next page, and for the
+/// same search again.
 async fn record_once(
     app: &App,
     act: Act,
     through: Revision,
-    cursor: Option<&Cursor>,
-) -> Result<Vec<u8>, Problem> {
+    shown: [Option<&[u8]>; 2],
+) -> Result<[Vec<u8>; 2], Problem> {
     let from = act
         .origin
         .as_ref()
         .map(|it| (&it.token, &it.login, it.address));
     let period = app.cluster.now().0 / RECORDED_MILLIS;
-    let claim = json!([act.actor.0, from, act.detail, through.0, period]).to_string();
+    let claims = [json!(through.0), json!("again")];
+    let claims = claims.map(|it| json!([act.actor.0, from, act.detail, it, period]).to_string());
     let keyring = app.cluster.keyring().or_problem()?;
-    if !cursor.is_some_and(|it| keyring.verify(Purpose::AuditPages, claim.as_bytes(), &it.proof)) {
+    let is_proved = |(claim, proof): (&String, Option<&[u8]>)| {
+        proof.is_some_and(|it| keyring.verify(Purpose::AuditPages, claim.as_bytes(), it))
+    };
+    if !claims.iter().zip(shown).any(is_proved) {
         audit::record(app, act).await?;
     }
-    Ok(keyring
-        .sign(Purpose::AuditPages, claim.as_bytes())
-        .or_problem()?
-        .to_vec())
+    let [next, again] = claims.map(|it| keyring.sign(Purpose::AuditPages, it.as_bytes()));
+    Ok([next.or_problem()?.to_vec(), again.or_problem()?.to_vec()])
 }
 
 async fn list(
@@ -230,7 +233,9 @@ async fn list(
     {
         *key = super::lookup::name(&access.rights, &app, ObjectKind::Machine, key);
     }
-    let proof = record_once(&app, act, through, cursor.as_ref()).await?;
+    let again = asked.again.as_ref().and_then(|it| hex::decode(it).ok());
+    let shown = [cursor.as_ref().map(|it| &it.proof[..]), again.as_deref()];
+    let [proof, again] = record_once(&app, act, through, shown).await?;
 
     let mut search = Search::new(&app.cluster, filter, asked.order, cursor.map(|it| it.place));
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
@@ -263,6 +268,7 @@ async fn list(
         items,
         next,
         partial,
+        again: hex::encode(again),
         lost,
     }))
 }

@@ -49,8 +49,8 @@ pub fn bind(handlers: &mut Handlers) {
 
 fn wants_kind(filter: &EventQuery, known: &str) -> bool {
     // Lists have plural names.
-    let is = |kind: &String| kind == known || kind.strip_suffix('s') == Some(known);
-    filter.kind.as_ref().is_none_or(is)
+    let is = |kind: &str| kind == known || kind.strip_suffix('s') == Some(known);
+    filter.kind.as_ref().is_none_or(|it| it.split(',').any(is))
 }
 
 fn wants(filter: &EventQuery, change: &Change) -> bool {
@@ -138,6 +138,12 @@ pub async fn cut_off(app: &App) -> Problem {
 fn history(rights: &Rights, app: &App, filter: &EventQuery) -> Result<Page<api::Event>, Problem> {
     let limit = filter.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let after = Revision(filter.after.unwrap_or_default());
+    let now = app.cluster.now();
+    let is_recent = |it: &Change| {
+        filter
+            .within_secs
+            .is_none_or(|secs| it.at.plus_secs(secs) >= now)
+    };
     app.cluster.read(|state| {
         // Without `after`, start with the oldest change that is still kept.
         let changes = state
@@ -147,7 +153,7 @@ fn history(rights: &Rights, app: &App, filter: &EventQuery) -> Result<Page<api::
                 None => state.events_after(state.history_start()),
             })?;
         let (mut page, mut octets) = (Page::<api::Event>::whole(Vec::new(), state.revision()), 0);
-        let changes = changes.filter(|change| wants(filter, change));
+        let changes = changes.filter(|change| wants(filter, change) && is_recent(change));
         for event in changes.filter_map(|change| visible::change(rights, state, change)) {
             // A page never ends in the middle of a revision, because the next one starts after it.
             let last = page.items.last().map(|it| it.revision);

@@ -3,4 +3,5 @@
 pub mod announced;
 pub mod artifacts;
 pub mod incoming;
+pub mod isos;
 pub mod uploads;

@@ -15,7 +15,7 @@ use axum::response::{IntoResponse, IntoResponseParts, Response};
 use axum::routing::{MethodFilter, MethodRouter, on};
 use axum::{Form, Json, Router, middleware};
 use muster_types::Problem;
-use muster_types::access::SignOn;
+use muster_types::access::{ReturnedSignOn, SignOn, SignOnWish};
 use muster_types::endpoint::{Dry, Endpoint};
 use muster_types::routes::{DRY_RUN, ROOT, ROUTES, Route};
 use muster_types::values::{Done, Raw};
@@ -148,6 +148,8 @@ impl<B, Q> Takes<B, Q> for Params<Q> {}
 impl<B, Q> Takes<B, Q> for Document<B> {}
 impl<B, Q> Takes<B, Q> for Result<Form<B>, FormRejection> {}
 impl<Q> Takes<SignOn, Q> for Result<Bytes, BytesRejection> {}
+impl<Q> Takes<SignOnWish, Q> for Result<Bytes, BytesRejection> {}
+impl<Q> Takes<ReturnedSignOn, Q> for Result<Bytes, BytesRejection> {}
 impl<Q> Takes<Raw, Q> for Body {}
 impl<Q> Takes<(), Q> for Body {}
 

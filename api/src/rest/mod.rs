@@ -45,6 +45,7 @@ fn handlers() -> Handlers {
         accounts::tokens::bind,
         accounts::users::bind,
         accounts::whoami::bind,
+        apply::built_in::bind,
         apply::bundle::bind,
         apply::content::bind,
         apply::sets::bind,
@@ -61,10 +62,12 @@ fn handlers() -> Handlers {
         events::watch::bind,
         files::announced::bind,
         files::artifacts::bind,
+        files::isos::bind,
         files::uploads::bind,
         history::bind,
         leases::bind,
         machines::boot::bind,
+        machines::boots::bind,
         machines::installs::bind,
         machines::secrets::bind,
         objects::bind,
@@ -118,21 +121,25 @@ pub fn router(app: Shared) -> Router {
 pub fn waiting(why: &'static str) -> Router {
     let not_ready = move || async move { Problem::new("not_ready", why) };
     Router::new()
-        .route("/healthz", get(health::alive))
+        .route(
+            "/healthz",
+            get(move || async move { health::not_serving(why, None) }),
+        )
         .fallback(not_ready)
 }
 
 /// The routes of a node whose data can no longer be trusted: the reason, and its metrics.
 pub fn out_of_service(app: Shared, why: String) -> Router {
-    let not_ready = move || {
-        let why = format!("this node is out of service: {why}");
-        async move { Problem::new("not_ready", why) }
-    };
+    let why = format!("this node is out of service: {why}");
+    let problem = Problem::new("not_ready", why.clone());
+    let not_ready = move || std::future::ready(problem.clone());
+    let cluster = app.cluster.clone();
+    let alive = move || std::future::ready(health::not_serving(&why, cluster.fault()));
     let guarded = Router::new().route("/metrics", get(health::metrics)).layer(
         middleware::from_fn_with_state(app.clone(), authenticate::authenticate),
     );
     Router::new()
-        .route("/healthz", get(health::healthz))
+        .route("/healthz", get(alive))
         .merge(guarded)
         .fallback(not_ready)
         .with_state(app)

@@ -160,3 +160,28 @@ async fn a_stream_with_a_limit_ends() {
         assert_eq!(stream.next().await, None);
     }
 }
+
+#[tokio::test]
+async fn the_history_takes_several_kinds_and_an_age() {
+    let api = Api::new().await;
+    let (profile, param) = (
+        json!({"kind": "profile", "name": "p"}),
+        json!({"kind": "param", "name": "x"}),
+    );
+    for object in [profile, param, template("t")] {
+        api.apply(&json!([object])).await.expect(200);
+    }
+    let keys = async |query: &str| {
+        let path = format!("/api/v1/events?kind=template,profiles&{query}");
+        let answer = api
+            .call("GET", &path, &["accept: application/json"], String::new())
+            .await;
+        crate::common::rack::column(&answer.expect(200).json(), "key")
+    };
+    assert_eq!(keys("within_secs=3600").await, "p t");
+    let written = api.cluster.now();
+    while api.cluster.now() <= written {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(keys("within_secs=0").await, "");
+}

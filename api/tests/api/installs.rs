@@ -358,3 +358,44 @@ async fn what_was_seen_is_shown_in_the_order_of_time() {
     let nobody = api.get("/api/v1/machines/m9/timeline").await;
     assert_eq!(nobody.status, StatusCode::NOT_FOUND);
 }
+
+#[tokio::test]
+async fn boots_are_listed_while_they_are_recent_and_only_to_who_may_read_them() {
+    let api = Api::with_machines(4).await;
+    let (node, now) = (api.cluster.node_id(), api.cluster.now());
+    for (name, secs) in [("m1", 10), ("m2", 5000), ("m3", 20)] {
+        let seen = vec![Seen {
+            machine: api.cluster.read(|state| state.machine(name).unwrap().uuid),
+            at: Timestamp(now.0 - secs * 1000),
+            step: Step::Loader {
+                name: "a.efi".into(),
+            },
+        }];
+        api.propose(Command::Saw { node, seen }).await;
+    }
+    let names = |page: &Value| crate::common::rack::column(page, "machine");
+    let boots = async |query: &str| {
+        api.get(&format!("/api/v1/boots{query}"))
+            .await
+            .expect(200)
+            .json()
+    };
+    assert_eq!(names(&boots("").await), "m1 m3");
+    assert_eq!(names(&boots("?within_secs=6000").await), "m1 m2 m3");
+    let first = boots("?limit=1").await;
+    assert_eq!(
+        (&first["items"][0]["steps"][0]["name"], &first["next"]),
+        (&json!("a.efi"), &json!("m1"))
+    );
+    let second = boots("?limit=1&after=m1").await;
+    assert_eq!(
+        (names(&second), &second["next"]),
+        ("m3".to_owned(), &Value::Null)
+    );
+
+    let rules = json!([{"verbs": ["read"], "kinds": ["machines"], "names": ["m3"]},
+        {"verbs": ["read"], "kinds": ["machines"], "fields": ["labels.*"]}]);
+    let narrow = api.robot("narrow", rules).await;
+    let seen = api.by(&narrow, "GET /boots", Value::Null).await;
+    assert_eq!(names(&seen.expect(200).json()), "m3");
+}

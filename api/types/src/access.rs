@@ -14,6 +14,7 @@ use crate::values::{ADDRESS, Done, Fields, Page, Time};
 pub const TOKEN_TTL_SECS_MAX: u64 = 10 * 365 * 24 * 3600;
 
 pub(crate) const TOKEN_ID: &str = "3fa85f6457174562";
+const CONSOLE_REDIRECT: &str = "https://muster.example.org:8092/console/sign-on";
 const SIGN_ON_REFUSALS: &[u16] = &[400, 401, 403, 409, 413, 422, 503, 504];
 
 endpoints! {
@@ -39,6 +40,12 @@ endpoints! {
     /// Exchange the ID token of a provider for a session.
     pub const SIGN_ON: Endpoint<Session, SignOn> =
         post("/sign-on", Nothing).at_root().statuses(&[201]).refuses(SIGN_ON_REFUSALS);
+    /// For web pages: the address at which a person signs on with a provider.
+    pub const BEGIN_SIGN_ON: Endpoint<BegunSignOn, SignOnWish> =
+        post("/sign-on/begin", Nothing).at_root().refuses(&[400, 404, 409, 413, 422, 503, 504]);
+    /// For web pages: exchange the code with which the browser has returned for a session.
+    pub const FINISH_SIGN_ON: Endpoint<Session, ReturnedSignOn> =
+        post("/sign-on/finish", Nothing).at_root().statuses(&[201]).refuses(&[400, 401, 403, 404, 409, 413, 422, 503, 504]);
     /// For providers: end the sessions that a logout token names.
     pub const SIGN_OFF: Endpoint<Done, Logout> =
         post("/sign-on/logout", Nothing).at_root().takes(Media::Form).statuses(&[200]).refuses(SIGN_ON_REFUSALS);
@@ -105,6 +112,49 @@ pub struct SignOn {
     /// The access token that came with it. If the ID token has no groups, the node asks the provider for them with this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access_token: Option<String>,
+}
+
+/// With which provider a web page wants to sign a person on.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"provider": "company", "redirect_url": CONSOLE_REDIRECT}))]
+#[serde(deny_unknown_fields)]
+pub struct SignOnWish {
+    /// The name of the provider.
+    pub provider: String,
+    /// Where the browser returns to. It must be registered at the provider.
+    pub redirect_url: String,
+}
+
+/// A sign-on from which the browser has returned.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"provider": "company", "redirect_url": CONSOLE_REDIRECT, "nonce": "NONCE",
+    "verifier": "VERIFIER", "returned": {"code": "CODE"}}))]
+#[serde(deny_unknown_fields)]
+pub struct ReturnedSignOn {
+    /// As at its beginning.
+    pub provider: String,
+    /// As at its beginning.
+    pub redirect_url: String,
+    /// From the answer to its beginning.
+    pub nonce: String,
+    /// From the answer to its beginning.
+    pub verifier: String,
+    /// The query with which the browser has returned. The page has checked its `state`.
+    pub returned: std::collections::BTreeMap<String, String>,
+}
+
+strict_answer! {
+    /// A sign-on that has begun. The page keeps these values until the browser returns; nodes keep nothing.
+    pub struct BegunSignOn {
+        /// Send the browser there.
+        pub url: String = "https://id.example.org/authorize",
+        /// The browser must return with this `state`.
+        pub state: String = "STATE",
+        /// Ties the ID token to this sign-on.
+        pub nonce: String = "NONCE",
+        /// Proves who began it (RFC 7636).
+        pub verifier: String = "VERIFIER",
+    }
 }
 
 /// What a provider sends when its session has ended (OpenID Connect Back-Channel Logout).

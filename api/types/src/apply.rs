@@ -26,6 +26,11 @@ endpoints! {
     /// Install or upgrade content that belongs together: all of it, or none.
     pub const INSTALL_CONTENT: Endpoint<ContentResult, ContentOrder> =
         post("/apply/content", Right(Write, Objects(ObjectKind::Content))).dry(Dry::OwnAnswer).refuses(&[412, 423]);
+    /// List the content that this node carries.
+    pub const LIST_BUILT_IN: Endpoint<Page<BuiltIn>> = get("/built-in", Right(Read, Objects(ObjectKind::Content)));
+    /// What the cluster lacks of built-in content and of all that it requires. Send the answer to `/apply/content`.
+    pub const GET_BUILT_IN: Endpoint<ContentOrder> =
+        get("/built-in/{name}", Right(Write, Objects(ObjectKind::Content))).refuses(&[409]);
     /// List the sets that were applied.
     pub const LIST_SETS: Endpoint<Page<SetSummary>> = get("/sets", Anywhere(Read));
     /// The objects of a set.
@@ -145,6 +150,18 @@ answers! {
         pub before: String = "quiet",
         /// The text after the change.
         pub after: String = "quiet console=ttyS0",
+    }
+
+    /// Content that comes with Muster.
+    pub struct BuiltIn {
+        /// Its name.
+        pub name: String = "debian-12",
+        /// Its version.
+        pub version: String = "1.0.0",
+        /// What it is for.
+        pub description: Option<String> = "Installs Debian 12",
+        /// Its bootenvs. Content without any only serves other content.
+        pub bootenvs: Vec<String> = ["debian-12"],
     }
 
     /// A set that was applied.

@@ -52,6 +52,8 @@ queries! {
         pub until: Option<String>,
         /// Which entries come first.
         pub order?: Order,
+        /// `again` of an earlier answer to the same search. This read is then not recorded once more in that hour.
+        pub again: Option<String>,
         /// Return at most this many items.
         pub limit: Option<usize>,
         /// Start after this item: `next` of the previous page.
@@ -121,6 +123,8 @@ answers! {
         pub next: Option<String> = "17",
         /// Whether your rights may hide some entries.
         pub partial: bool,
+        /// Send this as `again` to follow the record without adding to it.
+        pub again?: String = "6923dd1b",
         /// The files of the journal that could not be read.
         pub lost: Vec<String> = [LOST],
     }

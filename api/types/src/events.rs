@@ -21,8 +21,10 @@ queries! {
     pub struct EventQuery {
         /// Start after this revision.
         pub after as "since": Option<u64>,
-        /// Only events of this kind, as in `machine`.
+        /// Only events of this kind, as in `machine`, or of several with commas between them.
         pub kind: Option<String> = "machine",
+        /// In the history: only events of the last so many seconds.
+        pub within_secs as "lately": Option<u64>,
         /// Only events of the object with this key.
         pub key: Option<String> = "m1",
         /// Return at most this many items.

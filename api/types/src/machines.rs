@@ -38,6 +38,8 @@ endpoints! {
     pub const GET_REPORT: Endpoint<LastReport> = get("/machines/{key}/report", OfKind(Read));
     /// The timeline of a machine: what nodes recorded of its latest boots.
     pub const GET_TIMELINE: Endpoint<Page<BootStep>> = get("/machines/{key}/timeline", OfKind(Read));
+    /// The latest steps of all machines that are booting or have booted lately.
+    pub const LIST_BOOTS: Endpoint<Page<Boot>, (), BootsQuery> = get("/boots", Right(Read, Scope::MACHINES));
     /// The params of a machine, each with its value and where that is set.
     pub const GET_MACHINE_PARAMS: Endpoint<Page<EffectiveParam>> = get("/machines/{key}/params", OfKind(Read));
     /// The values of a machine's secure params.
@@ -58,6 +60,16 @@ queries! {
     pub struct SecretQuery {
         /// Only this param.
         pub param: Option<String>,
+    }
+
+    /// Which boots.
+    pub struct BootsQuery {
+        /// How many seconds to look back. Default: 3600. A boot that has not ended is listed however old it is.
+        pub within_secs: Option<u64>,
+        /// Return at most this many items.
+        pub limit: Option<usize>,
+        /// Start after this item: `next` of the previous page.
+        pub after: Option<String>,
     }
 
     /// What to render.
@@ -227,6 +239,16 @@ answers! {
         pub phase?: Option<Phase>,
         /// Why the install ended.
         pub why?: String = "cancelled by admin",
+    }
+
+    /// The latest steps of a machine.
+    pub struct Boot {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// UUID of the machine.
+        pub uuid: String = UUID,
+        /// Its steps, the oldest first. Those of an install begin with its order.
+        pub steps: Vec<BootStep>,
     }
 
     /// The value that a param has for a machine.

@@ -37,6 +37,8 @@ answers! {
         pub status: Checked,
         /// Why the node does not take part in the cluster.
         pub fault?: Option<String> = "the disk is full",
+        /// Why `/readyz` would fail. A browser logs each failed request, so a page asks here.
+        pub not_ready?: Option<String> = "this node cannot reach a quorum",
     }
 }
 

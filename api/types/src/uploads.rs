@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::endpoint::Needs::{self, Right};
 use crate::endpoint::{Endpoint, Media, delete, head, options, patch, post, put};
 use crate::objects::{ETAG, Item};
-use crate::values::{Done, Raw};
+use crate::values::{Done, Fields, Raw};
 
 /// The only supported version of the protocol.
 pub const TUS_VERSION: &str = "1.0.0";
@@ -34,6 +34,8 @@ endpoints! {
         .statuses(&[201]).headers(&["Tus-Resumable", "Upload-Length", "Upload-Metadata"], PROGRESS).refuses(&[413, 507]);
     /// Announce files to upload. Their uploads continue even if the token expires.
     pub const ANNOUNCE_UPLOADS: Endpoint<Done, Announcement> = post("/uploads/announce", WRITE).refuses(&[507]);
+    /// Find out which system an uploaded ISO is, and store the files that must be taken out of it. Writes no medium.
+    pub const RECOGNISE_ISO: Endpoint<Recognised, UploadedIso> = post("/uploads/recognise", WRITE).refuses(&[404, 507]);
     /// Progress of an upload, in the header Upload-Offset.
     pub const GET_UPLOAD: Endpoint<Done> = head("/uploads/{id}", WRITE)
         .statuses(&[200]).headers(TUS, &["Tus-Resumable", "Upload-Offset", "Upload-Length", "Upload-Expires"]);
@@ -73,4 +75,26 @@ pub struct File {
     pub path: String,
     /// Its length in bytes.
     pub size: u64,
+}
+
+/// An artifact that is an ISO.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"artifact": "isos/rocky.iso"}))]
+#[serde(deny_unknown_fields)]
+pub struct UploadedIso {
+    /// Its path.
+    pub artifact: String,
+    /// Take it for this system, whatever it looks like.
+    #[serde(default)]
+    pub system: Option<String>,
+}
+
+answers! {
+    /// What an ISO is.
+    pub struct Recognised {
+        /// The medium for it, ready to be written. It has no `system` if no rule fits.
+        pub medium: Fields,
+        /// What could not be done.
+        pub warnings: Vec<String> = ["going on without shimx64.efi"],
+    }
 }

@@ -3,7 +3,6 @@
 mod clashes;
 mod copy;
 mod install;
-mod plan;
 mod show;
 
 use std::path::PathBuf;
@@ -11,14 +10,13 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use muster_client::Call;
 use muster_model::Content;
-use muster_types::nearest::advice;
 use muster_types::objects::{DELETE_OBJECT, LIST_OBJECTS};
 
 use super::resource::{Mode, forced, stored};
 use super::{Context, Error};
 pub use install::ensure;
 use install::{InstallOptions, UpgradeOptions};
-use muster_content::Catalog;
+use muster_content::{Catalog, Catalogs, Refusal};
 
 /// What can be done with content.
 #[derive(Debug, Subcommand)]
@@ -88,6 +86,20 @@ impl From<muster_content::Error> for Error {
     }
 }
 
+impl From<Refusal> for Error {
+    fn from(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::Usage(why) => Self::Usage(why),
+            Refusal::NotFound(why) => Self::NotFound(why),
+            Refusal::Conflict(why) => Self::Conflict(why),
+            Refusal::Failed(why) => Self::Failed(why),
+            Refusal::Unreadable { path, source } => {
+                muster_client::Error::File { path, source }.into()
+            }
+        }
+    }
+}
+
 /// A verb on content.
 pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
     match verb {
@@ -114,51 +126,22 @@ pub async fn installed(context: &Context) -> Result<Vec<Content>, Error> {
 }
 
 /// Content from all places.
-struct Catalogs {
-    built_in: Catalog,
-    installed: Catalog,
-    /// From `--file`.
-    own: Catalog,
+async fn catalogs(context: &Context, source: &Source) -> Result<Catalogs, Error> {
+    Ok(Catalogs {
+        own: source.own()?,
+        built_in: Catalog::built_in()?,
+        installed: installed(context).await?.into_iter().collect(),
+    })
 }
 
-impl Catalogs {
-    async fn read(context: &Context, source: &Source) -> Result<Self, Error> {
-        Ok(Self {
-            own: source.own()?,
-            built_in: Catalog::built_in()?,
-            installed: installed(context).await?.into_iter().collect(),
-        })
-    }
-
-    /// Refuses to replace content that somebody has changed since it was read, for example while the user was asked.
-    async fn check_unchanged(&self, context: &Context, new: &[Content]) -> Result<(), Error> {
-        let present: Catalog = installed(context).await?.into_iter().collect();
-        let is_changed = |it: &&Content| present.get(&it.name) != self.installed.get(&it.name);
-        match new.iter().find(is_changed) {
-            Some(Content { name, .. }) => Err(Error::Conflict(format!(
-                "somebody has changed content `{name}` in the meantime; run the command again to see the new difference"
-            ))),
-            None => Ok(()),
-        }
-    }
-
-    /// What an install or an upgrade would take.
-    fn offered(&self, name: &str) -> Option<&Content> {
-        self.own.get(name).or_else(|| self.built_in.get(name))
-    }
-
-    /// One of each name: from the file, else as it is installed, else built in.
-    fn all(&self) -> Catalog {
-        let all = [&self.built_in, &self.installed, &self.own];
-        all.into_iter().flat_map(Catalog::iter).cloned().collect()
-    }
-
-    fn unknown(&self, name: &str) -> Error {
-        let all = self.all();
-        let names: Vec<&str> = all.iter().map(|it| it.name.as_str()).collect();
-        Error::NotFound(format!(
-            "there is no content `{name}`; {}",
-            advice(name, &names)
-        ))
+/// Refuses to replace content that somebody has changed since it was read, for example while the user was asked.
+async fn check_unchanged(context: &Context, read: &Catalogs, new: &[Content]) -> Result<(), Error> {
+    let present: Catalog = installed(context).await?.into_iter().collect();
+    let is_changed = |it: &&Content| present.get(&it.name) != read.installed.get(&it.name);
+    match new.iter().find(is_changed) {
+        Some(Content { name, .. }) => Err(Error::Conflict(format!(
+            "somebody has changed content `{name}` in the meantime; run the command again to see the new difference"
+        ))),
+        None => Ok(()),
     }
 }

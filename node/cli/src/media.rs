@@ -11,19 +11,16 @@ mod keys;
 mod list;
 mod listed;
 mod mirror;
-mod recognise;
-mod rules;
 mod signature;
 mod site;
-mod source;
 mod store;
 mod sums;
-mod unpack;
 
 use std::path::Path;
 
 use clap::Subcommand;
 use muster_client::{Call, Error as ClientError};
+use muster_content::media::{recognise, rules, source, unpack, versions};
 use muster_types::endpoint::Endpoint;
 use muster_types::objects::GET_OBJECT;
 
@@ -90,6 +87,36 @@ pub async fn run(context: &Context, verb: MediaVerb) -> Result<(), Error> {
 /// A request about one medium.
 fn call<A, B>(endpoint: &Endpoint<A, B>, name: &str) -> Call<A, B> {
     Call::to(endpoint, &["media", name]).newer()
+}
+
+/// The systems of the cluster, and those of this program.
+async fn systems(context: &Context) -> Result<rules::Systems, Error> {
+    let installed = crate::content::installed(context).await?;
+    Ok(rules::Systems::with_built_in(installed)?)
+}
+
+/// The files of an ISO or a folder.
+fn open(path: &Path) -> Result<source::Source, Error> {
+    /// Each file of a folder is an artifact, and all are listed in the medium.
+    const FILES_MAX: usize = 1000;
+    if !path.metadata().map_err(unreadable(path))?.is_dir() {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let iso = source::Image::open(path.to_owned(), name.into_owned())?;
+        return Ok(source::Source::new(Some(iso), Default::default()));
+    }
+    let files = crate::resource::upload::files_in(path)?;
+    match files.len() {
+        1..=FILES_MAX => Ok(source::Source::new(None, files)),
+        count => Err(Error::Usage(format!(
+            "{} has {count} files, but a folder must have 1 to {FILES_MAX}; import an ISO instead",
+            path.display()
+        ))),
+    }
+}
+
+/// Tells of something that does not stop the command.
+fn warn(what: impl std::fmt::Display) {
+    eprintln!("muster: {what}");
 }
 
 fn unreadable(path: &Path) -> impl Fn(std::io::Error) -> Error {

@@ -1,11 +1,15 @@
-//! Content before it is installed: what the binary carries, and what is in a user's folder or archive.
+//! Content before it is installed: what the binary carries, and what is in a user's folder or archive. Its rules
+//! also recognise [`media`].
 
 mod files;
 mod folder;
+pub mod media;
 mod names;
+mod plan;
 mod walk;
 
 pub use names::{Names, copy};
+pub use plan::{Catalogs, age};
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -33,6 +37,31 @@ impl Error {
             problem: problem.to_string(),
         }
     }
+}
+
+/// Why content cannot be chosen, or a medium cannot be made.
+#[derive(Debug, thiserror::Error)]
+pub enum Refusal {
+    /// What was asked for or given is wrong.
+    #[error("{0}")]
+    Usage(String),
+    /// It does not exist.
+    #[error("{0}")]
+    NotFound(String),
+    /// It does not go with what is installed.
+    #[error("{0}")]
+    Conflict(String),
+    /// The work has failed.
+    #[error("{0}")]
+    Failed(String),
+    /// A file cannot be read.
+    #[error("cannot read {path}: {source}")]
+    Unreadable {
+        /// Which.
+        path: String,
+        /// Why.
+        source: std::io::Error,
+    },
 }
 
 /// Content that can be installed, by name.

@@ -210,3 +210,35 @@ fn a_login_at_a_name_trusts_the_companys_authority() {
     }
     desk.check("--context host machines list", 5, "");
 }
+
+#[test]
+fn a_node_redeems_the_code_of_a_web_page() {
+    const BACK: &str = "http://localhost/back";
+    let company = Company::with_provider();
+    let post = |path: &str, body: Value| {
+        let mut curl = company.desk.program("curl");
+        curl.args(["-sS", "--cacert", "lab/ca.pem", "--json", &body.to_string()]);
+        let answer = curl.arg(format!("{}/sign-on/{path}", company.site.url));
+        serde_json::from_slice::<Value>(&answer.output().unwrap().stdout).unwrap()
+    };
+    let returned = || {
+        let begun = post(
+            "begin",
+            json!({"provider": "company", "redirect_url": BACK}),
+        );
+        let back = company.returns_to("alice", begun["url"].as_str().unwrap());
+        assert_eq!(parameter(&back, "state"), begun["state"]);
+        json!({"provider": "company", "redirect_url": BACK, "nonce": begun["nonce"], "verifier": begun["verifier"],
+            "returned": {"code": parameter(&back, "code"), "iss": parameter(&back, "iss")}})
+    };
+    let back = returned();
+    assert_eq!(post("finish", back.clone())["user"], "sso:alice");
+    assert_eq!(post("finish", back)["code"], "unauthorized");
+    for field in ["nonce", "verifier"] {
+        let mut back = returned();
+        back[field] = "x".repeat(43).into();
+        assert_eq!(post("finish", back)["code"], "unauthorized", "{field}");
+    }
+    let unknown = json!({"provider": "typo", "redirect_url": BACK});
+    assert_eq!(post("begin", unknown)["code"], "not_found");
+}

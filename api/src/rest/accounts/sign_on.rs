@@ -12,11 +12,15 @@ use axum::http::request::Parts;
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Form, Json, Router};
+use muster_client::oidc::flow::{Flow, random};
 use muster_input::read;
 use muster_storage::journal::Origin;
 use muster_storage::model::Provider;
 use muster_types::Problem;
-use muster_types::access::{self as api, Logout, Session, SignOn, SignOnOffers};
+use muster_types::access::{
+    self as api, BegunSignOn, Logout, ReturnedSignOn, Session, SignOn, SignOnOffer, SignOnOffers,
+    SignOnWish,
+};
 use tokio::sync::Semaphore;
 
 use crate::cluster_error::OrProblem as _;
@@ -42,6 +46,8 @@ type Queues = (Shared, Arc<[Semaphore; QUEUES]>, RandomState);
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_SIGN_ON_OFFERS, providers);
     handlers.on(&api::SIGN_ON, sign_on);
+    handlers.on(&api::BEGIN_SIGN_ON, begin);
+    handlers.on(&api::FINISH_SIGN_ON, finish);
     handlers.on(&api::SIGN_OFF, logout);
 }
 
@@ -94,12 +100,73 @@ async fn sign_on(
     parts: Parts,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Encoded<Session>, Problem> {
-    let expected = "JSON with `id_token`";
-    let body = body.map_err(|error| unreadable(error.status(), expected))?;
-    let body = read::json(&body).map_err(|_| unreadable(StatusCode::BAD_REQUEST, expected))?;
-    let given: SignOn = muster_input::read_as(body.into())?;
+    let given: SignOn = read_body(body, "JSON with `id_token`")?;
     let granted = oidc::sign_on(&app, origin(&app, &parts), &given).await?;
     Ok(Encoded::created(NO_STORE, granted))
+}
+
+async fn begin(
+    State(app): State<Shared>,
+    body: Result<Bytes, BytesRejection>,
+) -> Result<Encoded<BegunSignOn>, Problem> {
+    let wish: SignOnWish = read_body(body, "JSON with `provider` and `redirect_url`")?;
+    let offer = offer(&app, &wish.provider).await?;
+    let (state, nonce, verifier) = (random(), random(), random());
+    let page = Flow::new(&offer, verifier.clone()).await;
+    let page = page.and_then(|flow| flow.page(&wish.redirect_url, &state, &nonce));
+    let url = page.map_err(failure("unavailable", &offer))?.into();
+    Ok(Encoded::with(
+        NO_STORE,
+        BegunSignOn {
+            url,
+            state,
+            nonce,
+            verifier,
+        },
+    ))
+}
+
+async fn finish(
+    State(app): State<Shared>,
+    parts: Parts,
+    body: Result<Bytes, BytesRejection>,
+) -> Result<Encoded<Session>, Problem> {
+    let back: ReturnedSignOn = read_body(body, "JSON with the code of the provider")?;
+    let offer = offer(&app, &back.provider).await?;
+    let flow = Flow::new(&offer, back.verifier).await;
+    let flow = flow.map_err(failure("unavailable", &offer))?;
+    let returned = back.returned.into_iter().collect();
+    let tokens = flow
+        .finish(&returned, &back.redirect_url, &back.nonce)
+        .await;
+    let tokens = tokens.map_err(failure("unauthorized", &offer))?;
+    let granted = oidc::sign_on(&app, origin(&app, &parts), &tokens).await?;
+    Ok(Encoded::created(NO_STORE, granted))
+}
+
+async fn offer(app: &App, name: &str) -> Result<SignOnOffer, Problem> {
+    let find = |state: &muster_storage::State| state.get::<Provider>(name).cloned();
+    let found = app.cluster.read_linear(find).await.or_problem()?;
+    let found = found.ok_or_else(|| Problem::not_found("provider", name))?;
+    Ok(found.into())
+}
+
+fn failure(code: &'static str, offer: &SignOnOffer) -> impl Fn(String) -> Problem {
+    move |why| {
+        Problem::new(
+            code,
+            format!("cannot sign on with provider `{}`: {why}", offer.name),
+        )
+    }
+}
+
+fn read_body<T: serde::de::DeserializeOwned + schemars::JsonSchema>(
+    body: Result<Bytes, BytesRejection>,
+    expected: &str,
+) -> Result<T, Problem> {
+    let body = body.map_err(|error| unreadable(error.status(), expected))?;
+    let body = read::json(&body).map_err(|_| unreadable(StatusCode::BAD_REQUEST, expected))?;
+    muster_input::read_as(body.into())
 }
 
 async fn logout(

@@ -8,9 +8,9 @@ use muster_storage::access::{Scope, Target, Verb};
 use muster_types::Problem;
 use muster_types::service::{self as api, Checked, Health};
 
-use crate::Shared;
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_HEALTH, healthz);
@@ -18,36 +18,44 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_METRICS, metrics);
 }
 
-/// The process is alive and answers.
-pub async fn alive() -> Json<Health> {
-    health(Checked::Alive, None)
-}
-
-fn health(status: Checked, fault: Option<String>) -> Json<Health> {
-    Json(Health { status, fault })
+/// The process is alive, but does not serve for this reason.
+pub fn not_serving(why: &str, fault: Option<String>) -> Json<Health> {
+    Json(Health {
+        status: Checked::Alive,
+        fault,
+        not_ready: Some(why.to_owned()),
+    })
 }
 
 /// The process is alive and answers, with or without a quorum. The answer includes the fault of the node, if any.
-pub async fn healthz(State(app): State<Shared>) -> Json<Health> {
-    health(Checked::Alive, app.cluster.fault())
+async fn healthz(State(app): State<Shared>) -> Json<Health> {
+    Json(Health {
+        status: Checked::Alive,
+        fault: app.cluster.fault(),
+        not_ready: why_not_ready(&app),
+    })
 }
 
 /// The node serves and can reach a quorum.
 async fn readyz(State(app): State<Shared>) -> Result<Json<Health>, Problem> {
+    match why_not_ready(&app) {
+        Some(why) => Err(Problem::new("not_ready", why)),
+        None => Ok(Json(Health {
+            status: Checked::Ready,
+            ..Health::default()
+        })),
+    }
+}
+
+fn why_not_ready(app: &App) -> Option<String> {
     if app.cluster.is_draining() {
-        Err(Problem::new(
-            "not_ready",
-            "this node is draining and will be stopped",
-        ))
+        Some("this node is draining and will be stopped".to_owned())
     } else if let Some(fault) = app.cluster.fault() {
-        Err(Problem::new(
-            "not_ready",
-            format!("this node no longer takes part in the cluster: {fault}"),
+        Some(format!(
+            "this node no longer takes part in the cluster: {fault}"
         ))
-    } else if !app.cluster.has_quorum() {
-        Err(Problem::new("not_ready", "this node cannot reach a quorum"))
     } else {
-        Ok(health(Checked::Ready, None))
+        (!app.cluster.has_quorum()).then(|| "this node cannot reach a quorum".to_owned())
     }
 }
 

@@ -35,6 +35,9 @@ use crate::{App, Shared};
 /// How many events wait for a slow client. The rest stays in the history.
 const QUEUE_MAX: usize = 16;
 
+/// How long a watch rests after changes that it does not show. So a flood of leases does not wake it for each one.
+const IDLE_PAUSE: std::time::Duration = std::time::Duration::from_millis(100);
+
 /// Since this schema steps of boots are events.
 const STEPS_SINCE: u16 = 3;
 
@@ -194,8 +197,17 @@ impl Watch {
             let shown = changes
                 .iter()
                 .filter_map(|it| Some((it.revision, self.show(it)?)));
-            for event in numbered(shown.collect(), Some(follow.position())) {
+            let shown = Vec::from_iter(shown);
+            let is_idle = shown.is_empty()
+                && self
+                    .app
+                    .cluster
+                    .read(|state| state.revision() <= follow.position());
+            for event in numbered(shown, Some(follow.position())) {
                 self.client.send(event).await.ok()?;
+            }
+            if is_idle {
+                tokio::time::sleep(IDLE_PAUSE).await;
             }
         }
     }

@@ -65,3 +65,15 @@ fn target<'a>(state: &'a State, scope: Scope, key: &'a str) -> Target<'a> {
         |it| Target::object(state, &it.object),
     )
 }
+
+/// The problem for a refusal of content or of a medium.
+pub fn of_content(refusal: muster_content::Refusal) -> Problem {
+    use muster_content::Refusal;
+    let code = match refusal {
+        Refusal::Usage(_) => "invalid",
+        Refusal::NotFound(_) => "not_found",
+        Refusal::Conflict(_) => "conflict",
+        Refusal::Failed(_) | Refusal::Unreadable { .. } => "internal",
+    };
+    Problem::new(code, refusal.to_string())
+}

@@ -191,3 +191,31 @@ async fn before_an_upgrade_is_finalized_there_is_no_record() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_search_that_is_followed_is_recorded_once() {
+    let api = Api::new().await;
+    let read = async |query: &str| {
+        api.get(&format!("/api/v1/audit?{query}"))
+            .await
+            .expect(200)
+            .json()
+    };
+    let hour = || api.cluster.now().0 / 3_600_000;
+    let (begun, first) = (hour(), read("kind=machine").await);
+    let again = first["again"].as_str().unwrap();
+    for _ in 0..3 {
+        read(&format!("kind=machine&again={again}")).await;
+    }
+    // The proof is worth nothing for another search.
+    read(&format!("kind=subnet&again={again}")).await;
+    let details = column(&read("kind=audit").await, "detail");
+    let count = |kind| {
+        details
+            .iter()
+            .filter(|it| it.to_string().contains(kind))
+            .count()
+    };
+    assert_eq!(count("subnet"), 1);
+    assert!(count("machine") == 1 || hour() != begun, "{details:?}");
+}

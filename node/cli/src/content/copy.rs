@@ -5,12 +5,12 @@ use std::{fs, io};
 
 use muster_model::{Content, Object, ObjectKind};
 
-use super::{Catalogs, Context, Error, Source};
+use super::{Context, Error, Source};
 use crate::resource::document;
 use muster_content::MANIFEST;
 
 pub async fn run(context: &Context, name: &str, dir: &Path) -> Result<(), Error> {
-    let catalogs = Catalogs::read(context, &Source::default()).await?;
+    let catalogs = super::catalogs(context, &Source::default()).await?;
     let all = catalogs.all();
     let original = all.get(name).ok_or_else(|| catalogs.unknown(name))?;
     let new = dir.file_name().and_then(|it| it.to_str());

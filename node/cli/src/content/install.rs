@@ -120,7 +120,7 @@ async fn add_built_in(context: &Context, name: &str) -> Result<(), Error> {
         names: vec![name.to_owned()],
         ..InstallOptions::default()
     };
-    let catalogs = Catalogs::read(context, &options.source).await?;
+    let catalogs = super::catalogs(context, &options.source).await?;
     if catalogs.installed.get(name).is_none() && catalogs.offered(name).is_some() {
         let added = options.add(context, &catalogs, &options.names).await?;
         let added: Vec<_> = added
@@ -133,7 +133,7 @@ async fn add_built_in(context: &Context, name: &str) -> Result<(), Error> {
 }
 
 pub async fn install(context: &Context, options: &InstallOptions) -> Result<(), Error> {
-    let catalogs = Catalogs::read(context, &options.source).await?;
+    let catalogs = super::catalogs(context, &options.source).await?;
     let names: Vec<String> = match options.names.as_slice() {
         [] => catalogs.own.iter().map(|it| it.name.clone()).collect(),
         names => names.to_vec(),
@@ -181,7 +181,7 @@ fn row(catalogs: &Catalogs, content: &Content) -> Value {
 
 pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), Error> {
     let (install, printer) = (&options.install, context.printer);
-    let catalogs = Catalogs::read(context, &install.source).await?;
+    let catalogs = super::catalogs(context, &install.source).await?;
     let chosen = install.choices.names(&catalogs.installed);
     let changed = catalogs.to_upgrade(&install.names, &chosen, options.downgrade)?;
     if changed.is_empty() {
@@ -203,7 +203,7 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
             confirm::require("Upgrade?")?;
         }
         let send = async || {
-            catalogs.check_unchanged(context, &content).await?;
+            super::check_unchanged(context, &catalogs, &content).await?;
             Ok(context.client.ask(call.clone()).await?)
         };
         tell(&between_installs(send, options.wait).await?.told);

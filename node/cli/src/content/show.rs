@@ -3,13 +3,13 @@
 use muster_model::Content;
 use serde_json::json;
 
-use super::plan::age;
 use super::{Catalogs, Context, Error, Source};
 use crate::output::aligned;
 use muster_content::Names;
+use muster_content::age;
 
 pub async fn list(context: &Context, source: &Source) -> Result<(), Error> {
-    let catalogs = Catalogs::read(context, source).await?;
+    let catalogs = super::catalogs(context, source).await?;
     let row = |Content {
                    name, description, ..
                }: &Content| {
@@ -38,7 +38,7 @@ fn status(catalogs: &Catalogs, name: &str) -> &'static str {
 }
 
 pub async fn one(context: &Context, name: &str, source: &Source) -> Result<(), Error> {
-    let catalogs = Catalogs::read(context, source).await?;
+    let catalogs = super::catalogs(context, source).await?;
     let all = catalogs.all();
     let content = all.get(name).ok_or_else(|| catalogs.unknown(name))?;
     if context.printer.for_programs() {

@@ -2,7 +2,6 @@
 
 mod browser;
 mod device;
-mod flow;
 
 use muster_client::{Call, Client, Error as ClientError};
 use muster_types::access::{LIST_SIGN_ON_OFFERS, SIGN_ON, Session, SignOnOffer};
@@ -10,7 +9,7 @@ use muster_types::nearest::advice;
 
 use super::not_a_node;
 use crate::Error;
-use flow::Flow;
+use muster_client::oidc::flow::{Flow, random};
 
 /// The provider that is `named`, or else that of the `last` sign-on, or else the only one.
 pub async fn choose(
@@ -55,7 +54,7 @@ pub async fn sign_on(
             offer.name
         ))
     };
-    let flow = Flow::begin(offer).await;
+    let flow = Flow::new(offer, random()).await;
     let flow = flow.map_err(|why| {
         failed(format!(
             "{why}\nLocal users can still log in, with --username."

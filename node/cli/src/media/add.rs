@@ -11,7 +11,7 @@ use super::cache::Cache;
 use super::check::{self, Fit};
 use super::listed::Folder;
 use super::mirror::{Address, Mirror};
-use super::rules::{Apt, Fetch, Listed, Rules, Systems};
+use super::rules::{Apt, Fetch, Listed, Rules};
 use super::signature::Trust;
 use super::source::Source;
 use super::store::{Destination, StoreOptions};
@@ -46,7 +46,7 @@ pub struct AddOptions {
 
 pub async fn run(context: &Context, options: &AddOptions) -> Result<(), Error> {
     let system = &options.system;
-    let systems = Systems::of(context).await?;
+    let systems = super::systems(context).await?;
     let rules = systems.rules_on(system, options.arch)?;
     let Some(fetch) = &rules.fetch else {
         return Err(Error::Usage(format!(
@@ -181,7 +181,7 @@ impl Adding<'_> {
         Ok(())
     }
 
-    async fn by_building(self, recipe: &build::Recipe) -> Result<(), Error> {
+    async fn by_building(self, recipe: &super::rules::Recipe) -> Result<(), Error> {
         let AddOptions {
             system,
             arch,
@@ -199,13 +199,16 @@ impl Adding<'_> {
             proxy.as_deref(),
             out.path(),
         )?;
-        let mut source = Source::open(out.path())?;
+        let mut source = super::open(out.path())?;
         let medium = self.describe(&mut source)?;
         self.destination.store(medium, source, None).await
     }
 
     fn describe(&self, source: &mut Source) -> Result<Medium, Error> {
-        recognise::as_system(source, std::slice::from_ref(self.rules))
+        Ok(recognise::as_system(
+            source,
+            std::slice::from_ref(self.rules),
+        )?)
     }
 
     fn named_mirror(&self, name: &str) -> Option<String> {

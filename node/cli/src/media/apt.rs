@@ -143,7 +143,7 @@ impl<'a> Release<'a> {
             .flat_map(|it| it.find_iter(&index))
             .map(|it| it.as_str());
         Ok(entries
-            .max_by_key(|it| field(it, "Version").map(sums::numbers))
+            .max_by_key(|it| field(it, "Version").map(super::versions::numbers))
             .map(str::to_owned))
     }
 

@@ -7,8 +7,8 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use muster_content::media::rules::Recipe;
 use muster_model::Arch;
-use serde::Deserialize;
 
 use crate::Error;
 
@@ -32,16 +32,6 @@ const SCRIPTS: &[(&str, &str)] = scripts![
 
 /// The exit code with which `medium.sh` refuses its input.
 const REFUSED: i32 = 2;
-
-/// What `fetch.build` of a `media.yaml` can ask for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Recipe {
-    /// Muster's installer, and a disk image with cloud-init.
-    Disk,
-    /// A system that runs in memory.
-    Live,
-}
 
 /// The flags of `media add` for media that are built.
 #[derive(Clone, Debug, Default, clap::Args)]

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::apt::Release;
 use super::cache::Cache;
 use super::mirror::{FetchError, Mirror};
-use super::rules::{Apt, Fetch, Systems};
+use super::rules::{Apt, Fetch};
 use super::{call, host, site};
 use crate::resource::Mode;
 use crate::{Context, Error};
@@ -114,7 +114,7 @@ async fn fits(
     proxy: Option<&str>,
     wait: Duration,
 ) -> Result<Vec<Fit>, Error> {
-    let systems = Systems::of(context).await?;
+    let systems = super::systems(context).await?;
     let mirrors = site::mirrors(context, &systems).await?;
     let fit = async |medium: &Medium| {
         let system = medium.system.as_ref()?;

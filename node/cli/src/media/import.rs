@@ -7,7 +7,7 @@ use muster_model::{Arch, BootFiles, Medium, Sha256};
 
 use super::rules::Systems;
 use super::source::Source;
-use super::store::{self, Destination, StoreOptions};
+use super::store::{Destination, StoreOptions};
 use super::{recognise, unreadable};
 use crate::{Context, Error};
 
@@ -37,13 +37,13 @@ pub struct ImportOptions {
 }
 
 pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error> {
-    let mut source = Source::open(&options.file)?;
+    let mut source = super::open(&options.file)?;
     if options.sha256.is_some() && source.iso.is_none() {
         return Err(Error::Usage(
             "--sha256 works only for an ISO; leave it out".to_owned(),
         ));
     }
-    let systems = Systems::of(context).await?;
+    let systems = super::systems(context).await?;
     let medium = options.describe(&mut source, &systems)?;
     if let Some(arch) = options.arch.filter(|arch| *arch != medium.arch) {
         return Err(Error::Usage(format!(
@@ -51,11 +51,7 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
             medium.arch
         )));
     }
-    let name = match &medium.system {
-        _ if !medium.name.is_empty() => medium.name.clone(),
-        Some(system) => Medium::default_name(system, medium.arch),
-        None => options.stem(&source)?,
-    };
+    let name = recognise::name(&medium, &options.stem(&source)?);
     let destination = Destination::open(context, &systems, &options.store, name).await?;
     destination.store(medium, source, options.sha256).await
 }
@@ -65,17 +61,19 @@ impl ImportOptions {
         let mut unknown = recognise::unknown(source);
         unknown.arch = self.arch.unwrap_or(unknown.arch);
         let Some(system) = &self.system else {
-            return Ok(recognise::among(source, &systems.all_rules())?.unwrap_or(unknown));
+            return Ok(
+                recognise::among(source, &systems.all_rules(super::warn))?.unwrap_or(unknown)
+            );
         };
         let rules = match self.arch {
             Some(arch) => systems.rules_on(system, arch).map(|it| vec![it]),
             None => systems.rules(system),
         };
         match (self.boot_files(source)?, rules) {
-            (None, Err(Error::Usage(why))) => Err(Error::Usage(format!(
+            (None, Err(muster_content::Refusal::Usage(why))) => Err(Error::Usage(format!(
                 "{why}. For a system of your own, add --kernel PATH"
             ))),
-            (None, rules) => recognise::as_system(source, &rules?),
+            (None, rules) => Ok(recognise::as_system(source, &rules?)?),
             (Some(own), Ok(mut rules)) => {
                 for form in rules.iter_mut().flat_map(|it| &mut it.forms) {
                     form.boot = BootFiles {
@@ -84,7 +82,7 @@ impl ImportOptions {
                         ..own.clone()
                     };
                 }
-                recognise::as_system(source, &rules)
+                Ok(recognise::as_system(source, &rules)?)
             }
             (boot, Err(_)) => Ok(Medium {
                 system: Some(system.clone()),
@@ -114,7 +112,7 @@ impl ImportOptions {
         }
     }
 
-    /// The name of a medium whose system is unknown.
+    /// The name of the ISO without its ending, or of the folder.
     fn stem(&self, source: &Source) -> Result<String, Error> {
         let whole = self.file.canonicalize().map_err(unreadable(&self.file))?;
         let name = if source.iso.is_some() {
@@ -122,8 +120,6 @@ impl ImportOptions {
         } else {
             whole.file_name()
         };
-        Ok(store::valid_name(
-            &name.unwrap_or_default().to_string_lossy(),
-        ))
+        Ok(name.unwrap_or_default().to_string_lossy().into_owned())
     }
 }

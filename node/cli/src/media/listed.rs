@@ -61,7 +61,7 @@ impl<'a> Folder<'a> {
         let (mut iso, mut files) = (None, BTreeMap::new());
         if let Some(pattern) = &self.rules.iso {
             let (file, name) = self.file(cache, pattern).await?;
-            iso = Some(Image::open(file, name)?);
+            iso = Some(Image::open(file, name).map_err(crate::Error::from)?);
         }
         for (path, pattern) in &self.rules.files {
             files.insert(path.clone(), self.file(cache, pattern).await?.0);
@@ -149,7 +149,7 @@ impl<'a> Folder<'a> {
         }
         let page = self.mirror.read(&self.path("")).await?;
         let page = String::from_utf8_lossy(&page);
-        let found = sums::newest(pattern, page.split(['"', '\'', '/']));
+        let found = super::versions::newest(pattern, page.split(['"', '\'', '/']));
         found
             .map(str::to_owned)
             .ok_or_else(|| FetchError::Missing(self.shown(pattern)))
@@ -165,6 +165,6 @@ impl<'a> Folder<'a> {
 }
 
 fn newest(sums: &Sums, pattern: &str) -> Option<(String, Sha256)> {
-    let name = sums::newest(pattern, sums.keys().map(String::as_str))?;
+    let name = super::versions::newest(pattern, sums.keys().map(String::as_str))?;
     Some((name.to_owned(), *sums.get(name)?))
 }

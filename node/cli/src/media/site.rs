@@ -44,7 +44,7 @@ pub struct MirrorOptions {
 }
 
 pub async fn run_mirror(context: &Context, options: &MirrorOptions) -> Result<(), Error> {
-    let systems = Systems::of(context).await?;
+    let systems = super::systems(context).await?;
     let changes = options.url.is_some() || options.keyring.is_some() || options.unset;
     let Some(name) = options.system.as_ref().filter(|_| changes) else {
         return list_mirrors(context, &systems, options.system.as_deref()).await;
@@ -141,7 +141,7 @@ impl MirrorOptions {
 
 /// Refuses a name under which nobody would look for a mirror.
 async fn check_name(context: &Context, systems: &Systems, name: &str) -> Result<(), Error> {
-    let (rules, bootenvs) = (systems.all_rules(), bootenvs(context).await?);
+    let (rules, bootenvs) = (systems.all_rules(super::warn), bootenvs(context).await?);
     let mut known = systems.names();
     known.extend(bootenvs.iter().filter_map(|it| it.system.as_deref()));
     known.extend(rules.iter().filter_map(|it| match it.fetch.as_ref()? {
@@ -150,7 +150,7 @@ async fn check_name(context: &Context, systems: &Systems, name: &str) -> Result<
     }));
     match known.contains(&name) {
         true => Ok(()),
-        false => Err(unknown_system(name, known)),
+        false => Err(unknown_system(name, known).into()),
     }
 }
 

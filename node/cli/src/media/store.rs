@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError, Upload};
-use muster_model::{Arch, Artifact, Medium, Sha256};
+use muster_content::media::{artifact_path, short, valid_name};
+use muster_model::{Artifact, Medium, Sha256};
 use muster_types::objects::{DELETE_OBJECT, GET_OBJECT, Item, ObjectBody, PUT_OBJECT};
 use serde_json::json;
 
@@ -88,10 +89,8 @@ impl<'a> Destination<'a> {
         mut source: Source,
         expected: Option<Sha256>,
     ) -> Result<(), Error> {
-        if let (Arch::Arm64, Some(boot)) = (medium.arch, &mut medium.boot) {
-            // Firmware and older iPXE cannot start a compressed kernel.
-            boot.kernel = source.unpack(&boot.kernel)?;
-        }
+        source.warnings.iter().for_each(super::warn);
+        super::recognise::make_bootable(&mut source, &mut medium)?;
         if let Some(iso) = &source.iso {
             medium.iso = Some(self.artifact(&iso.file, &valid_name(&iso.name), expected)?);
         }
@@ -119,7 +118,7 @@ impl<'a> Destination<'a> {
         if let Some(artifact) = same.min_by_key(|it| Some(&it.path) != used) {
             return Ok(artifact.path.clone());
         }
-        let path = format!("media/{}/{}/{name}", self.name, short(sha256));
+        let path = artifact_path(&self.name, sha256, name);
         self.pending
             .insert(path.clone(), (file.to_owned(), size, sha256));
         Ok(path)
@@ -345,16 +344,4 @@ fn summary(medium: &Medium) -> String {
         ),
         None => "a system that Muster does not know".to_owned(),
     }
-}
-
-fn short(sha256: Sha256) -> String {
-    format!("{:.12}", sha256.to_string())
-}
-
-/// A file's name, with only the characters that names of objects can have.
-pub fn valid_name(name: &str) -> String {
-    name.replace(
-        |it: char| !it.is_ascii_alphanumeric() && !"._".contains(it),
-        "-",
-    )
 }

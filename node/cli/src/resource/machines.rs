@@ -123,6 +123,8 @@ pub enum MachineVerb {
         /// Name, UUID, MAC or IP address of the machine.
         machine: String,
     },
+    /// List the machines that are booting or have booted in the last hour, each with its last step.
+    Boots,
 }
 
 /// What a table shows of a timeline.
@@ -244,6 +246,21 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Timeline { machine } => {
             let page = context.client.json(Call::to(&GET_TIMELINE, &[&machine]));
             context.printer.list(requests::items(page.await?), FACTS)
+        }
+        MachineVerb::Boots => {
+            let call = Call::to(&muster_types::machines::LIST_BOOTS, &[]).newer();
+            let mut boots = requests::pages(context, call, None).await?;
+            if !context.printer.for_programs() {
+                for boot in &mut boots {
+                    let machine = boot["machine"].take();
+                    *boot = boot["steps"]
+                        .as_array_mut()
+                        .and_then(Vec::pop)
+                        .unwrap_or_default();
+                    boot["machine"] = machine;
+                }
+            }
+            context.printer.list(boots, &[&["machine"], FACTS].concat())
         }
     }
 }

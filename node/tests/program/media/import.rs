@@ -216,3 +216,53 @@ fn a_node_without_room_is_named() {
         "{answer}"
     );
 }
+
+#[test]
+fn a_node_makes_the_same_medium_of_an_uploaded_iso() {
+    let lab = Lab::new();
+    let call = |path: &str, body: &str| {
+        let post = if body.is_empty() {
+            String::new()
+        } else {
+            format!("--json '{body}'")
+        };
+        let line = format!("curl -sS --unix-socket a/muster.sock http://node/api/v1/{path} {post}");
+        serde_json::from_str::<serde_json::Value>(&lab.shell(&line)).unwrap()
+    };
+    lab.shell("mkdir -p tree/casper; echo kernel | gzip >tree/casper/vmlinuz");
+    lab.iso(
+        "some.iso",
+        "Ubuntu-Server 24.04.3 LTS arm64",
+        "casper/initrd",
+    );
+    lab.done("artifacts upload some.iso --path some.iso");
+    let made = call("uploads/recognise", r#"{"artifact": "some.iso"}"#)["medium"].take();
+    assert_eq!(made["iso"], "some.iso");
+
+    let lacking = call("built-in/ubuntu-24.04", "");
+    let names = lacking["content"].as_array().unwrap().iter();
+    assert_eq!(
+        Vec::from_iter(names.map(|it| &it["name"])),
+        ["common", "ubuntu", "ubuntu-24.04"]
+    );
+    let imported = lab.json("media import some.iso");
+    for field in [
+        "name", "system", "arch", "version", "boot", "files", "facts",
+    ] {
+        assert_eq!(made[field], imported[field], "{field}");
+    }
+    assert_eq!(call("built-in/ubuntu-24.04", "")["content"], json!([]));
+
+    lab.write("notes.txt", "no ISO");
+    lab.done("artifacts upload notes.txt --path notes.txt");
+    for (body, code) in [
+        (r#"{"artifact": "notes.txt"}"#, "invalid"),
+        (r#"{"artifact": "typo.iso"}"#, "not_found"),
+        (
+            r#"{"artifact": "some.iso", "system": "rocky-9"}"#,
+            "invalid",
+        ),
+    ] {
+        assert_eq!(call("uploads/recognise", body)["code"], code, "{body}");
+    }
+}

@@ -15,6 +15,7 @@ pub struct Company {
     pub site: Site,
     pub desk: Workstation,
     port: String,
+    back_port: String,
 }
 
 fn run(command: &mut Command) -> String {
@@ -58,6 +59,7 @@ impl Company {
             site: desk.site("lab"),
             desk,
             port: free_port(),
+            back_port: free_port(),
         }
     }
 
@@ -86,6 +88,7 @@ impl Company {
         .envs([
             ("ALGORITHM", algorithm),
             ("PORT", &self.port),
+            ("BACK_PORT", &self.back_port),
             ("SITE", &self.site.url),
         ])
         .env("NODE_EXTRA_CA_CERTS", self.site.dir.join("ca.pem"))
@@ -136,12 +139,22 @@ impl Company {
         self.desk.check("machines list", 0, "lab-1");
     }
 
+    /// Signs a person on, and returns the URL at which the browser leaves the provider.
+    pub fn returns_to(&self, person: &str, url: &str) -> String {
+        let printed = self.browse(person, url, "");
+        let back = Regex::new(r"http://localhost/back\?\S+").unwrap();
+        back.find(&printed).expect(&printed).as_str().to_owned()
+    }
+
     /// Opens a page and submits each form, with the field of a `button`. Returns the last page.
     pub fn browse(&self, person: &str, url: &str, button: &str) -> String {
         let curl = |url: &str| {
             let mut curl = self.desk.program("curl");
             curl.args([
                 "-sSL",
+                // The provider stands in for a page to which the browser returns.
+                "--connect-to",
+                &format!("localhost:80:127.0.0.1:{}", self.back_port),
                 "--max-time",
                 "60",
                 "--cacert",

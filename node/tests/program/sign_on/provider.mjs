@@ -1,10 +1,11 @@
 // Runs oidc-provider on loopback, with a new key at each start. Alice is in the group `ops`.
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import http from 'node:http';
 import { createServer } from 'node:https';
 import Provider from 'oidc-provider';
 
-const { HOME, PORT, SITE, ALGORITHM } = process.env;
+const { HOME, PORT, BACK_PORT, SITE, ALGORITHM } = process.env;
 const curve = { ES256: 'P-256', ES384: 'P-384' }[ALGORITHM];
 const type = curve ? 'ec' : ALGORITHM === 'EdDSA' ? 'ed25519' : 'rsa';
 const { privateKey } = generateKeyPairSync(type, { namedCurve: curve, modulusLength: 2048 });
@@ -39,6 +40,9 @@ provider.use(async (context, next) => {
   if (context.body?.device_code) context.body.interval = 1;
   if (context.body?.error) console.log(context.body.error);
 });
+
+// A page to which the browser returns. It shows its own URL.
+http.createServer((request, answer) => answer.end(`http://localhost${request.url}`)).listen(Number(BACK_PORT), '127.0.0.1');
 
 const tls = { cert: readFileSync(`${HOME}/server.pem`), key: readFileSync(`${HOME}/server.key`) };
 createServer(tls, provider.callback()).listen(Number(PORT), '127.0.0.1', () => console.log('listening'));

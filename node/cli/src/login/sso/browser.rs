@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::extract::Query;
 use axum::http::StatusCode;
-use muster_client::oidc::claims::Claims;
+use muster_client::oidc::flow::{Flow, PERSON_WAIT, TOO_LATE, random};
 use muster_client::oidc::remote::redirect_address;
 use muster_types::access::SignOn;
 use reqwest::Url;
@@ -14,8 +14,6 @@ use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-
-use super::flow::{Flow, PERSON_WAIT, TOO_LATE, field, random};
 
 /// Where the browser returns to, unless the provider has a `redirect_url`.
 const REDIRECT: &str = "http://127.0.0.1/callback";
@@ -27,38 +25,12 @@ pub async fn tokens(flow: &Flow<'_>) -> Result<SignOn, String> {
     let (listener, redirect) =
         listen(flow.offer.redirect_url.as_deref().unwrap_or(REDIRECT)).await?;
     let (state, nonce) = (random(), random());
-    let mut page = flow.remote.endpoint("authorization_endpoint")?;
-    page.query_pairs_mut()
-        .append_pair("response_type", "code")
-        .append_pair("client_id", &flow.offer.client_id)
-        .append_pair("redirect_uri", &redirect)
-        .append_pair("state", &state)
-        .append_pair("nonce", &nonce)
-        .extend_pairs(flow.wishes());
+    let page = flow.page(&redirect, &state, &nonce)?;
     eprintln!("Sign on in a browser on this host. If it has none, log in with --device.\n  {page}");
     open(&page);
 
     let returned = returned(listener, state).await.ok_or(TOO_LATE)?;
-    // RFC 9207 §2.4.
-    if returned
-        .get("iss")
-        .is_some_and(|it| *it != flow.offer.issuer)
-    {
-        return Err("the browser came back from another provider".to_owned());
-    }
-    let grant = [
-        ("grant_type", "authorization_code"),
-        ("code", field(&returned, "code")?),
-        ("redirect_uri", &redirect),
-    ];
-    let answer = flow.redeem(&grant).await?;
-    let tokens = flow.tokens(&answer)?;
-    let claims = Claims::unverified(&tokens.id_token)
-        .ok_or("its ID token cannot be read; let it sign with RS256 or ES256, and not encrypt")?;
-    match claims.text("nonce") == Some(&nonce) {
-        true => Ok(tokens),
-        false => Err("its ID token belongs to another sign-on".to_owned()),
-    }
+    flow.finish(&returned, &redirect, &nonce).await
 }
 
 /// Listens for the browser, and returns the URL that leads there.

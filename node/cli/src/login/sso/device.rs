@@ -6,7 +6,7 @@ use muster_client::oidc::claims::quoted;
 use muster_types::access::SignOn;
 use reqwest::Url;
 
-use super::flow::{Flow, PERSON_WAIT, TOO_LATE, field};
+use muster_client::oidc::flow::{Flow, PERSON_WAIT, TOO_LATE, field};
 
 const ENDPOINT: &str = "device_authorization_endpoint";
 

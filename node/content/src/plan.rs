@@ -4,8 +4,9 @@ use std::cmp::Ordering;
 
 use muster_model::Content;
 
-use super::{Catalogs, Error};
-use muster_content::{Catalog, Names};
+use muster_types::nearest::advice;
+
+use crate::{Catalog, Names, Refusal};
 
 /// How the version of one content compares with that of another.
 pub fn age(one: &Content, other: &Content) -> Ordering {
@@ -13,9 +14,41 @@ pub fn age(one: &Content, other: &Content) -> Ordering {
     version(one).cmp(&version(other))
 }
 
+/// Content from all places.
+#[derive(Debug, Default)]
+pub struct Catalogs {
+    /// In this program.
+    pub built_in: Catalog,
+    /// In the cluster.
+    pub installed: Catalog,
+    /// In a user's folder or archive.
+    pub own: Catalog,
+}
+
 impl Catalogs {
+    /// What an install or an upgrade would take.
+    pub fn offered(&self, name: &str) -> Option<&Content> {
+        self.own.get(name).or_else(|| self.built_in.get(name))
+    }
+
+    /// One of each name: from the file, else as it is installed, else built in.
+    pub fn all(&self) -> Catalog {
+        let all = [&self.built_in, &self.installed, &self.own];
+        all.into_iter().flat_map(Catalog::iter).cloned().collect()
+    }
+
+    /// The refusal of a name that no content has.
+    pub fn unknown(&self, name: &str) -> Refusal {
+        let all = self.all();
+        let names: Vec<&str> = all.iter().map(|it| it.name.as_str()).collect();
+        Refusal::NotFound(format!(
+            "there is no content `{name}`; {}",
+            advice(name, &names)
+        ))
+    }
+
     /// These names with all that they require, each after what it requires.
-    pub(super) fn with_required(&self, names: &[String]) -> Result<Vec<&Content>, Error> {
+    pub fn with_required(&self, names: &[String]) -> Result<Vec<&Content>, Refusal> {
         let mut found = Vec::new();
         for name in names {
             self.visit(name, &mut Vec::new(), &mut found)?;
@@ -28,9 +61,9 @@ impl Catalogs {
         name: &str,
         path: &mut Vec<&'a str>,
         found: &mut Vec<&'a Content>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Refusal> {
         if path.contains(&name) {
-            return Err(Error::Usage(format!(
+            return Err(Refusal::Usage(format!(
                 "content requires itself: {} > {name}",
                 path.join(" > ")
             )));
@@ -50,7 +83,7 @@ impl Catalogs {
     }
 
     /// What is missing of this content. An install never changes what is installed.
-    pub(super) fn to_install(&self, names: &[String]) -> Result<Vec<&Content>, Error> {
+    pub fn to_install(&self, names: &[String]) -> Result<Vec<&Content>, Refusal> {
         let all = self.with_required(names)?.into_iter();
         let (missing, there): (Vec<_>, Vec<_>) =
             all.partition(|it| self.installed.get(&it.name).is_none());
@@ -63,7 +96,7 @@ impl Catalogs {
                 .is_some_and(|old| age(old, it).is_lt())
         };
         match there.into_iter().find(|it| is_needed(it) && is_older(it)) {
-            Some(Content { name, version, .. }) => Err(Error::Conflict(format!(
+            Some(Content { name, version, .. }) => Err(Refusal::Conflict(format!(
                 "this needs content `{name}` {version}, and an older version is installed; run `muster content upgrade` first"
             ))),
             None => Ok(missing),
@@ -72,7 +105,7 @@ impl Catalogs {
 
     /// These names, and installed content of the same source that is older and shares something with them. Content that
     /// comes together was tested together.
-    fn with_older_users(&self, names: &[String], source: &Catalog) -> Result<Vec<String>, Error> {
+    fn with_older_users(&self, names: &[String], source: &Catalog) -> Result<Vec<String>, Refusal> {
         let is_older = |it: &&Content| {
             self.installed
                 .get(&it.name)
@@ -93,12 +126,12 @@ impl Catalogs {
     }
 
     /// What differs from the installed content.
-    pub(super) fn to_upgrade(
+    pub fn to_upgrade(
         &self,
         names: &[String],
         chosen: &Names,
         downgrade: bool,
-    ) -> Result<Vec<&Content>, Error> {
+    ) -> Result<Vec<&Content>, Refusal> {
         let is_from_file = self.own.iter().next().is_some();
         let source = if is_from_file {
             &self.own
@@ -107,12 +140,12 @@ impl Catalogs {
         };
         for name in names {
             if self.installed.get(name).is_none() {
-                return Err(Error::NotFound(format!(
+                return Err(Refusal::NotFound(format!(
                     "content `{name}` is not installed; run `muster content install {name}`"
                 )));
             }
             if source.get(name).is_none() {
-                return Err(Error::Usage(format!(
+                return Err(Refusal::Usage(format!(
                     "there is no other version of content `{name}`; give its folder with -f"
                 )));
             }
@@ -130,7 +163,7 @@ impl Catalogs {
             match self.installed.get(&new.name) {
                 Some(old) if source.get(&new.name).is_none() || *old == chosen.applied_to(new) => {}
                 Some(old) if age(new, old).is_lt() && !downgrade => {
-                    return Err(Error::Conflict(format!(
+                    return Err(Refusal::Conflict(format!(
                         "content `{}` {} is installed, which is newer than {}; to go back, add --downgrade",
                         old.name, old.version, new.version
                     )));

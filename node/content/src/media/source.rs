@@ -9,19 +9,16 @@ use flate2::read::GzDecoder;
 use tempfile::{NamedTempFile, TempPath};
 
 use super::rules::Packed;
-use super::{sums, unpack, unreadable, unwritable};
-use crate::Error;
-use crate::resource::upload;
+use super::{unpack, versions};
+use crate::Refusal;
 use muster_iso::{Entry, Iso};
-
-/// The most files of a folder. Each is an artifact, and all are listed in the medium.
-const FILES_MAX: usize = 1000;
 
 /// The most bytes that are read of one file. Kernels are smaller.
 const READ_MAX: u64 = 256 << 20;
 
 /// An ISO in a file.
 pub struct Image {
+    /// Where it is.
     pub file: PathBuf,
     /// The name that its publisher or the user gave it.
     pub name: String,
@@ -29,57 +26,43 @@ pub struct Image {
 }
 
 impl Image {
-    pub fn open(file: PathBuf, name: String) -> Result<Self, Error> {
+    /// Reads the table of its files.
+    pub fn open(file: PathBuf, name: String) -> Result<Self, Refusal> {
         let tree = Iso::open(&file)
-            .map_err(|error| Error::Usage(format!("cannot import {name}: {error}")))?;
+            .map_err(|error| Refusal::Usage(format!("cannot import {name}: {error}")))?;
         Ok(Self { file, name, tree })
     }
 }
 
+/// The files of one medium.
 pub struct Source {
+    /// Its ISO.
     pub iso: Option<Image>,
     /// Loose files, by their paths in the medium.
     pub files: BTreeMap<String, PathBuf>,
-    /// Those among them that live only as long as this.
+    /// What could not be done while it was recognised.
+    pub warnings: Vec<String>,
+    /// The files that live only as long as this.
     temporary: Vec<TempPath>,
 }
 
 impl Source {
+    /// A source of these files.
     pub fn new(iso: Option<Image>, files: BTreeMap<String, PathBuf>) -> Self {
         Self {
             iso,
             files,
+            warnings: Vec::new(),
             temporary: Vec::new(),
         }
     }
 
-    /// An ISO or a folder.
-    pub fn open(path: &Path) -> Result<Self, Error> {
-        if !path.metadata().map_err(unreadable(path))?.is_dir() {
-            let name = path
-                .file_name()
-                .unwrap_or_default()
-                .to_string_lossy()
-                .into_owned();
-            return Ok(Self::new(
-                Some(Image::open(path.to_owned(), name)?),
-                BTreeMap::new(),
-            ));
-        }
-        let files = upload::files_in(path)?;
-        match files.len() {
-            1..=FILES_MAX => Ok(Self::new(None, files)),
-            count => Err(Error::Usage(format!(
-                "{} has {count} files, but a folder must have 1 to {FILES_MAX}; import an ISO instead",
-                path.display()
-            ))),
-        }
-    }
-
+    /// The volume id of its ISO.
     pub fn volume(&self) -> Option<&str> {
         Some(self.iso.as_ref()?.tree.volume())
     }
 
+    /// Whether it has a file.
     pub fn has(&self, path: &str) -> bool {
         self.locate(path).is_some()
     }
@@ -97,11 +80,14 @@ impl Source {
     }
 
     /// The bytes of a file. A missing file has none.
-    pub fn read(&self, path: &str) -> Result<Vec<u8>, Error> {
+    pub fn read(&self, path: &str) -> Result<Vec<u8>, Refusal> {
         let mut bytes = Vec::new();
         if let Some((file, offset, size)) = self.locate(path) {
             let read = part(file, offset, size).and_then(|mut it| it.read_to_end(&mut bytes));
-            read.map_err(unreadable(file))?;
+            read.map_err(|source| Refusal::Unreadable {
+                path: file.display().to_string(),
+                source,
+            })?;
         }
         Ok(bytes)
     }
@@ -118,13 +104,14 @@ impl Source {
     }
 
     /// Adds an unpacked copy of a gzip file, and returns its path. Other files need no copy.
-    pub fn unpack(&mut self, path: &str) -> Result<String, Error> {
+    pub fn unpack(&mut self, path: &str) -> Result<String, Refusal> {
         let packed = self.read(path)?;
         if !packed.starts_with(&[0x1f, 0x8b]) {
             return Ok(path.to_owned());
         }
-        let mut copy = NamedTempFile::new().map_err(unwritable(&std::env::temp_dir()))?;
-        let failed = |why: String| Error::Failed(format!("cannot unpack the kernel {path}: {why}"));
+        let failed =
+            |why: String| Refusal::Failed(format!("cannot unpack the kernel {path}: {why}"));
+        let mut copy = NamedTempFile::new().map_err(|error| failed(error.to_string()))?;
         let size = io::copy(
             &mut GzDecoder::new(packed.as_slice()).take(READ_MAX),
             &mut copy,
@@ -144,7 +131,7 @@ impl Source {
             .iter()
             .filter_map(|iso| iso.tree.list(&packed.folder))
             .flatten();
-        let name = sums::newest(&packed.package, names.map(|(name, _)| name));
+        let name = versions::newest(&packed.package, names.map(|(name, _)| name));
         let Some((file, offset, size)) =
             name.and_then(|name| self.locate(&format!("{}/{name}", packed.folder)))
         else {

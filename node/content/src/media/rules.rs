@@ -7,9 +7,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::build::Recipe;
-use crate::{Context, Error, content};
-use muster_content::Catalog;
+use crate::{Catalog, Refusal};
 
 /// How many steps of `like` are followed. More are taken for a loop.
 const LINEAGE_MAX: usize = 8;
@@ -82,6 +80,16 @@ pub enum Fetch {
     Apt(Box<Apt>),
     Listed(Listed),
     Build(Recipe),
+}
+
+/// What `fetch.build` of a `media.yaml` can ask for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Recipe {
+    /// Muster's installer, and a disk image with cloud-init.
+    Disk,
+    /// A system that runs in memory.
+    Live,
 }
 
 /// Files in an apt archive.
@@ -188,12 +196,8 @@ struct Written {
 pub struct Systems(Vec<Content>);
 
 impl Systems {
-    pub async fn of(context: &Context) -> Result<Self, Error> {
-        Self::with_built_in(content::installed(context).await?)
-    }
-
-    fn with_built_in(mut all: Vec<Content>) -> Result<Self, Error> {
-        let built_in = Catalog::built_in().map_err(|error| Error::Failed(error.to_string()))?;
+    pub fn with_built_in(mut all: Vec<Content>) -> Result<Self, Refusal> {
+        let built_in = Catalog::built_in().map_err(|error| Refusal::Failed(error.to_string()))?;
         // A user's own system is often a variant of a built-in one, and must be tried before it.
         all.sort_by_key(|it| built_in.get(&it.name).is_some());
         for content in built_in.iter() {
@@ -229,12 +233,8 @@ impl Systems {
     }
 
     /// The rules of all systems. One with a mistake does not keep the others from working.
-    pub fn all_rules(&self) -> Vec<Rules> {
-        let read = |name| {
-            self.rules(name)
-                .inspect_err(|error| eprintln!("muster: {error}"))
-                .ok()
-        };
+    pub fn all_rules(&self, mut tell: impl FnMut(Refusal)) -> Vec<Rules> {
+        let read = |name| self.rules(name).map_err(&mut tell).ok();
         self.names()
             .into_iter()
             .filter_map(read)
@@ -243,21 +243,21 @@ impl Systems {
     }
 
     /// The rules of a system on one architecture.
-    pub fn rules_on(&self, system: &str, arch: Arch) -> Result<Rules, Error> {
+    pub fn rules_on(&self, system: &str, arch: Arch) -> Result<Rules, Refusal> {
         let found = self.rules(system)?.into_iter().find(|it| it.arch == arch);
         found.ok_or_else(|| {
-            Error::Usage(format!(
+            Refusal::Usage(format!(
                 "`{system}` is not available for {arch}; give another --arch"
             ))
         })
     }
 
     /// The rules of a system, for each of its architectures.
-    pub fn rules(&self, system: &str) -> Result<Vec<Rules>, Error> {
+    pub fn rules(&self, system: &str) -> Result<Vec<Rules>, Refusal> {
         if !self.names().contains(&system) {
             return Err(unknown_system(system, self.names()));
         }
-        let mistake = |why| Error::Failed(format!("media.yaml of content `{system}`: {why}"));
+        let mistake = |why| Refusal::Failed(format!("media.yaml of content `{system}`: {why}"));
         self.read(system).map_err(mistake)
     }
 
@@ -321,10 +321,10 @@ pub fn built_in_systems() -> Option<Vec<String>> {
     Some(systems.names().into_iter().map(str::to_owned).collect())
 }
 
-pub fn unknown_system(name: &str, mut known: Vec<&str>) -> Error {
+pub fn unknown_system(name: &str, mut known: Vec<&str>) -> Refusal {
     known.sort_unstable();
     known.dedup();
-    Error::Usage(format!(
+    Refusal::Usage(format!(
         "Muster knows no system `{name}`; use one of {}",
         known.join(", ")
     ))

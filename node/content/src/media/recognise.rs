@@ -6,10 +6,10 @@ use muster_model::{Arch, BootFiles, Medium};
 
 use super::rules::{Form, Probe, Rules};
 use super::source::Source;
-use crate::Error;
+use crate::Refusal;
 
 /// The medium, if its volume id or its files tell which of these systems it is.
-pub fn among(source: &mut Source, rules: &[Rules]) -> Result<Option<Medium>, Error> {
+pub fn among(source: &mut Source, rules: &[Rules]) -> Result<Option<Medium>, Refusal> {
     for (rules, form) in bootable(source, rules) {
         if matches(source, form)? {
             return describe(source, rules, form).map(Some);
@@ -19,7 +19,7 @@ pub fn among(source: &mut Source, rules: &[Rules]) -> Result<Option<Medium>, Err
 }
 
 /// The medium, if the caller knows its system. It only has to have the boot files.
-pub fn as_system(source: &mut Source, rules: &[Rules]) -> Result<Medium, Error> {
+pub fn as_system(source: &mut Source, rules: &[Rules]) -> Result<Medium, Refusal> {
     if let Some(medium) = among(source, rules)? {
         return Ok(medium);
     }
@@ -35,13 +35,30 @@ pub fn as_system(source: &mut Source, rules: &[Rules]) -> Result<Medium, Error> 
         let lacking: Vec<_> = forms
             .filter_map(|form| lacking(source, &form.boot))
             .collect();
-        return Err(Error::Usage(format!(
+        return Err(Refusal::Usage(format!(
             "this is not a medium of that system: it has no {}; if its boot files are elsewhere, import it with \
              --kernel and --initrd",
             lacking.join(" and no ")
         )));
     };
     describe(source, rules, form)
+}
+
+/// Unpacks the kernel of an arm64 medium, because firmware and older iPXE cannot start a compressed one.
+pub fn make_bootable(source: &mut Source, medium: &mut Medium) -> Result<(), Refusal> {
+    if let (Arch::Arm64, Some(boot)) = (medium.arch, &mut medium.boot) {
+        boot.kernel = source.unpack(&boot.kernel)?;
+    }
+    Ok(())
+}
+
+/// The name that a medium gets by default. One of an unknown system is called like its file.
+pub fn name(medium: &Medium, stem: &str) -> String {
+    match &medium.system {
+        _ if !medium.name.is_empty() => medium.name.clone(),
+        Some(system) => Medium::default_name(system, medium.arch),
+        None => super::valid_name(stem),
+    }
 }
 
 /// What can be said of any medium.
@@ -79,7 +96,7 @@ fn bootable<'a>(source: &Source, rules: &'a [Rules]) -> Vec<(&'a Rules, &'a Form
 }
 
 /// Either sign is enough: small ISOs lack the files, and rebuilt ones have another volume id.
-fn matches(source: &Source, form: &Form) -> Result<bool, Error> {
+fn matches(source: &Source, form: &Form) -> Result<bool, Refusal> {
     if let (Some(pattern), Some(volume)) = (&form.volume, source.volume())
         && pattern.find(volume.as_bytes()).is_some()
     {
@@ -98,13 +115,13 @@ fn matches(source: &Source, form: &Form) -> Result<bool, Error> {
     Ok(!form.has.is_empty())
 }
 
-fn describe(source: &mut Source, rules: &Rules, form: &Form) -> Result<Medium, Error> {
+fn describe(source: &mut Source, rules: &Rules, form: &Form) -> Result<Medium, Refusal> {
     for (path, packed) in &form.extract {
         if let Err(error) = source.extract(path, packed) {
-            eprintln!(
-                "muster: going on without {path}, which cannot be taken from {}: {error}",
+            source.warnings.push(format!(
+                "going on without {path}, which cannot be taken from {}: {error}",
                 packed.package
-            );
+            ));
         }
     }
     let mut boot = form.boot.clone();
@@ -131,7 +148,7 @@ fn describe(source: &mut Source, rules: &Rules, form: &Form) -> Result<Medium, E
     Ok(medium)
 }
 
-fn probe(source: &Source, probe: &Probe) -> Result<Option<String>, Error> {
+fn probe(source: &Source, probe: &Probe) -> Result<Option<String>, Refusal> {
     let found = match probe {
         Probe::Text(text) => Some(text.clone()),
         Probe::Volume { volume } => source.volume().and_then(|it| volume.find(it.as_bytes())),

@@ -1,14 +1,16 @@
-//! What both ways to an ID token have in common. Errors are texts for people.
+//! Gets an ID token from a provider: by a browser, or with the parts that a device needs. Errors are texts for people.
 
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use muster_client::oidc::claims::{Claims, quoted};
-use muster_client::oidc::remote::Remote;
 use muster_types::access::{SignOn, SignOnOffer};
+use reqwest::Url;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
+
+use super::claims::{Claims, quoted};
+use super::remote::Remote;
 
 /// How long a person may take to sign on.
 pub const PERSON_WAIT: Duration = Duration::from_secs(15 * 60);
@@ -21,16 +23,19 @@ const ANSWER_WAIT: Duration = Duration::from_secs(20);
 
 /// One sign-on with a provider.
 pub struct Flow<'a> {
+    /// How Muster is known there.
     pub offer: &'a SignOnOffer,
+    /// The provider.
     pub remote: Remote,
     scope: String,
-    /// Proves that this process began the flow (PKCE, RFC 7636).
+    /// Proves who began the flow (PKCE, RFC 7636).
     verifier: String,
     challenge: String,
 }
 
 impl<'a> Flow<'a> {
-    pub async fn begin(offer: &'a SignOnOffer) -> Result<Self, String> {
+    /// Asks the provider for its endpoints. `verifier` is a [`random`] value that stays the same for the whole sign-on.
+    pub async fn new(offer: &'a SignOnOffer, verifier: String) -> Result<Self, String> {
         let remote = Remote::discover(&offer.issuer, offer.ca.clone(), ANSWER_WAIT).await?;
         let mut scopes = vec!["openid"];
         match (
@@ -52,7 +57,6 @@ impl<'a> Flow<'a> {
             }
             (None, None) => scopes.extend(["profile", "email"]),
         }
-        let verifier = random();
         let challenge = URL_SAFE_NO_PAD.encode(Sha256::digest(&verifier));
         Ok(Self {
             offer,
@@ -70,6 +74,48 @@ impl<'a> Flow<'a> {
             ("code_challenge", &self.challenge),
             ("code_challenge_method", "S256"),
         ]
+    }
+
+    /// The page at which a person signs on. The browser then goes to `redirect`.
+    pub fn page(&self, redirect: &str, state: &str, nonce: &str) -> Result<Url, String> {
+        let mut page = self.remote.endpoint("authorization_endpoint")?;
+        page.query_pairs_mut()
+            .append_pair("response_type", "code")
+            .append_pair("client_id", &self.offer.client_id)
+            .append_pair("redirect_uri", redirect)
+            .append_pair("state", state)
+            .append_pair("nonce", nonce)
+            .extend_pairs(self.wishes());
+        Ok(page)
+    }
+
+    /// The tokens for the parameters with which the browser has `returned` from that page.
+    pub async fn finish(
+        &self,
+        returned: &Value,
+        redirect: &str,
+        nonce: &str,
+    ) -> Result<SignOn, String> {
+        // RFC 9207 §2.4.
+        if returned
+            .get("iss")
+            .is_some_and(|it| *it != self.offer.issuer)
+        {
+            return Err("the browser came back from another provider".to_owned());
+        }
+        let grant = [
+            ("grant_type", "authorization_code"),
+            ("code", field(returned, "code")?),
+            ("redirect_uri", redirect),
+        ];
+        let tokens = self.tokens(&self.redeem(&grant).await?)?;
+        let claims = Claims::unverified(&tokens.id_token).ok_or(
+            "its ID token cannot be read; let it sign with RS256 or ES256, and not encrypt",
+        )?;
+        match claims.text("nonce") == Some(nonce) {
+            true => Ok(tokens),
+            false => Err("its ID token belongs to another sign-on".to_owned()),
+        }
     }
 
     /// Sends a form in the name of the client.
