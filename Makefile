@@ -22,6 +22,7 @@ run_tests = $(nextest) run $(workspace)
 
 .PHONY: build build-chaos build-bench deb release demo demo-stop test test-long test-api test-package test-upgrade \
 	test-firmware test-systems e2e-debian proof rules sim chaos fuzz bench bench-dhcp bench-boot lint fmt clean \
+	console console-pictures \
 	rocksdb setup previous payload
 
 # Building
@@ -32,8 +33,21 @@ define build_release
 	install -D -m 755 -t target/bin $(cargo_target)/release/$(1)
 endef
 
-build: rocksdb
+build: rocksdb console
 	$(call build_release,muster)
+
+# The web console. The next build of `muster` has it.
+console := api/console
+npm := npm --prefix $(console) --loglevel error --no-update-notifier
+console: $(console)/dist/site/index.html
+
+$(console)/node_modules/.package-lock.json: $(console)/package-lock.json
+	@deploy/build/setup.sh build
+	$(npm) ci --ignore-scripts
+
+$(console)/dist/site/index.html: $(console)/node_modules/.package-lock.json docs/reference/openapi.json \
+		$(console)/index.html $(console)/vite.config.ts $(shell find $(console)/src -type f ! -name schema.d.ts)
+	$(timed) "build the console" $(npm) run build -- --logLevel warn
 
 # The tools that load and break a staging network.
 build-chaos: build
@@ -63,7 +77,7 @@ build_checked = cargo build $(workspace) --bin muster --example demo
 KEEP ?=
 RELEASE ?=
 demo: export MUSTER_BIN := $(if $(RELEASE),$(released),$(checked))
-demo: rocksdb $(if $(RELEASE),build)
+demo: rocksdb console $(if $(RELEASE),build)
 	@# What machines need is downloaded meanwhile.
 	@(deploy/build/setup.sh demo && $(scripts)/boot-payload.sh) & lab=$$!; \
 		deploy/build/timed.sh compile $(build_checked); built=$$?; wait $$lab && exit $$built
@@ -78,11 +92,12 @@ demo-stop:
 TESTS ?=
 test: test_profile := default
 test-long: test_profile := long
-test test-long: payload previous
+test test-long: payload previous console
 	$(timed) "compile the tests" cargo test $(workspace) --no-run --quiet
 ifeq ($(TESTS),)
 	@# The tests of content share one rendering of everything, so they run in one process.
 	$(timed) "test the content" cargo test $(workspace) --test content
+	$(timed) "test the logic of the console" $(npm) test
 endif
 	$(timed) "run the tests" $(run_tests) --profile $(test_profile) $(or $(TESTS),-E 'not binary(content)')
 	@[ $@ != test ] || $(scripts)/left-out.sh $(nextest) list $(workspace)
@@ -104,6 +119,13 @@ stories = $(build_checked) && $(run_tests) --test stories
 # an operator writes.
 test-upgrade: setup previous
 	$(stories) --profile long -E 'test(/^upgrade::/)'
+
+# Every page of the console in two widths and both themes, on an empty site, a normal one and one with 10,000 machines.
+# Leaves the pictures in api/console/pictures, and renews those of the docs.
+console-pictures: setup console
+	$(stories) --profile long --no-capture console::long::
+	for page in site machines machine install boots addresses; do \
+		cp $(console)/pictures/normal-1440-light-$$page.png docs/operate/console/$$page.png; done
 
 # Debian's own installers by every firmware, whole installs, and the media image, rescue and memtest: several hours.
 # CASES has parts of the names of the tests to run: `make test-systems CASES='debian_13_arm64 used_disks images'`.
@@ -153,20 +175,22 @@ NODES ?= 3
 chaos: setup build-chaos
 	MUSTER_BIN=$(released) target/bin/muster-chaos chaos --minutes $(MINUTES) --nodes $(NODES) --seed $(or $(SEED),1) $(CHAOS)
 
-lint: rocksdb
-	@deploy/build/setup.sh lint
-	tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 api/src/rest/page/*.js
+lint: rocksdb console
+	$(npm) run lint
+	$(console)/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 \
+		api/src/rest/page/*.js
 	cargo fmt --all --check
 	$$(deploy/build/tool.sh cargo-deny) $(LOCKED) check --hide-inclusion-graph licenses bans sources
 	deploy/build/light-client.sh
 	cargo clippy $(workspace) --all-targets -- -D warnings
 
-fmt:
+fmt: console
 	cargo fmt --all
+	$(npm) run format
 
 clean:
 	cargo clean
-	rm -rf target/bin
+	rm -rf target/bin $(console)/dist/site
 
 # Benchmarks (docs/performance.md). Flags go into BENCH: `make bench-boot BENCH='--parts tftp --rounds 3'`.
 

@@ -40,6 +40,7 @@ sed -n '/^allow = \[/,/^\]/p' deny.toml | sed 's/^allow/accepted/' >"$work/licen
 printf 'ignore-%s-dependencies = true\n' dev build >>"$work/licences.toml"
 "$about" generate --fail --locked --manifest-path node/Cargo.toml --target "$target" --config "$work/licences.toml" \
     --output-file "$work/artifacts/$name.licences.txt" deploy/build/licences.hbs
+cat api/console/dist/site/assets/licences.txt >>"$work/artifacts/$name.licences.txt"
 
 (cd "$work/artifacts" && sha256sum -- * >"$work/SHA256SUMS")
 install -m 644 -t "$dir" "$work/artifacts"/* "$work/SHA256SUMS"

@@ -4,7 +4,7 @@
 # Says what apt-get will do before it does it, and does nothing when all is there.
 # `setup.sh build` installs only what compiling needs, `setup.sh demo` also what the demo needs, `setup.sh`
 # what the tests need besides; `setup.sh bench` what compiling needs and what Muster is measured beside.
-# `setup.sh lint` and `setup.sh api` add to `build` what `make lint` and `make test-api` need.
+# `setup.sh api` adds to `build` what `make test-api` needs.
 set -euo pipefail
 
 build=(
@@ -18,6 +18,7 @@ demo=(
     ipxe-qemu       # the PXE ROM of an emulated network card
     ovmf            # UEFI firmware
     iproute2        # namespaces, bridge, taps
+    curl            # an HTTP and TFTP client
 )
 tests=(
     qemu-system-arm # arm64 machines, and their firmware
@@ -28,7 +29,8 @@ tests=(
     nftables        # faults: cut links, silenced services
     libfaketime     # faults: wall clocks of nodes that jump
     wget            # fetches secrets as installers do
-    curl            # an HTTP and TFTP client
+    chromium        # opens the console
+    fonts-inter     # the type in its pictures
     atftp           # a TFTP client that negotiates block and window size
     netbase         # /etc/services, without which atftp does not know its port
     prometheus      # scrapes nodes of the tests; promtool checks deploy/monitoring
@@ -59,9 +61,6 @@ tests=(
     rsyslog-gnutls
     ansible-core    # upgrades them
 )
-lint=(
-    node-typescript # checks the types in the scripts of the page at /docs
-)
 api=(
     iproute2        # gives the node a network of its own
     openssl         # makes its example certificate
@@ -78,17 +77,16 @@ bench=(
     iproute2        # the namespaces
 )
 
-# It installs the OpenID Connect provider of the tests. Debian's package conflicts with other builds of Node.js.
-command -v npm >/dev/null || tests+=(npm)
+# It builds the console. Debian's package conflicts with other builds of Node.js.
+command -v npm >/dev/null || build+=(npm)
 
 case "${1:-all}" in
     build) wanted=("${build[@]}") ;;
     bench) wanted=("${build[@]}" "${bench[@]}") ;;
-    lint) wanted=("${build[@]}" "${lint[@]}") ;;
     api) wanted=("${build[@]}" "${api[@]}") ;;
     demo) wanted=("${build[@]}" "${demo[@]}") ;;
     all) wanted=("${build[@]}" "${demo[@]}" "${tests[@]}" "${api[@]}") ;;
-    *) echo "usage: $0 [build|lint|api|demo|bench|all]" >&2; exit 2 ;;
+    *) echo "usage: $0 [build|api|demo|bench|all]" >&2; exit 2 ;;
 esac
 
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }

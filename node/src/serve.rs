@@ -195,7 +195,9 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     let app = App::new(cluster.clone(), node_api, stopping.clone());
     recorder.audit_by(&app);
     let tree = Tree::new(cluster.clone(), &options.loader_dir, recorder.clone());
-    let router = rest::router(app.clone()).merge(https::router(tree));
+    let router = rest::router(app.clone())
+        .merge(https::router(tree))
+        .merge(api::console(&cluster));
     api.serving.set_for(router, &cluster);
     let mut services = services::start(
         &app, options, &settings, dhcp, minority, recorder, &stopping,
@@ -213,7 +215,7 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         () = stop_signal.wait() => None,
         failure = services.failure() => Some(failure),
         why = cluster.diverges() => {
-            let router = rest::out_of_service(app.clone(), why);
+            let router = rest::out_of_service(app.clone(), why).merge(api::console(&cluster));
             api.serving.set_for(router, &cluster);
             step_out(&stopping, &mut services).await;
             stop_signal.wait().await;

@@ -10,6 +10,18 @@ use tokio_util::sync::CancellationToken;
 use super::settings::Settings;
 use super::{Error, bootstrap_tls, system};
 
+/// The console of a node in a cluster.
+pub(super) fn console(cluster: &muster_raft::Cluster) -> axum::Router {
+    let cluster = cluster.clone();
+    muster_console::router(move || {
+        let node = |it: &muster_storage::model::Member| muster_console::Node {
+            name: it.name.clone(),
+            api: (it.address, it.api_port).into(),
+        };
+        cluster.read(|state| state.members().map(node).collect())
+    })
+}
+
 /// The listeners of the API, up from the first moment.
 pub(super) struct Api {
     pub serving: Serving,
@@ -22,7 +34,10 @@ impl Api {
     pub async fn listen(data_dir: &Path, settings: &Settings) -> Result<Self, Error> {
         let why = "this node does not belong to a cluster yet, or is still starting";
         let tls = bootstrap_tls::self_signed(&settings.node_name, settings.advertise)?;
-        let serving = Serving::new(rest::waiting(why), tls);
+        let serving = Serving::new(
+            rest::waiting(why).merge(muster_console::router(Vec::new)),
+            tls,
+        );
         let stop = CancellationToken::new();
         let path: PathBuf = data_dir.join("muster.sock");
         let unix = server::listen_unix(&path)

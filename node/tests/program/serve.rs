@@ -111,3 +111,27 @@ fn a_host_that_has_lost_its_address_names_the_flag() {
     );
     assert!(!user.path("a/node.json").exists());
 }
+
+#[test]
+fn the_console_is_served_without_credentials_and_beside_the_api() {
+    let desk = crate::process::workstation::Workstation::new();
+    let site = desk.site("a");
+    let get = |path: &str, flags: &[&str]| {
+        let mut curl = desk.program("curl");
+        curl.args(["-sSi", "--cacert", "a/ca.pem"]).args(flags);
+        let output = curl.arg(format!("{}{path}", site.url)).output().unwrap();
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    let page = get("/console/machines/a.b%2Fc", &[]);
+    assert!(
+        page.contains("default-src 'none'") && page.contains("<title>Muster"),
+        "{page}"
+    );
+    assert_eq!(
+        get("/", &[]).split_once("<!doctype").map(|it| it.1),
+        page.split_once("<!doctype").map(|it| it.1)
+    );
+    for (path, status) in [("/assets/missing.js", "404"), ("/api/v1/machines", "401")] {
+        assert_eq!(get(path, &[]).split(' ').nth(1), Some(status), "{path}");
+    }
+}

@@ -1,0 +1,162 @@
+// What the scripts of this folder share: the lab of `chaos-tests/src/clients/browser.rs`, and a Chromium in it.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { X509Certificate, createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { AxeBuilder } from '@axe-core/playwright';
+import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
+
+const { CONSOLE_URL = '', CONSOLE_DATA_DIR = '' } = process.env;
+export const HOME = CONSOLE_URL;
+export const PASSWORD = readFileSync(`${CONSOLE_DATA_DIR}/admin-password`, 'utf8').trim();
+
+/** Long enough for a busy host; never a limit that a story proves. */
+const PATIENCE_MS = 60_000;
+const MEMBER = /^https:\/\/10\.77\.0\.1[123]:8092\//;
+
+const answers = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+
+/** Has the lab do something, such as `kill n1`. */
+export async function lab(wish: string) {
+  console.log(`lab ${wish}`);
+  assert.equal((await answers.next()).value, 'done', `the lab could not ${wish}`);
+}
+
+const tabs: Tab[] = [];
+let token = '';
+
+/** Calls the API as `admin`, beside the browser. */
+export async function api<T>(method: string, path: string, body?: unknown): Promise<T> {
+  const authorization = token ? `Bearer ${token}` : `Basic ${btoa(`admin:${PASSWORD}`)}`;
+  if (!token && !path.endsWith('/tokens')) {
+    token = (await api<{ token: string }>('POST', '/users/admin/tokens', { ttl_secs: 7200, name: 'lab' })).token;
+    return api(method, path, body);
+  }
+  const headers = { authorization, 'content-type': 'application/json', connection: 'close' };
+  const answer = await fetch(`${HOME}/api/v1${path}`, { method, headers, body: JSON.stringify(body) });
+  const text = await answer.text();
+  assert.ok(answer.ok, `${method} ${path}: ${text}`);
+  return JSON.parse(text || 'null') as T;
+}
+
+const keyHash = (pem: string) =>
+  createHash('sha256')
+    .update(new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'der' }))
+    .digest('base64');
+
+/** Runs a script with a Chromium that trusts the site's authority and these certificates. */
+export async function withBrowser(script: (browser: Browser) => Promise<void>, certificates: string[] = []) {
+  const trusted = [readFileSync(`${CONSOLE_DATA_DIR}/ca.pem`, 'utf8'), ...certificates].map(keyHash);
+  const browser = await chromium.launch({
+    executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
+    args: [
+      '--disable-gpu',
+      '--disable-quic',
+      '--no-proxy-server',
+      `--ignore-certificate-errors-spki-list=${trusted.join()}`,
+    ],
+  });
+  try {
+    await script(browser);
+  } catch (error) {
+    console.error(error instanceof Error ? error.stack : error);
+    for (const { page, faults } of tabs.filter((it) => !it.page.isClosed())) {
+      console.error(faults, page.url(), await page.locator('body').ariaSnapshot({ timeout: 5000 }).catch(String));
+    }
+    process.exitCode = 1;
+  }
+  await browser.close();
+  process.exit();
+}
+
+/** A tab, and all that has gone wrong in it. */
+export class Tab {
+  readonly faults: string[] = [];
+  /** The requests that may fail now. A browser logs each failed request, whatever the page does. */
+  expected: RegExp | undefined;
+  /** Hosts that the person goes to. */
+  visits: RegExp | undefined;
+
+  private constructor(readonly page: Page) {}
+
+  static async open(browser: Browser, options: BrowserContextOptions = {}): Promise<Tab> {
+    const context = await browser.newContext({ viewport: { width: 1440, height: 900 }, timezoneId: 'UTC', ...options });
+    context.setDefaultTimeout(PATIENCE_MS);
+    const tab = new Tab(await context.newPage());
+    tabs.push(tab);
+    tab.page.on('pageerror', (error) => tab.faults.push(error.stack ?? error.message));
+    tab.page.on('console', (message) => {
+      const text = `${message.text()} ${message.location().url}`;
+      const isExpected = text.startsWith('Failed to load resource') && tab.expected?.test(text);
+      if (['error', 'warning'].includes(message.type()) && !isExpected) tab.faults.push(text);
+    });
+    context.on('request', (request) => {
+      const url = request.url();
+      if (!MEMBER.test(url) && !url.startsWith('data:') && !tab.visits?.test(url))
+        tab.faults.push(`a request to ${url}`);
+      if (url.includes('mst_')) tab.faults.push(`a token in ${url}`);
+    });
+    return tab;
+  }
+
+  async signIn(user: string, password: string) {
+    await this.page.getByLabel('User').fill(user);
+    await this.page.getByLabel('Password').fill(password);
+    await this.press('Sign in');
+    await this.page.getByRole('navigation', { name: 'Pages' }).waitFor();
+  }
+
+  /** Presses a button or a link, in the dialog on top if there is one. */
+  async press(name: string | RegExp) {
+    const dialogs = this.page.getByRole('dialog');
+    const place = (await dialogs.count()) ? dialogs.last() : this.page;
+    const options = { name, exact: true };
+    await place.getByRole('button', options).or(place.getByRole('link', options)).first().click();
+  }
+
+  async sees(text: string | RegExp) {
+    await this.page.getByText(text).filter({ visible: true }).first().waitFor();
+  }
+
+  /** Confirms the plan that is shown, after its difference and its command. */
+  async confirms(verb: string, ...shown: string[]) {
+    const dialog = this.page.getByRole('dialog').filter({ hasText: 'The same on the command line' });
+    for (const text of shown) await dialog.getByText(text).first().waitFor();
+    await dialog.getByRole('button', { name: verb, exact: true }).click();
+    await dialog.waitFor({ state: 'detached' });
+  }
+
+  /** Goes to a page as the buttons of the browser do, without a new load. */
+  async go(path: string) {
+    await this.page.evaluate((it) => {
+      history.pushState(null, '', it);
+      dispatchEvent(new PopStateEvent('popstate'));
+    }, path);
+    await this.settled();
+  }
+
+  async settled() {
+    await this.page.getByRole('heading', { level: 1 }).waitFor();
+    await this.page.waitForFunction(() => !document.querySelector('[aria-busy]'));
+  }
+
+  /** Checks WCAG 2.2 AA, and that nothing makes the page scroll sideways. */
+  async isAccessible() {
+    await this.settled();
+    const tags = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
+    const { violations } = await new AxeBuilder({ page: this.page }).setLegacyMode().withTags(tags).analyze();
+    const where = `${this.page.url()} at ${this.page.viewportSize()?.width}`;
+    this.faults.push(
+      ...violations.map((it) => `${where}: ${it.id}: ${it.nodes[0]?.html} ${it.nodes[0]?.failureSummary}`),
+    );
+    const isTooWide = await this.page.evaluate(() => document.documentElement.scrollWidth > innerWidth);
+    if (isTooWide) this.faults.push(`${where} scrolls sideways`);
+  }
+
+  async close() {
+    assert.deepEqual(this.faults, []);
+    await this.page.context().close();
+  }
+}

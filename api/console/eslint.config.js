@@ -1,0 +1,13 @@
+import js from '@eslint/js';
+import svelte from 'eslint-plugin-svelte';
+import typescript from 'typescript-eslint';
+
+export default typescript.config(
+  { ignores: ['dist', 'src/api/schema.d.ts'] },
+  js.configs.recommended,
+  typescript.configs.strict,
+  svelte.configs.recommended,
+  { files: ['**/*.svelte', '**/*.svelte.ts'], languageOptions: { parserOptions: { parser: typescript.parser } } },
+  // The type checker knows the globals.
+  { rules: { 'no-undef': 'off' } },
+);

@@ -1,0 +1,73 @@
+<!-- What a write would change. Objects with the same difference are shown together. -->
+<script lang="ts">
+  import type { Fields, Schema } from '../api/types';
+  import { count, groupBy, some } from '../site/words';
+  import { linesOf } from './lines';
+  import Lines from './Lines.svelte';
+
+  const SHOWN = 8;
+  /** What an order or a lock has that people do not choose. */
+  const UNCHOSEN = [
+    'machine',
+    'uuid',
+    'order',
+    'ordered_at',
+    'at',
+    'ended_at',
+    'served_at',
+    'served_by',
+    'started',
+    'attempt',
+  ];
+
+  const { changes }: { changes: Schema['Difference'][] } = $props();
+
+  function shown({ kind, key, result, fields, before, after }: Schema['Difference']) {
+    const isOfMachine = kind === 'install' || kind === 'lock';
+    const left = isOfMachine ? UNCHOSEN : result === 'created' ? ['uuid'] : [];
+    const chosen = (fields?: Fields | null) =>
+      fields && Object.fromEntries(Object.entries(fields).filter(([name]) => !left.includes(name)));
+    const name = isOfMachine ? String((after ?? before)?.machine ?? key) : key;
+    // A secret looks the same on both sides.
+    const named = result === 'changed' && !isOfMachine && fields.length ? `: ${some(fields)}` : '';
+    return { name, what: `${kind} ${result}${named}`, sides: [chosen(before), chosen(after)] };
+  }
+
+  const groups = $derived.by(() => {
+    const all = changes.map(shown);
+    const context = all.length > 2 ? 0 : 2;
+    const own = ({ sides: [before, after] }: (typeof all)[number]) =>
+      JSON.stringify(
+        Object.keys({ ...before, ...after })
+          .sort()
+          .map((it) => JSON.stringify(before?.[it]) !== JSON.stringify(after?.[it]) && [it, before?.[it], after?.[it]])
+          .filter(Boolean),
+      );
+    const same = groupBy(all, (it) => it.what + own(it)).map(([, items]) => ({
+      items,
+      lines: linesOf(items[0]?.sides[0], items[0]?.sides[1], context),
+    }));
+    return groupBy(same, (it) => `${it.items[0]?.what}\n${it.lines.join('\n')}`).map(([key, parts]) => ({
+      key,
+      what: key.split('\n', 1)[0],
+      names: parts.flatMap((it) => it.items.map(({ name }) => name)),
+      lines: parts[0]?.lines ?? [],
+    }));
+  });
+</script>
+
+{#each groups.slice(0, SHOWN) as { key, what, names, lines } (key)}
+  <div class="stack change">
+    <p><strong>{some(names)}</strong> <span class="muted">{what}</span></p>
+    {#if lines.length}<Lines {lines} />{/if}
+  </div>
+{/each}
+{#if groups.length > SHOWN}<p class="muted">
+    And {count(groups.slice(SHOWN).flatMap((it) => it.names).length, 'more change')}.
+  </p>{/if}
+
+<style>
+  .change {
+    gap: 0.25rem;
+  }
+</style>

@@ -1,0 +1,68 @@
+<!-- The buttons for one machine or many. Those that the role does not allow are left out. -->
+<script lang="ts">
+  import Dialog from '../parts/Dialog.svelte';
+  import Notice from '../parts/Notice.svelte';
+  import { isOpen, type Machine } from '../site/machine';
+  import type { Verb } from '../site/rights';
+  import { route, to } from '../site/route.svelte';
+  import { session } from '../site/session.svelte';
+  import * as plans from './machines';
+  import { propose } from './plan.svelte';
+
+  const { machines }: { machines: Machine[] } = $props();
+  const names = (verb: Verb, fits: (it: Machine) => unknown) =>
+    machines.filter((it) => session.offers(verb, 'machines', it) && fits(it)).map((it) => it.name);
+  const [idle, installing, unlocked, locked] = $derived([
+    names('install', (it) => !it.locked && !isOpen(it)),
+    names('install', isOpen),
+    names('write', (it) => !it.locked),
+    names('write', (it) => it.locked),
+  ]);
+  // All that are chosen go into a plan, so that its review says which ones are refused, and why.
+  const all = $derived(machines.map((it) => it.name));
+  let asked = $state<'Label' | 'Lock'>();
+  let text = $state('');
+  let mistake = $state('');
+
+  function label() {
+    const words = text
+      .split('\n')
+      .map((it) => it.trim())
+      .filter(Boolean);
+    const changes = words.map((it) => /^([^=\s]+)\s*=\s*(.*)$|^([^=\s]+)-$/.exec(it));
+    const wrong = words[changes.indexOf(null)];
+    mistake = wrong ? `\`${wrong}\` is neither \`name=value\` nor \`name-\`.` : '';
+    const labels = Object.fromEntries(changes.map((it) => [it?.[1] ?? it?.[3] ?? '', it?.[2] ?? null]));
+    if (!wrong) propose({ ...plans.label(all, labels), after: () => (asked = undefined) });
+  }
+
+  const lock = () => propose({ ...plans.lock(unlocked, text), after: () => (asked = undefined) });
+  const ask = (what: typeof asked) => ([asked, text, mistake] = [what, '', '']);
+  const install = () =>
+    all.length > 1 ? route.go(to(['install']), all) : route.go(to(['install'], { machine: all[0] }));
+</script>
+
+{#if idle.length}<button onclick={install}>Install…</button>{/if}
+{#if installing.length}<button onclick={() => propose(plans.cancel(installing))}>Cancel install…</button>{/if}
+{#if unlocked.length}
+  <button onclick={() => ask('Label')}>Label…</button>
+  <button onclick={() => ask('Lock')}>Lock…</button>
+{/if}
+{#if locked.length}<button onclick={() => propose(plans.unlock(locked))}>Unlock…</button>{/if}
+
+{#if asked}
+  <Dialog title={asked} onclose={() => (asked = undefined)} onsubmit={asked === 'Lock' ? lock : label}>
+    {#if asked === 'Lock'}
+      <label class="field"><span>Reason</span><input bind:value={text} placeholder="Runs the database" /></label>
+      <p class="muted">Nobody can change, install or delete a locked machine.</p>
+    {:else}
+      <label class="field"
+        ><span>Labels</span><textarea bind:value={text} rows="3" required spellcheck="false" placeholder="rack=r12"
+        ></textarea></label
+      >
+      <p class="muted">One on each line: <code>name=value</code> sets a label, and <code>name-</code> removes it.</p>
+      {#if mistake}<Notice tone="failed" text={mistake} />{/if}
+    {/if}
+    {#snippet buttons()}<button class="primary">Review…</button>{/snippet}
+  </Dialog>
+{/if}

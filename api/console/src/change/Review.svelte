@@ -1,0 +1,82 @@
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import { link } from '../api/link.svelte';
+  import { problemOf, type Refusal } from '../api/request';
+  import Command from '../parts/Command.svelte';
+  import Dialog from '../parts/Dialog.svelte';
+  import Notice from '../parts/Notice.svelte';
+  import { live } from '../site/live.svelte';
+  import { count, some } from '../site/words';
+  import Causes from './Causes.svelte';
+  import Changes from './Changes.svelte';
+  import { SECRET, review, type Outcome, type Plan } from './plan.svelte';
+
+  const { plan }: { plan: Plan } = $props();
+  let force = $state(false);
+  let outcome = $state.raw<Outcome>();
+  let problem = $state.raw<Refusal['problem']>();
+  let phase = $state<'trying' | 'shown' | 'writing' | 'ended'>('trying');
+  const isUnrenderable = $derived([problem, ...(outcome?.refused ?? [])].some((it) => it?.code === 'unrenderable'));
+  const many = $derived(outcome?.done.length ?? 0);
+  const close = () => (review.plan = undefined);
+
+  $effect(() => {
+    let isOver = false;
+    [phase, outcome, problem] = ['trying', undefined, undefined];
+    const how = { isDry: true, force };
+    // A request reads which node the page uses. Another node is no reason to begin again.
+    untrack(() => plan.run(how)).then(
+      (tried) => isOver || ([phase, outcome] = ['shown', tried]),
+      (error: unknown) => isOver || ([phase, problem] = ['shown', problemOf(error)]),
+    );
+    return () => (isOver = true);
+  });
+
+  async function write() {
+    if (phase !== 'shown' || !many) return;
+    const { run, after, title } = plan;
+    [phase, problem] = ['writing', undefined];
+    try {
+      const written = await run({ isDry: false, force, only: new Set(outcome?.done) });
+      if (written.refused.length) [phase, outcome] = ['ended', written];
+      else {
+        close();
+        review.done = `Done: ${title}`;
+        after?.();
+      }
+    } catch (error) {
+      [phase, problem] = ['shown', problemOf(error)];
+    }
+    live.wrote();
+  }
+</script>
+
+<Dialog title={plan.title} onclose={close} onsubmit={write} isBusy={phase === 'writing'}>
+  {#if phase === 'trying'}<p class="muted" aria-busy="true">Finding out what would change…</p>{/if}
+  {#if problem}<Notice tone="failed" text={problem.detail} />{/if}
+  {#if outcome}
+    {#if phase === 'ended'}<Notice tone="late" text="{many} done, {outcome.refused.length} refused." />{/if}
+    <Changes changes={outcome.changes} />
+    {#if outcome.unchanged.length}<p class="muted">Nothing changes for {some(outcome.unchanged)}.</p>{/if}
+    <Causes {outcome} />
+    {#if plan.danger && many && phase !== 'ended'}<Notice tone="late" text={plan.danger} />{/if}
+  {/if}
+  {#if plan.takesForce && (isUnrenderable || force) && phase !== 'ended'}
+    <label class="choice"
+      ><input type="checkbox" bind:checked={force} disabled={phase === 'writing'} /> Do it although machines could not boot</label
+    >
+  {/if}
+  <h3>The same on the command line</h3>
+  <Command text={force ? plan.command.replace(/( <<'END_*')?$/m, ' --force$1') : plan.command} />
+  {#if plan.command.includes(SECRET)}<p class="muted">Put the secret in place of <code>{SECRET}</code>.</p>{/if}
+  {#snippet buttons()}
+    {#if phase !== 'ended'}
+      <button
+        class={plan.danger ? 'danger' : 'primary'}
+        disabled={phase !== 'shown' || !many || link.health !== 'ready'}
+      >
+        {plan.verb}{many > 1 ? ` ${count(many, plan.unit ?? 'machine')}` : ''}{phase === 'writing' ? '…' : ''}
+      </button>
+    {/if}
+  {/snippet}
+</Dialog>

@@ -1,0 +1,126 @@
+// The plans for one machine or many.
+
+import { path, read } from '../api/request';
+import type { Fields, Schema } from '../api/types';
+import { command, count, line } from '../site/words';
+import { bulk, each, single, type Plan } from './plan.svelte';
+
+const whom = (names: string[]) => (names.length === 1 ? (names[0] ?? '') : count(names.length, 'machine'));
+
+/** A condition has at most 16 KiB, so many machines take several commands. */
+function selecting(verb: string, names: string[], ...words: string[]): string {
+  if (names.length === 1) return command('machines', verb, ...names, ...words);
+  const lines = [];
+  // A question would take the next line for its answer.
+  if (names.length > 200) words.push('--yes');
+  for (let at = 0; at < names.length; at += 200) {
+    lines.push(command('machines', verb, '--where', `name in (${names.slice(at, at + 200).join(', ')})`, ...words));
+  }
+  return lines.join('\n');
+}
+
+const oneByOne = (verb: string, names: string[], ...words: string[]) =>
+  names.map((it) => command('machines', verb, it, ...words)).join('\n');
+
+export const ordering = (names: string[], bootenv: string) => bulk('install', names, { bootenv, reinstall: true });
+
+export const install = (names: string[], bootenv: string): Plan => ({
+  title: `Install ${bootenv} on ${whom(names)}`,
+  verb: 'Install',
+  command: selecting('install', names, '--bootenv', bootenv, ...(names.length > 1 ? ['--reinstall'] : [])),
+  run: ordering(names, bootenv),
+  danger: 'The install begins at the next network boot, and erases a disk.',
+});
+
+export const cancel = (names: string[]): Plan => ({
+  title: `Cancel the install of ${whom(names)}`,
+  verb: names.length > 1 ? 'Cancel for' : 'Cancel the install',
+  command: oneByOne('cancel', names),
+  run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/install` })),
+  danger:
+    'An installer that runs already goes on. At its next start the machine boots from its disk, whatever is on it.',
+});
+
+export const label = (names: string[], labels: Schema['LabelChanges']): Plan => ({
+  title: `Label ${whom(names)}`,
+  verb: 'Label',
+  command: selecting(
+    'label',
+    names,
+    ...Object.entries(labels).map(([name, value]) => (value === null ? `${name}-` : `${name}=${value}`)),
+  ),
+  run: bulk('label', names, { labels }),
+});
+
+export const lock = (names: string[], reason: string): Plan => ({
+  title: `Lock ${whom(names)}`,
+  verb: 'Lock',
+  command: oneByOne('lock', names, ...(reason ? [`--reason=${reason}`] : [])),
+  run: each(names, (name) => ({
+    method: 'PUT',
+    path: path`/machines/${name}/lock`,
+    body: { reason } satisfies Schema['NewLock'],
+  })),
+});
+
+export const unlock = (names: string[]): Plan => ({
+  title: `Unlock ${whom(names)}`,
+  verb: 'Unlock',
+  command: oneByOne('unlock', names),
+  run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/lock` })),
+});
+
+/** The merge patch that turns one value into another. A map is replaced, and not merged with the old one. */
+export function replacing(old: unknown, value: unknown): unknown {
+  const isMap = (it: unknown): it is Fields => typeof it === 'object' && it !== null && !Array.isArray(it);
+  if (!isMap(old) || !isMap(value)) return value ?? null;
+  const changed = Object.keys({ ...old, ...value }).filter(
+    (it) => JSON.stringify(old[it]) !== JSON.stringify(value[it]),
+  );
+  return Object.fromEntries(changed.map((it) => [it, replacing(old[it], value[it])]));
+}
+
+/** Sets params of machines, or without `names` of the whole site. An undefined value takes the param away. */
+export function setParams(names: string[] | undefined, values: Fields, secure: string[]): Plan {
+  const patch = ({ params = {}, revision }: { params?: Fields; revision: number }) => ({
+    revision,
+    params: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, replacing(params[name], value)])),
+  });
+  const lines = (names ?? [undefined]).flatMap((machine) =>
+    Object.entries(values).map(([name, value]) => {
+      const given =
+        value === undefined
+          ? []
+          : secure.includes(name) && value !== ''
+            ? ['--ask']
+            : line(value).startsWith('-')
+              ? ['--', line(value)]
+              : [line(value)];
+      return command(
+        'params',
+        value === undefined ? 'unset' : 'set',
+        ...(machine ? ['--machine', machine] : []),
+        name,
+        ...given,
+      );
+    }),
+  );
+  const ofMachine = async (name: string) => ({
+    method: 'PATCH',
+    path: path`/machines/${name}`,
+    body: patch(await read('/machines/{key}', { $: name })),
+  });
+  const ofSite: Plan['run'] = async (how) => {
+    const [global] = (await read('/search/profiles', { where: 'name=global' })).items as Schema['Profile'][];
+    const request = global
+      ? { method: 'PATCH', path: '/profiles/global', body: patch(global) }
+      : { method: 'POST', path: '/profiles', body: { name: 'global', params: values } };
+    return single('global', request)(how);
+  };
+  return {
+    title: `Set params of ${names ? whom(names) : 'the whole site'}`,
+    verb: names && names.length > 1 ? 'Save for' : 'Save',
+    command: lines.join('\n'),
+    run: names ? each(names, ofMachine) : ofSite,
+  };
+}

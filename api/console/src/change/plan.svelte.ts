@@ -1,0 +1,136 @@
+// Every change is a plan. `Review.svelte` shows what it would do and its command line, and only then carries it out.
+
+import { call, problemOf, type Request } from '../api/request';
+import type { Schema } from '../api/types';
+
+/** The most objects of one bulk request, and how many single requests run at a time. */
+const PIECE = 256;
+const AT_ONCE = 8;
+
+/** Stands for a secret, in the answers of nodes and in command lines. */
+export const SECRET = '<secure>';
+
+export interface Outcome {
+  changes: Schema['Difference'][];
+  warnings: string[];
+  /** The keys of what is changed, and of what already is as it should be. */
+  done: string[];
+  unchanged: string[];
+  refused: { key: string; reason: string; code?: string }[];
+}
+
+export interface Run {
+  isDry: boolean;
+  /** Also if templates no longer render. */
+  force: boolean;
+  /** The keys that the review has shown as changed. No other one is written, whatever has happened since. */
+  only?: Set<string>;
+}
+
+export interface Plan {
+  title: string;
+  /** The word on its button. */
+  verb: string;
+  command: string;
+  run: (how: Run) => Promise<Outcome>;
+  /** What it counts, if not machines. */
+  unit?: string;
+  /** What it destroys, if anything. */
+  danger?: string;
+  /** Whether its command takes `--force`. */
+  takesForce?: boolean;
+  after?: () => void;
+}
+
+export const review = new (class {
+  plan = $state.raw<Plan>();
+  /** What was done last, to say so. */
+  done = $state('');
+})();
+
+export const propose = (plan: Plan) => void (review.plan = plan);
+
+export const nothing = (): Outcome => ({ changes: [], warnings: [], done: [], unchanged: [], refused: [] });
+
+const as = (request: Request, { isDry, force }: Run): Request => ({
+  ...request,
+  path: (isDry ? '/dry-run' : '') + request.path,
+  query: { ...request.query, force: force || undefined },
+});
+
+interface Told {
+  warnings?: string[] | null;
+  trial?: Schema['Trial'] | null;
+}
+
+const warningsOf = ({ warnings, trial }: Told) => [
+  ...(warnings ?? []),
+  ...(trial?.warnings ?? []),
+  ...(trial?.failures ?? []).map((it) => `machine \`${it.machine}\`: ${it.message}`),
+];
+
+/** One write. */
+export const single = (key: string, request: Request, take?: (answer: unknown) => void) => async (how: Run) => {
+  const answer = await call<Told & { items?: Schema['Difference'][] }>(as(request, how));
+  if (!how.isDry) take?.(answer);
+  const changes = (how.isDry && answer.items) || [];
+  const isSame = how.isDry && !changes.length;
+  return { ...nothing(), changes, warnings: warningsOf(answer), [isSame ? 'unchanged' : 'done']: [key] };
+};
+
+/** One write for each key. One that is refused does not stop the others. */
+export const each = (keys: string[], request: (key: string) => Request | Promise<Request>) => async (how: Run) => {
+  const outcome = nothing();
+  const left = keys.filter((it) => how.only?.has(it) ?? true);
+  const work = async () => {
+    for (let key = left.shift(); key !== undefined; key = left.shift()) {
+      try {
+        const { changes, warnings, done, unchanged } = await single(key, await request(key))(how);
+        outcome.changes.push(...changes);
+        outcome.warnings.push(...warnings);
+        outcome.done.push(...done);
+        outcome.unchanged.push(...unchanged);
+      } catch (error) {
+        const { detail, code } = problemOf(error);
+        outcome.refused.push({ key, reason: detail, code });
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, work));
+  return outcome;
+};
+
+/** A bulk request for machines. It names them, and so never means more than the page has shown. */
+export const bulk = (action: string, names: string[], change: object) => async (how: Run) => {
+  const outcome = nothing();
+  for (let left = names.filter((it) => how.only?.has(it) ?? true); left.length;) {
+    const keys = left.slice(0, PIECE);
+    const request = { method: 'POST', path: `/bulk/machines/${action}`, body: { select: { keys }, ...change } };
+    let items;
+    try {
+      ({ items } = await call<Schema['BulkResult']>(as(request, how)));
+    } catch (error) {
+      // What is done already must be told.
+      if (!outcome.done.length || how.isDry) throw error;
+      outcome.refused.push(...left.map((key) => ({ key, reason: problemOf(error).detail })));
+      break;
+    }
+    const again = items.filter((it) => it.outcome === 'left').map((it) => it.key);
+    const isStuck = again.length === keys.length;
+    for (const key of keys) {
+      const item = items.find((it) => it.key === key);
+      outcome.changes.push(...(item?.changes ?? []));
+      outcome.warnings.push(...warningsOf(item ?? {}));
+      if (item?.outcome === 'done' || item?.outcome === 'unchanged') outcome[item.outcome].push(key);
+      else if (item?.outcome !== 'left' || isStuck) {
+        outcome.refused.push({
+          key,
+          reason: item?.reason ?? 'it no longer exists, or the node is too busy',
+          code: item?.code ?? undefined,
+        });
+      }
+    }
+    left = [...(isStuck ? [] : again), ...left.slice(PIECE)];
+  }
+  return outcome;
+};

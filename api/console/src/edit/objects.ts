@@ -1,0 +1,81 @@
+// The plans for objects of any kind.
+
+import schemas from 'virtual:schemas';
+import { path } from '../api/request';
+import type { Fields, Kind } from '../api/types';
+import { withoutEmpty } from '../change/lines';
+import { replacing } from '../change/machines';
+import { SECRET, single, type Plan } from '../change/plan.svelte';
+import { command, line, withInput } from '../site/words';
+import { yaml } from './yaml';
+
+/** Fields that most objects of their kind have. A form shows them at once, and in this order. */
+export const USUAL =
+  'pools routers dns_servers machine mac labels profiles params roles rules kernel initrds kernel_args description'.split(
+    ' ',
+  );
+
+/** The fields that people write, in the order of a form. */
+export function fieldNames({ plural, key }: Kind): string[] {
+  const { properties = {}, required = [] } = schemas[plural] ?? {};
+  const all = new Set([key, ...required, ...USUAL, ...Object.keys(properties)]);
+  return [...all].filter((it) => it in properties && it !== 'kind' && it !== 'revision');
+}
+
+/** What people have written of a stored object. */
+export function written(kind: Kind, object: Fields): Fields {
+  const { properties = {} } = schemas[kind.plural] ?? {};
+  const names = fieldNames(kind).filter((it) => JSON.stringify(object[it]) !== JSON.stringify(properties[it]?.default));
+  return withoutEmpty(Object.fromEntries(names.map((it) => [it, object[it]]))) as Fields;
+}
+
+/** These kinds have commands of their own in place of `create` and `patch`. */
+const APPLIED = ['media', 'content', 'artifacts'];
+
+/** Creates an object, or changes the version `before` unless somebody has changed it since. */
+export function save(kind: Kind, object: Fields, before?: Fields, secureParams: string[] = []): Plan {
+  const key = line((before ?? object)[kind.key]);
+  const shown = (fields: Fields) => withoutSecrets(fields, secureParams, object.secure === true);
+  const applying =
+    APPLIED.includes(kind.plural) && withInput(command('apply', '-f', '-'), yaml({ kind: kind.one, ...object }));
+  if (!before) {
+    const text = applying || withInput(command(kind.plural, 'create', '-f', '-'), yaml(shown(object)));
+    const run = single(key, { method: 'POST', path: `/${kind.plural}`, body: object });
+    return { title: `Create ${kind.one} ${key}`, verb: 'Create', command: text, run, takesForce: true };
+  }
+  const patch = replacing(written(kind, before), object) as Fields;
+  const run = single(key, {
+    method: 'PATCH',
+    path: `/${kind.plural}` + path`/${key}`,
+    body: { ...patch, revision: before.revision },
+  });
+  const text = applying || command(kind.plural, 'patch', key, '-p', JSON.stringify(shown(patch)));
+  return { title: `Change ${kind.one} ${key}`, verb: 'Save', command: text, run, takesForce: true };
+}
+
+/** Secrets do not belong on a screen. */
+function withoutSecrets(object: Fields, secureParams: string[], isSecureParam: boolean): Fields {
+  const hide = (fields: Fields, names: string[]) =>
+    Object.fromEntries(
+      Object.entries(fields).map(([name, value]) => [name, value && names.includes(name) ? SECRET : value]),
+    );
+  const params = object.params ? { params: hide(object.params as Fields, secureParams) } : {};
+  return { ...hide(object, ['secret', 'private_key', 'password', ...(isSecureParam ? ['default'] : [])]), ...params };
+}
+
+export const remove = ({ one, plural }: Kind, key: string): Plan => ({
+  title: `Delete ${one} ${key}`,
+  verb: 'Delete',
+  command: command(plural, plural === 'content' ? 'remove' : 'delete', key),
+  run: single(key, { method: 'DELETE', path: `/${plural}` + path`/${key}` }),
+  danger: `\`${command('undelete', one, key)}\` can bring it back, but without its secrets.`,
+  takesForce: true,
+});
+
+export const revert = ({ one, plural }: Kind, key: string, to: number): Plan => ({
+  title: `Revert ${one} ${key}`,
+  verb: 'Revert',
+  command: command('revert', one, key, '--to', String(to)),
+  run: single(key, { method: 'POST', path: `/revert/${plural}` + path`/${key}`, body: { to } }),
+  takesForce: true,
+});

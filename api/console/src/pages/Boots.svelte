@@ -1,0 +1,188 @@
+<!-- A lane for each machine, and a block for each step. All lanes have one scale, and each begins with its first step. -->
+<script lang="ts">
+  import Empty from '../parts/Empty.svelte';
+  import Heading from '../parts/Heading.svelte';
+  import MachineFilter from '../parts/MachineFilter.svelte';
+  import MachineState from '../parts/MachineState.svelte';
+  import Rows from '../parts/Rows.svelte';
+  import { time } from '../site/clock.svelte';
+  import { filtered, toggled } from '../site/filter';
+  import { live } from '../site/live.svelte';
+  import { STATES, STEP_WORDS, isOpen, stateOf, type Machine } from '../site/machine';
+  import { route, to } from '../site/route.svelte';
+  import { duration } from '../site/words';
+  import { laneOf } from './lane';
+
+  const RACKS_MAX = 12;
+  const SCALES_MS = [10, 30, 60, 120, 300, 600, 1200, 1800, 3600].map((it) => it * 1000);
+  const LEGEND = {
+    network: 'Address and loader',
+    files: 'Script, kernel and files',
+    system: 'The system works',
+    silence: 'No sign',
+  };
+  const urgency = Object.keys(STATES);
+
+  const all = $derived((live.machines ?? []).filter((it) => it.steps?.length || isOpen(it)));
+  const text = $derived(route.query.q ?? '');
+  const isUrgentFirst = $derived(route.query.sort === 'urgent');
+  const shown = $derived.by(() => {
+    const matching = filtered(all, text);
+    return isUrgentFirst
+      ? matching.toSorted((one, other) => urgency.indexOf(stateOf(one)) - urgency.indexOf(stateOf(other)))
+      : matching;
+  });
+  const racks = $derived([...new Set(all.flatMap((it) => it.labels?.rack ?? []))]);
+  const tick = $derived(Math.ceil(time.now / 5000) * 5000);
+  const longest = $derived(
+    shown.slice(0, 500).reduce((most, it) => Math.max(most, laneOf(it, tick).at(-1)?.to ?? 0), 0),
+  );
+  const scale = $derived(SCALES_MS.find((it) => it >= longest) ?? 3600_000);
+  const lastNode = (machine: Machine) => machine.steps?.findLast((it) => it.node)?.node;
+</script>
+
+<Heading title="Boots">
+  {#snippet beside()}<span class="muted">Under way, or in the last hour</span>{/snippet}
+  {#if all.length}
+    <label class="choice">
+      <input
+        type="checkbox"
+        checked={isUrgentFirst}
+        onchange={() => route.go(route.with({ sort: isUrgentFirst ? '' : 'urgent' }))}
+      /> Trouble first
+    </label>
+  {/if}
+</Heading>
+
+{#if !live.machines}
+  <p class="muted" aria-busy="true">Loading…</p>
+{:else if !all.length}
+  <Empty
+    text="No machine has booted in the last hour. Order an install and switch the machine on: its steps appear here."
+    command="muster machines install -l rack=r1 --bootenv debian-12"
+  >
+    <a class="button" href={to(['machines'])}>Go to the machines</a>
+  </Empty>
+{:else}
+  <MachineFilter {all} {shown} />
+  <div class="row">
+    {#if racks.length > 1}
+      {#each racks.slice(0, RACKS_MAX) as rack (rack)}
+        {@const word = /[\s,]/.test(rack) ? `rack="${rack}"` : `rack=${rack}`}
+        <a
+          class="chip"
+          aria-current={toggled(text, word).length < text.length}
+          href={route.with({ q: text === word ? '' : word })}>Rack {rack}</a
+        >
+      {/each}
+    {/if}
+    <span class="row legend muted" aria-hidden="true">
+      {#each Object.entries(LEGEND) as [phase, name] (phase)}<span><i class={phase}></i> {name}</span>{/each}
+    </span>
+  </div>
+  <div class="lanes">
+    <Rows label="Boots" items={shown} key={(it) => it.uuid}>
+      {#snippet head()}
+        <div role="row">
+          <span role="columnheader" class="wide">Machine</span>
+          <span role="columnheader" class="wide">State</span>
+          <span role="columnheader" class="axis"
+            ><span>0</span><span>{duration(scale / 2)}</span><span>{duration(scale)}</span></span
+          >
+          <span role="columnheader" class="wide">Last by</span>
+        </div>
+      {/snippet}
+      {#snippet row(machine)}
+        {@const lane = laneOf(machine, time.now)}
+        {@const state = stateOf(machine)}
+        <span role="cell" class="clip"><a class="plain" href={to(['machines', machine.name])}>{machine.name}</a></span>
+        <span role="cell" class="clip"><MachineState {machine} /></span>
+        <span role="cell" class="lane" data-state={state}>
+          {#each lane as { step, phase, from, to: end }, at (at)}
+            <i
+              class={phase}
+              style:flex-basis="{((end - from) / scale) * 100}%"
+              title="{STEP_WORDS[step.fact]}{step.node ? ` by ${step.node}` : ''}, {duration(end - from)}"
+            >
+              {#if phase === 'silence'}No sign for {duration(end - from)}{/if}
+            </i>
+          {/each}
+          {#if state === 'failed' || state === 'installed'}<i class="end"></i>{/if}
+          <span class="unseen">{lane.map((it) => STEP_WORDS[it.step.fact]).join(', ') || 'No step yet'}</span>
+        </span>
+        <span role="cell" class="wide clip muted">{lastNode(machine)}</span>
+      {/snippet}
+    </Rows>
+  </div>
+{/if}
+
+<style>
+  .lanes {
+    --columns: minmax(6rem, 9rem) minmax(9rem, 15rem) minmax(0, 1fr) 4rem;
+  }
+  .axis {
+    display: flex;
+    justify-content: space-between;
+  }
+  .lane {
+    position: relative;
+    display: flex;
+    gap: 1px;
+    height: 1.125rem;
+    overflow: hidden;
+    background: linear-gradient(var(--line), var(--line)) 50% / 1px 100% no-repeat;
+  }
+  i {
+    flex: 0 1 auto;
+    min-width: 0.375rem;
+    overflow: hidden;
+    border-radius: 2px;
+    font-size: 0.75rem;
+    font-style: normal;
+    line-height: 1rem;
+    text-indent: 0.375rem;
+    white-space: nowrap;
+  }
+  .network {
+    background: var(--edge);
+  }
+  .files {
+    background: var(--busy);
+  }
+  .system {
+    background: color-mix(in srgb, var(--busy) 38%, var(--page));
+  }
+  .silence {
+    border: 1px dashed var(--late);
+    background: var(--late-tint);
+    color: var(--late);
+  }
+  .end {
+    flex: none;
+    background: var(--good);
+  }
+  [data-state='failed'] .end {
+    width: 1.125rem;
+    background: var(--failed);
+  }
+  .legend {
+    gap: 0.25rem 1rem;
+    margin-left: auto;
+    font-size: 0.8125rem;
+  }
+  .legend i {
+    display: inline-block;
+    width: 0.75rem;
+    height: 0.75rem;
+    vertical-align: -1px;
+  }
+  @media (max-width: 48rem) {
+    .lanes {
+      --columns: minmax(0, 2fr) minmax(0, 3fr);
+    }
+    .lane,
+    .axis {
+      grid-column: 1 / -1;
+    }
+  }
+</style>

@@ -1,0 +1,60 @@
+<!-- One object of any kind, or a new one. -->
+<script lang="ts">
+  import { call, path } from '../api/request';
+  import type { Fields, Kind, Schema } from '../api/types';
+  import { propose } from '../change/plan.svelte';
+  import History from '../edit/History.svelte';
+  import ObjectEditor from '../edit/ObjectEditor.svelte';
+  import { remove } from '../edit/objects';
+  import TemplateEditor from '../edit/TemplateEditor.svelte';
+  import Heading from '../parts/Heading.svelte';
+  import Lacking from '../parts/Lacking.svelte';
+  import Loaded from '../parts/Loaded.svelte';
+  import Notice from '../parts/Notice.svelte';
+  import Tabs from '../parts/Tabs.svelte';
+  import { query } from '../site/query.svelte';
+  import { route, to } from '../site/route.svelte';
+  import { session } from '../site/session.svelte';
+  import { capital } from '../site/words';
+
+  const { kind, key }: { kind: Kind; key?: string } = $props();
+  const stored = query(() => key && (() => call<Fields>({ path: `/${kind.plural}` + path`/${key}` })), {
+    on: () => [kind.one, 'content', 'medium'],
+  });
+  const tabs = $derived([...(kind.plural === 'templates' ? ['text'] : []), 'fields', 'history']);
+  const tab = $derived(tabs.find((it) => it === route.query.tab) ?? tabs[0] ?? '');
+  const thing = $derived(key ? { name: key } : undefined);
+  const owner = $derived(stored.value?.owned_by);
+  const mayWrite = $derived(session.may('write', kind.plural, thing) && !owner);
+  const canWrite = $derived(mayWrite && session.isWritable);
+  const list = $derived(to(['objects', kind.plural]));
+</script>
+
+<Heading title={key ?? `New ${kind.one}`} above={[capital(kind.plural), list]}>
+  {#if key && stored.value && !owner && session.offers('delete', kind.plural, thing) && !['settings', 'media'].includes(kind.plural)}
+    <button onclick={() => propose({ ...remove(kind, key), after: () => route.go(list) })}>Delete…</button>
+  {/if}
+</Heading>
+<Lacking verb="write" kind={kind.plural} {thing} />
+
+{#if key}
+  <Loaded answer={stored}>
+    {#snippet children(value)}
+      {#if owner}<Notice
+          tone="off"
+          text={`This belongs to the content \`${owner}\`, and is read-only. \`muster content copy\` makes a copy that you can change.`}
+        />{/if}
+      {#each (value.problems ?? []) as string[] as text (text)}<Notice tone="late" {text} />{/each}
+      <Tabs {tabs} chosen={tab} />
+      {#if tab === 'text'}
+        <TemplateEditor {kind} stored={value as Schema['Template']} {mayWrite} {canWrite} />
+      {:else if tab === 'fields'}
+        <ObjectEditor {kind} stored={value} {mayWrite} {canWrite} />
+      {:else}
+        <History {kind} {key} {canWrite} />
+      {/if}
+    {/snippet}
+  </Loaded>
+{:else if mayWrite}
+  <ObjectEditor {kind} {mayWrite} {canWrite} />
+{/if}

@@ -1,0 +1,72 @@
+<!-- Which node is next, whether it may go now, and the command for it. -->
+<script lang="ts">
+  import { read } from '../api/request';
+  import Ago from '../parts/Ago.svelte';
+  import Command from '../parts/Command.svelte';
+  import Heading from '../parts/Heading.svelte';
+  import Loaded from '../parts/Loaded.svelte';
+  import Notice from '../parts/Notice.svelte';
+  import { query } from '../site/query.svelte';
+  import { route } from '../site/route.svelte';
+  import { command } from '../site/words';
+  import Nodes from './site/Nodes.svelte';
+
+  const typed = $derived(route.query.to ?? '');
+  const version = $derived(/^v?(\d+\.\d+\.\d+\S*)$/.exec(typed.trim())?.[1]);
+  const freshness = { on: ['node', 'schema'], everyMs: 1000 };
+  const cluster = query(() => () => read('/cluster'), freshness);
+  const upgrade = query(() => {
+    const to = version;
+    return () => read('/cluster/upgrade', { to, consistency: 'local' });
+  }, freshness);
+</script>
+
+<Heading title="Upgrade" />
+<div class="sections narrow">
+  <section class="stack">
+    <label class="choice"
+      >To version <input
+        size="10"
+        placeholder={upgrade.value?.to}
+        value={typed}
+        oninput={(event) => route.replace(route.with({ to: event.currentTarget.value }))}
+      /></label
+    >
+    <Loaded answer={upgrade}>
+      {#snippet children({ to, left, under_way, not_now, schema, supported_schema, raise_due })}
+        {@const next = under_way ?? left[0]}
+        {#if next}
+          <h2>{next} is next</h2>
+          {#if under_way}
+            <Notice tone="busy" text={`Node \`${next}\` is drained. Install ${to} on it, and start it again.`} />
+          {:else if not_now.length}
+            {#each not_now as why (why)}<Notice tone="late" text="It may not go now: {why}." />{/each}
+          {:else}
+            <Notice tone="good" text="It may go now. The other nodes keep the site running." />
+          {/if}
+          <p>
+            With the Debian package, run this on {next}. It drains the node, restarts it, and waits until it is ready.
+          </p>
+          <Command text="apt install ./muster_{to}_amd64.deb" />
+          <p>Without the package, drain the node first. Then replace its binary and start it again.</p>
+          <Command text={command('cluster', 'upgrade', 'next', '--to', to)} />
+          <p class="muted">The order is {left.join(', ')}. The leader comes last.</p>
+        {:else if supported_schema > schema}
+          <h2>All nodes run {to}</h2>
+          <p>
+            The cluster still uses the old schema, so you can go back. This command finishes the upgrade; older versions
+            do not start after it.
+            {#if raise_due}Without it, the cluster does so <Ago time={raise_due} />.{/if}
+          </p>
+          <Command text="muster cluster finalize" />
+        {:else}
+          <Notice tone="good" text="All nodes run {to}. Type a newer version to see in which order to upgrade." />
+        {/if}
+      {/snippet}
+    </Loaded>
+  </section>
+  <section class="stack">
+    <h2>Nodes</h2>
+    <Loaded answer={cluster}>{#snippet children({ nodes })}<Nodes {nodes} />{/snippet}</Loaded>
+  </section>
+</div>

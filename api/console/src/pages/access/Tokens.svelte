@@ -1,0 +1,116 @@
+<script lang="ts">
+  import { path, readAll } from '../../api/request';
+  import type { Schema } from '../../api/types';
+  import { propose, single } from '../../change/plan.svelte';
+  import Ago from '../../parts/Ago.svelte';
+  import Command from '../../parts/Command.svelte';
+  import Dialog from '../../parts/Dialog.svelte';
+  import Loaded from '../../parts/Loaded.svelte';
+  import Notice from '../../parts/Notice.svelte';
+  import Table from '../../parts/Table.svelte';
+  import { query } from '../../site/query.svelte';
+  import { session } from '../../site/session.svelte';
+  import { command } from '../../site/words';
+
+  const SHOWN = 1000;
+  const own = session.account;
+  // Tokens have no events.
+  const tokens = query(() => () => readAll<Schema['TokenInfo']>('/tokens', { limit: SHOWN }, SHOWN), {
+    on: ['user'],
+    everyMs: 2000,
+  });
+  let form = $state<{ user: string; name: string; days: number; roles: string }>();
+  let made = $state.raw<Schema['Token']>();
+
+  function review() {
+    if (!form) return;
+    const { user, name, days } = form;
+    const roles = form.roles.split(/[\s,]+/).filter(Boolean);
+    const body = { name, ttl_secs: days * 86400, roles: roles.length ? roles : undefined } satisfies Schema['NewToken'];
+    propose({
+      title: `Create a token for ${user}`,
+      verb: 'Create',
+      command: command(
+        'tokens',
+        'create',
+        user,
+        `--name=${name}`,
+        '--ttl',
+        `${days}d`,
+        ...(roles.length ? ['--roles', roles.join()] : []),
+      ),
+      run: single(
+        name,
+        { method: 'POST', path: path`/users/${user}/tokens`, body },
+        (answer) => (made = answer as Schema['Token']),
+      ),
+      after: () => (form = undefined),
+    });
+  }
+
+  const revoke = ({ id, user }: Schema['TokenInfo']) =>
+    propose({
+      title: `Revoke a token of ${user}`,
+      verb: 'Revoke',
+      command: command('tokens', 'revoke', id),
+      run: single(id, { method: 'DELETE', path: path`/tokens/${id}` }),
+      danger: id === session.account?.token?.id ? 'This is your own session.' : 'Whoever uses it is refused at once.',
+    });
+</script>
+
+<div class="row">
+  <p class="grow muted">A token lets a program or a browser in. It works on every node.</p>
+  {#if session.isWritable}<button onclick={() => (form = { user: own?.user ?? '', name: '', days: 90, roles: '' })}
+      >Create a token…</button
+    >{/if}
+</div>
+{#if made}
+  <div class="stack narrow">
+    <Notice tone="good" text={`Copy the new token of \`${made.user}\` now. It cannot be shown again.`} />
+    <Command text={made.token} label="The new token" />
+  </div>
+{/if}
+<Loaded answer={tokens}>
+  {#snippet children({ items, isWhole })}
+    <Table label="Tokens" columns={['User', 'For', 'Roles', 'Last used', 'Ends', 'Id', '']}>
+      {#each items.toSorted((one, other) => one.user.localeCompare(other.user) || one.expires_at.localeCompare(other.expires_at)) as it (it.id)}
+        <tr>
+          <td class="nowrap">{it.user}</td>
+          <td class="nowrap"
+            >{it.name ?? (it.id === session.account?.token?.id ? 'This session' : it.session ? 'A session' : '–')}</td
+          >
+          <td class="nowrap">{it.roles?.join(', ') ?? 'Those of the user'}</td>
+          <td
+            >{#if it.last_used_at}<Ago time={it.last_used_at} />{:else}Never{/if}</td
+          >
+          <td><Ago time={it.expires_at} /></td>
+          <td class="mono muted">{it.id}</td>
+          <td class="number">
+            {#if session.isWritable && (it.user === own?.user || session.may('admin', 'users', { name: it.user }))}
+              <button class="quiet" aria-label="Revoke {it.name ?? it.id}" onclick={() => revoke(it)}>Revoke…</button>
+            {/if}
+          </td>
+        </tr>
+      {/each}
+    </Table>
+    {#if !isWhole}<p class="muted">There are more. <code>muster tokens list</code> shows all.</p>{/if}
+  {/snippet}
+</Loaded>
+
+{#if form}
+  <Dialog title="New token" onclose={() => (form = undefined)} onsubmit={review}>
+    {#if session.may('admin', 'users')}<label class="field"
+        ><span>User</span><input bind:value={form.user} required autocomplete="off" /></label
+      >{/if}
+    <label class="field"
+      ><span>What it is for</span><input bind:value={form.name} required placeholder="pipeline" /></label
+    >
+    <label class="field"
+      ><span>Days</span><input type="number" min="1" max="3650" bind:value={form.days} required /></label
+    >
+    <label class="field"
+      ><span>Only these roles</span><input bind:value={form.roles} placeholder="All roles of the user" /></label
+    >
+    {#snippet buttons()}<button class="primary">Review…</button>{/snippet}
+  </Dialog>
+{/if}

@@ -1,0 +1,174 @@
+<script lang="ts">
+  import { read } from '../../api/request';
+  import Causes from '../../change/Causes.svelte';
+  import { install, ordering } from '../../change/machines';
+  import { propose } from '../../change/plan.svelte';
+  import Empty from '../../parts/Empty.svelte';
+  import Heading from '../../parts/Heading.svelte';
+  import Lacking from '../../parts/Lacking.svelte';
+  import Loaded from '../../parts/Loaded.svelte';
+  import Notice from '../../parts/Notice.svelte';
+  import Said from '../../parts/Said.svelte';
+  import { query } from '../../site/query.svelte';
+  import { route, to } from '../../site/route.svelte';
+  import { session } from '../../site/session.svelte';
+  import { count, some } from '../../site/words';
+  import { erasedDisks } from './disks';
+  import ParamForm from './ParamForm.svelte';
+
+  const DISKS_SHOWN = 50;
+  const names = route.query.machine
+    ? [route.query.machine]
+    : Array.isArray(route.state)
+      ? (route.state as string[])
+      : [];
+  const may = session.may('install', 'machines') && names.length > 0;
+  const on = ['machine', 'profile', 'param', 'template', 'bootenv', 'medium', 'lock', 'install'];
+  const bootenvs = query(() => may && (() => read('/bootenvs')), { on: ['bootenv', 'medium'] });
+  const systems = $derived(bootenvs.value?.items.filter((it) => it.installs) ?? []);
+  const system = $derived(
+    systems.find((it) => it.name === route.query.bootenv) ?? (systems.length === 1 ? systems[0] : undefined),
+  );
+  const bootenv = $derived(system?.name);
+  const isReady = $derived(session.isWritable);
+  // Each check tries every machine, so many machines are checked less often.
+  const restMs = 500 + 20 * names.length;
+  const checked = query(
+    () => {
+      const run = bootenv && isReady && ordering(names, bootenv);
+      return run && (() => run({ isDry: true, force: false }));
+    },
+    { on, restMs },
+  );
+  const disks = query(() => may && (() => erasedDisks(names)), { on: ['machine', 'profile', 'param'], restMs: 1000 });
+  const said = $derived(
+    [...(checked.value?.refused.map((it) => it.reason) ?? []), ...(checked.value?.warnings ?? [])].join(),
+  );
+  const needed = $derived([
+    ...new Set(['install-disk', ...[...said.matchAll(/(?:param `|params set )([\w-]+)/g)].map(([, it = '']) => it)]),
+  ]);
+  let hasUnsaved = $state(false);
+
+  function review() {
+    if (!bootenv) return;
+    const plan = install(names, bootenv);
+    // The list on the page may be a few seconds old, and this must not be.
+    const run: typeof plan.run = async (how) => {
+      const outcome = await plan.run(how);
+      const groups = how.isDry ? await erasedDisks(outcome.done) : [];
+      const erased = groups.map(([words, machines]) => `on ${some(machines)} the installer erases ${words}`);
+      return { ...outcome, warnings: [...outcome.warnings, ...(system?.system ? erased : [])] };
+    };
+    propose({ ...plan, run, after: () => route.go(names.length > 1 ? to(['boots']) : to(['machines', ...names])) });
+  }
+</script>
+
+<Heading
+  title="Install {names.length > 1 ? count(names.length, 'machine') : (names[0] ?? '')}"
+  above={['Machines', to(['machines'])]}
+/>
+<Lacking verb="install" kind="machines" />
+
+{#if !names.length}
+  <Empty text="Choose the machines to install in their list."
+    ><a class="button primary" href={to(['machines'])}>Go to the machines</a></Empty
+  >
+{:else if may}
+  <div class="sections narrow">
+    {#if names.length > 1}<p class="muted">{some(names, 12)}</p>{/if}
+    <section class="stack">
+      <h2 id="system">System</h2>
+      <Loaded answer={bootenvs}>
+        {#if systems.length}
+          <div class="systems" role="radiogroup" aria-labelledby="system">
+            {#each systems as it (it.name)}
+              <label>
+                <input
+                  type="radio"
+                  name="system"
+                  checked={it.name === bootenv}
+                  onchange={() => route.replace(route.with({ bootenv: it.name }))}
+                />
+                <span><strong>{it.name}</strong><br /><span class="muted">{it.description ?? ''}</span></span>
+              </label>
+            {/each}
+          </div>
+        {:else}
+          <Empty text="The site has no system to install yet." command="muster media add debian-12"
+            ><a class="button primary" href={to(['content'])}>Add a system</a></Empty
+          >
+        {/if}
+      </Loaded>
+    </section>
+    {#if system}
+      <section class="stack">
+        <h2>What is missing</h2>
+        {#if isReady}
+          <Loaded answer={checked}>
+            {#snippet children(outcome)}
+              {#if !outcome.refused.length}<Notice tone="good" text="Nothing. The order would be taken." />{/if}
+              <Causes {outcome} />
+            {/snippet}
+          </Loaded>
+        {:else}
+          <p class="muted">This cannot be checked while the cluster takes no writes.</p>
+        {/if}
+      </section>
+      {#if session.may('write', 'machines') && session.may('read', 'params')}
+        <section class="stack">
+          <h2>Params</h2>
+          <ParamForm {names} {needed} bind:isChanged={hasUnsaved} />
+        </section>
+      {/if}
+      <section class="stack">
+        <h2>What will be erased</h2>
+        {#if !system.system}<p class="muted">
+            This bootenv is the site's own. The list holds only if its installer follows <code>install-disk</code>.
+          </p>{/if}
+        <Loaded answer={disks}>
+          {#snippet children(groups)}
+            <ul class="list">
+              {#each groups.slice(0, DISKS_SHOWN) as [words, machines] (words)}<li>
+                  <strong>{some(machines)}:</strong>
+                  <Said text={words} />
+                </li>{/each}
+              {#if groups.length > DISKS_SHOWN}<li class="muted">
+                  And {count(groups.length - DISKS_SHOWN, 'more choice')} of disks.
+                </li>{/if}
+            </ul>
+          {/snippet}
+        </Loaded>
+        <div class="row">
+          <button class="primary" disabled={!isReady || hasUnsaved || !checked.value?.done.length} onclick={review}
+            >Install…</button
+          >
+          {#if hasUnsaved}<span class="muted">Save or discard the params first.</span>{/if}
+        </div>
+      </section>
+    {/if}
+  </div>
+{/if}
+
+<style>
+  .systems {
+    display: grid;
+    grid-template-columns: repeat(auto-fill, minmax(min(100%, 16rem), 1fr));
+    gap: 0.5rem;
+  }
+  label {
+    display: flex;
+    gap: 0.5rem;
+    padding: 0.5rem 0.75rem;
+    border: 1px solid var(--line);
+    border-radius: 4px;
+    cursor: pointer;
+  }
+  label:has(:checked) {
+    border-color: var(--busy);
+    background: var(--chosen);
+  }
+  input {
+    flex: none;
+    translate: 0 2px;
+  }
+</style>

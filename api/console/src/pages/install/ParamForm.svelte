@@ -1,0 +1,132 @@
+<!-- A form made from the schemas of the params, for some machines or for the whole site. -->
+<script lang="ts">
+  import { onMount } from 'svelte';
+  import { problemOf, read, readAll } from '../../api/request';
+  import type { JsonSchema, Schema } from '../../api/types';
+  import { setParams } from '../../change/machines';
+  import { propose } from '../../change/plan.svelte';
+  import FieldInput from '../../edit/FieldInput.svelte';
+  import { changedValues, fieldOf, type Field } from '../../edit/form';
+  import Loaded from '../../parts/Loaded.svelte';
+  import Notice from '../../parts/Notice.svelte';
+  import Said from '../../parts/Said.svelte';
+  import { query } from '../../site/query.svelte';
+  import { route } from '../../site/route.svelte';
+  import { session } from '../../site/session.svelte';
+  import { count, line } from '../../site/words';
+
+  interface Props {
+    names: string[];
+    /** The params to show first, beside those that have a value. */
+    needed: string[];
+    isChanged?: boolean;
+  }
+
+  let { names, needed, isChanged = $bindable() }: Props = $props();
+  const first = $derived(names[0] ?? '');
+  const declared = query(() => () => readAll<Schema['Param']>('/params'), { on: ['param', 'content'] });
+  const values = query(() => () => read('/machines/{key}/params', { $: first }), {
+    on: ['machine', 'profile', 'param'],
+    keeps: true,
+  });
+  let texts = $state<Record<string, string | undefined>>({});
+  let isForSite = $state(false);
+  let mistake = $state('');
+
+  const valueOf = (name: string) => values.value?.items.find((it) => it.name === name);
+  const secure = $derived(declared.value?.items.filter((it) => it.secure).map((it) => it.name) ?? []);
+  const fields = $derived(
+    (declared.value?.items ?? []).map(({ name, schema, description }) => {
+      const given = (typeof schema === 'object' ? schema : {}) as JsonSchema | null;
+      return fieldOf(
+        name,
+        { ...given, description: description ?? '' },
+        // Several machines may have different values.
+        secure.includes(name) || names.length > 1 ? undefined : valueOf(name)?.value,
+      );
+    }),
+  );
+  const changed = $derived(fields.filter((it) => (texts[it.name] ?? it.original) !== it.original));
+  // A field does not move while somebody fills in the form.
+  let shownFirst = $state.raw<string[]>([]);
+  $effect(() => {
+    const wanted = fields.map((it) => it.name).filter((it) => needed.includes(it) || valueOf(it));
+    if (!changed.length && wanted.join() !== shownFirst.join()) shownFirst = wanted;
+    isChanged = changed.length > 0;
+  });
+  onMount(() => route.guard(() => changed.length > 0));
+
+  function submit(event: Event) {
+    event.preventDefault();
+    try {
+      propose({
+        ...setParams(isForSite ? undefined : names, changedValues(fields, texts), secure),
+        after: () => (texts = {}),
+      });
+      mistake = '';
+    } catch (error) {
+      mistake = problemOf(error).detail;
+    }
+  }
+</script>
+
+{#snippet inputs(list: Field[])}
+  {#each list as field (field.name)}
+    {@const value = valueOf(field.name)}
+    <FieldInput {field} bind:texts isSecret={secure.includes(field.name)}>
+      {#snippet note()}
+        {#if value}
+          {names.length > 1 ? `${first} has ${line(value.value).slice(0, 60)}` : 'Set'}
+          <Said text=" by {value.from}." />
+        {/if}
+        {#if value && session.isWritable && (names.length > 1 || secure.includes(field.name))}
+          <button
+            type="button"
+            class="quiet"
+            onclick={() => propose(setParams(names, { [field.name]: undefined }, secure))}>Unset…</button
+          >
+          {#if secure.includes(field.name)}
+            <button type="button" class="quiet" onclick={() => propose(setParams(names, { [field.name]: '' }, secure))}
+              >Set it empty…</button
+            >
+          {/if}
+        {/if}
+      {/snippet}
+    </FieldInput>
+  {/each}
+{/snippet}
+
+<Loaded answer={declared}>
+  {@const others = fields.filter((it) => !shownFirst.includes(it.name))}
+  <form class="stack" onsubmit={submit}>
+    {#if shownFirst.length}<div>{@render inputs(fields.filter((it) => shownFirst.includes(it.name)))}</div>{/if}
+    {#if others.length}<details>
+        <summary>{count(others.length, 'more param')}</summary>{@render inputs(others)}
+      </details>{/if}
+    {#if !fields.length}<p class="muted">The site declares no params.</p>{/if}
+    {#if mistake}<Notice tone="failed" text={mistake} />{/if}
+    {#if changed.length}
+      <div class="row save">
+        <button class="primary" disabled={!session.offers('write', isForSite ? 'profiles' : 'machines')}
+          >Save {count(changed.length, 'param')}…</button
+        >
+        {#if session.may('write', 'profiles', { name: 'global' })}
+          <select aria-label="For whom" bind:value={isForSite}>
+            <option value={false}>for {names.length > 1 ? `these ${count(names.length, 'machine')}` : first}</option>
+            <option value={true}>for the whole site</option>
+          </select>
+        {/if}
+        <button type="button" onclick={() => (texts = {})}>Discard</button>
+      </div>
+    {/if}
+  </form>
+</Loaded>
+
+<style>
+  .save {
+    position: sticky;
+    bottom: 0;
+    padding: 0.5rem 0;
+    background: var(--page);
+  }
+</style>

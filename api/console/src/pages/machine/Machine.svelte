@@ -1,0 +1,78 @@
+<script lang="ts">
+  import kinds from 'virtual:kinds';
+  import { read } from '../../api/request';
+  import type { Fields } from '../../api/types';
+  import MachineActions from '../../change/MachineActions.svelte';
+  import { propose } from '../../change/plan.svelte';
+  import History from '../../edit/History.svelte';
+  import ObjectEditor from '../../edit/ObjectEditor.svelte';
+  import { remove } from '../../edit/objects';
+  import Ago from '../../parts/Ago.svelte';
+  import Heading from '../../parts/Heading.svelte';
+  import Lacking from '../../parts/Lacking.svelte';
+  import Loaded from '../../parts/Loaded.svelte';
+  import MachineState from '../../parts/MachineState.svelte';
+  import Notice from '../../parts/Notice.svelte';
+  import Tabs from '../../parts/Tabs.svelte';
+  import { live } from '../../site/live.svelte';
+  import type { Machine } from '../../site/machine';
+  import { query } from '../../site/query.svelte';
+  import { route, to } from '../../site/route.svelte';
+  import { session } from '../../site/session.svelte';
+  import Files from './Files.svelte';
+  import Overview from './Overview.svelte';
+  import Params from './Params.svelte';
+
+  const TABS = ['boot', 'files', 'params', 'history', 'edit'];
+  const { name }: { name: string } = $props();
+  const kind = kinds.find((it) => it.plural === 'machines');
+  const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'boot');
+  const listed = $derived(live.machines?.find((it) => it.name === name));
+  const on = (): string[] => [uuid || 'machine', 'bootenv', 'profile', 'param', 'template', 'medium'];
+  const stored = query(() => () => read('/machines/{key}', { $: name }), { on });
+  const uuid = $derived(stored.value?.uuid ?? '');
+  const timeline = query(() => uuid && (() => read('/machines/{key}/timeline', { $: uuid })), { on });
+  const machine = $derived<Machine | undefined>(
+    stored.value && { ...stored.value, uuid, address: listed?.address, steps: timeline.value?.items },
+  );
+</script>
+
+<Heading title={stored.value?.name ?? name} above={['Machines', to(['machines'])]}>
+  {#snippet beside()}{#if machine}<span role="status" aria-label="State"><MachineState {machine} /></span
+      >{/if}{/snippet}
+  {#if machine}<MachineActions machines={[machine]} />{/if}
+</Heading>
+
+<Loaded answer={stored}>
+  {#snippet children(value)}
+    {@const mayWrite = session.may('write', 'machines', value) && !value.locked}
+    {@const canWrite = mayWrite && session.offers('write', 'machines', value)}
+    <Lacking verb="write" kind="machines" thing={value} />
+    {#if value.locked}
+      <Notice tone="off"
+        >Locked by {value.locked.by}
+        <Ago time={value.locked.at} />{value.locked.reason ? `: ${value.locked.reason}` : ''}</Notice
+      >
+    {/if}
+    {#each value.problems ?? [] as text (text)}<Notice tone="late" {text} />{/each}
+    <Tabs tabs={TABS} chosen={tab} />
+    {#if tab === 'boot' && machine && uuid}
+      <Overview {machine} profiles={value.profiles ?? []} {on} />
+    {:else if tab === 'files'}
+      <Files name={value.name} labels={value.labels} bootenv={value.install?.bootenv} {on} />
+    {:else if tab === 'params'}
+      <Params name={value.name} {on} {canWrite} />
+    {:else if tab === 'history' && kind}
+      <History {kind} key={value.name} {canWrite} />
+    {:else if tab === 'edit' && kind}
+      <ObjectEditor {kind} stored={value as Fields} {mayWrite} {canWrite} />
+      {#if session.offers('delete', 'machines', value) && !value.locked}
+        <p>
+          <button onclick={() => propose({ ...remove(kind, value.name), after: () => route.go(to(['machines'])) })}
+            >Delete this machine…</button
+          >
+        </p>
+      {/if}
+    {/if}
+  {/snippet}
+</Loaded>

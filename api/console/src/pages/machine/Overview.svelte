@@ -1,0 +1,134 @@
+<!-- Where a machine is in its boot, why it has failed, and what it would get now. -->
+<script lang="ts">
+  import { read } from '../../api/request';
+  import Ago from '../../parts/Ago.svelte';
+  import Loaded from '../../parts/Loaded.svelte';
+  import Notice from '../../parts/Notice.svelte';
+  import Said from '../../parts/Said.svelte';
+  import { detailOf, isOpen, stateOf, type Machine } from '../../site/machine';
+  import { query } from '../../site/query.svelte';
+  import { to } from '../../site/route.svelte';
+  import { session } from '../../site/session.svelte';
+  import Timeline from './Timeline.svelte';
+
+  const { machine, profiles, on }: { machine: Machine; profiles: string[]; on: () => string[] } = $props();
+  const { uuid, install } = $derived(machine);
+  const state = $derived(stateOf(machine));
+  const hasReported = $derived(machine.steps?.some((it) => it.fact === 'reported'));
+  const report = query(() => hasReported && (() => read('/machines/{key}/report', { $: uuid })), { on: () => on() });
+  const plan = query(() => () => read('/boot/explain', { machine: uuid }), { on: () => on(), restMs: 1000 });
+  const TARGETS = {
+    local: 'Its own disk',
+    hold: 'Nothing: it waits',
+    install: 'The installer',
+    bootenv: 'The bootenv',
+  };
+</script>
+
+{#if state === 'failed' && install}
+  <Notice tone="failed">
+    <strong>The install of {install.bootenv} failed <Ago time={install.ended_at} />.</strong>
+    <Said text="{install.why ?? ''}." />
+    {#if report.value?.body && report.value.at >= install.ordered_at}<pre class="why">{report.value.body}</pre>{/if}
+  </Notice>
+{:else if state === 'late'}
+  <Notice tone="late">
+    <strong>The last sign of this machine came <Ago time={detailOf(machine).since} />.</strong>
+    It began to boot and has not been heard from since. See its console.
+  </Notice>
+{/if}
+
+<div class="columns">
+  <Timeline {machine} />
+  <div class="sections">
+    <section class="stack">
+      <h2>If it booted now</h2>
+      <Loaded answer={plan}>
+        {#snippet children(it)}
+          <dl>
+            <dt>Boots</dt>
+            <dd>
+              {TARGETS[it.target]}
+              {#if it.bootenv && it.target !== 'local' && it.target !== 'hold'}<a
+                  href={to(['objects', 'bootenvs', it.bootenv])}>{it.bootenv}</a
+                >{/if}
+            </dd>
+            <dt>Because</dt>
+            <dd><Said text={[it.rule, it.reason].filter(Boolean).join('; ')} /></dd>
+            <dt>Architecture</dt>
+            <dd>{it.architecture} <span class="muted">({it.architecture_reason})</span></dd>
+            <dt>UEFI loader</dt>
+            <dd>{it.uefi_loader} <span class="muted">({it.uefi_loader_reason})</span></dd>
+            {#if it.kernel}<dt>Kernel</dt>
+              <dd class="mono">{[it.kernel, ...(it.initrds ?? [])].map((file) => file.path).join(', ')}</dd>{/if}
+            {#if it.kernel_args}<dt>Arguments</dt>
+              <dd class="mono">{it.kernel_args}</dd>{/if}
+            {#if it.kernel_args_withheld}<dt>Arguments</dt>
+              <dd class="muted"><Said text={it.kernel_args_withheld} /></dd>{/if}
+          </dl>
+          {#each [it.kernel_args_problem, it.files_problem] as text, at (at)}{#if text}<Notice
+                tone="failed"
+                {text}
+              />{/if}{/each}
+        {/snippet}
+      </Loaded>
+    </section>
+    {#if report.value && !(state === 'failed' && report.value.at >= (install?.ordered_at ?? ''))}
+      <section class="stack">
+        <h2>Its last report <span class="muted since"><Ago time={report.value.at} /></span></h2>
+        <pre>{report.value.body || '(empty)'}</pre>
+      </section>
+    {/if}
+    <section class="stack">
+      <h2>About it</h2>
+      <dl>
+        {#if install}
+          <dt>Install</dt>
+          <dd>
+            {install.bootenv}, ordered by {install.ordered_by}
+            <Ago time={install.ordered_at} />;
+            {isOpen(machine) ? `attempt ${install.attempt} of ${install.attempts}` : install.phase}
+          </dd>
+        {/if}
+        <dt>Address</dt>
+        <dd class="mono">
+          {#if machine.address && session.may('read', 'subnets')}<a
+              href={to(['addresses'], { address: machine.address })}>{machine.address}</a
+            >{:else}{machine.address ?? '–'}{/if}
+        </dd>
+        <dt>MACs</dt>
+        <dd class="mono">{machine.macs?.join(', ')}</dd>
+        <dt>Labels</dt>
+        <dd class="row">
+          {#each Object.entries(machine.labels ?? {}) as [name, value] (name)}
+            <a
+              class="chip"
+              href={to(['machines'], { q: /[\s,]/.test(value) ? `${name}="${value}"` : `${name}=${value}` })}
+              >{name}={value}</a
+            >
+          {:else}–{/each}
+        </dd>
+        <dt>Profiles</dt>
+        <dd class="row">
+          {#each profiles as it (it)}<a class="chip" href={to(['objects', 'profiles', it])}>{it}</a>{:else}–{/each}
+        </dd>
+        <dt>UUID</dt>
+        <dd class="mono">{uuid}</dd>
+      </dl>
+    </section>
+  </div>
+</div>
+
+<style>
+  .why {
+    margin-top: 0.5rem;
+    background: var(--page);
+  }
+  .since {
+    font-size: 0.875rem;
+    font-weight: 400;
+  }
+  dl {
+    align-items: baseline;
+  }
+</style>

@@ -1,0 +1,98 @@
+<!-- The steps of the latest boot, each with its node, and what is awaited next. -->
+<script lang="ts">
+  import Ago from '../../parts/Ago.svelte';
+  import Status from '../../parts/Status.svelte';
+  import { STEP_WORDS, isOpen, stateOf, type Machine, type Step, type Tone } from '../../site/machine';
+  import { capital, clock, count, exact } from '../../site/words';
+  import { latestBoot } from '../lane';
+
+  const { machine }: { machine: Machine } = $props();
+  const all = $derived(machine.steps ?? []);
+  const start = $derived(latestBoot(machine)[0]);
+  const cut = $derived(start ? all.indexOf(start) : isOpen(machine) ? all.length : 0);
+  const latest = $derived(all.slice(cut));
+
+  const AWAITED: Partial<Record<Step['fact'], string>> = {
+    offered: 'its request for the address',
+    bound: 'its request for the loader or the script',
+    loader: 'its request for the script',
+    script: 'its request for the kernel',
+  };
+  const last = $derived(latest.findLast((it) => it.fact !== 'stalled'));
+  const awaited = $derived(
+    last ? (AWAITED[last.fact] ?? 'the report of its installer') : 'the machine to be switched on or restarted',
+  );
+
+  const toneOf = ({ fact, phase }: Step): Tone =>
+    fact === 'stalled' ? 'late' : phase === 'failed' ? 'failed' : phase === 'cancelled' ? 'off' : 'good';
+  const about = (it: Step) =>
+    it.address ??
+    it.name ??
+    it.path ??
+    it.why ??
+    (it.boots && `${it.boots}${it.attempt ? `, attempt ${it.attempt}` : ''}`);
+</script>
+
+{#snippet steps(list: Step[])}
+  {#each list as step, at (at)}
+    <li>
+      <time class="muted" datetime={step.at} title={exact(step.at)}>{clock(step.at)}</time>
+      <Status tone={toneOf(step)}
+        ><span class="word">{step.phase ? capital(step.phase) : STEP_WORDS[step.fact]}</span></Status
+      >
+      <span class="muted"
+        >{about(step) ?? ''}{#if step.times > 1}{about(step) ? ', ' : ''}{step.times} times, last <Ago
+            time={step.until}
+          />{/if}</span
+      >
+      <span class="nowrap">{step.node ? `by ${step.node}` : ''}</span>
+    </li>
+  {/each}
+{/snippet}
+
+<section class="stack">
+  <h2>
+    Its latest boot {#if start}<span class="muted since"><Ago time={start.at} /></span>{/if}
+  </h2>
+  {#if latest.length || isOpen(machine)}
+    <ol class="list" aria-label="Steps of the latest boot">
+      {@render steps(latest)}
+      {#if isOpen(machine)}
+        <li>
+          <span></span><span class="awaited"
+            ><Status tone={stateOf(machine) === 'late' ? 'late' : 'unknown'}>Waiting for {awaited}</Status></span
+          >
+        </li>
+      {/if}
+    </ol>
+  {:else}
+    <p class="muted">No node has seen this machine boot.</p>
+  {/if}
+  {#if cut > 0}
+    <details>
+      <summary>{count(cut, 'earlier step')}</summary>
+      <ol class="list">{@render steps(all.slice(0, cut))}</ol>
+    </details>
+  {/if}
+</section>
+
+<style>
+  .list li {
+    display: grid;
+    grid-template-columns: 4rem 5.5rem minmax(0, 1fr) auto;
+    align-items: baseline;
+    gap: 0.75rem;
+    padding: 0.375rem 0;
+    font-size: 0.8125rem;
+  }
+  .word {
+    color: var(--text);
+  }
+  .awaited {
+    grid-column: 2 / -1;
+  }
+  .since {
+    font-size: 0.875rem;
+    font-weight: 400;
+  }
+</style>

@@ -1,0 +1,42 @@
+<!-- How many machines are in each state. Each count leads to its machines. -->
+<script lang="ts">
+  import Status from '../../parts/Status.svelte';
+  import { STATES, stateOf, type Machine } from '../../site/machine';
+  import { to } from '../../site/route.svelte';
+  import { groupBy, number } from '../../site/words';
+
+  const { machines }: { machines: Machine[] } = $props();
+  const counts = $derived(new Map(groupBy(machines, stateOf)));
+</script>
+
+<nav aria-label="Machines by state">
+  <a href={to(['machines'])}><strong>{number(machines.length)}</strong> <span class="muted">Machines</span></a>
+  {#each ['installed', 'ordered', 'installing', 'late', 'failed'] as const as state (state)}
+    {@const many = counts.get(state)?.length ?? 0}
+    <a href={to(['machines'], { q: `is:${state}` })}>
+      <strong>{number(many)}</strong>
+      <span class="muted"><Status tone={many ? STATES[state].tone : 'off'}>{STATES[state].word}</Status></span>
+    </a>
+  {/each}
+</nav>
+
+<style>
+  nav {
+    display: grid;
+    grid-template-columns: repeat(auto-fill, minmax(6.5rem, 1fr));
+    gap: 1rem 0.5rem;
+    max-width: 48rem;
+  }
+  a {
+    display: grid;
+    color: inherit;
+    text-decoration: none;
+  }
+  a:hover strong {
+    text-decoration: underline;
+  }
+  strong {
+    font-size: 1.75rem;
+    line-height: 2.25rem;
+  }
+</style>

@@ -1,0 +1,16 @@
+<!-- Says whose right is missing, if it is. -->
+<script lang="ts">
+  import type { Thing, Verb } from '../site/rights';
+  import { session } from '../site/session.svelte';
+
+  const { verb, kind, thing }: { verb: Verb; kind: string; thing?: Thing } = $props();
+</script>
+
+{#if !session.may(verb, kind, thing)}
+  <p class="muted">
+    {verb === 'read' ? 'Not shown' : verb === 'render' ? 'Not rendered' : 'Read-only'}: user
+    <code>{session.account?.user}</code>
+    does not have the right
+    <code>{verb}</code> on {thing && session.may(verb, kind) ? thing.name : kind}.
+  </p>
+{/if}

@@ -1,0 +1,65 @@
+<!-- The search field of machines, what it has understood, and how many are in each state. -->
+<script lang="ts">
+  import { termsOf, toggled } from '../site/filter';
+  import { STATES, stateOf, type Machine, type State } from '../site/machine';
+  import { route } from '../site/route.svelte';
+  import { groupBy, number } from '../site/words';
+  import Status from './Status.svelte';
+
+  const { all, shown }: { all: Machine[]; shown: Machine[] } = $props();
+  const text = $derived(route.query.q ?? '');
+  const terms = $derived(termsOf(text));
+  const words = $derived(terms.filter((it) => !Object.keys(STATES).includes(it.meaning)));
+  const counts = $derived(
+    new Map(
+      groupBy(
+        all.filter((it) => words.every((word) => word.holds(it))),
+        stateOf,
+      ),
+    ),
+  );
+  const isChosen = (state: string) => terms.some((it) => it.meaning === state);
+  const toggle = (word: string) => route.go(route.with({ q: toggled(text, word) }));
+</script>
+
+<div class="row">
+  <input
+    id="search"
+    type="search"
+    aria-label="Search machines"
+    placeholder="Name, MAC, address or label=value"
+    autocomplete="off"
+    autocapitalize="off"
+    spellcheck="false"
+    value={text}
+    oninput={(event) => route.replace(route.with({ q: event.currentTarget.value }))}
+  />
+  {#each Object.keys(STATES) as State[] as state (state)}
+    {#if counts.has(state) || isChosen(state)}
+      <button class="chip" aria-pressed={isChosen(state)} onclick={() => toggle(`is:${state}`)}>
+        <Status tone={STATES[state].tone} />{number(counts.get(state)?.length ?? 0)}
+        {state}
+      </button>
+    {/if}
+  {/each}
+  {#each words as word, at (at)}
+    <button class="chip" aria-label="Drop the filter: {word.meaning}" onclick={() => toggle(word.typed)}>
+      <span class="clip">{word.meaning}</span> ×
+    </button>
+  {/each}
+  <span class="muted count" role="status">{number(shown.length)} of {number(all.length)}</span>
+</div>
+
+<style>
+  input {
+    flex: 0 1 22rem;
+  }
+  .count {
+    margin-left: auto;
+  }
+  @media (max-width: 48rem) {
+    input {
+      flex-basis: 100%;
+    }
+  }
+</style>

@@ -1,0 +1,39 @@
+<!-- The parts of a page. The chosen one stands in the URL, unless it is the first. -->
+<script lang="ts">
+  import { route, to } from '../site/route.svelte';
+  import { capital } from '../site/words';
+
+  const { tabs, chosen }: { tabs: string[]; chosen: string } = $props();
+</script>
+
+<nav aria-label="Parts of this page">
+  {#each tabs as tab, at (tab)}
+    <a href={to(route.parts, { tab: at ? tab : '' })} aria-current={tab === chosen ? 'page' : undefined}
+      >{capital(tab)}</a
+    >
+  {/each}
+</nav>
+
+<style>
+  nav {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0 1.25rem;
+    border-bottom: 1px solid var(--line);
+  }
+  a {
+    margin-bottom: -1px;
+    padding: 0.5rem 0;
+    border-bottom: 2px solid transparent;
+    color: var(--muted);
+    text-decoration: none;
+  }
+  a:hover {
+    color: var(--text);
+  }
+  a[aria-current] {
+    border-color: var(--busy);
+    color: var(--text);
+    font-weight: 600;
+  }
+</style>

@@ -1,0 +1,88 @@
+// The search field of machines. Each word must hold: a part of a name, MAC, address or label, or `label=value`.
+
+import { STATES, stateOf, type Machine } from './machine';
+
+export interface Term {
+  /** As it was typed. */
+  typed: string;
+  /** What was understood. */
+  meaning: string;
+  holds: (machine: Machine) => boolean;
+}
+
+const texts = new WeakMap<Machine, string>();
+
+function textOf(machine: Machine): string {
+  let text = texts.get(machine);
+  if (text === undefined) {
+    const { name, macs = [], address, uuid, labels, bootenv } = machine;
+    const pairs = Object.entries(labels ?? {}).flat();
+    text = [name, ...macs, address, bootenv, ...pairs].join('\n').toLowerCase();
+    texts.set(machine, (text = `\n${text}\n\0${uuid}`));
+  }
+  return text;
+}
+
+/** `*` and `?` as in a shell, and ranges such as `[01-10]`. */
+function pattern(glob: string): (text: string) => boolean {
+  const ranges: [number, number][] = [];
+  const source = glob.replace(/\[(\d+)-(\d+)\]|\*+|[^\w-]/gu, (sign, from?: string, to?: string) => {
+    if (from === undefined)
+      return sign.startsWith('*') ? '.*' : sign === '?' ? '.' : `\\u{${sign.codePointAt(0)?.toString(16)}}`;
+    ranges.push([Number(from), Number(to)]);
+    return '(\\d+)';
+  });
+  const expression = new RegExp(`^${source}$`, 'iu');
+  return (text) => {
+    const found = expression.exec(text);
+    return (
+      found !== null && ranges.every(([from, to], at) => Number(found[at + 1]) >= from && Number(found[at + 1]) <= to)
+    );
+  };
+}
+
+function term(typed: string): Term {
+  const word = typed.replaceAll('"', '');
+  const lower = word.toLowerCase();
+  const is = (meaning: string, holds: Term['holds']) => ({ typed, meaning, holds });
+  const [, label, negated, value = ''] = /^(?:labels\.)?([^=!]+)(!?)==?(.*)$/.exec(word) ?? [];
+  if (label) {
+    const fits = pattern(value || '*');
+    const own = (it: Machine) => new Map(Object.entries(it.labels ?? {})).get(label);
+    const of = (it: Machine) =>
+      own(it) ?? (label === 'name' || label === 'bootenv' || label === 'address' ? it[label] : undefined);
+    const holds = (it: Machine) => (of(it) != null && fits(of(it) ?? '')) !== Boolean(negated);
+    return is(`${label} is${negated ? ' not' : ''} ${value || 'set'}`, holds);
+  }
+  if (lower === 'is:locked') return is('locked', (it) => Boolean(it.locked));
+  if (lower.startsWith('is:') && Object.hasOwn(STATES, lower.slice(3))) {
+    return is(lower.slice(3), (it) => stateOf(it) === lower.slice(3));
+  }
+  if (/[*?]|\[\d+-\d+\]/.test(word)) {
+    const fits = pattern(word);
+    return is(`name or address fits ${word}`, (it) => fits(it.name) || fits(it.address ?? ''));
+  }
+  // A whole address means this one, and not all that begin so.
+  if (/^\d+(\.\d+){3}$/.test(word)) return is(`address ${word}`, (it) => it.address === word || it.name === word);
+  // Switches and labels on boxes write MACs with dashes, dots or nothing.
+  const digits = lower.replace(/[:.-]/g, '');
+  const isMac = /^[0-9a-f]{6,12}$/.test(digits) && /^([0-9a-f]{2}[:-]?|[0-9a-f]{4}\.?)+[0-9a-f]?$/.test(lower);
+  const hasMac = (it: Machine) => isMac && (it.macs ?? []).some((mac) => mac.replaceAll(':', '').includes(digits));
+  // A short part of a UUID would fit by chance.
+  const has = (it: Machine) => (lower.length < 8 ? textOf(it).slice(0, -36) : textOf(it)).includes(lower);
+  return is(`has ${word}`, (it) => has(it) || hasMac(it));
+}
+
+export const termsOf = (text: string): Term[] => (text.match(/(?:[^\s,"]|"[^"]*"?)+/g) ?? []).map(term);
+
+export function filtered(machines: Machine[], text: string): Machine[] {
+  const terms = termsOf(text);
+  return terms.length ? machines.filter((machine) => terms.every((it) => it.holds(machine))) : machines;
+}
+
+/** The text with this word, or without it if it is there. */
+export function toggled(text: string, word: string): string {
+  const words = termsOf(text).map((it) => it.typed);
+  const others = words.filter((it) => it !== word && !(it.startsWith('is:') && word.startsWith('is:')));
+  return (words.includes(word) ? others : [...others, word]).join(' ');
+}

@@ -1,0 +1,164 @@
+// Keeps all machines in the page, and tells other pages when their kinds change. Changes are shown ten times a
+// second at most.
+
+import kinds from 'virtual:kinds';
+import { SvelteMap } from 'svelte/reactivity';
+import { problemOf, readAll } from '../api/request';
+import type { Schema } from '../api/types';
+import { watch } from '../api/watch';
+import { FIELDS, withStep, type Machine, type Step } from './machine';
+import { session } from './session.svelte';
+
+const FRAME_MS = 100;
+
+/** So many changed machines are read again by their names. For more, all are read. */
+const NAMED_MAX = 100;
+
+const byName = new Intl.Collator('en', { numeric: true });
+
+class Live {
+  /** By name. Undefined until they are loaded. */
+  machines = $state.raw<Machine[]>();
+  /** Why changes do not arrive, if they do not. */
+  trouble = $state('');
+
+  #all = new Map<string, Machine>();
+  #order: string[] = [];
+  #needsSorting = false;
+  /** The names of machines of which events do not tell everything. */
+  #doubtful = new Set<string>();
+  #areAllDoubtful = false;
+  #isReading = false;
+  #changed = new Set<string>();
+  #counts = new SvelteMap<string, number>();
+  #frame: ReturnType<typeof setTimeout> | undefined;
+
+  /** A number that grows when one of these changes: kinds of events, UUIDs of machines, or `any`. */
+  changes(subjects: string[]): number {
+    return subjects.reduce((sum, it) => sum + (this.#counts.get(it) ?? 0), 0);
+  }
+
+  /** Says that the page itself has written something. */
+  wrote() {
+    this.#note('own');
+  }
+
+  /** Follows the site until the returned function is called. */
+  follow(): () => void {
+    const others = ['node', 'install', 'lock', 'report', 'alert', 'schema', 'step'];
+    const query = { kinds: [...kinds.map((it) => it.one), ...others].join(',') };
+    const take = (event: Schema['Event']) => this.#take(event);
+    const stops = [watch({ query, load: (signal) => this.#load(signal), take, tell: (it) => (this.trouble = it) })];
+    if (session.may('read', 'leases') && session.may('read', 'machines')) {
+      // The condition leaves out the leases of other clients, which can be thousands a second.
+      const load = async () => (await readAll('/leases', { limit: 1 }, 1)).revision;
+      stops.push(watch({ query: { kinds: 'lease', where: 'name~*' }, load, take }));
+    }
+    return () => {
+      stops.forEach((stop) => stop());
+      this.#all = new Map();
+      [this.machines, this.trouble, this.#order] = [undefined, '', []];
+    };
+  }
+
+  async #load(signal: AbortSignal): Promise<number> {
+    if (!session.may('read', 'machines')) {
+      this.machines = [];
+      return (await readAll('/tokens', { limit: 1 }, 1)).revision;
+    }
+    const [machines, boots] = await Promise.all([search(), readAll<Schema['Boot']>('/boots')]);
+    signal.throwIfAborted();
+    const steps = new Map(boots.items.map((it) => [it.uuid, it.steps]));
+    this.#all = new Map(machines.items.map((it) => [it.uuid, { ...it, steps: steps.get(it.uuid) }]));
+    this.#needsSorting = true;
+    if (this.machines) this.#changed.add('own');
+    this.#publish();
+    return Math.min(machines.revision, boots.revision);
+  }
+
+  #take({ kind, action, object }: Schema['Event']) {
+    if (!kind || !object) return;
+    const uuid = String(object.uuid);
+    const known = this.#all.get(uuid);
+    const change = (machine: Machine | undefined, fields: Partial<Machine>) =>
+      machine && this.#all.set(machine.uuid, { ...machine, ...fields });
+    const isGone = action === 'deleted' || action === 'left';
+    if (kind === 'machine') {
+      const { name, macs, labels, bootenv } = object as Machine;
+      this.#needsSorting ||= isGone || known?.name !== name;
+      if (isGone) this.#all.delete(uuid);
+      else this.#all.set(uuid, { ...known, uuid, name, macs, labels, bootenv });
+      if (!isGone) this.#doubtful.add(name);
+    } else if (kind === 'install') change(known, { install: isGone ? undefined : (object as Schema['Install']) });
+    else if (kind === 'lock') change(known, { locked: isGone ? undefined : (object as Schema['Lock']) });
+    else if (kind === 'step') change(known, { steps: withStep(known?.steps ?? [], object as Step) });
+    else if (kind === 'lease' || kind === 'reservation') {
+      const holder = this.#named(object.machine);
+      if (holder && object.state === 'bound' && !isGone) change(holder, { address: String(object.address) });
+      else if (holder) this.#doubtful.add(holder.name);
+    } else if (['bootenv', 'template', 'profile', 'param', 'medium', 'content'].includes(kind)) {
+      // Whether a machine can boot depends on these.
+      this.#areAllDoubtful = true;
+    }
+    if (known) this.#changed.add(uuid);
+    this.#note(kind);
+  }
+
+  #names = new WeakMap<string[], Map<unknown, string>>();
+
+  #named(name: unknown): Machine | undefined {
+    let names = this.#names.get(this.#order);
+    if (!names) this.#names.set(this.#order, (names = new Map(this.#order.map((it) => [this.#all.get(it)?.name, it]))));
+    return this.#all.get(names.get(name) ?? '');
+  }
+
+  #note(subject: string) {
+    this.#changed.add(subject).add('any');
+    this.#frame ??= setTimeout(() => this.#publish(), FRAME_MS);
+  }
+
+  #publish() {
+    clearTimeout(this.#frame);
+    this.#frame = undefined;
+    if (!this.machines && !this.#needsSorting) return;
+    if (this.#needsSorting) {
+      const sorted = [...this.#all.values()].sort((one, other) => byName.compare(one.name, other.name));
+      [this.#order, this.#needsSorting] = [sorted.map((it) => it.uuid), false];
+    }
+    this.machines = this.#order.flatMap((it) => this.#all.get(it) ?? []);
+    for (const subject of this.#changed) this.#counts.set(subject, (this.#counts.get(subject) ?? 0) + 1);
+    this.#changed.clear();
+    void this.#readDoubtful();
+  }
+
+  /** Reads only what no event has: whether a machine can boot, and the address that it has without a lease. */
+  async #readDoubtful() {
+    const names = [...this.#doubtful];
+    const readsAll = this.#areAllDoubtful || names.length > NAMED_MAX;
+    if (this.#isReading || !(readsAll || names.length) || !session.may('read', 'machines')) return;
+    [this.#isReading, this.#areAllDoubtful, this.#doubtful] = [true, false, new Set()];
+    const where = readsAll ? undefined : `name in (${names.map((it) => JSON.stringify(it)).join(',')})`;
+    const { items } = await search(where, ['uuid', 'available']).catch(() => {
+      this.#areAllDoubtful = true;
+      return { items: [] };
+    });
+    for (const { uuid, available, address } of items) {
+      const known = this.#all.get(uuid);
+      if (known) this.#all.set(uuid, { ...known, available, address });
+    }
+    // The pause keeps many consoles from searching all the time while a rack is installed.
+    this.#note('frame');
+    setTimeout(() => ((this.#isReading = false), void this.#readDoubtful()), readsAll ? 5000 : 1000);
+  }
+}
+
+/** A role that may read only some fields cannot name the others, and gets whole machines without them. */
+async function search(where?: string, fields: readonly string[] = FIELDS) {
+  const chosen = [...fields, ...(session.may('read', 'leases') ? ['address'] : [])].join(',');
+  return readAll<Machine>('/search/machines', { where, fields: chosen }).catch((error: unknown) => {
+    if (problemOf(error).status !== 403) throw error;
+    return readAll<Machine>('/search/machines', { where });
+  });
+}
+
+export const live = new Live();

@@ -1,0 +1,91 @@
+// What the lists know of a machine, and the state that follows from it.
+
+import type { Schema } from '../api/types';
+
+export type Step = Schema['BootStep'];
+
+/** The fields that are read of all machines. */
+export const FIELDS = ['name', 'uuid', 'macs', 'labels', 'bootenv', 'install', 'locked', 'available'] as const;
+
+export type Machine = Pick<Schema['Machine'], (typeof FIELDS)[number]> & {
+  uuid: string;
+  address?: string | null;
+  steps?: Step[];
+};
+
+/** Each tone has a shape of its own, so that nobody needs to tell colours apart. */
+export type Tone = 'good' | 'busy' | 'late' | 'failed' | 'off' | 'unknown';
+
+/** The states, the most urgent first. */
+export const STATES = {
+  failed: { tone: 'failed', word: 'Failed' },
+  late: { tone: 'late', word: 'Late' },
+  installing: { tone: 'busy', word: 'Installing' },
+  ordered: { tone: 'unknown', word: 'Ordered' },
+  broken: { tone: 'late', word: 'Broken' },
+  installed: { tone: 'good', word: 'Installed' },
+  idle: { tone: 'off', word: 'Idle' },
+} as const satisfies Record<string, { tone: Tone; word: string }>;
+
+export type State = keyof typeof STATES;
+
+export const STEP_WORDS: Record<Step['fact'], string> = {
+  offered: 'Offer',
+  bound: 'Address',
+  loader: 'Loader',
+  script: 'Script',
+  kernel: 'Kernel',
+  initrd: 'Initrd',
+  file: 'File',
+  reported: 'Report',
+  install: 'End',
+  stalled: 'Stalled',
+};
+
+export const isOpen = ({ install }: Machine) => install?.phase === 'armed' || install?.phase === 'open';
+
+/** The steps of a machine. Those before the order of an open install belong to something else. */
+export function stepsOf(machine: Machine): Step[] {
+  const since = isOpen(machine) ? Date.parse(machine.install?.ordered_at ?? '') : 0;
+  return (machine.steps ?? []).filter((it) => Date.parse(it.until ?? it.at) >= since);
+}
+
+export function stateOf(machine: Machine): State {
+  const { install, bootenv, available } = machine;
+  const last = machine.steps && stepsOf(machine).at(-1);
+  const isAwaited = isOpen(machine) || (bootenv !== 'local' && bootenv !== 'hold');
+  if (last?.fact === 'stalled' && isAwaited) return 'late';
+  if (install?.phase === 'failed') return 'failed';
+  if (isOpen(machine)) return install?.phase === 'open' || last ? 'installing' : 'ordered';
+  if (available === false) return 'broken';
+  return install?.phase === 'installed' ? 'installed' : 'idle';
+}
+
+/** A few more words about the state, and since when it holds. */
+export function detailOf(machine: Machine): { text: string; since?: string | null } {
+  const { install } = machine;
+  const last = stepsOf(machine).findLast((it) => it.fact !== 'stalled');
+  const step = last && STEP_WORDS[last.fact].toLowerCase();
+  switch (stateOf(machine)) {
+    case 'late':
+      return { text: step ? `silent since its ${step}` : '', since: last?.until ?? last?.at };
+    case 'failed':
+      return { text: install ? `attempt ${install.attempt} of ${install.attempts}` : '', since: install?.ended_at };
+    case 'installing':
+      return { text: step ? `last step: ${step}` : '', since: install?.served_at ?? install?.ordered_at };
+    case 'ordered':
+      return { text: 'waits for its boot', since: install?.ordered_at };
+    case 'installed':
+      return { text: install?.bootenv ?? '', since: install?.ended_at };
+    case 'broken':
+      return { text: 'cannot boot' };
+    case 'idle':
+      return { text: '' };
+  }
+}
+
+/** Adds a step from an event. A step that repeats comes again with the same start. */
+export function withStep(steps: Step[], step: Step): Step[] {
+  const others = steps.filter((it) => it.at !== step.at || it.fact !== step.fact || it.path !== step.path);
+  return [...others, step].sort((one, other) => Date.parse(one.at) - Date.parse(other.at)).slice(-64);
+}

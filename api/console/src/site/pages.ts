@@ -1,0 +1,17 @@
+// The pages of the menu. A new page is a line here and a line in `pages/Pages.svelte`.
+
+export const PAGES = [
+  { name: 'Site', path: [], key: 's' },
+  { name: 'Machines', path: ['machines'], key: 'm', reads: 'machines' },
+  { name: 'Boots', path: ['boots'], key: 'b', reads: 'machines' },
+  { name: 'Addresses', path: ['addresses'], key: 'a', reads: 'subnets' },
+  { name: 'Content', path: ['content'], key: 'c', reads: 'content' },
+  { name: 'Objects', path: ['objects'], key: 'o' },
+  { name: 'Audit', path: ['audit'], key: 'l', reads: 'audit' },
+  { name: 'Access', path: ['access'], key: 'u' },
+  { name: 'Upgrade', path: ['upgrade'], key: 'g', reads: 'cluster' },
+] satisfies { name: string; path: string[]; key: string; reads?: string }[];
+
+/** The page of an object. */
+export const pageOf = (plural: string, key: string) =>
+  plural === 'machines' ? ['machines', key] : ['objects', plural, key];

@@ -1,0 +1,29 @@
+// Reads the rules of a user, to leave out what would be refused. The nodes decide; this only saves dead buttons.
+
+export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'admin';
+
+export interface Rule {
+  verbs: string[];
+  kinds: string[];
+  selector?: Record<string, string> | null;
+  names?: string[] | null;
+}
+
+export interface Thing {
+  name: string;
+  labels?: Record<string, string> | null;
+}
+
+export function allows(rules: Rule[], verb: Verb, kind: string, thing?: Thing): boolean {
+  const isNamed = (name: string) => (it: string) => (it.endsWith('*') ? name.startsWith(it.slice(0, -1)) : it === name);
+  const covers = ({ selector, names }: Rule) =>
+    !thing ||
+    (Object.entries(selector ?? {}).every(([label, value]) => thing.labels?.[label] === value) &&
+      (names?.some(isNamed(thing.name)) ?? true));
+  return rules.some(
+    (rule) =>
+      (verb === 'read' || rule.verbs.includes(verb) || rule.verbs.includes('admin')) &&
+      (rule.kinds.includes(kind) || rule.kinds.includes('*')) &&
+      covers(rule),
+  );
+}

@@ -1,0 +1,138 @@
+// Who is signed in. The token lives in this tab only, and the password is forgotten at once.
+
+import { link } from '../api/link.svelte';
+import { call, credentials, path, problemOf, read } from '../api/request';
+import type { Schema } from '../api/types';
+import { allows, type Rule, type Thing, type Verb } from './rights';
+
+const SESSION_SECS = 12 * 3600;
+const RENEW_MS = 3600_000;
+const TOKEN = 'muster-token';
+const SIGN_ON = 'muster-sign-on';
+
+/** Where a provider sends the browser back to. Administrators register it there. */
+export const RETURN_PATH = '/console/sign-on';
+
+class Session {
+  account = $state.raw<Schema['Account']>();
+  /** The session has ended by itself. The page stays, so that nothing typed is lost. */
+  hasEnded = $state(false);
+  /** What the page for signing in says. */
+  notice = $state('');
+
+  constructor() {
+    credentials.onRefused = () => {
+      this.#keep('');
+      [this.hasEnded, this.notice] = [true, 'Your session has ended. Sign in again.'];
+    };
+  }
+
+  /** Whether the role allows this, for one thing or else for any. */
+  may(verb: Verb, kind: string, thing?: Thing): boolean {
+    return allows((this.account?.rules ?? []) as unknown as Rule[], verb, kind, thing);
+  }
+
+  /** Whether the cluster takes writes now. */
+  get isWritable(): boolean {
+    return link.health === 'ready';
+  }
+
+  /** Whether to offer such a write now. */
+  offers(verb: Verb, kind: string, thing?: Thing): boolean {
+    return this.isWritable && this.may(verb, kind, thing);
+  }
+
+  /** Goes on with the session of this tab, or with a sign-on that has returned. Returns the page to show, if another. */
+  async resume(): Promise<string | undefined> {
+    const isReturn = location.pathname === RETURN_PATH;
+    try {
+      if (isReturn) return await this.#finishSignOn();
+      const token = sessionStorage.getItem(TOKEN);
+      if (token) await this.#begin(token);
+    } catch (error) {
+      if (!this.hasEnded) this.notice = problemOf(error).detail;
+    }
+    return isReturn ? '/' : undefined;
+  }
+
+  async signIn(user: string, password: string) {
+    const basic = btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)));
+    await this.#begin((await newToken(user, { authorization: `Basic ${basic}` })).token);
+  }
+
+  /** Sends the browser to a provider. */
+  async signOn(provider: string) {
+    const wish = { provider, redirect_url: location.origin + RETURN_PATH } satisfies Schema['SignOnWish'];
+    const begun = await call<Schema['BegunSignOn']>({
+      method: 'POST',
+      path: '/sign-on/begin',
+      atRoot: true,
+      body: wish,
+    });
+    sessionStorage.setItem(SIGN_ON, JSON.stringify({ wish, begun, page: location.pathname + location.search }));
+    location.assign(begun.url);
+  }
+
+  async signOut() {
+    const id = this.account?.token?.id ?? '';
+    const failure = await call({ method: 'DELETE', path: path`/tokens/${id}` }).then(() => undefined, problemOf);
+    this.#keep('');
+    [this.account, this.hasEnded] = [undefined, false];
+    this.notice =
+      failure && failure.status !== 401
+        ? `This browser has forgotten your session, but it is not revoked: ${failure.detail}. Run \`muster tokens revoke ${id}\` later.`
+        : '';
+  }
+
+  /** Learns of changed roles, and renews a session by password that is about to end. */
+  async refresh() {
+    if (!credentials.token) return;
+    const account = await read('/whoami');
+    // Pages read anew when the account changes.
+    const rights = (it?: Schema['Account']) => JSON.stringify([it?.roles, it?.rules]);
+    if (credentials.token && rights(account) !== rights(this.account)) this.account = account;
+    const { user, token } = account;
+    const isDue = token?.session === 'password' && Date.parse(token.expires_at) - Date.now() < RENEW_MS;
+    if (isDue && !document.hidden) {
+      await this.#begin((await newToken(user)).token);
+      await call({ method: 'DELETE', path: path`/tokens/${token.id}` });
+    }
+  }
+
+  async #finishSignOn(): Promise<string> {
+    const returned = Object.fromEntries(new URLSearchParams(location.search));
+    history.replaceState(null, '', RETURN_PATH);
+    const kept = sessionStorage.getItem(SIGN_ON) ?? '{}';
+    sessionStorage.removeItem(SIGN_ON);
+    const { wish, begun, page } = JSON.parse(kept) as {
+      wish: Schema['SignOnWish'];
+      begun?: Schema['BegunSignOn'];
+      page: string;
+    };
+    if (!begun || begun.state !== returned.state) throw new Error('This sign-on was not begun in this tab. Try again.');
+    const body = { ...wish, nonce: begun.nonce, verifier: begun.verifier, returned } satisfies Schema['ReturnedSignOn'];
+    await this.#begin(
+      (await call<Schema['Session']>({ method: 'POST', path: '/sign-on/finish', atRoot: true, body })).token,
+    );
+    return page;
+  }
+
+  async #begin(token: string) {
+    this.#keep(token);
+    this.account = await read('/whoami');
+    [this.hasEnded, this.notice] = [false, ''];
+  }
+
+  #keep(token: string) {
+    credentials.token = token;
+    if (token) sessionStorage.setItem(TOKEN, token);
+    else sessionStorage.removeItem(TOKEN);
+  }
+}
+
+function newToken(user: string, headers?: Record<string, string>) {
+  const body = { ttl_secs: SESSION_SECS } satisfies Schema['NewToken'];
+  return call<Schema['Token']>({ method: 'POST', path: path`/users/${user}/tokens`, headers, body });
+}
+
+export const session = new Session();

@@ -1,0 +1,56 @@
+// Numbers, sizes and times as people read them, and words as a shell takes them.
+
+export const number = (count: number) => count.toLocaleString('en');
+
+export const count = (many: number, one: string, several = `${one}s`) =>
+  `${number(many)} ${many === 1 ? one : several}`;
+
+export const capital = (text: string) => text.replace(/^./, (letter) => letter.toUpperCase());
+
+/** The first few names of many. */
+export const some = (names: string[], most = 5) =>
+  names.slice(0, most).join(', ') + (names.length > most ? ` and ${number(names.length - most)} more` : '');
+
+export function size(bytes: number): string {
+  const step = Math.min(Math.floor(Math.log10(Math.max(bytes, 1)) / 3), 4);
+  const value = bytes / 1000 ** step;
+  return `${value.toFixed(step && value < 10 ? 1 : 0)} ${['B', 'kB', 'MB', 'GB', 'TB'][step]}`;
+}
+
+export function duration(ms: number): string {
+  const secs = Math.max(0, Math.round(ms / 1000));
+  if (secs < 90) return `${secs} s`;
+  if (secs < 90 * 60) return `${Math.round(secs / 60)} min`;
+  if (secs < 48 * 3600) return `${Math.round(secs / 3600)} h`;
+  return `${Math.round(secs / 86400)} days`;
+}
+
+const CLOCK = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
+const EXACT = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
+
+export const clock = (time: string | number) => CLOCK.format(new Date(time));
+export const exact = (time: string | number) => EXACT.format(new Date(time));
+
+/** A value in one line. */
+export const line = (value: unknown): string =>
+  value == null ? '' : typeof value === 'string' ? value : JSON.stringify(value);
+
+/** A command line. Each word is quoted if a shell would change it. */
+export const command = (...words: string[]) =>
+  ['muster', ...words].map((it) => (/^[\w@%+=:,./-]+$/.test(it) ? it : `'${it.replaceAll("'", `'\\''`)}'`)).join(' ');
+
+/** A command with a text on its standard input. */
+export function withInput(commandLine: string, text: string): string {
+  let end = 'END';
+  while (text.split('\n').includes(end)) end += '_';
+  return `${commandLine} <<'${end}'\n${text.replace(/\n?$/, '\n')}${end}`;
+}
+
+export function groupBy<T>(items: Iterable<T>, key: (item: T) => string): [string, T[]][] {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const name = key(item);
+    if (!groups.get(name)?.push(item)) groups.set(name, [item]);
+  }
+  return [...groups];
+}

@@ -1,0 +1,142 @@
+// The rules of the console that need no browser.
+
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { causesOf } from '../src/change/reasons';
+import { changedValues, fieldOf } from '../src/edit/form';
+import { countsOf, rangeOf, usesOf } from '../src/pages/addresses/map';
+import { laneOf } from '../src/pages/lane';
+import { filtered } from '../src/site/filter';
+import { stateOf, type Machine, type Step } from '../src/site/machine';
+import { allows } from '../src/site/rights';
+import { command, withInput } from '../src/site/words';
+
+const machine = (name: string, more: object = {}) =>
+  ({ name, uuid: name.padEnd(36, '0'), macs: [], bootenv: 'local', ...more }) as Machine;
+const at = (secs: number) => new Date(secs * 1000).toISOString();
+const step = (fact: Step['fact'], secs: number) => ({ fact, at: at(secs), times: 1 }) as Step;
+
+const SITE = [
+  machine('n02', { macs: ['52:54:00:ab:cd:ef'], address: '10.0.0.1', labels: { rack: 'r1', owner: 'Web Team' } }),
+  machine('n10', { address: '10.0.0.17', labels: { rack: 'r12' }, locked: {} }),
+  machine('n11.example.org', { install: { phase: 'failed' } }),
+];
+
+test.each([
+  ['N1', 'n10 n11.example.org'],
+  ['52-54-00-AB-CD-EF', 'n02'],
+  ['5254.00ab.cdef', 'n02'],
+  ['abcdef', 'n02'],
+  ['10.0.0.1', 'n02'],
+  ['10.0.0.', 'n02 n10'],
+  ['rack=r1', 'n02'],
+  ['labels.rack=r1*', 'n02 n10'],
+  ['rack!=r1', 'n10 n11.example.org'],
+  ['owner="web team"', 'n02'],
+  ['n[01-10]', 'n02 n10'],
+  ['is:failed', 'n11.example.org'],
+  ['is:locked, rack=r12', 'n10'],
+  ['constructor=*', ''],
+  ['(*[', ''],
+])('the search %s finds %s', (text, names) => {
+  expect(
+    filtered(SITE, text)
+      .map((it) => it.name)
+      .join(' '),
+  ).toBe(names);
+});
+
+test('a stall before a new order does not make the machine late', () => {
+  const steps = [step('script', 1), step('stalled', 900)];
+  const ordered = (secs: number) => machine('m', { steps, install: { phase: 'armed', ordered_at: at(secs) } });
+  expect([stateOf(ordered(0)), stateOf(ordered(1000))]).toEqual(['late', 'ordered']);
+});
+
+test('a lane has the last attempt of an install, and not the boot from the disk after it', () => {
+  const attempt = (secs: number) => [
+    step('offered', secs),
+    step('script', secs + 2),
+    step('kernel', secs + 3),
+    step('reported', secs + 10),
+  ];
+  const steps = [...attempt(0), ...attempt(100), step('install', 400), step('offered', 460), step('script', 462)];
+  const lane = laneOf(machine('m', { steps, install: { phase: 'installed' } }), 1e6);
+  expect(lane.map((it) => `${it.phase} ${it.to / 1000}`)).toEqual(['network 2', 'files 3', 'files 10', 'system 300']);
+});
+
+test('a shell gets each word and text of a command as it is', () => {
+  const words = ["it's", '$(id)', '`id`', 'a b', '*', '', 'a\nb', '!x'];
+  const text = '$HOME\nEND\n';
+  const script = `muster() { printf '%s|' "$@"; cat; }\n${withInput(command(...words), text)}`;
+  expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(`${words.join('|')}|${text}`);
+});
+
+test('a form gives only what was changed, with the types of the schema and the spelling of numbers', () => {
+  const fields = [
+    fieldOf('kept', { type: 'string' }, 'old'),
+    fieldOf('gone', { type: 'string' }, 'old'),
+    fieldOf('secs', { type: ['integer', 'null'] }, null),
+    fieldOf('flag', { type: 'boolean' }, undefined),
+    fieldOf('list', { type: 'array', items: { type: 'string' } }, []),
+    fieldOf('disk', {}, undefined),
+  ];
+  const texts = {
+    kept: 'old',
+    gone: ' ',
+    secs: '60',
+    flag: 'false',
+    list: 'a\r\n\r\n b ',
+    disk: '{wwn: 0x50, version: 1.10, id: 7}',
+  };
+  const values = {
+    gone: undefined,
+    secs: 60,
+    flag: false,
+    list: ['a', 'b'],
+    disk: { wwn: '0x50', version: '1.10', id: 7 },
+  };
+  expect(changedValues(fields, texts)).toStrictEqual(values);
+  expect(() => changedValues(fields, { disk: '{a: [' })).toThrow('`disk` is not valid YAML');
+});
+
+test('each address of a subnet is counted once', () => {
+  const lease = (last: number, state: 'bound' | 'released' | 'declined', free = false) => ({
+    address: `10.0.0.${last}`,
+    state,
+    free,
+  });
+  const leases = [
+    lease(5, 'bound'),
+    lease(100, 'bound'),
+    lease(101, 'released'),
+    lease(102, 'declined'),
+    lease(103, 'released', true),
+  ];
+  const counts = countsOf(
+    rangeOf('10.0.0.0/24'),
+    [rangeOf('10.0.0.100-10.0.0.109')],
+    usesOf(leases as never, ['10.0.0.5']),
+  );
+  expect(counts).toEqual({ free: 7, leased: 1, reserved: 1, held: 1, conflict: 1, outside: 245 });
+});
+
+test('a cause that several machines have is said once', () => {
+  const refused = ['a', 'b'].map((key) => ({
+    key,
+    reason: `machine \`${key}\` could not boot:\n  - no key\n  - run \`muster x --machine ${key}\`\nfix these`,
+  }));
+  expect(causesOf(refused)).toEqual([
+    ['no key', ['a', 'b']],
+    ['run `muster x --machine NAME`', ['a', 'b']],
+  ]);
+});
+
+test('a rule with a selector allows only its machines', () => {
+  const rules = [{ verbs: ['install'], kinds: ['machines'], selector: { rack: 'r1' } }];
+  expect(SITE.map((it) => allows(rules, 'install', 'machines', it))).toEqual([true, false, false]);
+  expect([
+    allows(rules, 'read', 'machines'),
+    allows(rules, 'write', 'machines'),
+    allows(rules, 'read', 'leases'),
+  ]).toEqual([true, false, false]);
+});

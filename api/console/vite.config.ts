@@ -1,0 +1,72 @@
+import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { svelte } from '@sveltejs/vite-plugin-svelte';
+import { defineConfig, type Plugin } from 'vite';
+
+const OUT = 'dist/site';
+
+interface OpenApi {
+  paths: Record<string, { get?: { operationId: string }; post?: object }>;
+  components: { schemas: Record<string, { description?: string; properties?: object }> };
+}
+
+/** Takes the kinds of objects and their schemas from the OpenAPI document. So a new kind needs no code here. */
+function kinds(): Plugin {
+  const { paths, components } = JSON.parse(readFileSync('../../docs/reference/openapi.json', 'utf8')) as OpenApi;
+  const found = Object.entries(paths).flatMap(([path, { get }]) => {
+    const [, plural] = /^\/api\/v1\/history\/(\w+)\//.exec(path) ?? [];
+    const one = get?.operationId.replace('get_history_of_', '');
+    if (!plural || !one) return [];
+    const name = one.replace(/^./, (letter) => letter.toUpperCase());
+    const schema = components.schemas[`${name}Write`];
+    const key = ['name', 'address', 'path'].find((it) => it in (schema?.properties ?? {}));
+    return [{ kind: { one, plural, key, isCreated: paths[`/api/v1/${plural}`]?.post !== undefined }, schema }];
+  });
+  const modules: Record<string, unknown> = {
+    'virtual:kinds': found.map((it) => it.kind),
+    'virtual:schemas': Object.fromEntries(found.map((it) => [it.kind.plural, it.schema])),
+  };
+  return {
+    name: 'kinds',
+    resolveId: (id) => (id in modules ? id : undefined),
+    load: (id) => (id in modules ? `export default ${JSON.stringify(modules[id])}` : undefined),
+  };
+}
+
+/** The binary carries each asset compressed. One more asset has the licences of the packages in them. */
+function forTheBinary(): Plugin {
+  return {
+    name: 'for-the-binary',
+    apply: 'build',
+    generateBundle() {
+      const folders = [...this.getModuleIds()].flatMap(
+        (id) => /^[^\0].*node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? [],
+      );
+      const texts = [...new Set(folders)].sort().map((folder) => {
+        const files = readdirSync(folder).filter((it) => /^licen[cs]e/i.test(it));
+        const name = folder.split('node_modules/').pop() ?? folder;
+        return [`== ${name}`, ...files.map((it) => readFileSync(join(folder, it), 'utf8'))].join('\n\n');
+      });
+      this.emitFile({ type: 'asset', fileName: 'assets/licences.txt', source: texts.join('\n\n') });
+    },
+    writeBundle(_, bundle) {
+      for (const name of Object.keys(bundle).filter((it) => it.startsWith('assets/'))) {
+        writeFileSync(join(OUT, `${name}.gz`), gzipSync(readFileSync(join(OUT, name)), { level: 9 }));
+      }
+    },
+  };
+}
+
+export default defineConfig({
+  plugins: [svelte(), kinds(), forTheBinary()],
+  // The Content-Security-Policy allows nothing inline.
+  build: {
+    outDir: OUT,
+    target: 'es2022',
+    assetsInlineLimit: 0,
+    modulePreload: false,
+    cssCodeSplit: false,
+    reportCompressedSize: false,
+  },
+});
