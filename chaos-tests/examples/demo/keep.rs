@@ -13,6 +13,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use muster_chaos::clients::fleet::racks::Racks;
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{Host, content, node};
@@ -110,6 +111,8 @@ pub fn keep(cluster: &Cluster) -> Result<()> {
     let stay = content::BOOTENV.replace("lab.report=", "lab.hold=86400 lab.report=");
     let m3 = content::machine(M3.name, M3.mac, M3.color);
     cluster.apply(&format!("{stay}---\n{m3}"))?;
+    let mut racks = Racks::new(cluster)?;
+    racks.fill(cluster)?;
     let mut machines = Vec::new();
     for plan in MACHINES {
         machines.push(switch_on(cluster, plan)?);
@@ -125,6 +128,7 @@ pub fn keep(cluster: &Cluster) -> Result<()> {
         thread::sleep(LOOK);
         // A failure is retried in the next round.
         let _ = start_again(cluster, &mut machines);
+        let _ = racks.go_on();
     }
 }
 
@@ -173,7 +177,13 @@ fn say_how_to_reach(cluster: &Cluster, endpoints: &[String]) -> Result<()> {
         REACH,
         &format!(
             "
-Three nodes and three machines go on running. As root on this host:
+Three nodes, three emulated machines and three racks of simulated ones go on running.
+
+The console, for user `admin` with password `{password}`:
+
+  {console}/        your browser warns unless it trusts {PLACE}/ca.pem
+
+As root on this host:
 
   . {PLACE}/env          from here on `muster` asks these nodes
   muster cluster status
@@ -182,7 +192,7 @@ Three nodes and three machines go on running. As root on this host:
   kill -9 $(cat {PLACE}/n1.pid)
                                  ends a node, m1.pid a machine: it is started again within {} s
 
-The API, for user `admin` with password `{password}`:
+The API, for the same user:
 
   {}
   curl --cacert {PLACE}/ca.pem --user admin:{password} \\
@@ -192,7 +202,8 @@ Logs are in {dir}. `make demo-stop` ends everything and removes it.
 ",
             LOOK.as_secs(),
             endpoints.join("  "),
-            endpoints[0]
+            endpoints[0],
+            console = endpoints[0],
         ),
     )
 }

@@ -1,5 +1,6 @@
 //! Clients of the nodes: one protocol at a time, or whole machines that boot ([`fleet`]).
 
+pub mod browser;
 pub mod dhcp;
 pub mod ethernet;
 pub mod fleet;

@@ -48,7 +48,7 @@ fn dhcp() -> Result<()> {
     ];
     let text = fills(Command::new(BENCH).arg("dhcp"), &figures)?;
     let rows = text.lines().filter(|line| line.contains("| **")).count();
-    ensure!(rows == 5, "pools, leases and searches: {text}");
+    ensure!(rows == 6, "pools, leases, searches and consoles: {text}");
     Ok(())
 }
 

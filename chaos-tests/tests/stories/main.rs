@@ -18,6 +18,7 @@ mod api;
 mod bench;
 mod boot;
 mod cluster;
+mod console;
 mod dhcp;
 mod emulated;
 mod lab;

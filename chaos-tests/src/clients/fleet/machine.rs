@@ -319,6 +319,8 @@ impl<'a> Machine<'a> {
                 match http::post(ack.address(), url, body.as_bytes(), PAYLOAD) {
                     Ok(()) => {
                         journal.done(Stage::Callback);
+                        let (address, args) = (ack.address(), args.to_vec());
+                        journal.system = Some(super::progress::System { address, args });
                         return Ok(());
                     }
                     Err(error) => journal.fell_back(&error),

@@ -6,6 +6,7 @@
 pub mod ipxe;
 pub mod machine;
 pub mod progress;
+pub mod racks;
 pub mod report;
 pub mod segment;
 

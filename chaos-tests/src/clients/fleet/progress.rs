@@ -83,6 +83,17 @@ pub struct Journal {
     pub anew: usize,
     /// What went wrong, in order.
     pub setbacks: Vec<String>,
+    /// Its system, once that has called back.
+    pub system: Option<System>,
+}
+
+/// The system that a machine has booted.
+#[derive(Clone, Debug)]
+pub struct System {
+    /// Its address.
+    pub address: std::net::Ipv4Addr,
+    /// The arguments of its kernel.
+    pub args: Vec<String>,
 }
 
 impl Journal {
@@ -96,6 +107,7 @@ impl Journal {
             next_entries: 0,
             anew: 0,
             setbacks: Vec::new(),
+            system: None,
         }
     }
 

@@ -22,7 +22,8 @@ pub struct MachineResult {
     fall_backs: usize,
     next_entries: usize,
     anew: usize,
-    setbacks: Vec<String>,
+    pub(super) setbacks: Vec<String>,
+    pub(super) system: Option<super::progress::System>,
     up: bool,
 }
 
@@ -41,6 +42,7 @@ impl MachineResult {
             next_entries: journal.next_entries,
             anew: journal.anew,
             setbacks,
+            system: journal.system,
             up,
         }
     }

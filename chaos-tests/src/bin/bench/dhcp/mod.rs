@@ -1,6 +1,7 @@
 //! `make bench-dhcp`: three Muster nodes, Kea hot-standby and Kea alone, in turns, asked by the same
 //! clients behind the same relay, each in a lab of namespaces of its own.
 
+mod consoles;
 mod kea;
 mod report;
 mod scale;
@@ -30,7 +31,7 @@ pub struct Flags {
     #[arg(long)]
     quick: bool,
     /// Only these parts.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Sites, Part::Scale, Part::Search])]
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Sites, Part::Scale, Part::Search, Part::Consoles])]
     parts: Vec<Part>,
     /// Only these sites.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Kind::ALL)]
@@ -61,6 +62,8 @@ enum Part {
     Scale,
     /// Searches among many machines, and DHCP with and without them
     Search,
+    /// DHCP with and without 50 open consoles
+    Consoles,
 }
 
 impl Flags {
@@ -114,6 +117,9 @@ pub fn run(flags: Flags) -> Result<()> {
     }
     if flags.parts.contains(&Part::Search) {
         println!("{}", search::run(&flags)?);
+    }
+    if flags.parts.contains(&Part::Consoles) {
+        println!("{}", consoles::run(&flags)?);
     }
     Ok(())
 }

@@ -143,7 +143,7 @@ fn peak_mib(pid: u32) -> Result<u64> {
     Ok(kib.context("no VmHWM")?.parse::<u64>()? / 1024)
 }
 
-fn dhcp_p99(setup: &mut Setup, flags: &Flags) -> Result<f64> {
+pub fn dhcp_p99(setup: &mut Setup, flags: &Flags) -> Result<f64> {
     let begin = Instant::now();
     let clients = (ARRIVALS * flags.seconds) as u32;
     let (_, outcome) = setup.serve(LARGE_LINK, clients, Arrivals::PerSecond(ARRIVALS))?;

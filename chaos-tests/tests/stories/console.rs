@@ -1,0 +1,24 @@
+//! The web console in a real Chromium, against three nodes. The steps are in `api/console/browser`.
+
+use anyhow::Result;
+use muster_chaos::clients::browser;
+use muster_chaos::lab::cluster::Cluster;
+
+use crate::with_logs;
+
+cases! {
+    an_administrator_installs_a_machine_while_nodes_fail: story("story");
+}
+
+mod long {
+    use super::*;
+
+    cases! {
+        every_page_is_accessible_in_every_size_and_theme: story("pictures");
+    }
+}
+
+fn story(script: &str) -> Result<()> {
+    let cluster = Cluster::found(3)?;
+    with_logs(&cluster, || browser::run(&cluster, script))
+}
