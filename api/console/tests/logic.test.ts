@@ -6,6 +6,7 @@ import { causesOf } from '../src/change/reasons';
 import { changedValues, fieldOf } from '../src/edit/form';
 import { countsOf, rangeOf, usesOf } from '../src/pages/addresses/map';
 import { laneOf } from '../src/pages/lane';
+import { labelsOf } from '../src/change/labels';
 import { filtered } from '../src/site/filter';
 import { stateOf, type Machine, type Step } from '../src/site/machine';
 import { allows } from '../src/site/rights';
@@ -38,12 +39,28 @@ test.each([
   ['is:locked, rack=r12', 'n10'],
   ['constructor=*', ''],
   ['(*[', ''],
+  ['01-52-54-00-ab-cd-ef', 'n02'],
+  ['52:54:0:ab:cd:ef', 'n02'],
+  ['rack = r1', 'n02'],
+  ['n02, N10 n99', 'n02 n10'],
+  ['n02 10.0.0.17 rack=r12', 'n10'],
 ])('the search %s finds %s', (text, names) => {
   expect(
     filtered(SITE, text)
       .map((it) => it.name)
       .join(' '),
   ).toBe(names);
+});
+
+test('labels are read from lines, side by side and in quotes', () => {
+  expect(labelsOf('a=1 b="x y=z", c- \nowner = Web Team\n\nd-')).toEqual({
+    a: '1',
+    b: 'x y=z',
+    c: null,
+    owner: 'Web Team',
+    d: null,
+  });
+  expect(() => labelsOf('rack')).toThrow('neither');
 });
 
 test('a stall before a new order does not make the machine late', () => {

@@ -45,6 +45,8 @@ BEFORE = {
     "delete_param": [("PATCH", "machines/m1", {"params": None})],
     "delete_template": [UNUSE],
     "delete_artifact": [UNUSE],
+    # The node would ask the example provider, which is no host of this test.
+    **dict.fromkeys(["begin_sign_on", "finish_sign_on"], [("DELETE", "providers/company", None)]),
 }
 
 

@@ -30,7 +30,7 @@
     const name = isOfMachine ? String((after ?? before)?.machine ?? key) : key;
     // A secret looks the same on both sides.
     const named = result === 'changed' && !isOfMachine && fields.length ? `: ${some(fields)}` : '';
-    return { name, what: `${kind} ${result}${named}`, sides: [chosen(before), chosen(after)] };
+    return { name, what: `${kind} to be ${result}${named}`, sides: [chosen(before), chosen(after)] };
   }
 
   const groups = $derived.by(() => {

@@ -1,11 +1,13 @@
 <!-- The buttons for one machine or many. Those that the role does not allow are left out. -->
 <script lang="ts">
+  import { problemOf } from '../api/request';
   import Dialog from '../parts/Dialog.svelte';
   import Notice from '../parts/Notice.svelte';
   import { isOpen, type Machine } from '../site/machine';
   import type { Verb } from '../site/rights';
   import { route, to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
+  import { labelsOf } from './labels';
   import * as plans from './machines';
   import { propose } from './plan.svelte';
 
@@ -25,15 +27,12 @@
   let mistake = $state('');
 
   function label() {
-    const words = text
-      .split('\n')
-      .map((it) => it.trim())
-      .filter(Boolean);
-    const changes = words.map((it) => /^([^=\s]+)\s*=\s*(.*)$|^([^=\s]+)-$/.exec(it));
-    const wrong = words[changes.indexOf(null)];
-    mistake = wrong ? `\`${wrong}\` is neither \`name=value\` nor \`name-\`.` : '';
-    const labels = Object.fromEntries(changes.map((it) => [it?.[1] ?? it?.[3] ?? '', it?.[2] ?? null]));
-    if (!wrong) propose({ ...plans.label(all, labels), after: () => (asked = undefined) });
+    try {
+      propose({ ...plans.label(all, labelsOf(text)), after: () => (asked = undefined) });
+      mistake = '';
+    } catch (error) {
+      mistake = problemOf(error).detail;
+    }
   }
 
   const lock = () => propose({ ...plans.lock(unlocked, text), after: () => (asked = undefined) });

@@ -59,6 +59,7 @@
     <Changes changes={outcome.changes} />
     {#if outcome.unchanged.length}<p class="muted">Nothing changes for {some(outcome.unchanged)}.</p>{/if}
     <Causes {outcome} />
+    {#each (phase !== 'ended' && plan.doubts) || [] as text (text)}<Notice tone="late" {text} />{/each}
     {#if plan.danger && many && phase !== 'ended'}<Notice tone="late" text={plan.danger} />{/if}
   {/if}
   {#if plan.takesForce && (isUnrenderable || force) && phase !== 'ended'}
@@ -67,7 +68,11 @@
     >
   {/if}
   <h3>The same on the command line</h3>
-  <Command text={force ? plan.command.replace(/( <<'END_*')?$/m, ' --force$1') : plan.command} />
+  {#if plan.command.includes('PRIVATE KEY')}
+    <p class="muted">The command is not shown, because it has a private key.</p>
+  {:else}
+    <Command text={force ? plan.command.replace(/( <<'END_*')?$/m, ' --force$1') : plan.command} />
+  {/if}
   {#if plan.command.includes(SECRET)}<p class="muted">Put the secret in place of <code>{SECRET}</code>.</p>{/if}
   {#snippet buttons()}
     {#if phase !== 'ended'}

@@ -24,10 +24,11 @@ const oneByOne = (verb: string, names: string[], ...words: string[]) =>
 
 export const ordering = (names: string[], bootenv: string) => bulk('install', names, { bootenv, reinstall: true });
 
-export const install = (names: string[], bootenv: string): Plan => ({
+/** `isAgain` says that some of them are installed already. */
+export const install = (names: string[], bootenv: string, isAgain: boolean): Plan => ({
   title: `Install ${bootenv} on ${whom(names)}`,
   verb: 'Install',
-  command: selecting('install', names, '--bootenv', bootenv, ...(names.length > 1 ? ['--reinstall'] : [])),
+  command: selecting('install', names, '--bootenv', bootenv, ...(names.length > 1 && isAgain ? ['--reinstall'] : [])),
   run: ordering(names, bootenv),
   danger: 'The install begins at the next network boot, and erases a disk.',
 });
@@ -120,7 +121,8 @@ export function setParams(names: string[] | undefined, values: Fields, secure: s
   return {
     title: `Set params of ${names ? whom(names) : 'the whole site'}`,
     verb: names && names.length > 1 ? 'Save for' : 'Save',
-    command: lines.join('\n'),
+    // Pasted lines would answer the question for a secret.
+    command: lines.join(lines.some((it) => it.endsWith('--ask')) ? ' &&\n' : '\n'),
     run: names ? each(names, ofMachine) : ofSite,
   };
 }

@@ -35,6 +35,8 @@ export interface Plan {
   run: (how: Run) => Promise<Outcome>;
   /** What it counts, if not machines. */
   unit?: string;
+  /** What speaks against it, beside what the nodes say. */
+  doubts?: string[];
   /** What it destroys, if anything. */
   danger?: string;
   /** Whether its command takes `--force`. */

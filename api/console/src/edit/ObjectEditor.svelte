@@ -4,6 +4,7 @@
   import schemas from 'virtual:schemas';
   import { problemOf, readAll } from '../api/request';
   import type { Fields, Kind } from '../api/types';
+  import { replacing } from '../change/machines';
   import { propose } from '../change/plan.svelte';
   import Notice from '../parts/Notice.svelte';
   import { pageOf } from '../site/pages';
@@ -55,6 +56,8 @@
       (source ?? text(draft)) !== text(written(kind, base ?? {})),
   );
   const isOutdated = $derived(stored?.revision !== base?.revision);
+
+  const theirs = $derived(Object.keys(replacing(written(kind, base ?? {}), written(kind, stored ?? {})) as Fields));
 
   const secure = query(
     () =>
@@ -120,6 +123,7 @@
     <FieldInput
       {field}
       bind:texts
+      isSecret={['secret', 'password'].includes(field.name)}
       isRequired={!base && schema.required?.includes(field.name)}
       isReadOnly={!mayWrite || (!!base && field.name === kind.key)}
     />
@@ -159,13 +163,15 @@
   {/if}
   {#if mistake}<Notice tone="failed" text={mistake} />{/if}
   {#if isOutdated && isChanged}
-    <Notice tone="late">
-      Somebody has changed this {kind.one} since you began.
-      <button type="button" class="quiet" onclick={() => begin(stored)}>Take their version</button>
-      <button type="button" class="quiet" onclick={() => (base = { ...base, revision: stored?.revision })}
-        >Put my changes on top</button
-      >
-    </Notice>
+    <div {@attach (it) => it.scrollIntoView({ block: 'nearest' })}>
+      <Notice tone="late">
+        Somebody has changed {theirs.length ? theirs.join(', ') : `this ${kind.one}`} since you began.
+        <button type="button" class="quiet" onclick={() => begin(stored)}>Take their version</button>
+        <button type="button" class="quiet" onclick={() => (base = { ...base, revision: stored?.revision })}
+          >Put my changes on top</button
+        >
+      </Notice>
+    </div>
   {/if}
   {#if mayWrite}
     <div class="row">

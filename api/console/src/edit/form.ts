@@ -1,6 +1,7 @@
 // Chooses the control for a schema, and turns values into its text and back.
 
 import type { JsonSchema } from '../api/types';
+import { labelsOf } from '../change/labels';
 import { parse, yaml } from './yaml';
 
 export type Control = 'choice' | 'word' | 'number' | 'lines' | 'text' | 'yaml';
@@ -83,8 +84,10 @@ export function changedValues(fields: Field[], texts: Record<string, string | un
   const changed = fields.filter((it) => (texts[it.name] ?? it.original) !== it.original);
   return Object.fromEntries(
     changed.map(({ name, control, schema }) => {
+      const text = texts[name] ?? '';
+      if (name === 'labels' && /^[^:=\s]+\s*=/.test(text.trim())) return [name, labelsOf(text)];
       try {
-        return [name, valueOf(control, schema, texts[name] ?? '')];
+        return [name, valueOf(control, schema, name === 'macs' ? text.replace(/[,;\s]+/g, '\n') : text)];
       } catch (error) {
         throw new Error(`\`${name}\` is not valid YAML: ${(error as Error).message}`, { cause: error });
       }

@@ -11,7 +11,7 @@ import { yaml } from './yaml';
 
 /** Fields that most objects of their kind have. A form shows them at once, and in this order. */
 export const USUAL =
-  'pools routers dns_servers machine mac labels profiles params roles rules kernel initrds kernel_args description'.split(
+  'secret pools routers dns_servers machine mac labels profiles params roles rules kernel initrds kernel_args description'.split(
     ' ',
   );
 

@@ -6,7 +6,7 @@
   import MachineState from '../parts/MachineState.svelte';
   import Rows from '../parts/Rows.svelte';
   import { time } from '../site/clock.svelte';
-  import { filtered, toggled } from '../site/filter';
+  import { filtered, labelWord, termsOf } from '../site/filter';
   import { live } from '../site/live.svelte';
   import { STATES, STEP_WORDS, isOpen, stateOf, type Machine } from '../site/machine';
   import { route, to } from '../site/route.svelte';
@@ -68,10 +68,10 @@
   <div class="row">
     {#if racks.length > 1}
       {#each racks.slice(0, RACKS_MAX) as rack (rack)}
-        {@const word = /[\s,]/.test(rack) ? `rack="${rack}"` : `rack=${rack}`}
+        {@const word = labelWord('rack', rack)}
         <a
           class="chip"
-          aria-current={toggled(text, word).length < text.length}
+          aria-current={termsOf(text).some((it) => it.typed === word)}
           href={route.with({ q: text === word ? '' : word })}>Rack {rack}</a
         >
       {/each}

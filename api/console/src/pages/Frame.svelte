@@ -17,13 +17,14 @@
 
   const RIGHTS_MS = 30_000;
   const pages = PAGES.filter((it) => !it.reads || session.may('read', it.reads));
+  const hasRights = Boolean(session.account?.rules.length);
   const path = $derived(route.parts.join('/'));
   const isSite = $derived(path === '');
   let main = $state<HTMLElement>();
   let showsAccount = $state(false);
   let lastKey = '';
 
-  onMount(() => live.follow());
+  onMount(() => (hasRights ? live.follow() : undefined));
   onMount(() => {
     // A failure shows in the requests of the page.
     const timer = setInterval(() => void session.refresh().catch(() => {}), RIGHTS_MS);
@@ -83,7 +84,10 @@
 
 <main id="main" class="stack" tabindex="-1" bind:this={main}>
   <Connection />
-  {#if isSite}
+  {#if !hasRights}
+    <h1>No role</h1>
+    <p>You have signed in, but no role gives you a right here. Ask an administrator of this site for one.</p>
+  {:else if isSite}
     <Site />
   {:else}
     {#await later.pages() then { default: Pages }}

@@ -1,3 +1,8 @@
+<script lang="ts" module>
+  /** The choice outlasts a visit to another page. */
+  let picked = $state.raw<Record<string, boolean>>({});
+</script>
+
 <script lang="ts">
   import MachineActions from '../change/MachineActions.svelte';
   import Ago from '../parts/Ago.svelte';
@@ -18,7 +23,6 @@
   const text = $derived(route.query.q ?? '');
   const matching = $derived(filtered(all, text));
   const mayChoose = session.may('write', 'machines') || session.may('install', 'machines');
-  let picked = $state.raw<Record<string, boolean>>({});
   let showsChosen = $state(false);
   let last: string | undefined;
   const chosen = $derived(all.filter((it) => picked[it.uuid]));

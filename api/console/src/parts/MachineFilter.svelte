@@ -8,7 +8,7 @@
 
   const { all, shown }: { all: Machine[]; shown: Machine[] } = $props();
   const text = $derived(route.query.q ?? '');
-  const terms = $derived(termsOf(text));
+  const terms = $derived(termsOf(text, all));
   const words = $derived(terms.filter((it) => !Object.keys(STATES).includes(it.meaning)));
   const counts = $derived(
     new Map(
@@ -19,7 +19,14 @@
     ),
   );
   const isChosen = (state: string) => terms.some((it) => it.meaning === state);
-  const toggle = (word: string) => route.go(route.with({ q: toggled(text, word) }));
+  const toggle = (word: string) => route.go(route.with({ q: toggled(terms, word) }));
+
+  /** Enter and the down arrow lead to the first result. */
+  function onkeydown(event: KeyboardEvent) {
+    if (event.key !== 'Enter' && event.key !== 'ArrowDown') return;
+    event.preventDefault();
+    document.querySelector<HTMLElement>('[role=table] [role=cell] a')?.focus();
+  }
 </script>
 
 <div class="row">
@@ -32,6 +39,7 @@
     autocapitalize="off"
     spellcheck="false"
     value={text}
+    {onkeydown}
     oninput={(event) => route.replace(route.with({ q: event.currentTarget.value }))}
   />
   {#each Object.keys(STATES) as State[] as state (state)}

@@ -65,24 +65,45 @@ function term(typed: string): Term {
   // A whole address means this one, and not all that begin so.
   if (/^\d+(\.\d+){3}$/.test(word)) return is(`address ${word}`, (it) => it.address === word || it.name === word);
   // Switches and labels on boxes write MACs with dashes, dots or nothing.
-  const digits = lower.replace(/[:.-]/g, '');
-  const isMac = /^[0-9a-f]{6,12}$/.test(digits) && /^([0-9a-f]{2}[:-]?|[0-9a-f]{4}\.?)+[0-9a-f]?$/.test(lower);
-  const hasMac = (it: Machine) => isMac && (it.macs ?? []).some((mac) => mac.replaceAll(':', '').includes(digits));
+  // PXELINUX puts `01-` first, and BSD leaves out leading zeros.
+  const mac = /^(01-)?[0-9a-f]{1,2}([:-][0-9a-f]{1,2}){5}$/.test(lower)
+    ? lower.replace(/\b\w\b/g, '0$&').slice(-17)
+    : lower;
+  const digits = mac.replace(/[:.-]/g, '');
+  const isMac = /^[0-9a-f]{6,12}$/.test(digits) && /^([0-9a-f]{2}[:-]?|[0-9a-f]{4}\.?)+[0-9a-f]?$/.test(mac);
+  const hasMac = (it: Machine) => isMac && (it.macs ?? []).some((own) => own.replaceAll(':', '').includes(digits));
   // A short part of a UUID would fit by chance.
   const has = (it: Machine) => (lower.length < 8 ? textOf(it).slice(0, -36) : textOf(it)).includes(lower);
   return is(`has ${word}`, (it) => has(it) || hasMac(it));
 }
 
-export const termsOf = (text: string): Term[] => (text.match(/(?:[^\s,"]|"[^"]*"?)+/g) ?? []).map(term);
+/** Whole names or addresses of several machines mean each of them, as in a list that was pasted from a ticket. */
+export function termsOf(text: string, machines: Machine[] = []): Term[] {
+  const words = text.replace(/\s+(?=!?=)|(?<=\s!?==?)\s+/g, '').match(/(?:[^\s,;"]|"[^"]*"?)+/g) ?? [];
+  const asked = new Set(words.map((it) => it.toLowerCase()));
+  const keysOf = (it: Machine) => [it.name.toLowerCase(), it.address ?? '', ...(it.macs ?? [])];
+  const named = new Set(words.length > 1 ? machines.filter((it) => keysOf(it).some((key) => asked.has(key))) : []);
+  if (named.size < 2) return words.map(term);
+  const listed = words.filter((it) => !/=|^is:/.test(it));
+  const meaning = `${named.size} of ${listed.length} listed`;
+  const list: Term = { typed: listed.join(), meaning, holds: (it) => named.has(it) };
+  return [list, ...words.filter((it) => !listed.includes(it)).map(term)];
+}
+
+/** The word that finds the machines with this label. `?` stands for a sign that would mean something else. */
+export function labelWord(name: string, value: string): string {
+  const plain = value.replace(/["*[]/g, '?');
+  return /[\s,;]/.test(plain) ? `${name}="${plain}"` : `${name}=${plain}`;
+}
 
 export function filtered(machines: Machine[], text: string): Machine[] {
-  const terms = termsOf(text);
+  const terms = termsOf(text, machines);
   return terms.length ? machines.filter((machine) => terms.every((it) => it.holds(machine))) : machines;
 }
 
-/** The text with this word, or without it if it is there. */
-export function toggled(text: string, word: string): string {
-  const words = termsOf(text).map((it) => it.typed);
+/** The text of these terms with this word, or without it if it is there. */
+export function toggled(terms: Term[], word: string): string {
+  const words = terms.map((it) => it.typed);
   const others = words.filter((it) => it !== word && !(it.startsWith('is:') && word.startsWith('is:')));
   return (words.includes(word) ? others : [...others, word]).join(' ');
 }

@@ -179,10 +179,11 @@ fn requests(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> {
         for port in [8091, 8092] {
             ask(host, (node.address(), port), head)?;
         }
-        // The same over the socket, without TLS.
+        // The same over the socket, without TLS. The console is at `/`.
         if let Ok(text) = std::str::from_utf8(head)
             && let Some(path) = text.split(' ').nth(1)
             && path.starts_with('/')
+            && !matches!(path.split(['?', '#']).next(), Some("/"))
         {
             let status = node.get(&path.replace(['\r', '\n'], ""))?.0;
             ensure!(

@@ -52,7 +52,10 @@
       </select>
       <form
         class="row"
-        onsubmit={(event) => (event.preventDefault(), route.go(to(['addresses'], { address: typed.trim() })))}
+        onsubmit={(event) => (
+          event.preventDefault(),
+          route.go(to(['addresses'], { address: typed.trim().replace(/\/\d+$/, '') }))
+        )}
       >
         <input
           id="search"
@@ -72,7 +75,11 @@
       {:else}
         <Notice
           tone="late"
-          text={name ? `There is no subnet \`${name}\`.` : `No subnet has the address \`${address}\`.`}
+          text={name
+            ? `There is no subnet \`${name}\`.`
+            : numberOf(address) >= 0
+              ? `No subnet has the address \`${address}\`.`
+              : `\`${address}\` is not an IPv4 address.`}
         />
       {/if}
       {#if numberOf(address) >= 0}{#key address}<Address {address} />{/key}{/if}

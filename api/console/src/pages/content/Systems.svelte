@@ -1,6 +1,6 @@
 <!-- The systems that can be installed, and their media. -->
 <script lang="ts">
-  import { read } from '../../api/request';
+  import { read, readAll } from '../../api/request';
   import { propose } from '../../change/plan.svelte';
   import Ago from '../../parts/Ago.svelte';
   import Lacking from '../../parts/Lacking.svelte';
@@ -12,13 +12,24 @@
   import { to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import { size, some } from '../../site/words';
-  import { installContent, removeMedium } from './plans';
+  import { isoImport } from './import.svelte';
+  import { discardFiles, installContent, removeMedium } from './plans';
   import Upload from './Upload.svelte';
 
   const on = ['content', 'medium', 'bootenv', 'artifact'];
   const builtIn = query(() => () => read('/built-in'));
   const bootenvs = query(() => () => read('/bootenvs'), { on });
   const media = query(() => () => read('/media'), { on, everyMs: 5000 });
+  const uploads = query(
+    () =>
+      session.may('delete', 'artifacts') &&
+      (() => readAll<{ path: string }>('/search/artifacts', { where: 'path~"media/uploads/*"', fields: 'path' })),
+    { on },
+  );
+  // A page that is closed before its ISO has become a medium leaves the files behind.
+  const leftOver = $derived(
+    !isoImport.file && media.value && discardFiles(uploads.value?.items.map((it) => it.path) ?? [], media.value.items),
+  );
   const systems = $derived(builtIn.value?.items.filter((it) => it.bootenvs.length) ?? []);
   const others = $derived(systems.filter(({ name }) => !bootenvs.value?.items.some((it) => it.owned_by === name)));
 </script>
@@ -31,6 +42,12 @@
         builtIn={systems}
         media={media.value?.items ?? []}
       />{/if}
+    {#if leftOver}
+      <p class="muted">
+        Some uploaded files belong to no medium.
+        <button class="quiet" disabled={!session.isWritable} onclick={() => propose(leftOver)}>Delete them…</button>
+      </p>
+    {/if}
     <Loaded answer={media}>
       {#snippet children({ items })}
         {#if items.length}

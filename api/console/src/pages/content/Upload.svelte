@@ -76,7 +76,7 @@
       {#if it.isRunning}
         <button type="button" onclick={() => it.stop()}>Pause</button>
       {:else}
-        {#if medium}<button class="primary">Add the medium…</button>{:else}<button
+        {#if medium}<button class="primary">Add the medium…</button>{:else if !it.isRefused}<button
             type="button"
             class="primary"
             onclick={() => it.resume()}>Go on</button

@@ -9,6 +9,8 @@ class Import {
   stage = $state<'Reading' | 'Uploading' | 'Recognising' | 'stopped' | 'done'>('done');
   bytes = $state(0);
   problem = $state('');
+  /** Whether the nodes have refused the file itself, so that another try is of no use. */
+  isRefused = $state(false);
   recognised = $state.raw<Schema['Recognised']>();
   #sum = '';
   /** The path of its artifact, once the nodes have it. */
@@ -48,7 +50,7 @@ class Import {
     const progress = (bytes: number) => (this.bytes = bytes);
     if (!file) return;
     try {
-      [this.stage, this.problem] = ['Reading', ''];
+      [this.stage, this.problem, this.isRefused] = ['Reading', '', false];
       this.#sum ||= await digest(file, progress, signal);
       // With this form of a path, `muster media remove` deletes the file together with its medium.
       const artifact = `media/uploads/${this.#sum.slice(0, 12)}/${file.name.replace(/[^\w.]/g, '-').replace(/^\W/, '_')}`;
@@ -59,7 +61,8 @@ class Import {
       this.recognised = await call({ method: 'POST', path: '/uploads/recognise', body, signal, isLong: true });
       this.stage = 'done';
     } catch (error) {
-      if (!signal.aborted) [this.stage, this.problem] = ['stopped', problemOf(error).detail];
+      const { detail, code } = problemOf(error);
+      if (!signal.aborted) [this.stage, this.problem, this.isRefused] = ['stopped', detail, code === 'invalid'];
     }
   }
 }

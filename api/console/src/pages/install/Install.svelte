@@ -9,6 +9,7 @@
   import Loaded from '../../parts/Loaded.svelte';
   import Notice from '../../parts/Notice.svelte';
   import Said from '../../parts/Said.svelte';
+  import { live } from '../../site/live.svelte';
   import { query } from '../../site/query.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
@@ -17,11 +18,8 @@
   import ParamForm from './ParamForm.svelte';
 
   const DISKS_SHOWN = 50;
-  const names = route.query.machine
-    ? [route.query.machine]
-    : Array.isArray(route.state)
-      ? (route.state as string[])
-      : [];
+  const linked = new URLSearchParams(location.search).getAll('machine').flatMap((it) => it.match(/[^,\s]+/g) ?? []);
+  const names = linked.length ? [...new Set(linked)] : Array.isArray(route.state) ? (route.state as string[]) : [];
   const may = session.may('install', 'machines') && names.length > 0;
   const on = ['machine', 'profile', 'param', 'template', 'bootenv', 'medium', 'lock', 'install'];
   const bootenvs = query(() => may && (() => read('/bootenvs')), { on: ['bootenv', 'medium'] });
@@ -51,7 +49,8 @@
 
   function review() {
     if (!bootenv) return;
-    const plan = install(names, bootenv);
+    const isAgain = live.machines?.some((it) => it.install?.phase === 'installed' && names.includes(it.name)) ?? true;
+    const plan = install(names, bootenv, isAgain);
     // The list on the page may be a few seconds old, and this must not be.
     const run: typeof plan.run = async (how) => {
       const outcome = await plan.run(how);
@@ -87,12 +86,14 @@
                   type="radio"
                   name="system"
                   checked={it.name === bootenv}
-                  onchange={() => route.replace(route.with({ bootenv: it.name }))}
+                  onchange={() => route.replace(route.with({ bootenv: it.name, machine: linked.join() }))}
                 />
                 <span><strong>{it.name}</strong><br /><span class="muted">{it.description ?? ''}</span></span>
               </label>
             {/each}
           </div>
+        {:else if !session.may('read', 'bootenvs')}
+          <Lacking verb="read" kind="bootenvs" />
         {:else}
           <Empty text="The site has no system to install yet." command="muster media add debian-12"
             ><a class="button primary" href={to(['content'])}>Add a system</a></Empty

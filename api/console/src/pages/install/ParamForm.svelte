@@ -14,6 +14,7 @@
   import { route } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import { count, line } from '../../site/words';
+  import { namesOneThing } from './disks';
 
   interface Props {
     names: string[];
@@ -56,11 +57,26 @@
   });
   onMount(() => route.guard(() => changed.length > 0));
 
+  function doubtsAbout([name, value]: [string, unknown]): string[] {
+    const from = valueOf(name)?.from;
+    const isShared = isForSite || names.length > 1;
+    return [
+      isShared && namesOneThing(name, value)
+        ? `This \`${name}\` has an address or a serial number, and so fits only one machine.`
+        : [],
+      isForSite && from && /^(machine|profile(?! global$)) /.test(from)
+        ? `${first} keeps the \`${name}\` that is set by ${from}.`
+        : [],
+    ].flat();
+  }
+
   function submit(event: Event) {
     event.preventDefault();
     try {
+      const values = changedValues(fields, texts);
       propose({
-        ...setParams(isForSite ? undefined : names, changedValues(fields, texts), secure),
+        ...setParams(isForSite ? undefined : names, values, secure),
+        doubts: Object.entries(values).flatMap(doubtsAbout),
         after: () => (texts = {}),
       });
       mistake = '';

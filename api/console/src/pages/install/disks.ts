@@ -17,6 +17,11 @@ export function inWords(disk: unknown): string {
     : `the disk with the ${by} \`${value}\``;
 }
 
+/** Whether the value of a built-in param names a disk or an address that only one machine can have. */
+export const namesOneThing = (param: string, value: unknown) =>
+  (param === PARAM && /"(serial|wwn)":|by-id/.test(JSON.stringify(value))) ||
+  (param === 'network' && /"addresses":\["[^"]*\/|"macaddress":/.test(JSON.stringify(value)));
+
 interface Found {
   name: string;
   profiles: string[];

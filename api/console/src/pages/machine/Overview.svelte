@@ -5,6 +5,7 @@
   import Loaded from '../../parts/Loaded.svelte';
   import Notice from '../../parts/Notice.svelte';
   import Said from '../../parts/Said.svelte';
+  import { labelWord } from '../../site/filter';
   import { detailOf, isOpen, stateOf, type Machine } from '../../site/machine';
   import { query } from '../../site/query.svelte';
   import { to } from '../../site/route.svelte';
@@ -55,10 +56,10 @@
             </dd>
             <dt>Because</dt>
             <dd><Said text={[it.rule, it.reason].filter(Boolean).join('; ')} /></dd>
-            <dt>Architecture</dt>
-            <dd>{it.architecture} <span class="muted">({it.architecture_reason})</span></dd>
-            <dt>UEFI loader</dt>
-            <dd>{it.uefi_loader} <span class="muted">({it.uefi_loader_reason})</span></dd>
+            {#if it.architecture}<dt>Architecture</dt>
+              <dd>{it.architecture} <span class="muted">({it.architecture_reason})</span></dd>{/if}
+            {#if it.uefi_loader}<dt>UEFI loader</dt>
+              <dd>{it.uefi_loader} <span class="muted">({it.uefi_loader_reason})</span></dd>{/if}
             {#if it.kernel}<dt>Kernel</dt>
               <dd class="mono">{[it.kernel, ...(it.initrds ?? [])].map((file) => file.path).join(', ')}</dd>{/if}
             {#if it.kernel_args}<dt>Arguments</dt>
@@ -94,18 +95,14 @@
         <dd class="mono">
           {#if machine.address && session.may('read', 'subnets')}<a
               href={to(['addresses'], { address: machine.address })}>{machine.address}</a
-            >{:else}{machine.address ?? '–'}{/if}
+            >{:else}{machine.address ?? (session.may('read', 'leases') ? '–' : 'Your role does not see leases.')}{/if}
         </dd>
         <dt>MACs</dt>
         <dd class="mono">{machine.macs?.join(', ')}</dd>
         <dt>Labels</dt>
         <dd class="row">
           {#each Object.entries(machine.labels ?? {}) as [name, value] (name)}
-            <a
-              class="chip"
-              href={to(['machines'], { q: /[\s,]/.test(value) ? `${name}="${value}"` : `${name}=${value}` })}
-              >{name}={value}</a
-            >
+            <a class="chip" href={to(['machines'], { q: labelWord(name, value) })}>{name}={value}</a>
           {:else}–{/each}
         </dd>
         <dt>Profiles</dt>
