@@ -139,7 +139,8 @@
 </Loaded>
 
 <style>
-  .save {
+  /* With all params shown, the form is longer than the window. */
+  form:has(details[open]) .save {
     position: sticky;
     bottom: 0;
     padding: 0.5rem 0;
