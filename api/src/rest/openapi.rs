@@ -116,7 +116,8 @@ fn tag(route: &Route) -> &str {
     match subject(&route.path) {
         _ if !route.is_versioned => "service",
         "apply" => "sets",
-        "boot" => "machines",
+        "boot" | "boots" => "machines",
+        "built-in" => "content",
         "diagnosis" => "cluster",
         "watch" => "events",
         "whoami" => "tokens",

@@ -40,6 +40,7 @@ for rendering; do
         # Anaconda of RHEL 10 logs the first text, and that of RHEL 9 the second.
         for text in 'Validation has been completed' 'Partitioning has been applied'; do
             echo "DBG ui.tui: $text: ValidationReport(error_messages=['Too small after $text'])" >"$root/tmp/anaconda.log"
+            rm -f "$root/tmp/muster/failed"
             inside onerror >&2
             grep -q "Too small after $text" "$root/reports"
         done
