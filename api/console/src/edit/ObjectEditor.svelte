@@ -14,7 +14,7 @@
   import { line } from '../site/words';
   import Editor from './Editor.svelte';
   import FieldInput from './FieldInput.svelte';
-  import { changedValues, fieldOf } from './form';
+  import { changedFields, changedValues, fieldOf } from './form';
   import { USUAL, fieldNames, save, written } from './objects';
   import { parse, yaml } from './yaml';
 
@@ -52,8 +52,7 @@
       : [...(schema.required ?? []), ...USUAL, ...Object.keys({ ...draft, ...given })],
   );
   const isChanged = $derived(
-    fields.some((it) => (texts[it.name] ?? it.original) !== it.original) ||
-      (source ?? text(draft)) !== text(written(kind, base ?? {})),
+    changedFields(fields, texts).length > 0 || (source ?? text(draft)) !== text(written(kind, base ?? {})),
   );
   const isOutdated = $derived(stored?.revision !== base?.revision);
 

@@ -79,11 +79,13 @@ export function fieldOf(name: string, schema: JsonSchema, value: unknown): Field
   return { name, schema, control, original: textOf(control, value) };
 }
 
+export const changedFields = (fields: Field[], texts: Record<string, string | undefined>) =>
+  fields.filter((it) => (texts[it.name] ?? it.original) !== it.original);
+
 /** The values of the fields that somebody has changed. Throws with the name of one that cannot be read. */
 export function changedValues(fields: Field[], texts: Record<string, string | undefined>) {
-  const changed = fields.filter((it) => (texts[it.name] ?? it.original) !== it.original);
   return Object.fromEntries(
-    changed.map(({ name, control, schema }) => {
+    changedFields(fields, texts).map(({ name, control, schema }) => {
       const text = texts[name] ?? '';
       if (name === 'labels' && /^[^:=\s]+\s*=/.test(text.trim())) return [name, labelsOf(text)];
       try {

@@ -8,7 +8,7 @@
   import Loaded from '../parts/Loaded.svelte';
   import Said from '../parts/Said.svelte';
   import Status from '../parts/Status.svelte';
-  import { pageOf } from '../site/pages';
+  import { pageOfNamed } from '../site/pages';
   import { query } from '../site/query.svelte';
   import { route, to } from '../site/route.svelte';
   import { capital, clock, exact, line } from '../site/words';
@@ -96,7 +96,7 @@
     <ol class="list">
       {#each frozen ?? items as entry (entry.id)}
         {@const { id, at, actor, action, kind, outcome, origin, detail } = entry}
-        {@const plural = kinds.find((it) => it.one === kind)?.plural}
+        {@const page = pageOfNamed(kind, entry.key)}
         <li>
           <button aria-expanded={opened === id} onclick={() => toggle(id)}>
             <time class="muted" datetime={at}
@@ -125,9 +125,7 @@
                 {exact(at)} · {id}{origin
                   ? ` · by ${origin.proof}${origin.token_name ? ` “${origin.token_name}”` : ''} at ${origin.node}`
                   : ''}
-                {#if plural && action !== 'deleted' && entry.key}· <a href={to(pageOf(plural, entry.key))}
-                    >Open the {kind}</a
-                  >{/if}
+                {#if page && action !== 'deleted'}· <a href={to(page)}>Open the {kind}</a>{/if}
               </p>
               {#if detail}<p><Said text={detail} /></p>{/if}
               {#if before || after}<Lines lines={linesOf(before, after, 1)} />{/if}

@@ -8,6 +8,7 @@ import type { Schema } from '../api/types';
 import { watch } from '../api/watch';
 import { FIELDS, withStep, type Machine, type Step } from './machine';
 import { session } from './session.svelte';
+import { named } from './words';
 
 const FRAME_MS = 100;
 
@@ -137,7 +138,7 @@ class Live {
     const readsAll = this.#areAllDoubtful || names.length > NAMED_MAX;
     if (this.#isReading || !(readsAll || names.length) || !session.may('read', 'machines')) return;
     [this.#isReading, this.#areAllDoubtful, this.#doubtful] = [true, false, new Set()];
-    const where = readsAll ? undefined : `name in (${names.map((it) => JSON.stringify(it)).join(',')})`;
+    const where = readsAll ? undefined : named(names);
     const { items } = await search(where, ['uuid', 'available']).catch(() => {
       this.#areAllDoubtful = true;
       return { items: [] };

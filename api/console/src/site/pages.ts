@@ -1,5 +1,7 @@
 // The pages of the menu. A new page is a line here and a line in `pages/Pages.svelte`.
 
+import kinds from 'virtual:kinds';
+
 export const PAGES = [
   { name: 'Site', path: [], key: 's' },
   { name: 'Machines', path: ['machines'], key: 'm', reads: 'machines' },
@@ -15,3 +17,9 @@ export const PAGES = [
 /** The page of an object. */
 export const pageOf = (plural: string, key: string) =>
   plural === 'machines' ? ['machines', key] : ['objects', plural, key];
+
+/** The page of what an entry or a finding names, if that is an object. */
+export function pageOfNamed(kind?: string | null, key?: string | null) {
+  const plural = kinds.find((it) => it.one === kind)?.plural;
+  return plural && key ? pageOf(plural, key) : undefined;
+}

@@ -46,6 +46,9 @@ export function withInput(commandLine: string, text: string): string {
   return `${commandLine} <<'${end}'\n${text.replace(/\n?$/, '\n')}${end}`;
 }
 
+/** The condition for the objects with these names. */
+export const named = (names: string[]) => `name in (${names.map((it) => JSON.stringify(it)).join(',')})`;
+
 export function groupBy<T>(items: Iterable<T>, key: (item: T) => string): [string, T[]][] {
   const groups = new Map<string, T[]>();
   for (const item of items) {

@@ -6,7 +6,7 @@
   import { setParams } from '../../change/machines';
   import { propose } from '../../change/plan.svelte';
   import FieldInput from '../../edit/FieldInput.svelte';
-  import { changedValues, fieldOf, type Field } from '../../edit/form';
+  import { changedFields, changedValues, fieldOf, type Field } from '../../edit/form';
   import Loaded from '../../parts/Loaded.svelte';
   import Notice from '../../parts/Notice.svelte';
   import Said from '../../parts/Said.svelte';
@@ -47,7 +47,7 @@
       );
     }),
   );
-  const changed = $derived(fields.filter((it) => (texts[it.name] ?? it.original) !== it.original));
+  const changed = $derived(changedFields(fields, texts));
   // A field does not move while somebody fills in the form.
   let shownFirst = $state.raw<string[]>([]);
   $effect(() => {

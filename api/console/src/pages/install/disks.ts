@@ -2,7 +2,7 @@
 
 import { read, readAll } from '../../api/request';
 import { session } from '../../site/session.svelte';
-import { groupBy } from '../../site/words';
+import { groupBy, named } from '../../site/words';
 
 const PARAM = 'install-disk';
 const HIDDEN = 'the disk that `install-disk` names in a profile, which you may not read';
@@ -31,7 +31,7 @@ interface Found {
 /** Each description of disks with its machines. Machines that have the same profiles take one request together. */
 export async function erasedDisks(names: string[]): Promise<[string, string[]][]> {
   if (!names.length) return [];
-  const where = names.length <= 200 ? `name in (${names.map((it) => JSON.stringify(it)).join(',')})` : undefined;
+  const where = names.length <= 200 ? named(names) : undefined;
   const { items } = await readAll<Found>('/search/machines', { where, fields: `name,profiles,params.${PARAM}` });
   const chosen = new Set(names);
   const inherited = new Map<string, unknown>();

@@ -1,13 +1,12 @@
 <!-- What needs a person now, in the words of `muster doctor`. -->
 <script lang="ts">
-  import kinds from 'virtual:kinds';
   import type { Schema } from '../../api/types';
   import Loaded from '../../parts/Loaded.svelte';
   import Said from '../../parts/Said.svelte';
   import Status from '../../parts/Status.svelte';
   import { live } from '../../site/live.svelte';
   import { stateOf } from '../../site/machine';
-  import { pageOf } from '../../site/pages';
+  import { pageOfNamed } from '../../site/pages';
   import type { Answer } from '../../site/query.svelte';
   import { to } from '../../site/route.svelte';
   import { count, groupBy, some } from '../../site/words';
@@ -48,9 +47,8 @@
     const found = (diagnosis.value?.findings ?? []).filter((it) => !/^(boot_stalled|install_failed) /.test(it.finding));
     return groupBy(found, (it) => it.finding).flatMap(([, [first, ...others]]) => {
       if (!first) return [];
-      const plural = kinds.find((it) => it.one === first.kind)?.plural;
-      const link = plural && first.key ? to(pageOf(plural, first.key)) : undefined;
-      return [{ ...first, nodes: [first, ...others].flatMap((it) => it.node ?? []), link }];
+      const page = pageOfNamed(first.kind, first.key);
+      return [{ ...first, nodes: [first, ...others].flatMap((it) => it.node ?? []), link: page && to(page) }];
     });
   });
   const of = (severity: string) => [...ofMachines, ...ofDoctor].filter((it) => it.severity === severity);
@@ -58,7 +56,7 @@
 </script>
 
 {#snippet list(findings: Finding[])}
-  <ul class="list">
+  <ul class="list to-do">
     {#each findings as it, at (at)}
       <li>
         <Status tone={({ error: 'failed', warning: 'late', note: 'off' } as const)[it.severity]}
@@ -103,14 +101,3 @@
     <p class="muted">None of your machines is late or has failed.</p>
   {/if}
 </section>
-
-<style>
-  li {
-    display: flex;
-    align-items: baseline;
-    gap: 0.375rem;
-  }
-  a {
-    align-self: center;
-  }
-</style>

@@ -43,7 +43,7 @@
 
 <section class="stack narrow">
   <h2>From here to the first install</h2>
-  <ol class="list">
+  <ol class="list to-do">
     {#each steps as [title, text, button, link, isDone], at (title)}
       <li>
         <Status tone={isDone ? 'good' : 'unknown'}><span class="unseen">{isDone ? 'Done' : 'To do'}</span></Status>
@@ -57,14 +57,3 @@
     {/each}
   </ol>
 </section>
-
-<style>
-  li {
-    display: flex;
-    align-items: baseline;
-    gap: 0.375rem;
-  }
-  a {
-    align-self: center;
-  }
-</style>

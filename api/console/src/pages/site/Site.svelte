@@ -24,6 +24,7 @@
     restMs: 5000,
     keeps: true,
   });
+  const pools = $derived(poolsOf(diagnosis.value));
   const isNew = $derived(
     live.machines && !live.machines.some((it) => it.install) && session.offers('write', 'subnets'),
   );
@@ -45,7 +46,7 @@
           </Loaded>
         {/if}
       </section>
-      {#if poolsOf(diagnosis.value).length}<Pools pools={poolsOf(diagnosis.value)} />{/if}
+      {#if pools.length}<Pools {pools} />{/if}
     </div>
     <LastHour />
   </div>
