@@ -68,7 +68,6 @@ api=(
 )
 bench=(
     etcd-server     # three of them, on ports of their own
-    wrk             # loads the API
     kea-dhcp4-server # alone and as a pair, in namespaces
     nginx-light     # of the files that machines fetch, by HTTP
     tftpd-hpa       # the same by TFTP
