@@ -3,7 +3,17 @@
 //! Every entry and row begins with the number of the smallest schema that can express it (two bytes, big endian). Then
 //! follows MessagePack with named fields. A new field that may be absent needs nothing more. If a struct changes in any
 //! other way, its old form is kept here in a module `v1`, `v2` …, with a conversion to the new one. `tests/golden` has
-//! samples of each released schema.
+//! samples of each released schema. A released schema and its samples never change.
+//!
+//! What each schema added:
+//!
+//! 1. The first schema.
+//! 2. Machines have labels. A boot is watched from the first offer to its firmware, and late reports about an older
+//!    boot do not end this. A client's release is refused when it comes late.
+//! 3. The cluster remembers which fields each set applied to an object. A machine cannot be deleted while an address is
+//!    reserved for it. Steps of boots are events.
+//! 4. Roles, named tokens, providers, certificates, webhooks and the journal.
+//! 5. Power, discovery, and setting the time back.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -20,31 +30,6 @@ pub const CURRENT: u16 = 5;
 
 /// The oldest schema that this binary supports. Clusters with an older one have to be upgraded in several steps.
 pub const OLDEST: u16 = 1;
-
-/// All schemas, with number, date and what changed. The schema of a released version never changes
-/// again, nor do its samples in `tests/golden`.
-pub const HISTORY: &[(u16, &str, &str)] = &[
-    (1, "2026-11-22", "the first schema"),
-    (
-        2,
-        "2026-11-30",
-        "machines have labels; a boot is watched from the first offer to its firmware, and late \
-         reports about an older boot do not end this; a release by a client is refused when it \
-         comes late",
-    ),
-    (
-        3,
-        "2026-12-19",
-        "the cluster remembers which fields each set applied to an object; a machine \
-         cannot be deleted while an address is reserved for it; steps of boots are events",
-    ),
-    (
-        4,
-        "2026-12-25",
-        "roles, named tokens, providers, certificates, webhooks and the journal",
-    ),
-    (5, "2026-12-26", "not released yet"),
-];
 
 /// An entry or a row that cannot be decoded. The node stops there, because it would have
 /// another state without it than the other nodes.
