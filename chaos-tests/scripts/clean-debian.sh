@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Makes a Debian 12 as small as it can be started and reached by SSH, in which packages are tried.
+# Makes a minimal Debian 12 that boots and runs SSH, for testing packages.
 #
 #   clean-debian.sh [DIR]  leaves DIR/root; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/clean-root if not
 #                        given. What is tried in it goes into an overlay.
 #
-# Root may log in from one to the other. What the package recommends lies in apt's cache: it is installed
-# where there is no other network.
+# Root can log in from one copy to another. The recommended packages are in apt's cache, so installing them needs no
+# network.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
 
@@ -13,7 +13,7 @@ begin "${1:-$cache/clean-root}"
 root=$work/root
 
 echo "clean-root: downloading and unpacking Debian 12 with debootstrap"
-# Python is Ansible's. There are no authorities (ca-certificates): the program does without.
+# Ansible needs Python. ca-certificates is left out, because muster must work without it.
 include=systemd-sysv,dbus,iproute2,openssh-server,openssh-client,python3-apt
 debootstrap --variant=minbase --include=$include bookworm "$root" >"$work/log" 2>&1 || { tail -n 20 "$work/log" >&2; exit 1; }
 

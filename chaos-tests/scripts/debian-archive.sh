@@ -1,8 +1,8 @@
-# Packages of another Debian than this one, out of the archive that this host takes its own from; it is sourced
-# after assemble.sh. Nothing is installed.
+# Gets packages of another Debian release from the archive that this host uses. Source it after assemble.sh. Nothing is
+# installed.
 
-# apt_of SUITE: from then on apt-get knows that Debian alone, as it is where no package is installed. Its lists and
-# packages are in $work.
+# apt_of SUITE: from now on apt-get sees only that release, and no installed packages. Its lists and packages are in
+# $work.
 apt_of() {
     local archive
     archive=$(env -u APT_CONFIG apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' \
@@ -27,8 +27,8 @@ CONF
     apt-get update -qq
 }
 
-# unpack_root DIR PACKAGE…: packages with all that they need, as a root in which they run. What they would do when
-# they are installed is done as far as Python, logins and TLS need it.
+# unpack_root DIR PACKAGE…: unpacks packages and their dependencies into a root in which they can run. It sets up only
+# what Python, logins and TLS need.
 unpack_root() {
     local root=$1 package
     shift

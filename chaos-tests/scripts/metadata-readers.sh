@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Unpacks what reads a machine's metadata when it starts first, for the tests: the cloud-init of Debian 12 and a
-# later one, each in a root of its own to run it in, and Ignition. They are not installed: cloud-init would take the
-# host for a machine of its own.
+# Unpacks the programs that read a machine's metadata at first boot: Ignition, the cloud-init of Debian 12 and a later
+# one. Each cloud-init gets its own root. They are not installed, because cloud-init would reconfigure the host.
 #
 #   metadata-readers.sh [DIR]     leaves DIR/bookworm and DIR/trixie; DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/readers if
 #                        not given

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Installs the package of the last released version in clean Debians that systemd starts, makes a cluster
-# of three by the commands of docs/operate/install.md, upgrades a node by the package of the present
-# version and the others by the playbook, has them boot a machine, and removes one. Needs root, debootstrap,
-# systemd-nspawn, the cgroups of systemd, Ansible and QEMU.
+# Installs the package of the last release in clean Debian containers with systemd, and creates a cluster of three with
+# the commands of docs/operate/install.md. Upgrades one node with the current package and the others with the playbook.
+# Then boots a machine and removes a node. Needs root, debootstrap, systemd-nspawn, the cgroups of systemd, Ansible and
+# QEMU.
 #
 #   test-package.sh OLD NEW   the binaries of both versions
 #
@@ -25,7 +25,7 @@ outside() {
 
 version() { "$1" --version | cut -d ' ' -f 2; }
 
-# Hierarchies by which systemd tells services apart: one, or two where there are older ones beside it.
+# Prints the cgroup mounts in which systemd tracks services: cgroup2, and the v1 hierarchy `name=systemd` if it exists.
 hierarchies() { awk '$3 == "cgroup2" || $4 ~ /name=systemd/ { print $2 }' /proc/mounts; }
 
 clear_up() {
@@ -70,9 +70,9 @@ unpack() {
     echo "$1" >"$work/$1/root/etc/hostname"
 }
 
-# up NODE PROCESS: whether systemd runs there, below a process of nspawn that has helpers before.
+# up NODE PROCESS: whether systemd runs in the container. PROCESS is its nspawn, whose first children are only helpers.
 up() {
-    # It ends without a newline.
+    # The file has no final newline, so `read` fails.
     read -r "leader[$1]" <"/proc/$2/task/$2/children" || true
     [ "${leader[$1]}" ] && on "$1" 'test -S /run/systemd/private'
 }
@@ -94,7 +94,7 @@ start() {
     on "$1" 'systemctl is-system-running --wait' >/dev/null || true
 }
 
-# The commands of a block of the documentation, each on a line.
+# documented BLOCK: prints the commands of that code block of the documentation.
 documented() {
     awk -v wanted="$1" '/^```/ { if (within) exit; block++; within = block == 2 * wanted - 1; next }
         within' "$here/../../docs/operate/install.md"
@@ -105,7 +105,7 @@ voters() { on "$1" 'MUSTER_CONTEXT=local muster cluster status -o json' | grep -
 pid() { on "$1" 'systemctl show --property MainPID --value muster'; }
 property() { on "$1" "systemctl show --property $2 --value muster"; }
 
-# follow NODE BLOCK: gives the commands of a block of the documentation there, in one shell.
+# follow NODE BLOCK: runs the commands of a code block of the documentation on the node, in one shell.
 follow() {
     local commands
     commands=$(documented "$2")
@@ -113,9 +113,9 @@ follow() {
     on "$1" "set -e; ${export_before:-}$commands" >"$work/said" 2>&1 </dev/null || fail "$commands"
 }
 
-# astray SETTINGS REASON: node2 is told what cannot be, and says so.
-astray() {
-    ! on node2 "$1 apt-get install ./muster_*.deb" >"$work/said" 2>&1 </dev/null || fail "$1 goes well"
+# install_fails SETTINGS REASON: checks that installing on node2 with these invalid settings fails and prints REASON.
+install_fails() {
+    ! on node2 "$1 apt-get install ./muster_*.deb" >"$work/said" 2>&1 </dev/null || fail "the install succeeds with $1"
     grep -q "$2" "$work/said" || fail "no reason is given for $1"
 }
 
@@ -169,7 +169,7 @@ inside() {
     ip link set lo up
     ip link add lan type bridge
     ip link set lan up
-    # Whence the playbook is run.
+    # The playbook is run from this address.
     ip address add 192.0.2.1/24 dev lan
 
     unpack bare
@@ -186,9 +186,9 @@ inside() {
     follow node1 1
     check_files node1
     equal "whether node1 would found again" "$(on node1 'grep -c ^MUSTER_FOUND /etc/muster/muster.env || true')" 0
-    astray 'MUSTER_FOUND=true MUSTER_JOIN=192.0.2.11:8093' 'set either'
-    astray 'MUSTER_JOIN=192.0.2.11:8093' 'MUSTER_JOIN needs MUSTER_JOIN_TOKEN'
-    astray 'MUSTER_FOUND=true MUSTER_ADVERTISE=nowhere' 'the node did not start'
+    install_fails 'MUSTER_FOUND=true MUSTER_JOIN=192.0.2.11:8093' 'set either'
+    install_fails 'MUSTER_JOIN=192.0.2.11:8093' 'MUSTER_JOIN needs MUSTER_JOIN_TOKEN'
+    install_fails 'MUSTER_FOUND=true MUSTER_ADVERTISE=nowhere' 'the node did not start'
     export_before='export MUSTER_ADVERTISE=192.0.2.12; ' follow node2 2
     follow node3 2
     equal "what node2 was told" "$(on node2 'grep -v ^# /etc/muster/muster.env | grep . | sort')" \
@@ -211,7 +211,7 @@ inside() {
     purge
 }
 
-# take NODE [SETTING]: upgrades it.
+# take NODE [SETTING]: upgrades the node with the new package.
 take() { on "$1" "${2:-} dpkg --install new.deb" >"$work/said" 2>&1 </dev/null; }
 
 upgrade() {
@@ -248,7 +248,7 @@ upgrade() {
     say "what installs machines is there, and says what it needs"
 }
 
-# play: runs the playbook, by which nodes named as their hosts are upgraded.
+# play: runs the upgrade playbook. Each node has the name of its host.
 play() {
     local node
     {
@@ -257,7 +257,7 @@ play() {
             echo "node$node ansible_host=192.0.2.1$node"
         done
     } >"$work/hosts"
-    # The second time there is nothing left.
+    # The second run must change nothing.
     for _ in first second; do
         HOME=$work ANSIBLE_HOST_KEY_CHECKING=false ANSIBLE_PRIVATE_KEY_FILE=$work/node1/root/root/.ssh/id_ed25519 \
             ansible-playbook --inventory "$work/hosts" "$here/../../deploy/ansible/upgrade.yml" --user root \

@@ -18,7 +18,7 @@ use crate::clients::fleet::{fleet_host, install};
 use crate::lab::Host;
 use crate::lab::cluster::Cluster;
 
-/// Their number, split evenly by firmware.
+/// The number of machines, split evenly by firmware.
 const MACHINES: u8 = 8;
 /// When a machine counts as lost: longer than all its time-outs in a row.
 const TIMEOUT: Duration = Duration::from_secs(300);
@@ -34,7 +34,7 @@ pub struct Boots<'a> {
 }
 
 impl<'a> Boots<'a> {
-    /// Creates them, what they boot, and further objects.
+    /// Creates the machines, their boot files, and further objects.
     pub fn install(cluster: &Cluster, history: &'a History, objects: &str) -> Result<Self> {
         let clients: Vec<Client> = (0..MACHINES)
             .map(|number| Client::numbered(7, number.into()))
@@ -61,7 +61,7 @@ impl<'a> Boots<'a> {
         let port = Port::Direct(PacketSocket::open(&self.fleet_host)?.only_datagrams()?);
         let segment = Segment::new(&port);
         let progress = Arc::<Progress>::default();
-        // Threads that are started on the host are on it too.
+        // Threads that are started in the host's network namespace inherit it.
         self.fleet_host.inside(|| {
             thread::scope(|scope| {
                 let listening = scope.spawn(|| segment.listen());

@@ -14,7 +14,7 @@ pub struct Endpoint {
     pub name: String,
     /// Its address.
     pub address: Ipv4Addr,
-    /// Where it takes requests.
+    /// Where it accepts requests.
     pub socket: PathBuf,
 }
 
@@ -41,7 +41,7 @@ impl Endpoints {
         self.0.read().clone()
     }
 
-    /// One of them, by any number.
+    /// Picks a member by an arbitrary number.
     pub fn pick(&self, number: u64) -> Option<Endpoint> {
         let endpoints = self.0.read();
         let count = u64::try_from(endpoints.len()).ok()?;
@@ -49,7 +49,7 @@ impl Endpoints {
         endpoints.get(index).cloned()
     }
 
-    /// Their addresses.
+    /// The addresses of the members.
     pub fn addresses(&self) -> Vec<Ipv4Addr> {
         self.all()
             .into_iter()

@@ -24,9 +24,9 @@ pub enum Record {
 /// An operation on an object, over the API.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Call {
-    /// When it was sent, and when it was answered or timed out.
+    /// When the request was sent.
     pub start: u64,
-    /// See `start`.
+    /// When the request was answered or timed out.
     pub end: u64,
     /// The client.
     pub client: String,
@@ -40,7 +40,7 @@ pub struct Call {
     pub told: Told,
     /// Status of the answer, if there was one.
     pub status: Option<u16>,
-    /// What the node had applied when it answered.
+    /// The revision that the node had applied when it answered.
     pub revision: Option<u64>,
 }
 
@@ -70,18 +70,18 @@ pub enum Response {
     Ack,
     /// NAK.
     Nak,
-    /// None before the last time-out.
+    /// No answer came before the last time-out.
     Nothing,
 }
 
 /// A DHCP request and its answer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Exchange {
-    /// Its first message.
+    /// When the first message was sent.
     pub start: u64,
-    /// Its last REQUEST, from which the lease counts; else its first message.
+    /// When the last REQUEST was sent, or else the first message. The lease counts from this time.
     pub requested: u64,
-    /// The answer, or the last time-out.
+    /// When the answer came, or the last time-out ended.
     pub end: u64,
     /// The client.
     pub mac: String,
@@ -133,7 +133,7 @@ pub struct Fault {
     pub end: u64,
     /// Its kind.
     pub kind: String,
-    /// What it was, with the names of nodes.
+    /// A description of the fault, with the names of nodes.
     pub what: String,
     /// Addresses of the nodes that were in a minority meanwhile.
     pub alone: Vec<Ipv4Addr>,
@@ -165,7 +165,7 @@ impl History {
         self.at(Instant::now())
     }
 
-    /// When that was, in microseconds since the beginning.
+    /// Converts an instant to microseconds since the beginning.
     pub fn at(&self, when: Instant) -> u64 {
         let since = when.saturating_duration_since(self.began);
         u64::try_from(since.as_micros()).unwrap_or(u64::MAX)

@@ -34,7 +34,7 @@ lease_secs: 40
 ";
 /// Addresses of the pool that many clients ask for.
 const CONTESTED: u8 = 24;
-/// Clients that one port has.
+/// The number of clients on one port.
 const CLIENTS: u32 = 24;
 /// The time-outs of a renewal. The client tries again later.
 const RENEWING: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(2)];
@@ -218,7 +218,7 @@ impl<'a> Leases<'a> {
         Ok(renewed.or_else(|| (!refused).then_some(held)))
     }
 
-    /// There is no answer to wait for.
+    /// Releases or declines an address. Neither message gets an answer.
     fn give_up(
         &self,
         port: &Port,
@@ -230,7 +230,7 @@ impl<'a> Leases<'a> {
             return Ok(None);
         };
         let now = Instant::now();
-        // It has stopped using the address before it says so.
+        // The client stops using the address before it tells the server.
         let attempt = Attempt {
             start: now,
             requested: now,
@@ -260,7 +260,7 @@ impl<'a> Leases<'a> {
             Some(MessageType::Nak) => Response::Nak,
             _ => Response::Nothing,
         };
-        // It was told to stop, which is not the servers' fault.
+        // The client was told to stop, which is not the servers' fault.
         if said == Response::Nothing && want == Intent::Bind && over.load(Ordering::Relaxed) {
             return Ok(None);
         }

@@ -40,7 +40,7 @@ use site::Site;
 
 /// Clients of the API.
 const API_CLIENTS: u64 = 6;
-/// Ports with DHCP clients on the segment, and behind a relay each.
+/// The number of ports with DHCP clients: on the segment, and behind relays.
 const SEGMENTS: u8 = 4;
 const RELAYS: u8 = 2;
 /// How long clients go on after the last fault.
@@ -55,7 +55,7 @@ pub struct Options {
     pub nodes: u8,
     /// The faults.
     pub steps: Vec<Step>,
-    /// What nodes are upgraded to and back from.
+    /// The other binary, to which nodes are upgraded and from which they are rolled back.
     pub other: Option<PathBuf>,
     /// Where the report goes, and after a violation the plan, history and logs.
     pub report: PathBuf,
@@ -80,7 +80,7 @@ pub fn run(options: &Options) -> Result<Report> {
         let key = (options.seed, options.nodes);
         Report::new(key, versions, &parts, digests, violations)
     });
-    // Keeps what explains a failure.
+    // Keeps the files that explain a failure.
     if !checked.as_ref().is_ok_and(Report::good) {
         report::lines(&options.report.join("plan.jsonl"), &options.steps)?;
         report::lines(&options.report.join("history.jsonl"), &history.all())?;
@@ -151,8 +151,8 @@ fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result
     })
 }
 
-/// All nodes have the same objects, and those that stop at the same revision the same digest. Returns how many were
-/// compared.
+/// Checks that all nodes have the same objects. Then kills the nodes, and compares the digests of those that stopped at
+/// the same revision. Returns how many digests were compared.
 fn same_state(site: &Site, violations: &mut Vec<Violation>) -> Result<usize> {
     let mut differ = |what: String| {
         violations.push(Violation {

@@ -34,7 +34,7 @@ struct Injected {
     repair: Repair,
 }
 
-/// What undoes it.
+/// How a fault is undone.
 enum Repair {
     Done,
     Start(Vec<usize>),
@@ -93,7 +93,7 @@ pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
     Ok(())
 }
 
-/// Members that do not run though nobody killed them.
+/// Members that have stopped although nobody killed them.
 fn crashed(site: &Site, repair: &Repair) -> Vec<String> {
     let killed: &[usize] = match repair {
         Repair::Start(killed) => killed,
@@ -267,7 +267,7 @@ fn undo(site: &mut Site, repair: Repair) -> Result<()> {
     }
 }
 
-/// All pairs of one of these and one of those.
+/// All pairs of a node in `these` and a node in `those`.
 fn links(these: &[usize], those: &[usize]) -> Vec<(usize, usize)> {
     let pairs = |one: &usize| {
         let one = *one;
@@ -276,8 +276,8 @@ fn links(these: &[usize], those: &[usize]) -> Vec<(usize, usize)> {
     these.iter().flat_map(pairs).collect()
 }
 
-/// The link between the two; or with five, all but those of a ring: each node reaches a majority, and no two the same
-/// one.
+/// The links to cut: one link between two nodes, or, with five or more nodes and an odd `way`, all links except a ring.
+/// In a ring of five, each node reaches a different majority.
 fn partial(site: &Site, who: &[usize], rest: &[usize], way: u8) -> Vec<(usize, usize)> {
     let members = site.members();
     if members.len() < 5 || way.is_multiple_of(2) {
@@ -332,7 +332,7 @@ fn storm(site: &Site, who: &[usize], way: u8) -> Result<()> {
         .unwrap_or_default();
     for _ in 0..3 {
         for index in who {
-            // It may not have come up from the last time.
+            // The node may not have come up since its last restart.
             if site.node(*index).is_running() {
                 site.node(*index).kill()?;
             }

@@ -16,10 +16,10 @@ use super::endpoints::{Endpoint, Endpoints};
 use super::history::{Call, History, Record};
 use crate::lab::socket;
 
-/// Objects that are written at a time.
+/// How many objects are written at a time.
 const SLOTS: u64 = 4;
-/// An object is replaced after so many operations, or so many of unknown outcome. This bounds the search for a linear
-/// order.
+/// An object is replaced after `OPERATIONS_MAX` operations, or after `UNKNOWN_MAX` with an unknown outcome. This bounds
+/// the search for a linear order.
 const OPERATIONS_MAX: u64 = 250;
 const UNKNOWN_MAX: u64 = 8;
 /// How long a client waits for an answer.
@@ -45,7 +45,7 @@ struct Slot {
 }
 
 impl<'a> Objects<'a> {
-    /// None yet.
+    /// Starts without any objects.
     pub fn new(endpoints: &'a Endpoints, history: &'a History) -> Self {
         Self {
             endpoints,

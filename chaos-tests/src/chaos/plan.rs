@@ -20,7 +20,7 @@ pub enum Kind {
     Pause,
     /// Two parts of the cluster do not reach each other; clients reach all nodes
     Split,
-    /// One link between two nodes is gone, or all but those of a ring
+    /// One link between two nodes is cut, or all links except a ring
     Partial,
     /// A node's packets get through in one direction only
     OneWay,
@@ -89,7 +89,7 @@ pub struct Wanted {
     pub time: Duration,
     /// Nodes of the cluster.
     pub nodes: u8,
-    /// What is allowed.
+    /// The kinds of faults that are allowed.
     pub kinds: BTreeSet<Kind>,
 }
 
@@ -181,7 +181,7 @@ fn millis(rng: &mut StdRng, least: u64, most: Duration) -> Duration {
 }
 
 impl FaultSpec {
-    /// Whether it leaves a cluster of so many nodes without a majority while it lasts.
+    /// Whether this fault leaves a cluster of size `nodes` without a majority.
     pub fn takes_majority(&self, nodes: u8) -> bool {
         match self.kind {
             Kind::Kill | Kind::Pause | Kind::Power | Kind::Storm => {
@@ -193,7 +193,7 @@ impl FaultSpec {
 }
 
 impl Kind {
-    /// For reports, and on the command line.
+    /// The name of the kind in reports and on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Self::Kill => "kill",

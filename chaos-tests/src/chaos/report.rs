@@ -15,7 +15,7 @@ use super::check::{Parts, Violation};
 use super::history::{Call, Exchange, Intent, Record, Response};
 use crate::clients::dhcp::summary::Latency;
 
-/// So many violations are shown with the records that show them.
+/// The most violations that are shown with their records.
 const SHOWN: usize = 20;
 
 /// All figures of one run.
@@ -48,7 +48,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// Sums up.
+    /// Computes the report of a run.
     pub fn new(
         (seed, nodes): (u64, u8),
         versions: Vec<String>,
@@ -115,7 +115,7 @@ impl Report {
         self.violations.is_empty()
     }
 
-    /// Writes it to a directory, for readers and for programs.
+    /// Writes the report to a directory, for readers and for programs.
     pub fn write(&self, to: &Path) -> Result<()> {
         let json = serde_json::to_string_pretty(self).context("writing the report")?;
         for (name, text) in [("report.md", self.to_string()), ("report.json", json)] {

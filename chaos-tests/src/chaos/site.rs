@@ -24,18 +24,18 @@ const JOINING: Duration = Duration::from_secs(60);
 /// One cluster in a lab of its own.
 #[derive(Debug)]
 pub struct Site {
-    // Before the disks, so that the processes go first.
+    // Declared before the disks, so that the processes are dropped first.
     /// The processes.
     pub cluster: Cluster,
-    /// By node; none for nodes that were removed.
+    /// The disk of each node; None for nodes that were removed.
     disks: Vec<Option<Disk>>,
-    /// By node.
+    /// The wall clock of each node.
     clocks: Vec<WallClock>,
     /// Nodes that belong to the cluster.
     members: Vec<usize>,
-    /// The same, for clients.
+    /// The members, as clients see them.
     pub endpoints: Arc<Endpoints>,
-    /// What nodes are upgraded to and back from, and whether a node runs it.
+    /// The other binary, for upgrades and rollbacks, and which nodes run it.
     other: Option<PathBuf>,
     on_other: Vec<bool>,
 }
@@ -107,7 +107,7 @@ impl Site {
         disk.context("a node without a disk")
     }
 
-    /// Does something to the disk of a node, which does not run.
+    /// Replaces the disk of a node by the result of `change`. The node must be stopped.
     pub fn change_disk(
         &mut self,
         index: usize,
@@ -196,7 +196,7 @@ impl Site {
         waited.context("the cluster is not whole in time")
     }
 
-    /// A new node joins and votes.
+    /// Adds a node, and waits until it votes.
     pub fn join(&mut self) -> Result<usize> {
         let index = self.begin_join()?;
         wait_until("a new node to vote", JOINING, || {
@@ -211,7 +211,7 @@ impl Site {
         Ok(index)
     }
 
-    /// A new node that begins to join; clients are not told of it yet.
+    /// Starts a new node that begins to join. Clients are not told of it yet.
     pub fn begin_join(&mut self) -> Result<usize> {
         let index = self.cluster.prepare_joiner()?;
         self.equip(index)?;
@@ -255,7 +255,7 @@ impl Site {
         Ok(name.to_owned())
     }
 
-    /// The logs of all nodes, copied to a directory.
+    /// Copies the logs of all nodes to a directory.
     pub fn keep_logs(&self, to: &std::path::Path) -> Result<()> {
         for node in self.cluster.nodes() {
             let file = to.join(format!("{}.log", node.name()));

@@ -65,7 +65,7 @@ pub fn read(from: Ipv4Addr, server: Ipv4Addr, path: &str, settings: &Settings) -
     if settings.probes {
         let probe = Transfer::begin(from, server, path, settings)?;
         probe.send(&[&header(ERROR, 8)[..], b"User aborted the transfer\0"].concat())?;
-        // Without a size OVMF takes the file for missing (EDK2, EfiMtftp4GetFileSize).
+        // Without a size, OVMF treats the file as missing (EDK2, EfiMtftp4GetFileSize).
         ensure!(probe.size.is_some(), "{server} sends no size of {path}");
     }
     let mut file = Vec::new();
@@ -229,7 +229,7 @@ impl Transfer {
         Ok(false)
     }
 
-    /// Passes over the errors of the socket that firmware would not notice.
+    /// Ignores the socket errors that firmware would not notice.
     fn tolerate(&self, error: std::io::Error) -> Result<()> {
         use ErrorKind::{ConnectionRefused, HostUnreachable, Interrupted, WouldBlock};
         match error.kind() {

@@ -84,7 +84,7 @@ impl Load {
         Ok(acknowledged)
     }
 
-    /// Waits until so many writes of each kind are acknowledged.
+    /// Waits until at least `leases` leases and `objects` objects are acknowledged.
     pub fn wait(&self, leases: usize, objects: usize, timeout: Duration) -> Result<()> {
         wait_until("writes to be acknowledged", timeout, || {
             let enough = self.leases.load(Ordering::Relaxed) >= leases

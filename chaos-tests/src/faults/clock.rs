@@ -17,7 +17,7 @@ pub struct WallClock {
 }
 
 impl WallClock {
-    /// A clock whose setting is kept in this file, and is right at first.
+    /// Creates a clock whose offset is kept in a file. The offset starts at zero.
     pub fn at(file: PathBuf) -> Result<Self> {
         let clock = Self {
             library: library()?,
@@ -27,7 +27,7 @@ impl WallClock {
         Ok(clock)
     }
 
-    /// What its process must have in its environment.
+    /// The environment variables that the node's process needs.
     pub fn environment(&self) -> Vec<(String, String)> {
         let file = self.file.display().to_string();
         [
@@ -42,7 +42,7 @@ impl WallClock {
         .to_vec()
     }
 
-    /// From now on it is wrong by so many milliseconds.
+    /// Sets the clock to differ from the real time by `offset` milliseconds.
     pub fn set(&self, offset: i64) -> Result<()> {
         let sign = if offset < 0 { '-' } else { '+' };
         let part = self.file.with_extension("part");

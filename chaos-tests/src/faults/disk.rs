@@ -1,5 +1,5 @@
-//! Disks that lose power or fail: a data directory on a file system of its own, whose image at any
-//! moment holds what was synced and little else.
+//! Disks that lose power or fail. Each is a file system in an image file, and holds the data directory of one node. At
+//! any moment, the image has what was synced and little else.
 
 use std::fs::{self, File};
 use std::os::fd::AsRawFd;
@@ -17,10 +17,10 @@ use crate::lab::{Lab, run};
 /// The size of a node's disk; the file is sparse.
 const SIZE: u64 = 1 << 30;
 
-/// What a full disk has left.
+/// The free space that a full disk has left.
 const LEFT: u64 = 2 << 20;
 
-/// `EXT4_IOC_SHUTDOWN` of Linux, and its flag that nothing more gets to the disk.
+/// Linux's `EXT4_IOC_SHUTDOWN`, and the flag that stops all further writes to the disk.
 const SHUTDOWN: libc::Ioctl = 0x8004_587d;
 const NO_LOG_FLUSH: u32 = 2;
 
@@ -37,7 +37,7 @@ impl Disk {
         Self::of_size(lab, name, SIZE)
     }
 
-    /// As [`Disk::for_node`], with so many octets in all.
+    /// As [`Disk::for_node`], with a total of `size` bytes.
     pub fn of_size(lab: &Lab, name: &str, size: u64) -> Result<Self> {
         let image = lab.dir().join(format!("{name}.img"));
         let file = File::create(&image).context("making an image")?;
@@ -67,7 +67,7 @@ impl Disk {
         Ok(())
     }
 
-    /// The file system finds an error in itself and becomes read-only, as a broken disk makes it.
+    /// Makes the file system read-only by an error, as a broken disk would.
     pub fn become_read_only(&self) -> Result<()> {
         let mounts = fs::read_to_string("/proc/self/mounts").context("reading the mounts")?;
         let mount = mounts.lines().map(|line| line.split(' '));
@@ -88,7 +88,7 @@ impl Disk {
         self.fill_but(LEFT)
     }
 
-    /// Fills the disk but for so many octets, until the result is dropped.
+    /// Fills the disk until only `octets` bytes are free. Dropping the result frees the space.
     pub fn fill_but(&self, octets: u64) -> Result<Filled> {
         let found = statvfs(&self.at).context("looking at the disk")?;
         let left = found.blocks_available() * found.fragment_size();
@@ -106,7 +106,7 @@ impl Disk {
         hang(&self.at)
     }
 
-    /// As [`Disk::hang`], to be called again and again while the disk is there.
+    /// Returns a function that does what [`Disk::hang`] does. It can be called repeatedly while the disk exists.
     pub fn staller(&self) -> impl Fn() -> Result<Hanging> + Send + use<> {
         let at = self.at.clone();
         move || hang(&at)
@@ -129,7 +129,7 @@ impl Disk {
         run(Command::new("sync").arg("-f").arg(&self.at)).map(drop)
     }
 
-    /// Copies, under a name, what a power cut at this moment would leave.
+    /// Takes a named snapshot of what a power cut at this moment would leave.
     pub fn snapshot(&self, name: &str) -> Result<PathBuf> {
         let snapshot = self.image.with_extension(name);
         copy(&self.image, &snapshot)?;
@@ -139,7 +139,7 @@ impl Disk {
     /// Rolls back to a snapshot. Nothing may use the disk meanwhile.
     pub fn restore(self, snapshot: &Path) -> Result<Self> {
         let (image, at) = (self.image.clone(), self.at.clone());
-        // The kernel may still write to the file of the old one.
+        // The kernel may still write to the old image file.
         let next = image.with_extension("next");
         copy(snapshot, &next)?;
         drop(self);
@@ -159,7 +159,7 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        // Detached at once, even if it is in use.
+        // The mount is detached at once, even if it is in use.
         let _ = umount2(&self.at, MntFlags::MNT_DETACH);
     }
 }

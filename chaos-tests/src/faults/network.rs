@@ -56,7 +56,7 @@ pub fn silence_dhcp(host: &Host) -> Result<Fault> {
     )
 }
 
-/// Holds back the REQUESTs of a machine, whose message type comes first in its options.
+/// Holds back the REQUESTs of a machine. The message type must be their first option.
 pub fn hold_requests(lab: &Lab, port: &str) -> Result<Fault> {
     // After the UDP header, 240 octets of BOOTP with the magic cookie: option 53 of length 1, 3.
     let offset = (8 + 240) * 8;

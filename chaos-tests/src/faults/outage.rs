@@ -46,7 +46,7 @@ pub struct Ongoing {
 }
 
 impl Outage {
-    /// For reports.
+    /// The name of the outage in reports.
     pub fn name(self) -> &'static str {
         match self {
             Self::KillAnswering => "answering node killed",
@@ -58,7 +58,7 @@ impl Outage {
         }
     }
 
-    /// Begins it. `answering` is the server identifier of the last ACK.
+    /// Begins the outage. `answering` is the server identifier of the last ACK.
     pub fn begin(self, cluster: &Cluster, answering: Option<Ipv4Addr>) -> Result<Ongoing> {
         let leader = cluster.wait_leader(TIMEOUT)?;
         let followers = || (0..cluster.nodes().len()).filter(|index| *index != leader);
@@ -164,7 +164,7 @@ fn break_in_turn(
 }
 
 impl Ongoing {
-    /// Ends it, and waits for the cluster to recover.
+    /// Ends the outage, and waits for the cluster to recover.
     pub fn end(self, cluster: &Cluster) -> Result<()> {
         self.faults.into_iter().for_each(Fault::heal);
         if let Some(index) = self.killed {

@@ -18,9 +18,9 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// Some nodes on one switch; node 0 founds, the others join.
 #[derive(Debug)]
 pub struct Cluster {
-    // Before the lab, so that the processes go first.
+    // Declared before the lab, so that the processes are dropped first.
     nodes: Vec<Node>,
-    /// Also those that were refused.
+    /// All nodes, including those that were refused.
     added: u8,
     /// What further nodes are started with, if not with the present binary.
     binary: Option<PathBuf>,
@@ -54,7 +54,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// No node yet.
+    /// Creates a cluster that has no node yet.
     pub fn empty(lab: Lab) -> Self {
         Self {
             nodes: Vec::new(),

@@ -14,7 +14,7 @@ use parking_lot::{Mutex, MutexGuard};
 use crate::clients::ethernet::PacketSocket;
 use crate::lab::{Lab, wait_until};
 
-/// What a machine starts with.
+/// The firmware of a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Firmware {
     /// SeaBIOS and the network card's iPXE ROM.

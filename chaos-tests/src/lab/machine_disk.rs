@@ -106,7 +106,7 @@ fn boot_sector() -> Vec<u8> {
     disk
 }
 
-/// A PE32+ image of one section, as small as firmware takes it.
+/// The smallest PE32+ image that firmware accepts, with one section.
 fn application() -> Vec<u8> {
     const ALIGNED: usize = 0x200;
     let code = [&UEFI_CODE[..], &text()].concat();

@@ -1,5 +1,5 @@
-//! A node dies while real firmware boots from it: every firmware, at every moment, killed and cut
-//! off. Nobody helps the machine.
+//! A node is killed or cut off while real firmware boots from it, for each firmware and each moment of a boot. The
+//! machine has to come up without help.
 
 pub mod mode;
 pub mod traffic;
@@ -32,11 +32,11 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// The machine's MAC.
 const MAC: &str = "52:54:00:00:00:50";
 
-/// Megabits a second at which a loader, and a kernel, can be interrupted.
+/// Download rates in Mbit/s. They are low enough to interrupt the transfer of a loader and of a kernel.
 const SLOW_LOADER: u32 = 1;
 const SLOW_SYSTEM: u32 = 20;
 
-/// Octets of a file after which its transfer is in the middle.
+/// A transfer counts as "in the middle" after this number of bytes.
 const MIDDLE_OF_LOADER: usize = 30_000;
 const MIDDLE_OF_INITRD: usize = 300_000;
 const MIDDLE_OF_KERNEL: usize = 4_000_000;
@@ -67,7 +67,7 @@ pub enum Moment {
     Kernel,
 }
 
-/// How it dies.
+/// How the node fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Failure {
@@ -75,9 +75,9 @@ pub enum Failure {
     Kill,
     /// Its link drops everything
     Cut,
-    /// SIGSTOP; its host takes connections that nobody answers
+    /// SIGSTOP; its host accepts connections that nobody answers
     Hang,
-    /// SIGKILL of it and of all its peers, which are started again at once
+    /// SIGKILL of all nodes, which are started again at once
     All,
 }
 
@@ -88,18 +88,18 @@ pub struct Case {
     pub mode: Mode,
     /// When the node dies.
     pub moment: Moment,
-    /// How.
+    /// How the node fails.
     pub blow: Failure,
 }
 
 /// The result of a boot, in seconds.
 #[derive(Clone, Debug, Serialize)]
 pub struct Outcome {
-    /// Which boot.
+    /// The case that was booted.
     pub case: Case,
     /// From power-on until the report was committed; None: the machine did not come up.
     pub up: Option<f64>,
-    /// The same, from the death of the node.
+    /// From the death of the node until the report was committed.
     pub since_death: Option<f64>,
     /// DISCOVERs and REQUESTs that the machine sent.
     pub asked: usize,
@@ -108,7 +108,7 @@ pub struct Outcome {
 }
 
 impl Moment {
-    /// For tables.
+    /// The name of the moment in tables.
     pub fn name(self) -> &'static str {
         match self {
             Self::Never => "none dies",
@@ -151,7 +151,7 @@ impl Moment {
     }
 }
 
-/// Who sent the loader, when all of it has come.
+/// The server that sent the loader, once the whole loader has arrived.
 fn loaded(mode: Mode, traffic: &Traffic) -> Option<Ipv4Addr> {
     let loader = mode.loader()?;
     let size = std::fs::metadata(&loader.file).ok()?.len();
@@ -160,7 +160,7 @@ fn loaded(mode: Mode, traffic: &Traffic) -> Option<Ipv4Addr> {
 }
 
 impl Failure {
-    /// For tables.
+    /// The name of the failure in tables.
     pub fn name(self) -> &'static str {
         match self {
             Self::Kill => "killed",
@@ -172,7 +172,7 @@ impl Failure {
 }
 
 impl Case {
-    /// Whether the moment comes at all.
+    /// Whether a boot in this mode has this moment.
     pub fn exists(self) -> bool {
         match self.moment {
             // Without a failure there is only one case.
@@ -260,7 +260,7 @@ pub fn run(
     Ok(all)
 }
 
-/// Three nodes and what the machine boots.
+/// Starts three nodes, and uploads what the machine boots.
 pub fn prepare() -> Result<Cluster> {
     let cluster = Cluster::found(3)?;
     content::install(&cluster, &[("m1", MAC, "blue")])?;
@@ -270,7 +270,7 @@ pub fn prepare() -> Result<Cluster> {
     Ok(cluster)
 }
 
-/// The machine, with its loaders.
+/// The definition of the machine, with the loaders of `mode`.
 fn machine(mode: Mode) -> String {
     let machine = content::machine("m1", MAC, "blue");
     format!("{machine}loaders: {}\n", mode.loaders())
@@ -310,7 +310,7 @@ pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome>
     Ok(ended)
 }
 
-/// The node that answers the machine first leads: its death is an election as well.
+/// Moves leadership to the node that answers the machine first, so that its death also causes an election.
 fn lead_by_answering(cluster: &Cluster) -> Result<()> {
     let lab = cluster.lab();
     let host = lab.host(&lab.unique("p"), None)?;
@@ -321,7 +321,7 @@ fn lead_by_answering(cluster: &Cluster) -> Result<()> {
     lab.remove_host(host)?;
     let first = offer.server().and_then(|server| cluster.node_at(server));
     let first = first.context("an OFFER of no node")?;
-    // On a busy host another may be elected right after: then a follower dies.
+    // On a busy host another node may be elected right afterwards. Then a follower dies instead.
     if let Err(error) = cluster.transfer(first) {
         eprintln!("{}: {error:#}", cluster.node(first).name());
     }
@@ -334,7 +334,7 @@ struct FailedNode {
     repair: Repair,
 }
 
-/// What repairs the cluster.
+/// How the cluster is repaired.
 enum Repair {
     Start(usize),
     Heal(Fault),
@@ -379,7 +379,7 @@ impl FailedNode {
     }
 }
 
-/// From power-on until the report is committed.
+/// Boots the machine and injects the failure. Runs until the report is committed.
 fn boot_with_failure(
     cluster: &Cluster,
     case: Case,
@@ -396,7 +396,7 @@ fn boot_with_failure(
     machine.wait_for("MUSTER-REPORTED", timeout)
 }
 
-/// Waits for the moment, and makes the node fail that serves the machine.
+/// Waits for the moment, then makes the node that serves the machine fail.
 fn inject(
     cluster: &Cluster,
     case: Case,
@@ -412,7 +412,7 @@ fn inject(
         })
         .with_context(|| machine.serial())?;
     }
-    // What the machine would do next is held back until the node is dead.
+    // The machine's next request is held back until the node is dead.
     let hold = match moment {
         Moment::Offer | Moment::LoaderOffer => Some(network::hold_requests(lab, &port)?),
         Moment::Ack | Moment::LoaderAck => Some(network::hold_fetches(lab, &port)?),
@@ -433,7 +433,7 @@ fn inject(
     Ok(dead)
 }
 
-/// The table of all that was booted, for people.
+/// Formats the results of all boots as a table.
 pub fn table(ended: &[Outcome]) -> String {
     let mut modes: Vec<Mode> = ended.iter().map(|ended| ended.case.mode).collect();
     modes.sort_unstable();

@@ -36,11 +36,11 @@ const CURRENT_UEFI: &str = "current/snponly.efi";
 pub enum Mode {
     /// SeaBIOS; the card's ROM is iPXE
     BiosIpxe,
-    /// The same with a current iPXE
+    /// SeaBIOS; the card's ROM is a current iPXE
     BiosIpxeCurrent,
     /// SeaBIOS; the ROM's iPXE loads another iPXE
     BiosUndionly,
-    /// The same with a current iPXE
+    /// SeaBIOS; the ROM's iPXE loads a current iPXE
     BiosUndionlyCurrent,
     /// SeaBIOS; the ROM's iPXE loads pxelinux by TFTP
     BiosPxelinux,
@@ -48,13 +48,13 @@ pub enum Mode {
     BiosGrub,
     /// OVMF by PXE, then iPXE; HTTP Boot comes next in its boot order
     UefiPxe,
-    /// The same with a current iPXE
+    /// OVMF by PXE, then a current iPXE
     UefiPxeCurrent,
     /// OVMF by PXE, then GRUB; HTTP Boot comes next in its boot order
     UefiGrub,
     /// OVMF by HTTP Boot, then iPXE; PXE comes next in its boot order
     UefiHttp,
-    /// The same with a current iPXE
+    /// OVMF by HTTP Boot, then a current iPXE
     UefiHttpCurrent,
 }
 
@@ -68,8 +68,8 @@ pub struct Loader {
 }
 
 impl Mode {
-    /// Those that come up within minutes whenever a node dies. Until it has its configuration pxelinux
-    /// asks one server only, for twenty minutes.
+    /// The modes that come up within minutes whenever a node dies. pxelinux is left out: until it has its
+    /// configuration, it asks only one server, for twenty minutes.
     pub const QUICK: [Self; 10] = [
         Self::BiosIpxe,
         Self::BiosIpxeCurrent,
@@ -83,7 +83,7 @@ impl Mode {
         Self::UefiHttpCurrent,
     ];
 
-    /// For tables.
+    /// The name of the mode in tables.
     pub fn name(self) -> &'static str {
         match self {
             Self::BiosIpxe => "BIOS, iPXE ROM",
@@ -100,7 +100,7 @@ impl Mode {
         }
     }
 
-    /// What the machine starts with.
+    /// The firmware of the machine.
     pub fn firmware(self) -> Firmware {
         match self {
             Self::BiosIpxe
@@ -126,7 +126,7 @@ impl Mode {
         })
     }
 
-    /// The machine really reboots. BIOS restarts its boot order when nothing has booted, as servers do.
+    /// QEMU arguments that let the machine reboot. BIOS restarts its boot order when nothing has booted, as on servers.
     pub fn arguments(self) -> &'static [&'static str] {
         match self.firmware() {
             Firmware::Bios => &["-action", "reboot=reset", "-boot", "reboot-timeout=5000"],
@@ -149,10 +149,10 @@ impl Mode {
         }
     }
 
-    /// What the firmware loads.
+    /// The loader that the firmware fetches, if any.
     pub fn loader(self) -> Option<Loader> {
         let of_package = |name, file| (name, PathBuf::from(file));
-        // It was made when the cluster was: `artifacts`.
+        // `artifacts` has built this file when the cluster was prepared.
         let of_ours = |name| Some((name, payload::grub_dir().ok()?.join(name)));
         let current = |name: &'static str| {
             let file = name.strip_prefix("current/")?;
@@ -173,7 +173,7 @@ impl Mode {
         Some(Loader { name, file })
     }
 
-    /// Whether that is iPXE, which asks for an address of its own.
+    /// Whether the loader is iPXE, which asks for an address of its own.
     pub fn loads_ipxe(self) -> bool {
         matches!(
             self,

@@ -26,22 +26,22 @@ pub struct Fetch {
     pub server: Ipv4Addr,
     /// The requested path.
     pub path: String,
-    /// Octets that have come, headers included.
+    /// The bytes received so far, headers included.
     pub octets: usize,
-    /// The machine's port that they come to.
+    /// The machine's port that receives them.
     port: u16,
 }
 
-/// All that has passed so far.
+/// The traffic seen so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
-    /// Who sent OFFERs, in order.
+    /// The senders of OFFERs, in order.
     pub offers: Vec<Ipv4Addr>,
-    /// Who sent ACKs, in order.
+    /// The senders of ACKs, in order.
     pub acks: Vec<Ipv4Addr>,
     /// How many DISCOVERs and REQUESTs the machine has sent.
     pub asked: usize,
-    /// What was asked for, in order.
+    /// The requested files, in order.
     pub fetches: Vec<Fetch>,
 }
 
@@ -76,7 +76,7 @@ impl Sniffer {
         }
     }
 
-    /// What has passed so far.
+    /// Returns the traffic seen so far.
     pub fn traffic(&self) -> Traffic {
         lock(&self.traffic).clone()
     }

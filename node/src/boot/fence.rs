@@ -11,12 +11,12 @@ use uuid::Uuid;
 /// How long to wait for the commit. iPXE tries the next node after four seconds of silence.
 const COMMIT: Duration = Duration::from_millis(2500);
 
-/// Opens an attempt of this order, or goes on with the present one, and waits until this node has
-/// applied that. Returns none if the order has changed meanwhile, or has ended because of this
-/// boot: then the caller has to read it again.
+/// Opens an attempt of `install`, or continues the current attempt, and waits until this node has applied that. Returns
+/// `None` if the install has changed meanwhile, or has ended because of this boot. The caller must then read the
+/// install again.
 ///
 /// # Errors
-/// When it is not known whether a quorum agrees: then the machine must not get anything.
+/// Fails if a quorum does not confirm the attempt in time. The machine must then get no script.
 pub async fn open(cluster: &Cluster, install: &Install) -> Result<Option<Attempt>, Error> {
     let machine = install.machine;
     let proposal = Proposal {

@@ -121,8 +121,8 @@ impl Uploads {
     /// Begins an upload. Blocks.
     ///
     /// # Errors
-    /// Of kind `StorageFull` when the disk has no room for it and for those that are under way;
-    /// `ResourceBusy` when there are too many; else when the disk fails.
+    /// Returns `ResourceBusy` if too many uploads are unfinished, `StorageFull` if the disk has no room for this upload
+    /// and the rest of the unfinished ones, or the I/O error if the disk fails.
     pub fn begin(&self, note: UploadNote, now: Timestamp) -> io::Result<Uuid> {
         self.clear(now);
         let mut open = self.lock();
@@ -231,8 +231,8 @@ impl Upload {
     /// Adds bytes. Blocks.
     ///
     /// # Errors
-    /// `InvalidInput` when they are more than were announced, of kind `StorageFull` when there is no
-    /// room for them; else when the disk fails.
+    /// Returns `InvalidInput` if the upload would exceed its announced size, `StorageFull` if the disk has no room for
+    /// the bytes, or the I/O error if the disk fails.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         if bytes.len() as u64 > self.left() {
             return Err(io::Error::new(
@@ -254,7 +254,7 @@ impl Upload {
     /// Puts the complete upload among the artifacts. Blocks.
     ///
     /// # Errors
-    /// `InvalidData` when it has another digest; else when the disk fails.
+    /// Returns `InvalidData` if the digest differs from the announced one, or the I/O error if the disk fails.
     pub fn finish(&mut self) -> io::Result<()> {
         let UploadNote { sha256, size, .. } = self.session.note;
         let partial = match self.partial.take() {

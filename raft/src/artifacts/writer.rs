@@ -19,10 +19,10 @@ pub struct ArtifactWriter {
 }
 
 impl ArtifactWriter {
-    /// Begins one of `size` octets, or of more.
+    /// Begins an artifact of at least `size` bytes.
     ///
     /// # Errors
-    /// Of kind `StorageFull` when there is no room for it; else when the disk fails.
+    /// Returns `StorageFull` if the disk has no room for `size` bytes, or the I/O error if the disk fails.
     pub(super) fn begin(blobs: &Blobs, data_dir: &Path, size: u64) -> io::Result<Self> {
         check_room(data_dir, size)?;
         Ok(Self {
@@ -34,7 +34,7 @@ impl ArtifactWriter {
     /// Adds bytes. Blocks.
     ///
     /// # Errors
-    /// Of kind `StorageFull` when there is no room for them; else when the disk fails.
+    /// Returns `StorageFull` if the disk has no room for the bytes, or the I/O error if the disk fails.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         check_room(&self.data_dir, bytes.len() as u64)?;
         self.writer.write(bytes)
@@ -48,7 +48,7 @@ impl ArtifactWriter {
     /// Syncs the file and puts it in its place; returns its digest and length. Blocks.
     ///
     /// # Errors
-    /// `InvalidData` when the digest is not the expected one; else when the disk fails.
+    /// Returns `InvalidData` if the digest differs from `expected`, or the I/O error if the disk fails.
     pub fn finish(self, expected: Option<Sha256>) -> io::Result<(Sha256, u64)> {
         self.writer.finish(expected)
     }

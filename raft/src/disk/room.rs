@@ -121,10 +121,10 @@ pub fn room_for_artifacts(size: u64, free: u64) -> u64 {
     free.saturating_sub(spared(size))
 }
 
-/// Refuses so many more bytes of an artifact if the log may need the room.
+/// Checks that `more` bytes of an artifact fit on the disk without using the space that is reserved for the log.
 ///
 /// # Errors
-/// Of kind `StorageFull` when it is so; and when the disk cannot be looked at.
+/// Returns `StorageFull` if they do not fit, or the I/O error if the free space cannot be read.
 pub fn check_for_artifact(dir: &Path, more: u64) -> io::Result<()> {
     let Octets { all, left } = octets(dir)?;
     let spared = spared(all);

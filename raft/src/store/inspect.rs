@@ -125,7 +125,7 @@ impl Inspection {
     /// it. `seen` gets what each proposal changed.
     ///
     /// # Errors
-    /// When an entry is damaged or of a newer schema, and what `seen` returns.
+    /// Fails if an entry cannot be read, is damaged or has a newer schema. Passes on any error of `seen`.
     pub fn replay<E: From<Error>>(
         &self,
         mut seen: impl FnMut(&State, &[Arc<Change>]) -> Result<(), E>,
@@ -152,7 +152,7 @@ impl Inspection {
     /// absent.
     ///
     /// # Errors
-    /// When an entry is damaged or of a newer schema, and what `f` returns.
+    /// Fails if an entry cannot be read, is damaged or has a newer schema. Passes on any error of `f`.
     pub fn each_entry<E: From<Error>>(
         &self,
         from: u64,

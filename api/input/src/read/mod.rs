@@ -36,7 +36,7 @@ impl Fault {
 /// Reads all documents of a file, as YAML or JSON.
 ///
 /// # Errors
-/// When it is neither, or a field is defined twice. Returns all problems that can be found at once.
+/// Fails if the file is neither YAML nor JSON, or defines a field twice. The error lists all problems that were found.
 pub fn documents(bytes: &[u8]) -> Result<Vec<Node>, Vec<Fault>> {
     match all(bytes) {
         (found, faults) if faults.is_empty() => Ok(found),

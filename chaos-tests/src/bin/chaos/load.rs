@@ -34,10 +34,10 @@ const RELEASE_WAIT: Duration = Duration::from_secs(3);
 pub struct Flags {
     #[command(flatten)]
     network: Clients,
-    /// Closed loop: so many clients are in flight at any time
+    /// Closed loop: N clients are in flight at any time
     #[arg(long, value_name = "N", default_value_t = 16, conflicts_with = "rate")]
     in_flight: usize,
-    /// Open loop: so many clients start each second, served or not
+    /// Open loop: N clients start each second, served or not
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
     /// The most clients that start
@@ -52,7 +52,7 @@ pub struct Flags {
     /// Seconds at the start that rates and latencies leave out
     #[arg(long, value_name = "SECONDS", default_value_t = 1.0)]
     warm: f64,
-    /// Afterwards the served clients renew (REBINDING) for so many seconds
+    /// Afterwards the served clients renew (REBINDING) for SECONDS seconds
     #[arg(long, value_name = "SECONDS")]
     renew: Option<f64>,
     /// Clients are PXE ROMs, and are told what to boot

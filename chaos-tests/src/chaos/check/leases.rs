@@ -25,7 +25,7 @@ fn holds(exchanges: &[Exchange]) -> Vec<Hold<'_>> {
     for exchange in exchanges {
         let ends = match (exchange.want, exchange.said) {
             (Intent::Release | Intent::Decline, _) => Some(exchange.start),
-            // It did not get the offer, so nothing changes.
+            // The client did not get the offered address, so nothing changes.
             (Intent::Bind, Response::Nak) => None,
             (_, Response::Nak) => Some(exchange.end),
             (_, Response::Ack) => {
@@ -62,7 +62,7 @@ fn holds(exchanges: &[Exchange]) -> Vec<Hold<'_>> {
 
 /// No two clients hold an address at a time.
 pub fn one_owner(exchanges: &[Exchange]) -> Vec<Violation> {
-    // By address, what was held last and for longest.
+    // For each address, the holds that have not ended yet.
     let mut owners: BTreeMap<Ipv4Addr, Vec<Hold<'_>>> = BTreeMap::new();
     let mut found = Vec::new();
     for hold in holds(exchanges) {
@@ -103,7 +103,7 @@ impl<'a> Returned<'a> {
 
     /// Whether this ACK may be such a confirmation.
     fn doubts(&self, ack: &Exchange) -> bool {
-        // What is committed lasts twice as long as what is promised.
+        // The committed lease time is twice the promised one.
         let committed = 2 * u64::from(LEASE) * SECOND;
         let key = ack.address.map(|address| (&*ack.mac, address));
         let returned = key.and_then(|key| self.0.get(&key));

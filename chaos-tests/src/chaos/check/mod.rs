@@ -46,7 +46,7 @@ pub enum Rule {
 /// The state of the cluster at the end, after recovery.
 #[derive(Clone, Debug, Default)]
 pub struct Last {
-    /// When it was asked.
+    /// When the state was read.
     pub at: u64,
     /// Who has which address.
     pub bound: BTreeMap<Ipv4Addr, String>,
@@ -66,7 +66,7 @@ pub struct Parts {
 }
 
 impl Parts {
-    /// Takes a history apart.
+    /// Splits a history by kind of record.
     pub fn of(records: Vec<Record>) -> Self {
         let mut parts = Self::default();
         for record in records {

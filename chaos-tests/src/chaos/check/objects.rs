@@ -7,10 +7,10 @@ use muster_linear::{Action, Operation, Told};
 use super::{Parts, Rule, Violation};
 use crate::chaos::history::{Call, Record};
 
-/// So many operations on an object are shown before the one that cannot be explained.
+/// How many operations on an object are shown before the one that cannot be explained.
 const SHOWN: usize = 30;
 
-/// Each object by itself: no operation touches two.
+/// Checks each object separately, because no operation touches two.
 pub fn linearizable(calls: &[Call]) -> Vec<Violation> {
     let mut histories: BTreeMap<&str, Vec<&Call>> = BTreeMap::new();
     for call in calls {

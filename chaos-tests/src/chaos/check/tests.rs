@@ -1,4 +1,4 @@
-//! Hand-written histories: a correct one, and for each rule some that break only that rule.
+//! Fixed histories: a correct one, and for each rule some that break only that rule.
 
 use std::collections::BTreeSet;
 
@@ -112,7 +112,7 @@ fn what_may_be_is_accepted() {
     let table = [
         vec![],
         vec![write(1, 1, 100), read(2, Some(1), 100), boot(true)],
-        // One ends, or is given back, before the other begins.
+        // One lease ends, or is released, before the other begins.
         vec![bind(ONE, 1, ADDRESS), bind(TWO, 42, ADDRESS)],
         vec![
             bind(ONE, 1, ADDRESS),
@@ -125,7 +125,7 @@ fn what_may_be_is_accepted() {
             exchange(ONE, 25, Intent::Release, Response::Nothing, ADDRESS),
             bind(TWO, 26, ADDRESS),
         ],
-        // It has taken another, and is refused what it had.
+        // The client has taken another address, and is refused its old one.
         vec![
             bind(ONE, 1, ADDRESS),
             bind(ONE, 5, OTHER),
@@ -151,7 +151,7 @@ fn what_may_be_is_accepted() {
             unknown,
             read(21, Some(3), 101),
         ],
-        // It was not alone any more, or not yet.
+        // The node was no longer alone, or not yet alone.
         vec![alone(), bind(ONE, 20, ADDRESS), bind(TWO, 9, OTHER)],
     ];
     for history in table {
@@ -163,7 +163,7 @@ fn what_may_be_is_accepted() {
 fn each_rule_is_broken_by_what_breaks_it() {
     let refused = exchange(ONE, 12, Intent::Rebind, Response::Nak, ADDRESS);
     let table = [
-        // Two at a time; the second after a release by another; by a renewal.
+        // Two clients hold an address: by a plain bind, after releasing another address, and after a renewal.
         (
             Rule::OneOwner,
             vec![bind(ONE, 1, ADDRESS), bind(TWO, 40, ADDRESS)],
@@ -185,7 +185,7 @@ fn each_rule_is_broken_by_what_breaks_it() {
                 bind(TWO, 50, ADDRESS),
             ],
         ),
-        // Refused what it has; moved by a renewal.
+        // A client is refused its own address; a renewal gives it another address.
         (
             Rule::LeaseKept,
             vec![bind(ONE, 1, ADDRESS), refused.clone()],
@@ -218,7 +218,7 @@ fn each_rule_is_broken_by_what_breaks_it() {
         (Rule::Linearizable, vec![read(3, Some(9), 101)]),
         // A read of a state that is older than one that was shown.
         (Rule::Fresh, vec![write(1, 1, 100), read(2, Some(1), 99)]),
-        // Alone: a new lease, a refusal, a write, a read.
+        // A node that is alone gives a new lease, refuses one, or answers a write or a read.
         (Rule::Minority, vec![alone(), bind(ONE, 12, ADDRESS)]),
         (
             Rule::Minority,
@@ -256,7 +256,7 @@ fn a_lease_that_is_not_there_at_the_end_is_lost() {
     let lost = BTreeSet::from([Rule::LeaseKept]);
     assert_eq!(rules(history(), &owners(TWO, TWO)), lost);
     assert_eq!(rules(history(), &owners(ONE, ONE)), lost);
-    // What has ended may be gone.
+    // A lease that has ended may be missing from the final state.
     let mut late = owners(TWO, ONE);
     late.at = 60 * SECOND;
     assert_eq!(rules(history(), &late), BTreeSet::new());

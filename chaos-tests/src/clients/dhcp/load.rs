@@ -45,9 +45,9 @@ impl Task {
 /// When clients start.
 #[derive(Clone, Copy, Debug)]
 pub enum Arrivals {
-    /// Closed loop: so many are in flight, and the next starts when one has ended.
+    /// Closed loop: this number of clients is in flight, and the next starts when one has ended.
     InFlight(usize),
-    /// Open loop: so many start each second. Latency counts from the moment they were due.
+    /// Open loop: this number of clients starts each second. Latency counts from the moment they were due.
     PerSecond(f64),
 }
 
@@ -56,8 +56,8 @@ pub enum Arrivals {
 pub struct Timeouts {
     /// How long each attempt waits for its answer; after the last the client gives up.
     pub waits: Vec<Duration>,
-    /// After so many unanswered REQUESTs a client sends a new DISCOVER. None: never, as firmware that stays with its
-    /// server (OVMF, most ROMs).
+    /// The number of unanswered REQUESTs after which a client sends a new DISCOVER. With None it never does, like
+    /// firmware that stays with its server (OVMF, most ROMs).
     pub restart_after: Option<usize>,
 }
 
@@ -100,9 +100,9 @@ impl Binding {
 pub struct GaveUp {
     /// The client.
     pub mac: Mac,
-    /// What it had asked for last.
+    /// What the client had asked for last.
     pub asking: MessageType,
-    /// When.
+    /// When the client gave up.
     pub at: Instant,
 }
 

@@ -25,7 +25,7 @@ pub struct Summary {
     pub repeats: usize,
     /// How often a client did not get its offer and restarted.
     pub refused: usize,
-    /// Seconds that the figures below are of; the time before is for warming up.
+    /// The length of the measured period in seconds, without the warm-up.
     pub seconds: f64,
     /// ACKs a second in that time.
     pub per_second: f64,
@@ -94,7 +94,7 @@ pub fn given_twice(given: &[Binding]) -> Vec<Duplicate> {
 }
 
 impl Latency {
-    /// Of these times.
+    /// Computes the percentiles of some durations.
     pub fn of(times: impl Iterator<Item = Duration>) -> Result<Self> {
         let mut histogram = Histogram::<u64>::new(3).context("making a histogram")?;
         for time in times {

@@ -1,6 +1,6 @@
-//! iPXE's script language, as far as scripts use it that boot machines: what iPXE of 2019 does with a
-//! line, and no more. It splits lines at white space, has no quotes, and goes on after a failed
-//! command only if `||` follows. A word that it does not know is an error, not passed over.
+//! An interpreter for the part of iPXE's script language that boot scripts use. It behaves like the iPXE of 2019: it
+//! splits lines at white space, has no quotes, and continues after a failed command only if `||` follows. An unknown
+//! word is an error.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -13,11 +13,11 @@ const MAGIC: &[u8] = b"#!ipxe";
 /// A script with more steps is in a busy loop.
 const STEPS_MAX: usize = 10_000;
 
-/// What a script acts upon.
+/// The machine that a script runs on.
 pub trait Platform {
     /// A setting, such as `net0/mac`; empty if there is none.
     fn setting(&self, name: &str) -> String;
-    /// Fetches a file. None: a silent server is waited for without end.
+    /// Fetches a file. `silence` is how long to wait for a silent server; None means no time-out.
     fn fetch(&mut self, uri: &str, silence: Option<Duration>) -> Result<Vec<u8>>;
     /// Asks for an address (`ifconf -c dhcp`).
     fn configure(&mut self) -> Result<()>;
@@ -28,31 +28,31 @@ pub trait Platform {
 /// A file that was fetched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Image {
-    /// What it is called.
+    /// Its name.
     pub name: String,
-    /// Its octets.
+    /// Its contents.
     pub octets: Vec<u8>,
 }
 
 /// How a script ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum End {
-    /// With a kernel.
+    /// The script boots a kernel.
     Boot {
         /// The kernel.
         kernel: Image,
-        /// What else is in memory, in load order.
+        /// The other images in memory, in load order.
         initrds: Vec<Image>,
-        /// The command line, the kernel's own name left out.
+        /// The command line, without the name of the kernel.
         args: Vec<String>,
     },
-    /// With another loader.
+    /// The script starts another loader.
     Loader(Image),
-    /// With the local disk.
+    /// The script boots the local disk.
     Disk,
-    /// Back in the firmware.
+    /// The script returns to the firmware.
     Exit {
-        /// Which takes it for a failure if it is not 0.
+        /// The exit code. The firmware treats any code but 0 as a failure.
         code: i32,
     },
 }
@@ -62,7 +62,7 @@ pub fn is_script(octets: &[u8]) -> bool {
     octets.starts_with(MAGIC)
 }
 
-/// Runs a script to its end. An error says which command failed with nothing after it.
+/// Runs a script to its end. An error names the command that failed without a fallback.
 pub fn run(platform: &mut impl Platform, script: &[u8]) -> Result<End> {
     let mut run = Run {
         platform,
@@ -76,7 +76,7 @@ pub fn run(platform: &mut impl Platform, script: &[u8]) -> Result<End> {
 
 struct Run<'a, P> {
     platform: &'a mut P,
-    /// In the order in which they were fetched.
+    /// The images, in the order in which they were fetched.
     images: Vec<Image>,
     /// Name and command line of the image that `boot` boots.
     kernel: Option<(String, Vec<String>)>,
@@ -84,7 +84,7 @@ struct Run<'a, P> {
     steps: usize,
 }
 
-/// What a command leads to.
+/// What the interpreter does after a command.
 enum Step {
     Next,
     Goto(String),
@@ -126,7 +126,7 @@ impl<P: Platform> Run<'_, P> {
         }
     }
 
-    /// One line: commands with `||`, `&&` and `;` between them.
+    /// Runs one line: commands with `||`, `&&` and `;` between them.
     fn line(&mut self, line: &str) -> Result<Step> {
         let words: Vec<&str> = line.split_whitespace().collect();
         let mut rest = words.as_slice();
@@ -180,7 +180,7 @@ impl<P: Platform> Run<'_, P> {
             }
             "set" | "clear" => {
                 let (variable, value) = arguments.split_first().context("set what?")?;
-                // With its type or without.
+                // The name may have a type, as in `name:int32`.
                 let name = variable.split(':').next().unwrap_or_default();
                 self.variables.insert(name.to_owned(), value.join(" "));
             }
@@ -235,7 +235,7 @@ impl<P: Platform> Run<'_, P> {
         Ok(Step::Next)
     }
 
-    /// Fetches an image; its name, and the words after its URI.
+    /// Fetches an image. Returns its name and the words after its URI.
     fn fetch(&mut self, arguments: &[&str]) -> Result<(String, Vec<String>)> {
         let wanted = Wanted::read(arguments)?;
         let octets = self.platform.fetch(wanted.uri, wanted.silence)?;
@@ -278,10 +278,10 @@ impl<P: Platform> Run<'_, P> {
         }
     }
 
-    /// Replaces each `${setting}` or `${setting:format}` of a word; what is not set is nothing.
+    /// Replaces each `${setting}` or `${setting:format}` in a word. An unset setting expands to nothing.
     fn expand(&self, word: &str) -> String {
         let mut text = word.to_owned();
-        // The innermost first, as iPXE does.
+        // Expands the innermost setting first, as iPXE does.
         while let Some(start) = text.rfind("${") {
             let Some(length) = text[start..].find('}') else {
                 return text;

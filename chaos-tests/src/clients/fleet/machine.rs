@@ -24,7 +24,7 @@ const fn millis(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// PXE 2.1 §2.2.5.
+/// The DHCP behavior of a PXE ROM (PXE 2.1 §2.2.5).
 const ROM: Behavior = Behavior {
     names: ["a PXE ROM's DISCOVER", "a PXE ROM's REQUEST"],
     discover: &[secs(4), secs(8), secs(16), secs(32)],
@@ -34,7 +34,7 @@ const ROM: Behavior = Behavior {
     accepts_naks: true,
 };
 
-/// Doubles from one second, up to ten.
+/// iPXE doubles its time-out from one second up to ten.
 const IPXE: Behavior = Behavior {
     names: ["iPXE's DISCOVER", "iPXE's REQUEST"],
     discover: &[secs(1), secs(2), secs(4), secs(8)],
@@ -79,13 +79,13 @@ const TFTP_OVMF: tftp::Settings = tftp::Settings {
     sees_icmp: true,
 };
 
-/// OVMF's HTTP. It tries to connect for the whole time of a boot entry.
+/// The HTTP time-outs of OVMF. It tries to connect for the whole time of a boot entry.
 const HTTP_OVMF: Timeouts = Timeouts {
     connect: secs(62),
     silence: secs(5),
 };
 
-/// How long iPXE tries to connect; on a connection it waits without end.
+/// How long iPXE tries to connect. Once connected, it has no time-out.
 const CONNECT_IPXE: Duration = millis(16_100);
 
 /// How long the payload waits for one node.
@@ -100,7 +100,7 @@ const PAYLOAD_ROUNDS: usize = 20;
 /// How long a BIOS with boot sequence retry waits before it restarts its boot order.
 const BIOS_RETRY: Duration = secs(5);
 
-/// What a machine starts with.
+/// The firmware of a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Model {
     /// BIOS whose network card has iPXE as its ROM; restarts its boot order when nothing boots.
@@ -122,10 +122,10 @@ enum Entry {
 }
 
 impl Model {
-    /// All of them.
+    /// All models.
     pub const ALL: [Self; 4] = [Self::BiosIpxe, Self::BiosPxe, Self::UefiPxe, Self::UefiHttp];
 
-    /// For reports.
+    /// The name of the model in reports.
     pub fn name(self) -> &'static str {
         match self {
             Self::BiosIpxe => "BIOS, iPXE ROM",
@@ -148,7 +148,7 @@ impl Model {
         matches!(self, Self::BiosIpxe | Self::BiosPxe)
     }
 
-    /// Its vendor class before its loader runs.
+    /// The vendor class and the architecture that the firmware sends before a loader runs.
     fn class(self, entry: Entry) -> (&'static str, u16) {
         match (self.is_bios(), entry) {
             (true, _) => ("PXEClient:Arch:00000:UNDI:002001", 0),
@@ -158,7 +158,7 @@ impl Model {
     }
 }
 
-/// What machines boot. The files reveal missing, doubled or foreign octets.
+/// The files that machines boot. Their contents reveal missing, repeated or wrong bytes.
 #[derive(Debug)]
 pub struct Content {
     /// The kernel.
@@ -169,32 +169,32 @@ pub struct Content {
 
 /// A machine that is switched on.
 pub struct Machine<'a> {
-    /// What it is.
+    /// Its firmware.
     pub model: Model,
     /// Its DHCP identity.
     pub client: Client,
     /// The host that has its addresses.
     pub host: &'a Host,
-    /// Where it asks for them.
+    /// The segment on which it sends DHCP requests.
     pub segment: &'a Segment<'a>,
-    /// What it is to boot.
+    /// The files that it is expected to boot.
     pub content: &'a Content,
     /// Its deadline.
     pub end: Instant,
 }
 
-/// What firmware has when it begins to load a file.
+/// The state of the firmware when it begins to load a file.
 struct Booting<'a, 'b> {
     machine: &'b Machine<'a>,
     journal: &'b mut Journal,
     address: Ipv4Addr,
-    /// Where a file without a scheme is, and the file.
+    /// The TFTP server, for file names without a URL scheme.
     server: Ipv4Addr,
     file: String,
 }
 
 impl<'a> Machine<'a> {
-    /// Boots until it has called back, or its firmware has nothing left to try.
+    /// Boots the machine until it has called back, or its firmware has nothing left to try.
     pub fn run(&self, journal: &mut Journal) -> Result<()> {
         loop {
             for entry in self.model.entries() {
@@ -212,7 +212,7 @@ impl<'a> Machine<'a> {
         }
     }
 
-    /// One entry of the boot order, to the callback.
+    /// Runs one entry of the boot order, up to the callback.
     fn boot(&self, entry: Entry, journal: &mut Journal) -> Result<()> {
         let mut image = match entry {
             Entry::Ipxe => self.loader(journal)?,
@@ -239,7 +239,7 @@ impl<'a> Machine<'a> {
         }
     }
 
-    /// What the ROM or UEFI does: it loads a loader.
+    /// Simulates the ROM or UEFI, which fetches a loader.
     fn firmware(&self, entry: Entry, journal: &mut Journal) -> Result<()> {
         let (class, architecture) = self.model.class(entry);
         let mut client = self.pxe(class, architecture);
@@ -265,7 +265,7 @@ impl<'a> Machine<'a> {
         Ok(())
     }
 
-    /// HEAD for the size, then GET on the same connection.
+    /// Sends HEAD for the size, then GET on the same connection.
     fn load_by_http(&self, from: Ipv4Addr, url: &str) -> Result<Vec<u8>> {
         let url = Url::parse(url)?;
         let mut connection = Connection::open(from, url.server, HTTP_OVMF)?;
@@ -279,7 +279,7 @@ impl<'a> Machine<'a> {
         Ok(loader.body)
     }
 
-    /// What iPXE does, in the ROM or loaded: it asks for an address and boots what comes with it.
+    /// Simulates iPXE, in the ROM or loaded: asks for an address and runs the boot file that DHCP names.
     fn loader(&self, journal: &mut Journal) -> Result<End> {
         let mut booting = Booting {
             machine: self,
@@ -298,7 +298,7 @@ impl<'a> Machine<'a> {
         ipxe::run(&mut booting, &octets)
     }
 
-    /// What the kernel and its payload do: ask for an address, call back.
+    /// Simulates the kernel and its payload: asks for an address and calls back.
     fn system(&self, args: &[String], journal: &mut Journal) -> Result<()> {
         let mut client = self.client.clone();
         client

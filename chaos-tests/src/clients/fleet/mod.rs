@@ -1,7 +1,8 @@
 //! Many simulated machines at once: DORA, loader, DORA of iPXE, script, initrd and kernel, DORA of the system,
 //! callback. Hundreds share one host: each sends DHCP with its own MAC, and the host takes their addresses.
 //!
-//! [`machine`] is one of them, [`segment`] its DHCP, [`ipxe`] its script interpreter, [`progress`] how far it has come.
+//! [`machine`] simulates one machine, [`segment`] does its DHCP, [`ipxe`] runs its script, and [`progress`] records its
+//! stages.
 
 pub mod ipxe;
 pub mod machine;
@@ -28,7 +29,7 @@ use progress::{Journal, Progress, Stage};
 use report::{MachineResult, Report};
 use segment::Segment;
 
-/// Each machine takes a thread.
+/// The most machines in one run. Each machine needs a thread.
 pub const MACHINES_MAX: u32 = 1000;
 
 /// The machines' network: wider than the nodes', and mostly free, as provisioning networks are.
@@ -42,7 +43,8 @@ routers: [10.77.0.1]
 lease_secs: 3600
 ";
 
-/// Sizes of kernel and initrd: so large that most machines are in a transfer at any time, and small enough for many.
+/// The sizes of kernel and initrd: large enough that most machines are in a transfer at any time, and small enough for
+/// many machines.
 const KERNEL_SIZE: usize = 768 * 1024;
 const INITRD_SIZE: usize = 512 * 1024;
 
@@ -57,11 +59,11 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Plan {
     /// How many machines are switched on.
     pub machines: u32,
-    /// Over which time.
+    /// The period over which the machines are switched on.
     pub spread: Duration,
-    /// The share of machines that have a script when the leader is killed; None: it lives.
+    /// The leader is killed when this share of the machines has its script. With None, it is not killed.
     pub kill_at: Option<f64>,
-    /// When machines that are not up count as lost.
+    /// The time after which a machine that is not up counts as lost.
     pub timeout: Duration,
 }
 
@@ -83,17 +85,17 @@ pub fn boot(cluster: &Cluster, plan: &Plan) -> Result<Report> {
     Ok(report)
 }
 
-/// Machines that boot.
+/// The machines of a run in progress.
 pub struct Started<'a> {
-    /// Since when.
+    /// When the run started.
     pub at: Instant,
-    /// How far they are.
+    /// How many machines have passed each stage.
     pub progress: &'a Progress,
-    /// Whether all of them have ended.
+    /// Whether all machines have finished.
     pub over: &'a dyn Fn() -> bool,
 }
 
-/// Switches machines on while something happens. All nodes run again at the end.
+/// Boots machines while a closure of the caller runs. All nodes run again at the end.
 pub fn boot_while<T>(
     cluster: &Cluster,
     plan: &Plan,
@@ -134,7 +136,7 @@ pub fn boot_while<T>(
     Ok((report, happened))
 }
 
-/// A host that machines are on, with all their addresses.
+/// Creates the host that runs the machines and holds their addresses.
 pub fn fleet_host(lab: &Lab) -> Result<Host> {
     let fleet_host = lab.host(&lab.unique("hall"), Some([10, 77, 0, 5].into()))?;
     widen(&fleet_host)?;
@@ -143,7 +145,7 @@ pub fn fleet_host(lab: &Lab) -> Result<Host> {
     Ok(fleet_host)
 }
 
-/// Tells a host that all of the machines' network is on its segment.
+/// Tells a host that the whole network of the machines is on its segment.
 pub fn widen(host: &Host) -> Result<()> {
     host.run("ip", &["route", "replace", NETWORK, "dev", "eth0"])
         .map(drop)
@@ -169,7 +171,7 @@ pub fn install(cluster: &Cluster, clients: &[Client], objects: &str) -> Result<C
     Ok(content)
 }
 
-/// Octets that do not repeat at any length that files are cut at.
+/// Pseudo-random bytes, so that a repeated or misplaced block changes the file.
 fn pattern(length: usize, seed: u32) -> Vec<u8> {
     let mut state = seed;
     let next = || {
@@ -190,7 +192,7 @@ fn run(
     let port = Port::Direct(PacketSocket::open(fleet_host)?.only_datagrams()?);
     let segment = Segment::new(&port);
     let end = Instant::now() + plan.timeout;
-    // Threads that are started on the host are on it too.
+    // Threads that are started in the host's network namespace inherit it.
     let results = fleet_host.inside(|| {
         std::thread::scope(|scope| {
             let listening = scope.spawn(|| segment.listen());

@@ -1,4 +1,4 @@
-//! How far machines have come, and what failed.
+//! The progress and the failures of booting machines.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -10,26 +10,26 @@ use serde::Serialize;
 /// A completed stage of a boot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum Stage {
-    /// DORA of the firmware.
+    /// The firmware has its address.
     Address,
-    /// First-stage loader, by TFTP or HTTP.
+    /// The first-stage loader is loaded, by TFTP or HTTP.
     Loader,
-    /// DORA of iPXE.
+    /// iPXE has its address.
     LoaderAddress,
-    /// Boot script.
+    /// The boot script is loaded.
     Script,
-    /// Initial RAM disk.
+    /// The initrd is loaded.
     Initrd,
-    /// Kernel, which is started.
+    /// The kernel is loaded and started.
     Kernel,
-    /// DORA of the operating system.
+    /// The operating system has its address.
     System,
-    /// Report, committed.
+    /// The callback is committed.
     Callback,
 }
 
 impl Stage {
-    /// All of them, in order.
+    /// All stages, in order.
     pub const ALL: [Self; 8] = [
         Self::Address,
         Self::Loader,
@@ -41,7 +41,7 @@ impl Stage {
         Self::Callback,
     ];
 
-    /// For reports.
+    /// The name of the stage in reports.
     pub fn name(self) -> &'static str {
         match self {
             Self::Address => "firmware's DORA",
@@ -56,7 +56,7 @@ impl Stage {
     }
 }
 
-/// How many machines have passed which stage, while they run.
+/// Live counts of the machines that have passed each stage.
 #[derive(Debug, Default)]
 pub struct Progress([AtomicUsize; Stage::ALL.len()]);
 
@@ -71,7 +71,7 @@ impl Progress {
 #[derive(Debug)]
 pub struct Journal {
     progress: Arc<Progress>,
-    /// Since the stage before, or a failure.
+    /// When the last stage ended, or the last failure happened.
     since: Instant,
     /// What each stage took, in the order in which they were passed.
     pub stages: Vec<(Stage, Duration)>,
@@ -83,7 +83,7 @@ pub struct Journal {
     pub anew: usize,
     /// What went wrong, in order.
     pub setbacks: Vec<String>,
-    /// Its system, once that has called back.
+    /// The booted system, once it has called back.
     pub system: Option<System>,
 }
 
@@ -97,7 +97,7 @@ pub struct System {
 }
 
 impl Journal {
-    /// Of a machine that is switched on now.
+    /// Starts the log of a machine that is switched on now.
     pub fn new(progress: &Arc<Progress>) -> Self {
         Self {
             progress: Arc::clone(progress),
@@ -111,7 +111,7 @@ impl Journal {
         }
     }
 
-    /// A stage is passed.
+    /// Records that a stage is complete.
     pub fn done(&mut self, stage: Stage) {
         let now = Instant::now();
         self.stages.push((stage, now.duration_since(self.since)));
@@ -119,20 +119,20 @@ impl Journal {
         self.progress.0[stage as usize].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A fetch failed; the script knows what to try then.
+    /// Records a failed fetch for which the script has a fallback.
     pub fn fell_back(&mut self, error: &Error) {
         self.fall_backs += 1;
         self.setbacks.push(format!("{error:#}"));
     }
 
-    /// An entry of the boot order failed.
+    /// Records that an entry of the boot order failed.
     pub fn failed(&mut self, error: &Error) {
         self.next_entries += 1;
         self.setbacks.push(format!("the entry fails: {error:#}"));
         self.since = Instant::now();
     }
 
-    /// The boot order restarts.
+    /// Records that the boot order restarts.
     pub fn begins_anew(&mut self) {
         self.anew += 1;
     }

@@ -1,5 +1,5 @@
-//! A site that is worth a look in the console: racks of simulated machines, some installed, some being installed, some
-//! late and some failed. They really boot; only their installer is played here.
+//! A sample site for the console: racks of simulated machines whose installs are done, running, late or failed. The
+//! machines go through the whole network boot. This module simulates their installer.
 
 use std::fs;
 use std::time::Duration;
@@ -16,10 +16,10 @@ use crate::lab::{Host, content};
 
 /// The installer of the simulated machines.
 const INSTALLER: &str = include_str!("../../../fixtures/racks/installer.yaml");
-/// What else the site has.
+/// The other objects of the site.
 const SITE: &str = include_str!("../../../fixtures/racks/site.yaml");
 
-/// What becomes of the machines of each rack: Installed, Under way, Late, Failed, or nothing.
+/// One letter for each machine of each rack: Installed, Under way, Late, Failed, or `.` for no install.
 const FATES: [&str; 3] = ["IIIIIIIIIIII", "IIUUULUUFULU", "UUFU........"];
 
 /// The host that the machines are on, and what they boot.
@@ -31,7 +31,7 @@ pub struct Racks {
 }
 
 impl Racks {
-    /// Gives a cluster the bootenv `lab-install`.
+    /// Creates the bootenv `lab-install` in a cluster.
     pub fn new(cluster: &Cluster) -> Result<Self> {
         let [kernel, initrd] = [1, 2].map(|seed| pattern(64 << 10, seed));
         for (octets, name) in [(&kernel, "vmlinuz"), (&initrd, "initrd.img")] {
@@ -129,13 +129,13 @@ impl Racks {
         self.go_on()
     }
 
-    /// Lets the installs that are under way report, so that they are not late.
+    /// Sends a report for each running install, so that it does not become late.
     pub fn go_on(&self) -> Result<()> {
         let mut systems = self.under_way.iter();
         systems.try_for_each(|it| self.report(it, None, "the installer writes the disk"))
     }
 
-    /// Sends a report to the first node that takes it. One with a status ends the install.
+    /// Sends a report to the first node that accepts it. A report with a status ends the install.
     fn report(&self, system: &System, status: Option<&str>, text: &str) -> Result<()> {
         let value = |name| system.args.iter().find_map(|it| it.strip_prefix(name));
         let send = |url: &str| {

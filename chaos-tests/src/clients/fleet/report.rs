@@ -28,7 +28,7 @@ pub struct MachineResult {
 }
 
 impl MachineResult {
-    /// Of a machine that has come to an end.
+    /// Collects the result of a machine that has finished.
     pub fn new(machine: &Machine<'_>, journal: Journal, took: Duration, ended: Result<()>) -> Self {
         let up = ended.is_ok();
         let mut setbacks = journal.setbacks;
@@ -66,43 +66,43 @@ pub struct Report {
     pub started: usize,
     /// Machines that have called back.
     pub up: usize,
-    /// Seconds for all of it.
+    /// The duration of the run, in seconds.
     pub seconds: f64,
-    /// Who was killed.
+    /// The node that was killed, if any.
     pub killed: Option<Killed>,
-    /// By firmware.
+    /// Boot times by firmware.
     pub models: Vec<Figures>,
-    /// By stage.
+    /// Times by stage.
     pub stages: Vec<Figures>,
     /// Retransmitted DHCP messages.
     pub dhcp_repeats: BTreeMap<&'static str, usize>,
-    /// Fetches of a script or a system that failed, after which it turned to another node.
+    /// Failed fetches of a script or a system, after which the machine tried another node.
     pub fall_backs: usize,
-    /// Machines whose firmware turned to another entry of its boot order, or to its first again.
+    /// Machines whose firmware tried another entry of its boot order, or the first entry again.
     pub next_entries: usize,
     /// Those of them whose BIOS restarted its boot order.
     pub anew: usize,
-    /// How often one machine at most turned to another entry of its boot order.
+    /// The largest number of times that one machine moved to another entry of its boot order.
     pub most_entries: usize,
-    /// What went wrong, with how often.
+    /// The failures, each with its count.
     pub setbacks: BTreeMap<String, usize>,
     /// Machines that are not up, and their failures.
     pub lost: Vec<String>,
 }
 
-/// Times of one kind.
+/// The timings of one firmware or one stage.
 #[derive(Clone, Debug, Serialize)]
 pub struct Figures {
-    /// The kind.
+    /// The name of the firmware or the stage.
     pub name: &'static str,
-    /// How many.
+    /// The number of samples.
     pub count: usize,
-    /// How long.
+    /// The distribution of the durations.
     pub took: Latency,
 }
 
 impl Report {
-    /// Sums up.
+    /// Computes the report from the results of the machines.
     pub fn new(
         results: &[MachineResult],
         dhcp_repeats: BTreeMap<&'static str, usize>,
@@ -164,8 +164,7 @@ impl Report {
         self.up == self.started
     }
 
-    /// Whether no machine gave up more than one boot entry: after one death each was served within its firmware's
-    /// limits.
+    /// Whether no machine gave up more than one boot entry. One dead node must not cost a machine more than that.
     pub fn within_limits(&self) -> bool {
         self.most_entries <= 1
     }

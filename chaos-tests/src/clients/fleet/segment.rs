@@ -27,7 +27,7 @@ pub struct Segment<'a> {
 /// How a client asks for an address. After the last time-out it gives up.
 #[derive(Clone, Copy, Debug)]
 pub struct Behavior {
-    /// What its DISCOVERs and REQUESTs are called in reports.
+    /// The names of its DISCOVERs and REQUESTs in reports.
     pub names: [&'static str; 2],
     /// The time-outs of a DISCOVER.
     pub discover: &'static [Duration],
@@ -44,16 +44,16 @@ pub struct Behavior {
 /// Which of several offers is taken, and when.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OfferChoice {
-    /// The first, at once.
+    /// The first offer, at once.
     First,
-    /// The first that came, when the time of the DISCOVER is over (OVMF).
+    /// The first offer, but only after the time-out of the DISCOVER (OVMF).
     FirstOfWait,
-    /// The first if it says not to wait for proxyDHCP, else the last within this time (iPXE).
+    /// The first offer if it says not to wait for proxyDHCP, else the last offer within this time (iPXE).
     Last(Duration),
 }
 
 impl<'a> Segment<'a> {
-    /// On this port, which nobody else reads.
+    /// Creates a dispatcher for `port`. Nobody else may read from that port.
     pub fn new(port: &'a Port) -> Self {
         Self {
             port,
@@ -70,7 +70,7 @@ impl<'a> Segment<'a> {
                 continue;
             };
             if let Some(client) = self.waiting().get(&reply.message.xid()) {
-                // It may just have given up.
+                // The client may just have given up.
                 let _ = client.send(reply);
             }
         }
@@ -213,12 +213,12 @@ fn first(
     }
 }
 
-/// Option 175.176 of 1: no proxyDHCP server is to be waited for.
+/// Whether option 175.176 is 1, which tells iPXE not to wait for a proxyDHCP server.
 fn says_no_proxy(reply: &Reply) -> bool {
     octets(reply, 175).is_some_and(|value| value.windows(3).any(|part| part == [176, 1, 1]))
 }
 
-/// Whether a reply is for UEFI's HTTP Boot, which takes no other.
+/// Whether a reply is marked for UEFI HTTP Boot, which ignores all other replies.
 pub fn is_for_http(reply: &Reply) -> bool {
     octets(reply, 60) == Some(b"HTTPClient")
 }
@@ -231,7 +231,7 @@ fn octets(reply: &Reply, code: u8) -> Option<&[u8]> {
     }
 }
 
-/// What a reply says about booting: the server and the file there.
+/// The boot server and the boot file that a reply names.
 pub fn boot_file(reply: &Reply) -> Option<(Ipv4Addr, String)> {
     let file = octets(reply, 67).or_else(|| reply.message.fname())?;
     let file = file.split(|octet| *octet == 0).next()?;

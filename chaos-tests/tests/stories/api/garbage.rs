@@ -58,7 +58,7 @@ fn tftp_refusals(cluster: &Cluster, host: &Host) -> Result<()> {
     Ok(())
 }
 
-/// Nodes run and answer clients as ever.
+/// Checks that the nodes still run and answer clients.
 fn serves(cluster: &Cluster) -> Result<()> {
     let clients = cluster.lab().host("clients", None)?;
     Port::direct(&clients)?.bind(&Client::numbered(1, 1).pxe())?;
@@ -114,7 +114,7 @@ fn datagrams(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> 
                 _ => good[..random.below(good.len())].to_vec(),
             };
             for node in cluster.nodes() {
-                // A closed port would be told by the next send.
+                // The socket is not connected, so a closed port does not make this fail.
                 socket.send_to(&bytes, (node.address(), port))?;
             }
             if port != 69 && number % 10 == 0 {
@@ -127,7 +127,7 @@ fn datagrams(cluster: &Cluster, host: &Host, random: &mut Random) -> Result<()> 
             }
         }
         if number % 50 == 0 {
-            // Faster than a socket's buffer is emptied, garbage would only be lost.
+            // The pause lets the nodes empty their socket buffers. Otherwise the kernel would drop the garbage.
             std::thread::sleep(Duration::from_millis(10));
         }
     }

@@ -51,7 +51,7 @@ fn every_node_serves_what_one_was_given() -> Result<()> {
 
 /// A disk of this size spares 192 MiB for the log.
 const DISK: u64 = 768 << 20;
-/// What is left of it is too little for artifacts, and plenty for the log.
+/// This much free space is too little for artifacts, and plenty for the log.
 const LEFT: u64 = 150 << 20;
 
 #[test]
@@ -67,7 +67,7 @@ fn a_disk_that_gets_full_takes_no_artifacts_and_its_node_goes_on() -> Result<()>
         let dir = cluster.lab().dir().to_owned();
         let [first, full] = [0, 2].map(|index| cluster.node(index));
 
-        // Too long for the disk: not a single octet is taken.
+        // The file is too large for the disk, so the node accepts none of it.
         let endless = dir.join("endless");
         File::create(&endless)?.set_len(DISK)?;
         refused(full, &endless, "not available for artifacts")?;
@@ -253,7 +253,7 @@ fn shown(cluster: &Cluster, node: usize, path: &str) -> Result<Shown> {
     cluster.node(node).cli(&["artifacts", "get", path])?.json()
 }
 
-/// Waits until every node knows that so many hold it.
+/// Waits until every node knows that `count` nodes hold the artifact at `path`.
 fn wait_holders(cluster: &Cluster, path: &str, count: usize) -> Result<()> {
     for node in 0..cluster.nodes().len() {
         wait_until(&format!("{count} holders of {path}"), TIMEOUT, || {

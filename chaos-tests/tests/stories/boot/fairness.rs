@@ -18,7 +18,7 @@ const LARGE: usize = 4 << 20;
 const SMALL: usize = 1 << 20;
 
 const BY_HTTP: usize = 64;
-/// From one address no more than 32 run, and one that was read may still run.
+/// A node runs at most 32 transfers for one address, and a transfer that the client has finished may still count.
 const BY_TFTP: usize = 16;
 
 /// Files that each client must fetch before the end.

@@ -56,7 +56,7 @@ impl Machine {
         curl(&self.host, &[&url])
     }
 
-    /// Reads its script from a node; the token in it.
+    /// Reads the machine's script from a node. Returns the token in it.
     fn begin(&self, node: &Node) -> Result<String> {
         let script = self.script(node)?;
         let token = script.split("token=").nth(1).map(str::split_whitespace);
@@ -126,13 +126,13 @@ fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
         let [a, b, c] = [0, 1, 2].map(|step| cluster.node((leader + step) % 3));
         order(a, "3")?;
         let token = machine.begin(b)?;
-        // What a node saw last goes with it.
+        // A node's latest observations are lost when it dies.
         wait_until("what was seen to be written", TIMEOUT, || {
             Ok(facts(b)?.iter().any(|it| is(it, "bound")).then_some(()))
         })?;
         a.kill()?;
-        // At once, while there is no leader: the node keeps the machine until there is one, or has
-        // it ask again.
+        // The machine asks at once, while there is no leader. The node holds the request until there is one, or makes
+        // the machine ask again.
         let again = wait_until("a script", TIMEOUT, || Ok(machine.begin(c).ok()))?;
         ensure!(again == token, "it is the same attempt");
         machine.load(c)?;
@@ -185,7 +185,7 @@ fn a_loop_of_installs_is_broken_on_whichever_node_it_turns() -> Result<()> {
         let [first, second, third] = [0, 1, 2].map(|index| cluster.node(index));
         order(first, "2")?;
 
-        // A node alone destroys nothing.
+        // A node without a quorum serves nothing that can destroy data.
         second.kill()?;
         third.kill()?;
         wait_alone(&cluster, 0)?;

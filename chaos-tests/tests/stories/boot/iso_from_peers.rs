@@ -12,7 +12,7 @@ use muster_chaos::lab::{Host, Lab, run, wait_until};
 
 use crate::{TIMEOUT, curl, wait_alone, with_logs};
 
-/// So many that their folder takes several requests to a peer.
+/// Enough packages that reading their folder takes several requests to a peer.
 const PACKAGES: usize = 1200;
 
 #[test]

@@ -1,5 +1,5 @@
-//! Drills on a site that works: a node fails on order, the report says what clients saw of it, and
-//! nothing of the drill stays but the report.
+//! Drills on a healthy site: a node fails on request, and the report says what clients noticed. The drill leaves only
+//! its report behind.
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::invariant;
@@ -113,7 +113,7 @@ fn kill(cluster: &Cluster) -> Result<Value> {
         })?;
         if !drilled.is_finished() {
             ensure!(node.wait_end(TIMEOUT)?.is_none(), "it was not killed");
-            // Started at once it might lead again before anyone else does.
+            // If the node were started at once, it might become the leader again.
             cluster.wait_leader(TIMEOUT)?;
             node.start()?;
         }

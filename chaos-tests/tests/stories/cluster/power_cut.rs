@@ -19,7 +19,7 @@ use crate::{TIMEOUT, with_logs};
 /// Writes before the failure.
 const LEASES: usize = 200;
 const OBJECTS: usize = 1;
-/// The cut comes within so many more.
+/// The power is cut after at most this number of further leases.
 const LEASES_MORE: u64 = 400;
 
 cases! {

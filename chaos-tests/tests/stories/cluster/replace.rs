@@ -12,7 +12,7 @@ use muster_chaos::lab::{content, wait_until};
 
 use crate::{TIMEOUT, with_logs};
 
-/// One may be dead and another die, and the rest is a majority, also beside a sixth.
+/// With five nodes, a majority remains when two are dead, even after a sixth has joined.
 const VOTERS: usize = 5;
 /// Acknowledged before the leader dies, and once more after.
 const LEASES: usize = 50;
@@ -133,7 +133,7 @@ fn while_watching(cluster: &Cluster, happens: impl FnOnce() -> Result<()>) -> Re
         let watching = scope.spawn(|| {
             let mut most = 0;
             while !over.load(Ordering::Relaxed) {
-                // One that does not answer sees nothing.
+                // A node that does not answer is not counted.
                 let seen = cluster
                     .nodes()
                     .iter()

@@ -89,7 +89,7 @@ fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
             text("/object/address") == Some("10.77.0.150") && text("/object/by").is_some(),
             "{event:#}"
         );
-        // The other address is free, and is not taken for one in use.
+        // The other address is free, and must not be treated as in use.
         let client = Client::numbered(1, 1);
         let bound = wait_until("the other address to be had", TIMEOUT, || {
             port.bind(&client).map(Some)

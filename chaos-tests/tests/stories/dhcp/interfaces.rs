@@ -43,7 +43,7 @@ fn interfaces_are_followed() -> Result<()> {
             ip(host, "address delete 192.168.77.1/24 dev lan")?;
             ip(host, "address add 192.168.78.1/24 broadcast + dev lan")?;
             served(&port, round, "192.168.78.1")?;
-            // The second time the interface of this name is another one.
+            // The second time, a new interface has the same name.
             ip(host, "link delete dev lan")?;
         }
         Ok(())

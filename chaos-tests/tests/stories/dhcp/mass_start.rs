@@ -28,7 +28,7 @@ const SPREAD_SECS: u32 = 5;
 const STALE: &str =
     "muster_dhcp_outcomes_total{type=\"discover\",outcome=\"silence\",reason=\"stale\"}";
 
-/// With the time-outs of ROMs, which do not restart: none gives up.
+/// The clients have the time-outs of ROMs and do not restart. No client may give up.
 #[test]
 fn all_machines_are_served_after_a_power_cut() -> Result<()> {
     start_at_once(2_000)
@@ -76,7 +76,7 @@ fn what_waited_for_too_long_is_not_answered() -> Result<()> {
         let discover = Client::numbered(1, 1).discover();
         let sent = Instant::now();
         port.send(&discover)?;
-        // It grows old.
+        // The request becomes stale.
         let answer = port.first(&discover, Duration::from_secs(4))?;
         ensure!(answer.is_none(), "a stopped node answers");
         for node in cluster.nodes() {

@@ -189,7 +189,7 @@ fn promises_nothing(cluster: &Cluster, port: &Port, alone: usize, family: u8) ->
         }
     }
     let node = cluster.node(alone);
-    // Nor does it say that something is not there which the others may have made meanwhile.
+    // The node must not answer "not found" either: the others may have created the object meanwhile.
     let writes: [(&[&str], &str); 3] = [
         (&["create", "-f", "-"], "name: nobody\n"),
         (&["patch", "made-elsewhere", "-f", "-"], "params: {}\n"),
@@ -236,7 +236,7 @@ fn serves_a_rack(own: Ipv4Addr, node: &Node) -> Result<()> {
             ensure!(text.contains("this node cannot reach a quorum"), "{text}");
             Ok(())
         };
-        // With one answered the others wait.
+        // When one request is answered, the others are still waiting.
         configurations.pop().map(arrived).transpose()?;
         let loader = tftp::read(own, node.address(), "undionly.kpxe", &Settings::IPXE);
         ensure!(loader.context("the loader")?.len() > 10_000, "no loader");

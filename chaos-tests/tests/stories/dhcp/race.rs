@@ -35,7 +35,7 @@ lease_secs: 3600
 /// Counts writes that were refused because another client was first.
 const LOST: &str = "muster_dhcp_rejected_total";
 
-/// The leader dies among them.
+/// The leader dies while the clients race.
 #[test]
 fn no_address_has_two_owners() -> Result<()> {
     let cluster = Cluster::found(3)?;
@@ -84,8 +84,8 @@ fn places(cluster: &Cluster) -> Result<Vec<Port>> {
     Ok(ports)
 }
 
-/// Gets addresses for so many clients at each port, `at_once` at a time, while something happens. Each must get its
-/// own.
+/// Gets addresses for `counts[i]` clients at port `i`, `at_once` at a time, while `meanwhile` runs. Each client must
+/// get its own address.
 fn race(
     ports: &[Port],
     counts: [u32; 3],

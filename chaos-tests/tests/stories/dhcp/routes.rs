@@ -83,7 +83,7 @@ fn served_by(relay: &Host, server: Ipv4Addr) -> Result<()> {
     Ok(())
 }
 
-/// The way back to the clients is by the default route, on another card than that which relays know.
+/// The default route leads back to the clients, through another card than the one that relays send to.
 #[test]
 fn replies_take_the_way_that_the_routes_say() -> Result<()> {
     let cluster = Cluster::found(1)?;

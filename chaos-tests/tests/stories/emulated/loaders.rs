@@ -160,7 +160,7 @@ mod long {
             cluster.apply(&(content::subnet_without_advertisements() + loaders))?;
             let silent = boots(&cluster, Firmware::Bios, &by)?;
             println!("two stages of iPXE: {silent:?}, with advertisements {advertised:?}");
-            // Twice 13 s and more, less what a busy host takes longer.
+            // The two waits would take more than 13 s each. The limit leaves a margin for a busy host.
             ensure!(
                 advertised + Duration::from_secs(10) < silent,
                 "iPXE waited for a router"

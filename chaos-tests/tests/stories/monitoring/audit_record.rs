@@ -34,7 +34,7 @@ fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
     stays_whole(600, 3, Some(limits))
 }
 
-/// With so many leases, and so many hundreds of changes after the removal.
+/// Runs the story with `leases` leases, and `hundreds` × 100 changes after the removal.
 fn stays_whole(leases: u32, hundreds: u32, settings: Option<&str>) -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
     let dir = tempfile::tempdir()?;
@@ -206,7 +206,7 @@ fn take_and_release(cluster: &Cluster, leases: u32) -> Result<()> {
     Ok(())
 }
 
-/// Adds so many entries to the record, if each call has another version.
+/// Adds `count` entries to the record, provided that each call has another `version`.
 fn write_profiles(node: &Node, count: u32, version: u32) -> Result<()> {
     let profiles = (0..count).map(
         |n| json!({"kind": "profile", "name": format!("p{n}"), "params": {"version": version}}),

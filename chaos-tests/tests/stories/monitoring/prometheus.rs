@@ -73,7 +73,7 @@ fn promtool(arguments: &[&str]) -> Result<()> {
     run(command.args(arguments).current_dir(prometheus::files())).map(drop)
 }
 
-/// How often each node was scraped, at least: a rate takes two samples of what is counted.
+/// The fewest scrapes of any node. A rate needs two samples of a counter.
 fn samples(prometheus: &Prometheus) -> Result<f64> {
     let scraped = "min(sum_over_time(up{job=\"muster\"}[5m])) and count(up{job=\"muster\"}) == 3";
     let found = prometheus.query(scraped)?;
@@ -122,7 +122,7 @@ fn panels_show_something(prometheus: &Prometheus) -> Result<()> {
             _ => shown += 1,
         }
     }
-    // Where nothing is wrong there is nothing to show of it.
+    // Queries about failures have no data while nothing fails.
     ensure!(shown >= 40, "{shown} panels show something, not {empty:?}");
     Ok(())
 }
@@ -165,7 +165,7 @@ fn is_ours(name: &str) -> bool {
     name.starts_with("muster_") || name.starts_with("process_")
 }
 
-/// Every metric that an expression names is one of those.
+/// Checks that every metric in an expression is in the catalogue.
 fn check_names(known: &BTreeSet<String>, expression: &str) -> Result<()> {
     let word = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
     let names = expression

@@ -87,7 +87,7 @@ fn posted(listener: &TcpListener) -> Result<(Value, TcpStream)> {
     Ok((serde_json::from_slice(&body)?, reader.into_inner()))
 }
 
-/// Accepts events until it has so many. Drops copies by their id, as a receiver does.
+/// Accepts events until `events` has `count` of them. Drops duplicates by their id, as a receiver does.
 fn accept(listener: &TcpListener, events: &mut Vec<Value>, count: usize) -> Result<()> {
     for _ in 0..100 {
         let (event, mut stream) = posted(listener)?;

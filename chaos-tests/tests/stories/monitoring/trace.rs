@@ -66,7 +66,7 @@ fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
     })
 }
 
-/// Waits until a node knows of so many facts of a kind.
+/// Waits until a node knows of `count` facts of the kind `fact`.
 fn wait_known(node: &Node, fact: &str, count: usize) -> Result<()> {
     let told = format!("\"fact\":\"{fact}\"");
     wait_until(&format!("{fact} to be known"), TIMEOUT, || {
@@ -89,7 +89,7 @@ fn boot(
         .collect::<Result<_>>()?;
     let address = port.bind(client)?.address().to_string();
     drop(hush);
-    // No firmware has its kernel within the second that it takes until all nodes know what one saw.
+    // Nodes need up to a second to learn what one of them saw. Real firmware never loads its kernel that fast.
     for node in cluster.nodes() {
         wait_known(node, "offered", boots)?;
     }

@@ -22,7 +22,7 @@ use crate::{TIMEOUT, with_logs};
 /// How a node is taken down.
 #[derive(Clone, Copy, Debug)]
 enum Swap {
-    /// As the documents say.
+    /// As the documentation says.
     Drained,
     /// As a power cut does.
     Killed,

@@ -58,8 +58,9 @@ fn has_lease(state: &State, machine: &Machine) -> bool {
     state.bound_leases(machine).next().is_some()
 }
 
-/// Whether another DHCP server manages the network of this address. With a subnet, this is so unless its mode is
-/// `full`. Without one, it is so only if no subnet has that mode. Otherwise no machine is expected in that network.
+/// Whether another DHCP server manages the network of this address. If a subnet has the address, this is true unless
+/// the subnet's mode is `full`. For any other address, it is true only if no subnet has the mode `full`: a cluster that
+/// runs DHCP itself expects no machines outside its subnets.
 fn is_foreign_network(state: &State, address: Option<Ipv4Addr>) -> bool {
     let is_ours = |subnet: &Subnet| subnet.mode == SubnetMode::Full;
     match address.and_then(|address| state.subnet_with(&[address], address)) {

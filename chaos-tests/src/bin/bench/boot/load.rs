@@ -60,7 +60,7 @@ impl Client<'_> {
         self.shared.octets.fetch_add(octets, Ordering::Relaxed);
     }
 
-    /// So many packets had to be sent again.
+    /// Records that `count` packets had to be sent again.
     pub fn repeated(&self, count: u64) {
         self.shared.repeats.fetch_add(count, Ordering::Relaxed);
     }

@@ -169,7 +169,7 @@ pub fn run(flags: Flags) -> Result<()> {
     Ok(())
 }
 
-/// One measurement: a workload, by so many clients.
+/// One measurement: a workload and a number of clients.
 struct Cell {
     work: Work,
     clients: usize,
