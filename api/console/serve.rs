@@ -74,11 +74,16 @@ async fn asset(Path(name): Path<String>, request: HeaderMap) -> Response {
         Some("svg") => "image/svg+xml",
         _ => "text/plain; charset=utf-8",
     };
-    // Each name has a digest of its file.
+    // Every other name has a digest of its file, so its contents never change.
+    let caching = if name == "licences.txt" {
+        "no-store"
+    } else {
+        "public, max-age=31536000, immutable"
+    };
     let headers = [
         (header::CONTENT_TYPE, media_type),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (header::CACHE_CONTROL, "public, max-age=31536000, immutable"),
+        (header::CACHE_CONTROL, caching),
         (header::VARY, "accept-encoding"),
     ];
     let accepted = request.get(header::ACCEPT_ENCODING);
