@@ -16,8 +16,8 @@ export async function digest(file: Blob, progress: Progress, signal: AbortSignal
   const hash = sha256.create();
   // Small pieces keep the page responsive.
   for (let at = 0; at < file.size; at += PIECE / 8) {
-    signal.throwIfAborted();
     hash.update(new Uint8Array(await file.slice(at, at + PIECE / 8).arrayBuffer()));
+    signal.throwIfAborted();
     progress(at);
   }
   return bytesToHex(hash.digest());

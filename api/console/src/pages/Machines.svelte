@@ -1,6 +1,9 @@
 <script lang="ts" module>
+  import { session } from '../site/session.svelte';
+
   /** The choice outlasts a visit to another page. */
   let picked = $state.raw<Record<string, boolean>>({});
+  session.onLeave(() => (picked = {}));
 </script>
 
 <script lang="ts">
@@ -16,7 +19,6 @@
   import { live } from '../site/live.svelte';
   import { detailOf, type Machine } from '../site/machine';
   import { route, to } from '../site/route.svelte';
-  import { session } from '../site/session.svelte';
   import { number } from '../site/words';
 
   const all = $derived(live.machines ?? []);

@@ -19,6 +19,7 @@ class Session {
   hasEnded = $state(false);
   /** What the page for signing in says. */
   notice = $state('');
+  #resets: (() => void)[] = [];
 
   constructor() {
     credentials.onRefused = () => {
@@ -73,7 +74,13 @@ class Session {
     location.assign(begun.url);
   }
 
+  /** Calls `reset` when the user signs out or another user takes over, for state that outlasts a page. */
+  onLeave(reset: () => void) {
+    this.#resets.push(reset);
+  }
+
   async signOut() {
+    this.#leave();
     const id = this.account?.token?.id ?? '';
     const failure = await call({ method: 'DELETE', path: path`/tokens/${id}` }).then(() => undefined, problemOf);
     this.#keep('');
@@ -119,8 +126,14 @@ class Session {
 
   async #begin(token: string) {
     this.#keep(token);
-    this.account = await read('/whoami');
-    [this.hasEnded, this.notice] = [false, ''];
+    const account = await read('/whoami');
+    // After a session has ended by itself, another user can sign in without a sign-out.
+    if (account.user !== this.account?.user) this.#leave();
+    [this.account, this.hasEnded, this.notice] = [account, false, ''];
+  }
+
+  #leave() {
+    for (const reset of this.#resets) reset();
   }
 
   #keep(token: string) {

@@ -3,6 +3,7 @@
 import { call, problemOf } from '../../api/request';
 import type { Schema } from '../../api/types';
 import { digest, upload } from '../../api/upload';
+import { session } from '../../site/session.svelte';
 
 class Import {
   file = $state.raw<File>();
@@ -19,6 +20,7 @@ class Import {
 
   constructor() {
     addEventListener('beforeunload', (event) => this.isRunning && event.preventDefault());
+    session.onLeave(() => this.begin());
   }
 
   get isRunning() {
