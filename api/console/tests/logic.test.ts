@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { causesOf } from '../src/change/reasons';
 import { changedValues, fieldOf } from '../src/edit/form';
 import { countsOf, rangeOf, usesOf } from '../src/pages/addresses/map';
+import { abandoned } from '../src/pages/content/abandoned';
 import { laneOf } from '../src/pages/lane';
 import { labelsOf } from '../src/change/labels';
 import { filtered } from '../src/site/filter';
@@ -156,4 +157,12 @@ test('a rule with a selector allows only its machines', () => {
     allows(rules, 'write', 'machines'),
     allows(rules, 'read', 'leases'),
   ]).toEqual([true, false, false]);
+});
+
+test('an upload is offered for deletion only after a day', () => {
+  const uploads = [
+    { path: 'old', updated_at: at(0) },
+    { path: 'young', updated_at: at(1) },
+  ];
+  expect(abandoned(uploads, 24 * 3600_000)).toEqual(['old']);
 });

@@ -12,6 +12,7 @@
   import { to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import { size, some } from '../../site/words';
+  import { abandoned, type Uploaded } from './abandoned';
   import { isoImport } from './import.svelte';
   import { discardFiles, installContent, removeMedium } from './plans';
   import Upload from './Upload.svelte';
@@ -23,12 +24,14 @@
   const uploads = query(
     () =>
       session.may('delete', 'artifacts') &&
-      (() => readAll<{ path: string }>('/search/artifacts', { where: 'path~"media/uploads/*"', fields: 'path' })),
+      (() => readAll<Uploaded>('/search/artifacts', { where: 'path~"media/uploads/*"', fields: 'path,updated_at' })),
     { on },
   );
   // A page that is closed before its ISO has become a medium leaves the files behind.
   const leftOver = $derived(
-    !isoImport.file && media.value && discardFiles(uploads.value?.items.map((it) => it.path) ?? [], media.value.items),
+    !isoImport.file &&
+      media.value &&
+      discardFiles(abandoned(uploads.value?.items ?? [], Date.now()), media.value.items),
   );
   const systems = $derived(builtIn.value?.items.filter((it) => it.bootenvs.length) ?? []);
   const others = $derived(systems.filter(({ name }) => !bootenvs.value?.items.some((it) => it.owned_by === name)));
@@ -44,7 +47,7 @@
       />{/if}
     {#if leftOver}
       <p class="muted">
-        Some uploaded files belong to no medium.
+        Some files were uploaded more than a day ago and belong to no medium.
         <button class="quiet" disabled={!session.isWritable} onclick={() => propose(leftOver)}>Delete them…</button>
       </p>
     {/if}
