@@ -1,7 +1,9 @@
 //! Writes: the commands that can be proposed, and the entries of the log.
 
+mod machines;
 mod outcome;
 
+pub use machines::{Claimant, DiscoveryCommand, PowerCommand};
 pub use outcome::{Effect, Outcome, Rejection, TokenUse};
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -395,11 +397,27 @@ pub enum Command {
     /// Stores how far a receiver of the journal has come.
     Delivered(Delivery),
     /// Sets the cluster's time back, because it is ahead of real time. Leases and tokens keep the time that they have
-    /// left. Only an administrator orders this. Since schema 5.
+    /// left. Only an administrator orders this. Since schema 5, like all that follow.
     SetTimeBack {
         /// The time on which the clocks of a majority of the members agree.
         to: Timestamp,
     },
+    /// Orders, fences and reports the switching of machines.
+    Power(Box<PowerCommand>),
+    /// Stores what agents say, and what becomes of machines that nobody knows.
+    Discovery(Box<DiscoveryCommand>),
+}
+
+impl From<PowerCommand> for Command {
+    fn from(command: PowerCommand) -> Self {
+        Self::Power(Box::new(command))
+    }
+}
+
+impl From<DiscoveryCommand> for Command {
+    fn from(command: DiscoveryCommand) -> Self {
+        Self::Discovery(Box::new(command))
+    }
 }
 
 impl Command {

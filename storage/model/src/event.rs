@@ -1,11 +1,12 @@
 //! The changes that an entry made. Events and metrics come from them.
 
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::command::Actor;
 use crate::{
-    Alert, BootReport, BootStep, Install, Lease, LeaseState, Lock, Member, Object, Revision,
-    Timestamp,
+    Alert, BootReport, BootStep, Install, Lease, LeaseState, Lock, Mac, Member, Object, Power,
+    Revision, Timestamp,
 };
 
 /// One change in the state, with the revision that made it.
@@ -73,12 +74,28 @@ pub enum Subject {
     Schema(u16),
     /// A step of the boot of a machine. Since schema 3.
     Step(BootStep),
+    /// The power of a machine. Since schema 5, like all that follow.
+    Power(Box<Power>),
+    /// The discovered machine with this MAC.
+    Discovered(Mac),
+    /// The hardware of the machine with this UUID.
+    Hardware(Uuid),
 }
 
 impl Subject {
     /// The words of [`Subject::kind`] for subjects that are not objects.
-    pub const OTHER_KINDS: [&str; 8] = [
-        "lease", "node", "report", "install", "lock", "alert", "schema", "step",
+    pub const OTHER_KINDS: [&str; 11] = [
+        "lease",
+        "node",
+        "report",
+        "install",
+        "lock",
+        "alert",
+        "schema",
+        "step",
+        "power",
+        "discovered",
+        "hardware",
     ];
 
     /// The word for its kind, as in the API.
@@ -93,6 +110,9 @@ impl Subject {
             Self::Alert(_) => "alert",
             Self::Schema(_) => "schema",
             Self::Step(_) => "step",
+            Self::Power(_) => "power",
+            Self::Discovered(_) => "discovered",
+            Self::Hardware(_) => "hardware",
         }
     }
 
@@ -108,6 +128,9 @@ impl Subject {
             Self::Alert(alert) => alert.trouble.label().to_owned(),
             Self::Schema(number) => number.to_string(),
             Self::Step(step) => step.machine.to_string(),
+            Self::Power(power) => power.machine.to_string(),
+            Self::Discovered(mac) => mac.to_string(),
+            Self::Hardware(machine) => machine.to_string(),
         }
     }
 }

@@ -10,6 +10,8 @@ mod bootenv;
 mod certificate;
 mod content;
 mod difference;
+mod discovery_rule;
+mod expected;
 mod machine;
 mod medium;
 mod param;
@@ -30,6 +32,8 @@ pub use artifact::Artifact;
 pub use bootenv::{Bootenv, LOCAL, RenderedFile};
 pub use certificate::Certificate;
 pub use content::Content;
+pub use discovery_rule::{DiscoveryRule, HardwareMatch};
+pub use expected::Expected;
 pub use machine::Machine;
 pub use medium::{BootFiles, Medium};
 pub use param::Param;
@@ -111,7 +115,7 @@ pub trait Kind: Clone + Default + PartialEq + Serialize + DeserializeOwned + Jso
         if self.params().is_none() {
             let secret = self
                 .secret()
-                .and_then(|it| Some((it.name.to_owned(), it.sealed.as_mut()?)));
+                .and_then(|it| Some((it.sealed_name(), it.sealed.as_mut()?)));
             return Vec::from_iter(secret);
         }
         let all = self
@@ -351,6 +355,8 @@ kinds! {
     Provider(Box<Provider>),
     Webhook(Webhook),
     Certificate(Certificate),
+    DiscoveryRule(Box<DiscoveryRule>),
+    Expected(Expected),
 }
 
 impl ObjectKind {

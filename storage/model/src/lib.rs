@@ -21,20 +21,24 @@ pub use command::{
 pub use event::Change;
 pub use kinds::{
     Artifact, ArtifactSettings, BootFiles, Bootenv, Certificate, ConflictDetection, Content,
-    HIDDEN, Identity, JournalSettings, Kind, LOCAL, Listed, Machine, Match, Medium, Object,
-    ObjectKind, Param, Params, ParamsMut, Profile, Provider, Reference, RenderedFile, Reservation,
-    Role, SecretField, Settings, Subnet, SubnetMode, Syslog, Template, UnknownKind, User, Webhook,
-    WebhookFormat, schema_of,
+    DiscoveryRule, Expected, HIDDEN, HardwareMatch, Identity, JournalSettings, Kind, LOCAL, Listed,
+    Machine, Match, Medium, Object, ObjectKind, Param, Params, ParamsMut, Profile, Provider,
+    Reference, RenderedFile, Reservation, Role, SecretField, Settings, Subnet, SubnetMode, Syslog,
+    Template, UnknownKind, User, Webhook, WebhookFormat, schema_of,
 };
 pub use records::{
-    Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt, BootReport, BootStep,
-    ClientKey, Ended, FACTS_MAX, Fact, Identifier, Install, InstallPhase, JoinToken, Lease,
-    LeaseRule, LeaseState, Lock, Member, ProviderKeys, Record, Sealed, SealedKey, Seen, Served,
-    Session, SetName, Status, Step, Timeline, Token, Trouble, UnderWay, Verdict,
+    Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt, Batch, BmcCause,
+    BmcIdentity, BmcProblem, BootReport, BootStep, ClientKey, Discovered, Disk, DiskChoice, Ended,
+    FACTS_MAX, Fact, FormerMark, Hardware, HardwareChange, INSTALL_DISK, Identifier, Install,
+    InstallPhase, Inventory, JoinToken, Lease, LeaseRule, LeaseState, Lock, Mark, Member,
+    MemoryModule, NetworkCard, Part, Power, PowerAction, PowerOrder, PowerPhase, PowerState,
+    PowerStep, ProviderKeys, Reading, Record, Sealed, SealedKey, Seen, Served, Session, SetName,
+    Sighting, Status, Step, Tally, Timeline, Token, Trouble, Turn, UnderWay, Verdict, printable,
+    real_serial, real_uuid,
 };
 pub use state::State;
 pub use values::{
-    Arch, BadLoader, BadLoaders, BadMac, BadPool, BadSha256, Class, Condition, LOADER_NAME_MAX,
-    Loader, Loaders, LocalBoot, Mac, NodeId, Octets, Platform, Pool, Revision, Sha256, TextOctets,
-    Timestamp, UnknownArch,
+    Arch, BadLoader, BadLoaders, BadMac, BadPool, BadSha256, Bmc, BmcAddress, BmcHost, BmcProtocol,
+    Class, Condition, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Mac, NodeId, Octets, Platform,
+    Pool, Revision, Sha256, TextOctets, Timestamp, UnknownArch,
 };

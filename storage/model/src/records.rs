@@ -1,21 +1,44 @@
-//! What the cluster stores besides objects: nodes, leases, installs, timelines, tokens and keys.
+//! What the cluster stores besides objects: nodes, leases, installs, power, hardware, timelines, tokens and keys.
+
+/// Gives the variants of an enum the words that people read.
+macro_rules! words {
+    ($type:ty: $($variant:ident = $word:literal),*) => {
+        impl std::fmt::Display for $type {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str(match self { $(Self::$variant => $word),* })
+            }
+        }
+    };
+}
 
 mod alert;
 mod applied;
+mod discovery;
+mod hardware;
 mod install;
 mod lease;
 mod member;
+mod power;
 mod sealed;
 mod timeline;
 mod token;
 
 pub use alert::{Alert, Trouble};
 pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
+pub use discovery::{Discovered, FormerMark, HardwareChange, Inventory, Sighting, Tally};
+pub use hardware::{
+    Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,
+    real_serial, real_uuid,
+};
 pub use install::{
     Attempt, BootReport, Ended, Install, InstallPhase, Lock, Served, Status, Verdict,
 };
 pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
 pub use member::{Identifier, JoinToken, Member};
+pub use power::{
+    Batch, BmcCause, BmcIdentity, BmcProblem, Power, PowerAction, PowerOrder, PowerPhase,
+    PowerState, PowerStep, Reading, Turn,
+};
 pub use sealed::{Sealed, SealedKey};
 pub use timeline::{BootStep, FACTS_MAX, Fact, Seen, Step, Timeline, UnderWay};
 pub use token::{ProviderKeys, Session, Token};

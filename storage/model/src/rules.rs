@@ -97,3 +97,13 @@ pub fn against_labels(labels: &BTreeMap<String, String>) -> Vec<Rejection> {
     }
     found
 }
+
+/// Whether a text is a host name (RFC 1123 §2.1) or an IP address.
+pub fn is_host(text: &str) -> bool {
+    let is_label = |it: &str| {
+        (1..=63).contains(&it.len())
+            && it.trim_matches('-') == it
+            && it.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
+    };
+    text.parse::<std::net::IpAddr>().is_ok() || text.len() <= 253 && text.split('.').all(is_label)
+}

@@ -2,12 +2,14 @@
 
 pub mod address;
 mod arch;
+mod bmc;
 mod class;
 mod ids;
 mod loaders;
 mod pool;
 
 pub use arch::{Arch, UnknownArch};
+pub use bmc::{Bmc, BmcAddress, BmcHost, BmcProtocol};
 pub use class::{Class, Condition};
 pub use ids::{BadMac, BadSha256, Mac, NodeId, Octets, Revision, Sha256, TextOctets, Timestamp};
 pub use loaders::{BadLoader, BadLoaders, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Platform};

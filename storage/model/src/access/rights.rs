@@ -139,6 +139,7 @@ impl Rights {
     /// Whether everything is allowed.
     pub fn is_administrator(&self) -> bool {
         Scope::all().all(|scope| self.may(Verb::Admin, &Target::all(scope)))
+            && self.may(Verb::Power, &Target::all(Scope::MACHINES))
     }
 
     /// Whether these are the rights of a token with roles of its own.

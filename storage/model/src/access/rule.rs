@@ -30,13 +30,15 @@ pub enum Verb {
     Render,
     /// Read its secrets.
     Secrets,
-    /// Everything, also orders to nodes, and the tokens of other users.
+    /// Everything, also orders to nodes, and the tokens of other users. It includes `power` only on the kind `*`.
     Admin,
+    /// Switch it on and off, and name its controller.
+    Power,
 }
 
 impl Verb {
     /// Every verb.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Read,
         Self::Use,
         Self::Write,
@@ -45,6 +47,7 @@ impl Verb {
         Self::Render,
         Self::Secrets,
         Self::Admin,
+        Self::Power,
     ];
 
     /// Its word in rules.
@@ -58,6 +61,7 @@ impl Verb {
             Self::Render => "render",
             Self::Secrets => "secrets",
             Self::Admin => "admin",
+            Self::Power => "power",
         }
     }
 
@@ -111,11 +115,20 @@ impl Rule {
     }
 
     pub(super) fn allows(&self, verb: Verb, target: &Target<'_>) -> bool {
-        self.verbs.iter().any(|own| own.includes(verb))
+        self.grants(verb)
             && self.is_about(target.scope)
             && (target.key == Part::Any || self.selects(target.labels))
             && admits(self.names.as_deref(), &target.key, matches)
             && admits(self.fields.as_deref(), &target.field, has_field)
+    }
+
+    /// Rules that were written before there was `power` must not gain it, unless they allow everything.
+    fn grants(&self, verb: Verb) -> bool {
+        let is_meant =
+            |own: Verb| verb != Verb::Power || own == verb || self.kinds.iter().any(|it| it == "*");
+        self.verbs
+            .iter()
+            .any(|own| own.includes(verb) && is_meant(*own))
     }
 
     fn is_about(&self, scope: Scope) -> bool {
@@ -145,7 +158,11 @@ impl Rule {
                             labels,
                             field: field.clone(),
                         };
-                        self.verbs.iter().all(|verb| may(*verb, &target))
+                        let power = self.grants(Verb::Power).then_some(&Verb::Power);
+                        self.verbs
+                            .iter()
+                            .chain(power)
+                            .all(|verb| may(*verb, &target))
                     })
                 })
             })

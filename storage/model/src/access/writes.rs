@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::dependents::Dependents;
 use super::{Part, Rights, Scope, Target, Verb};
-use crate::command::PutMode;
+use crate::command::{DiscoveryCommand, PowerCommand, PutMode};
 use crate::{Command, Machine, Object, ObjectKind, Reference, State};
 
 /// Why something is not allowed.
@@ -193,6 +193,23 @@ impl<'a> Check<'a> {
                 machine.labels.retain(|name, _| !remove.contains(name));
                 machine.labels.extend(set.clone());
                 self.put(&Object::Machine(machine), PutMode::Replace)
+            }
+            Command::Power(command) => match **command {
+                PowerCommand::Order { machine, .. }
+                | PowerCommand::Cancel { machine }
+                | PowerCommand::Forget { machine } => {
+                    rights.require(Verb::Power, &Target::machine(self.machine(machine)?))
+                }
+                _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
+            },
+            // It could become any machine.
+            Command::Discovery(command)
+                if matches!(
+                    **command,
+                    DiscoveryCommand::Ignore { .. } | DiscoveryCommand::Forget { .. }
+                ) =>
+            {
+                rights.require(Verb::Write, &Target::all(Scope::MACHINES))
             }
             Command::AddToken(token) => self.add_token(token),
             Command::RevokeTokens { user } => self.manage_tokens(user),

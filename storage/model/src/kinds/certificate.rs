@@ -59,7 +59,7 @@ impl Kind for Certificate {
     fn secret(&mut self) -> Option<SecretField<'_>> {
         Some(SecretField {
             name: "private_key",
-            belongs_to: None,
+            belongs_to: &[],
             plain: &mut self.private_key,
             sealed: &mut self.private_key_sealed,
         })

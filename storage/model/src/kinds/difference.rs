@@ -41,8 +41,8 @@ impl Object {
 fn public_name(stored: &str) -> String {
     match stored.split_once('.') {
         Some(("sealed", param)) => format!("params.{param}"),
-        Some(_) => stored.to_owned(),
-        None => stored
+        Some((outer, _)) if outer != "bmc" => stored.to_owned(),
+        _ => stored
             .trim_end_matches("_sealed")
             .trim_end_matches("_hash")
             .to_owned(),

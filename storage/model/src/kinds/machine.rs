@@ -5,12 +5,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{Kind, LOCAL, ObjectKind, Params, ParamsMut, Reference};
+use super::{Kind, LOCAL, ObjectKind, Params, ParamsMut, Reference, SecretField};
 use crate::command::Rejection;
 use crate::records::Sealed;
 use crate::rules::{against_labels, check_name, invalid};
 use crate::state::State;
-use crate::values::{Loaders, LocalBoot, Mac};
+use crate::values::{Bmc, Loaders, LocalBoot, Mac};
 
 /// A server that Muster provisions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -63,6 +63,25 @@ pub struct Machine {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("examples" = [{"rack": "r1"}]))]
     pub labels: BTreeMap<String, String>,
+    /// Its management controller, by which Muster switches it on and off. A PUT that leaves this out keeps it; null
+    /// removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [Machine::bmc_example()]))]
+    pub bmc: Option<Box<Bmc>>,
+}
+
+impl Machine {
+    /// Says that it has no controller, and how to name one.
+    pub fn lacks_bmc(&self) -> String {
+        format!(
+            "machine `{0}` has no controller; run `muster machines bmc set {0} --address HOST --user USER --password-file FILE`",
+            self.name
+        )
+    }
+
+    pub(super) fn bmc_example() -> Value {
+        serde_json::json!({"address": "10.77.1.50", "user": "root", "password": "seven-green-herons"})
+    }
 }
 
 fn local() -> String {
@@ -84,6 +103,7 @@ impl Default for Machine {
             loaders: Loaders::default(),
             local_boot: None,
             labels: BTreeMap::new(),
+            bmc: None,
         }
     }
 }
@@ -131,6 +151,25 @@ impl Kind for Machine {
         })
     }
 
+    fn secret(&mut self) -> Option<SecretField<'_>> {
+        self.bmc.as_deref_mut().map(SecretField::of_bmc)
+    }
+
+    fn sealed(&self) -> Vec<(&str, &Sealed)> {
+        let params = self.sealed.iter().map(|(name, it)| (name.as_str(), it));
+        params
+            .chain(SecretField::sealed_in_bmc(self.bmc.as_deref()))
+            .collect()
+    }
+
+    fn sealed_mut(&mut self) -> Vec<(String, &mut Sealed)> {
+        let params = self.sealed.iter_mut().map(|(name, it)| (name.clone(), it));
+        let password = self.bmc.as_mut().and_then(|it| it.password_sealed.as_mut());
+        params
+            .chain(password.map(|it| (Bmc::SEALED_NAME.to_owned(), it)))
+            .collect()
+    }
+
     fn problems(&self, state: &State) -> Vec<String> {
         [state.broken(self.references()), state.unfit_media(self)].concat()
     }
@@ -160,6 +199,7 @@ impl Kind for Machine {
             .map(|owner| Rejection::Conflict(format!("uuid {uuid} belongs to machine `{owner}`")));
         let rules = rules.into_iter().flatten();
         let rules = rules.chain(against_labels(&self.labels));
-        rules.chain(cards).chain(uuid).collect()
+        let bmc = self.bmc.iter().flat_map(|it| it.against());
+        rules.chain(cards).chain(uuid).chain(bmc).collect()
     }
 }

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::{Object, Param};
 use crate::records::Sealed;
+use crate::values::Bmc;
 
 /// What is shown in place of a secret.
 pub const HIDDEN: &str = "<secure>";
@@ -31,17 +32,52 @@ pub struct ParamsMut<'a> {
 /// A field that is a secret. People write it in plain text, and the node encrypts it before it proposes the object.
 #[derive(Debug)]
 pub struct SecretField<'a> {
-    /// Its name. The encrypted value is stored in `NAME_sealed`.
+    /// Its name, as in `secret` or `bmc.password`. The encrypted value is stored in `NAME_sealed`.
     pub name: &'static str,
-    /// The field that says for whom the secret is. If that one changes, the secret must be written again.
-    pub belongs_to: Option<&'static str>,
+    /// The fields that say for whom the secret is. If one of them changes, the secret must be written again.
+    pub belongs_to: &'static [&'static str],
     /// The value in plain text.
     pub plain: &'a mut Option<String>,
     /// The encrypted value.
     pub sealed: &'a mut Option<Sealed>,
 }
 
+impl<'a> SecretField<'a> {
+    /// The name of its encrypted value in [`Object::sealed`]. No param has a space in its name, so the password of a
+    /// controller can never be decrypted as one.
+    pub fn sealed_name(&self) -> String {
+        self.name.replace('.', " ")
+    }
+
+    pub(super) fn of_bmc(bmc: &'a mut Bmc) -> Self {
+        Self {
+            name: "bmc.password",
+            belongs_to: &["bmc.address", "bmc.certificate"],
+            plain: &mut bmc.password,
+            sealed: &mut bmc.password_sealed,
+        }
+    }
+
+    pub(super) fn sealed_in_bmc(bmc: Option<&Bmc>) -> Option<(&str, &Sealed)> {
+        Some((Bmc::SEALED_NAME, bmc?.password_sealed.as_ref()?))
+    }
+}
+
+impl Bmc {
+    /// The name of its encrypted password in [`Object::sealed`].
+    pub const SEALED_NAME: &str = "bmc password";
+}
+
 impl Object {
+    /// The controller of a machine, or of an expected one.
+    pub fn bmc(&self) -> Option<&Bmc> {
+        match self {
+            Self::Machine(it) => it.bmc.as_deref(),
+            Self::Expected(it) => it.bmc.as_deref(),
+            _ => None,
+        }
+    }
+
     /// The params that it declares: itself, or those of content.
     pub fn declared_params_mut(&mut self) -> &mut [Param] {
         match self {

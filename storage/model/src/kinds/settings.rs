@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::bootenv::HOLD;
 use super::{Kind, Reference, Role};
 use crate::command::Rejection;
-use crate::rules::{check_attempts, invalid};
+use crate::rules::{check_attempts, invalid, is_host};
 use crate::state::State;
 
 /// The most names of a site, and the most balancers. Each connection is compared with them.
@@ -327,14 +327,4 @@ fn network(text: &str) -> Option<IpNet> {
     text.parse()
         .ok()
         .or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))
-}
-
-/// RFC 1123 §2.1.
-fn is_host(text: &str) -> bool {
-    let is_label = |it: &str| {
-        (1..=63).contains(&it.len())
-            && it.trim_matches('-') == it
-            && it.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
-    };
-    text.parse::<IpAddr>().is_ok() || text.len() <= 253 && text.split('.').all(is_label)
 }

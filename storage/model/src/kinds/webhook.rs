@@ -81,7 +81,7 @@ impl Kind for Webhook {
     fn secret(&mut self) -> Option<SecretField<'_>> {
         Some(SecretField {
             name: "secret",
-            belongs_to: Some("url"),
+            belongs_to: &["url"],
             plain: &mut self.secret,
             sealed: &mut self.secret_sealed,
         })

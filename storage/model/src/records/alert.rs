@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use uuid::Uuid;
 
-use crate::{Mac, NodeId, Sha256, Timestamp};
+use crate::{Mac, NodeId, PowerAction, Sha256, Timestamp};
 
 /// A problem that a node saw. It becomes an event, and has no other effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,11 +84,20 @@ pub enum Trouble {
         /// Where the copy was started.
         copy: String,
     },
+    /// An order to switch a machine failed, or nobody knows what came of it. Since schema 5.
+    PowerFailed {
+        /// The machine.
+        machine: Uuid,
+        /// What was ordered.
+        action: PowerAction,
+        /// Why, for people.
+        why: String,
+    },
 }
 
 impl Trouble {
     /// All words that [`Trouble::label`] returns.
-    pub const LABELS: [&str; 7] = [
+    pub const LABELS: [&str; 8] = [
         "foreign_server",
         "address_in_use",
         "minority",
@@ -96,6 +105,7 @@ impl Trouble {
         "boot_stalled",
         "artifact_damaged",
         "node_copied",
+        "power_failed",
     ];
 
     /// The word for this problem. It is also the key of the event.
@@ -108,6 +118,7 @@ impl Trouble {
             Self::BootStalled { .. } => "boot_stalled",
             Self::ArtifactDamaged { .. } => "artifact_damaged",
             Self::NodeCopied { .. } => "node_copied",
+            Self::PowerFailed { .. } => "power_failed",
         }
     }
 }

@@ -1,7 +1,5 @@
 //! Installs of machines: their orders, attempts and results. Also the locks that prevent them.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -80,17 +78,7 @@ pub enum InstallPhase {
     Cancelled,
 }
 
-impl fmt::Display for InstallPhase {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Armed => "armed",
-            Self::Open => "open",
-            Self::Installed => "installed",
-            Self::Failed => "failed",
-            Self::Cancelled => "cancelled",
-        })
-    }
-}
+words!(InstallPhase: Armed = "armed", Open = "open", Installed = "installed", Failed = "failed", Cancelled = "cancelled");
 
 impl Install {
     /// Whether it has not ended.

@@ -7,8 +7,8 @@ use crate::access::{ADMIN, SCHEMA};
 use crate::journal::{Proof, Receiver, Stream};
 use crate::schema;
 use crate::{
-    Command, Machine, Object, ObjectKind, Record, Rejection, Role, Session, Settings, Token, User,
-    Webhook,
+    Command, Listed as _, Machine, Object, ObjectKind, Record, Rejection, Role, Session, Settings,
+    Token, User, Webhook,
 };
 
 impl State {
@@ -155,9 +155,7 @@ impl State {
                 && user.roles.iter().flatten().any(|it| it == ADMIN)
         };
         let changed = self.undo.iter().find_map(|(_, row)| match row {
-            Some(Row::Object(record)) => {
-                <User as crate::Listed>::of(&record.object).filter(|it| is_one(it))
-            }
+            Some(Row::Object(record)) => User::of(&record.object).filter(|it| is_one(it)),
             _ => None,
         });
         match changed {
@@ -179,6 +177,13 @@ impl State {
         key: &str,
     ) -> Result<(), Rejection> {
         match (kind, old) {
+            (ObjectKind::Machine, _) => {
+                let new = self.object(kind, key).cloned();
+                let new = new.as_ref().and_then(|it| Machine::of(&it.object));
+                let old = old.and_then(Machine::of);
+                self.follow_bmc(context, old, new);
+                self.follow_macs(context, old, new);
+            }
             (_, Some(Object::User(old))) => return self.follow_user(context, old),
             (_, Some(Object::Provider(old))) if self.provider_of(&old.issuer).is_none() => {
                 self.end_sessions(&old.issuer, None, None);

@@ -69,7 +69,11 @@ impl State {
         outcomes
     }
 
-    fn execute(&mut self, context: Context<'_>, command: &Command) -> Result<Effect, Rejection> {
+    pub(super) fn execute(
+        &mut self,
+        context: Context<'_>,
+        command: &Command,
+    ) -> Result<Effect, Rejection> {
         self.check_needs(command)?;
         match command {
             Command::Found(founding) => self.found(context, founding),
@@ -200,6 +204,8 @@ impl State {
                 set,
                 remove,
             } => self.label_machine(context, *machine, set, remove),
+            Command::Power(command) => self.execute_power(context, command),
+            Command::Discovery(command) => self.execute_discovery(context, command),
             Command::Saw { node, seen } => self.saw(context, *node, seen),
             Command::SawArch { machine, arch } => Ok(self.saw_arch(*machine, *arch)),
             Command::BootStalled { machine, node } => self.boot_stalled(context, *machine, *node),

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::access::Target;
-use crate::command::PutMode;
+use crate::command::{DiscoveryCommand, PowerCommand, PutMode};
 use crate::event::Subject;
 use crate::journal::{Act, Body, Ending, Stream, Tenure};
 use crate::{
@@ -102,6 +102,24 @@ impl State {
                 ..context.act("created", "join_token", "")
             },
             Command::RevokeJoinTokens => context.act("revoked", "join_token", ""),
+            Command::Power(it) if **it == PowerCommand::Resume => {
+                context.act("resumed", "cluster", "")
+            }
+            Command::Discovery(it) => match **it {
+                DiscoveryCommand::Ignore { mac } => about(
+                    context,
+                    "ignored",
+                    &mac.to_string(),
+                    Subject::Discovered(mac),
+                ),
+                DiscoveryCommand::Forget { mac } => about(
+                    context,
+                    "deleted",
+                    &mac.to_string(),
+                    Subject::Discovered(mac),
+                ),
+                _ => return None,
+            },
             Command::EndLease { address } => {
                 let labels = self
                     .lease(*address)
@@ -122,7 +140,9 @@ impl State {
                 ..context.act("finalized", "cluster", "")
             }),
             Subject::Alert(alert) => match alert.trouble {
-                Trouble::InstallFailed { machine, .. } | Trouble::BootStalled { machine, .. } => {
+                Trouble::InstallFailed { machine, .. }
+                | Trouble::BootStalled { machine, .. }
+                | Trouble::PowerFailed { machine, .. } => {
                     self.act_on_machine(context, alert.trouble.label(), machine, subject.clone())
                 }
                 _ => Some(about(context, alert.trouble.label(), "", subject.clone())),
@@ -183,6 +203,7 @@ impl State {
                     ..act
                 })
             }
+            (RowKey::Power(machine), before) => self.act_on_power(context, *machine, before),
             (RowKey::Lock(machine), before) => {
                 let (action, lock) = match (before, self.locks.get(machine)) {
                     (_, Some(new)) => ("created", new),
@@ -202,6 +223,39 @@ impl State {
             }
             _ => None,
         }
+    }
+
+    /// An order is recorded when it is given and when it ends.
+    fn act_on_power(
+        &self,
+        context: Context<'_>,
+        machine: Uuid,
+        before: Option<&Row>,
+    ) -> Option<Act> {
+        let power = self.power(machine)?;
+        let order = power.order.as_ref()?;
+        if let Some(Row::Power(old)) = before
+            && old
+                .order
+                .as_ref()
+                .is_some_and(|it| (it.order, &it.ended) == (order.order, &order.ended))
+        {
+            return None;
+        }
+        let (action, detail) = match &order.ended {
+            None => ("ordered".to_owned(), order.action.to_string()),
+            Some(ended) => (
+                order.phase.to_string(),
+                format!("{}: {}", order.action, ended.why),
+            ),
+        };
+        let act = self.act_on_machine(
+            context,
+            &action,
+            machine,
+            Subject::Power(Box::new(power.clone())),
+        )?;
+        Some(Act { detail, ..act })
     }
 
     fn act_on_object(

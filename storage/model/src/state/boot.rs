@@ -1,8 +1,10 @@
 //! Decides what a machine boots. DHCP, TFTP and HTTP all use this answer.
 
 use super::table::State;
+use super::{DISCOVERY, no_medium};
 use crate::{
-    Bootenv, Install, Kind as _, LOCAL, Mac, Machine, Object, ObjectKind, Reference, Settings,
+    Bootenv, ClientKey, Install, Kind as _, LOCAL, Mac, Machine, Object, ObjectKind, Reference,
+    Settings, Subnet,
 };
 
 /// A machine that asks what to boot.
@@ -46,18 +48,20 @@ pub enum BootTarget<'a> {
 }
 
 impl State {
-    /// What this client boots now.
+    /// What this client boots now, in the subnet of its last lease.
     pub fn boot_plan(&self, client: &BootClient) -> BootPlan<'_> {
+        self.boot_plan_in(client, None)
+    }
+
+    /// What this client boots now. `subnet` is where it asks from, if the caller knows that.
+    pub fn boot_plan_in(&self, client: &BootClient, subnet: Option<&Subnet>) -> BootPlan<'_> {
         let machine = self.machine_with_mac(client.mac);
         let (name, origin) = match machine {
             Some(machine) => (
                 machine.bootenv.clone(),
                 format!("bootenv of machine `{}`", machine.name),
             ),
-            None => (
-                self.settings().unknown_bootenv,
-                "setting `unknown_bootenv`, because no machine owns this MAC".to_owned(),
-            ),
+            None => self.bootenv_of_unknown(client.mac, subnet),
         };
         let mut rule = format!("{origin}: `{name}`");
         let target = if name == LOCAL {
@@ -74,6 +78,9 @@ impl State {
                 .and_then(|machine| self.active_install(machine.uuid))
                 .filter(|install| install.bootenv == name);
             match (self.bootenv(&name), install, machine) {
+                (None, ..) if name == DISCOVERY => BootTarget::Hold {
+                    reason: no_medium(DISCOVERY, None),
+                },
                 (None, ..) => BootTarget::Hold {
                     reason: format!("bootenv {name} does not exist; create it or choose another"),
                 },
@@ -105,6 +112,34 @@ impl State {
             target,
             rule,
         }
+    }
+
+    /// The bootenv of a MAC that no machine owns, and what says so.
+    fn bootenv_of_unknown(&self, mac: Mac, subnet: Option<&Subnet>) -> (String, String) {
+        let key = ClientKey::Mac(mac);
+        let leased = || {
+            self.subnet(
+                &self
+                    .leases_of(&key)
+                    .max_by_key(|it| it.updated_at)?
+                    .object
+                    .subnet,
+            )
+        };
+        let (name, origin) = match subnet.or_else(leased).filter(|it| it.discovery) {
+            _ if self.discovered(mac).is_some_and(|it| it.ignored) => {
+                (LOCAL.to_owned(), "`muster machines ignore`".to_owned())
+            }
+            Some(subnet) => (
+                DISCOVERY.to_owned(),
+                format!("`discovery` of subnet `{}`", subnet.name),
+            ),
+            None => (
+                self.settings().unknown_bootenv,
+                "setting `unknown_bootenv`".to_owned(),
+            ),
+        };
+        (name, format!("{origin}, because no machine owns this MAC"))
     }
 
     fn bootenv_target<'a>(

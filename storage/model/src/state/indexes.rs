@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use super::State;
-use crate::{Lease, Object, ObjectKind, Record};
+use crate::{Expected, Lease, Listed as _, Mark, Object, ObjectKind, Record};
 
 impl State {
     pub(super) fn index_object(
@@ -35,6 +35,13 @@ impl State {
                 self.machines_by_mac.insert(*mac, key.to_owned());
             }
         }
+        let serial = |object| Mark::of_serial(&Expected::of(object)?.serial);
+        if let Some(serial) = before.and_then(serial) {
+            self.discovery.expected.remove(&serial);
+        }
+        self.discovery
+            .expected
+            .extend(after.and_then(serial).map(|it| (it, key.to_owned())));
         if kind == ObjectKind::Subnet {
             let subnet = match after {
                 Some(Object::Subnet(subnet)) => Some(&**subnet),

@@ -294,6 +294,7 @@ impl State {
         };
         self.put(RowKey::Lock(uuid), Some(Row::Lock(Arc::new(lock.clone()))));
         self.changed(context, action, Subject::Lock(lock));
+        self.cancel_power(context, uuid, "the machine was locked");
         Ok(Effect::Done)
     }
 
@@ -375,6 +376,7 @@ impl State {
             ..install
         };
         self.write_install(context, Action::Updated, install.clone());
+        self.cancel_netboot(context, install.machine);
         let why = why.to_owned();
         let step = Step::Install { phase, why };
         self.note(context, install.machine, node, step);

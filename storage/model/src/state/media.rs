@@ -2,11 +2,12 @@
 
 use serde_json::Value;
 
+use super::DISCOVERY;
 use super::table::State;
 use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::{
-    Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium, ObjectKind, Template,
+    Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium, ObjectKind, Subnet, Template,
 };
 
 /// The param that chooses among several media of a system.
@@ -139,6 +140,12 @@ impl State {
         }
         if self.medium_of(&self.settings().unknown_bootenv, None) == Some(medium) {
             return Some("the setting `unknown_bootenv`".to_owned());
+        }
+        let discovering = self.all::<Subnet>().find(|it| it.discovery);
+        if let Some(subnet) =
+            discovering.filter(|_| self.medium_of(DISCOVERY, None) == Some(medium))
+        {
+            return Some(format!("`discovery` of subnet `{}`", subnet.name));
         }
         let mut holders = self.holders(INSTALL_MEDIUM).map(|record| &record.object);
         let value = Value::from(name.as_str());

@@ -93,6 +93,7 @@ impl State {
             ..refounding.member.clone()
         };
         self.write_member(context, member, Action::Created);
+        self.pause(context);
         Ok(Effect::Member(id))
     }
 

@@ -254,7 +254,11 @@ impl State {
 
     /// Sets the UUID of a machine. It can never change. A new machine without a UUID gets one that is computed, so
     /// that it is the same on every node.
-    fn settle_uuid(&self, context: Context<'_>, machine: &mut Machine) -> Result<(), Rejection> {
+    pub(super) fn settle_uuid(
+        &self,
+        context: Context<'_>,
+        machine: &mut Machine,
+    ) -> Result<(), Rejection> {
         let known = self.get::<Machine>(&machine.name);
         let known = known.map(|known| known.uuid);
         machine.uuid = match (known, machine.uuid) {

@@ -216,6 +216,11 @@ impl State {
             .filter(|lease| lease.state == LeaseState::Bound)
     }
 
+    /// An address that is reserved for a MAC.
+    pub fn reserved_for_mac(&self, mac: crate::Mac) -> Option<Ipv4Addr> {
+        self.reservations.of_mac(mac).next()
+    }
+
     /// The addresses that are reserved for a machine or for one of its network cards.
     pub fn kept_for<'a>(&'a self, machine: &'a Machine) -> impl Iterator<Item = Ipv4Addr> + 'a {
         let cards = machine.macs.iter();

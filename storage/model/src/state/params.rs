@@ -26,7 +26,11 @@ impl Owner<'_> {
     /// The name of the place where this object has the value of a param. A secret is encrypted for this place, and
     /// cannot be decrypted at any other.
     pub fn place(&self, param: &str) -> String {
-        format!("{self} param {param}")
+        match self.kind {
+            // So the password of its controller stays valid when it becomes a machine.
+            ObjectKind::Expected => format!("{} {} param {param}", ObjectKind::Machine, self.key),
+            _ => format!("{self} param {param}"),
+        }
     }
 }
 

@@ -24,6 +24,8 @@ impl State {
         copy.applied.clone_from(&self.applied);
         copy.installs.clone_from(&self.installs);
         copy.locks.clone_from(&self.locks);
+        copy.power.clone_from(&self.power);
+        copy.discovery = self.discovery.rehearsed();
         copy.machines_by_mac.clone_from(&self.machines_by_mac);
         copy.machines_by_uuid.clone_from(&self.machines_by_uuid);
         copy.pools.clone_from(&self.pools);

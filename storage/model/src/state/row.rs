@@ -15,8 +15,9 @@ use crate::event::Change;
 use crate::journal::{Delivery, JournalFile, Receiver, Stream, TailEntry};
 use crate::schema::{self, Corrupt};
 use crate::{
-    Applied, BootReport, Identifier, Install, JoinToken, Lease, Lock, Member, NodeId, Object,
-    ObjectKind, ProviderKeys, Record, Revision, Sha256, Timeline, Token,
+    Applied, BootReport, Discovered, FormerMark, Identifier, Install, Inventory, JoinToken, Lease,
+    Lock, Mac, Mark, Member, NodeId, Object, ObjectKind, Power, ProviderKeys, Record, Revision,
+    Sha256, Tally, Timeline, Token,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.
@@ -62,6 +63,16 @@ pub enum RowKey {
     ProviderKeys(String),
     /// A param that was secure and is no longer, by its name. The journal may have values of it from before that.
     FormerSecret(String),
+    /// The power of a machine, by its UUID. Since schema 5, like all that follow.
+    Power(Uuid),
+    /// A discovered machine, by the MAC that it booted from.
+    Discovered(Mac),
+    /// The hardware of a machine, by its UUID.
+    Inventory(Uuid),
+    /// Something that a machine of this site once had.
+    FormerMark(Mark),
+    /// How many machines a rule has accepted lately, by its name.
+    Tally(String),
 }
 
 /// The value of a row.
@@ -108,6 +119,16 @@ pub enum Row {
     ProviderKeys(ProviderKeys),
     /// See [`RowKey::FormerSecret`]. The revision is that of the write since which the param is not secure.
     FormerSecret(String, Revision),
+    /// See [`RowKey::Power`].
+    Power(Arc<Power>),
+    /// See [`RowKey::Discovered`].
+    Discovered(Arc<Discovered>),
+    /// See [`RowKey::Inventory`].
+    Inventory(Arc<Inventory>),
+    /// See [`RowKey::FormerMark`].
+    FormerMark(FormerMark),
+    /// See [`RowKey::Tally`].
+    Tally(Tally),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -151,6 +172,11 @@ impl RowKey {
             Self::Delivery(Receiver::Webhook(name)) => table(17, name.as_bytes()),
             Self::ProviderKeys(issuer) => table(18, issuer.as_bytes()),
             Self::FormerSecret(name) => table(19, name.as_bytes()),
+            Self::Power(machine) => table(20, machine.as_bytes()),
+            Self::Discovered(mac) => table(21, &mac.0),
+            Self::Inventory(machine) => table(22, machine.as_bytes()),
+            Self::FormerMark(mark) => table(23, mark.0.as_bytes()),
+            Self::Tally(rule) => table(24, rule.as_bytes()),
         }
     }
 }
@@ -178,6 +204,11 @@ impl Row {
             Self::Delivery(delivery) => RowKey::Delivery(delivery.receiver.clone()),
             Self::ProviderKeys(keys) => RowKey::ProviderKeys(keys.issuer.clone()),
             Self::FormerSecret(name, _) => RowKey::FormerSecret(name.clone()),
+            Self::Power(power) => RowKey::Power(power.machine),
+            Self::Discovered(found) => RowKey::Discovered(found.sighting.mac),
+            Self::Inventory(inventory) => RowKey::Inventory(inventory.machine),
+            Self::FormerMark(former) => RowKey::FormerMark(former.mark.clone()),
+            Self::Tally(tally) => RowKey::Tally(tally.rule.clone()),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::boot::{BootClient, BootTarget};
 use super::table::State;
-use crate::{Arch, Bootenv, Loader, Mac, Machine, Medium, Sha256};
+use crate::{Arch, Bootenv, Loader, Mac, Machine, Medium, Sha256, Subnet};
 
 /// The param that says that a machine starts only signed programs.
 const SECURE_BOOT: &str = "secure-boot";
@@ -48,7 +48,12 @@ impl State {
     }
 
     /// What the UEFI firmware with this MAC loads instead of its usual loader, if anything.
-    pub fn signed_loader(&self, mac: Mac, arch: Arch, usual: UsualLoader) -> Option<SignedLoader> {
+    pub fn signed_loader(
+        &self,
+        (mac, subnet): (Mac, Option<&Subnet>),
+        arch: Arch,
+        usual: UsualLoader,
+    ) -> Option<SignedLoader> {
         let secure = self.wants_secure_boot(self.machine_with_mac(mac));
         let cause = match (secure, arch, usual) {
             (true, ..) => "param `secure-boot` is true",
@@ -63,7 +68,7 @@ impl State {
                 why: format!("{cause}: `{path}` of medium `{}`, {role}", medium.name),
             })
         };
-        let plan = self.boot_plan(&BootClient { mac });
+        let plan = self.boot_plan_in(&BootClient { mac }, subnet);
         let system = match plan.target {
             BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
                 bootenv.system.as_ref()

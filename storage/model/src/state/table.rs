@@ -8,8 +8,10 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use uuid::Uuid;
 
+use super::discovery::DiscoveryTables;
 use super::journal::Journal;
 use super::pool::{Pools, Reservations};
+use super::power::PowerTable;
 use super::remember::Memory;
 use super::row::{Digest, Row, RowKey, RowWrite};
 use crate::command::{Actor, RequestId};
@@ -49,6 +51,8 @@ pub struct State {
     events_octets: usize,
     pub(super) remembered: Memory,
     pub(super) journal: Journal,
+    pub(super) power: PowerTable,
+    pub(super) discovery: DiscoveryTables,
     pub(super) provider_keys: BTreeMap<String, ProviderKeys>,
     // The fields from here on are computed from the rows by `index`.
     pub(crate) machines_by_mac: BTreeMap<Mac, String>,
@@ -99,6 +103,9 @@ pub struct Meta {
     /// See [`State::time_set_back`]. Since schema 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set_back: Option<u64>,
+    /// See [`State::is_paused`]. Since schema 5.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
 }
 
 /// An event in the history.
@@ -229,6 +236,8 @@ impl State {
             )
             .chain(self.remembered.rows())
             .chain(self.journal.rows())
+            .chain(self.power.rows.values().cloned().map(Row::Power))
+            .chain(self.discovery.rows())
             .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
             .map(|row| (row.key(0), row));
         rows.extend(others);
@@ -476,6 +485,14 @@ impl State {
             (RowKey::ProviderKeys(issuer), _) => {
                 self.provider_keys.remove(issuer).map(Row::ProviderKeys)
             }
+            (RowKey::Power(machine), row) => self.power.index(*machine, row),
+            (
+                RowKey::Discovered(_)
+                | RowKey::Inventory(_)
+                | RowKey::FormerMark(_)
+                | RowKey::Tally(_),
+                row,
+            ) => self.discovery.index(key, row),
             (RowKey::Applied(kind, key), row) => {
                 let table = self.applied.entry(*kind).or_default();
                 let old = match row {

@@ -17,7 +17,7 @@ impl State {
         self.meta.set_back.unwrap_or_default()
     }
 
-    /// Sets the time of the state forward. All leases and held addresses end later by the same amount.
+    /// Sets the time of the state forward. All leases, held addresses and turns end later by the same amount.
     pub(super) fn correct_time(&mut self, context: Context<'_>, to: Timestamp) -> Effect {
         let Some(by) = to.0.checked_sub(context.at.0).filter(|by| *by > 0) else {
             return Effect::Done;
@@ -33,6 +33,10 @@ impl State {
             let mut record = Arc::unwrap_or_clone(record);
             ends(&mut record.object).into_iter().for_each(later);
             self.put_row(Row::Lease(Arc::new(record)));
+        }
+        for mut power in Vec::from_iter(self.powers().filter(|it| it.turn.is_some()).cloned()) {
+            power.turn.iter_mut().for_each(|it| later(&mut it.at));
+            self.put_row(Row::Power(Arc::new(power)));
         }
         Effect::Done
     }
@@ -61,6 +65,8 @@ impl State {
             .chain(self.timelines.values().cloned().map(Row::Timeline))
             .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
             .chain(self.remembered.rows())
+            .chain(self.power.rows.values().cloned().map(Row::Power))
+            .chain(self.discovery.timed_rows())
             .collect();
         for mut row in rows {
             times(&mut row).into_iter().for_each(earlier);
@@ -135,6 +141,17 @@ fn times(row: &mut Row) -> Vec<&mut Timestamp> {
                 .chain(timeline.under_way.iter_mut().map(|it| &mut it.progress_at))
                 .collect()
         }
+        Row::Power(power) => {
+            let power = Arc::make_mut(power);
+            power
+                .turn
+                .iter_mut()
+                .map(|it| &mut it.at)
+                .chain(&mut power.seen_at)
+                .collect()
+        }
+        Row::Discovered(found) => vec![&mut Arc::make_mut(found).seen_at],
+        Row::Tally(tally) => tally.counts.iter_mut().map(|(at, _)| at).collect(),
         Row::ProviderKeys(keys) => vec![&mut keys.fetched_at],
         Row::Remembered(remembered) => vec![&mut remembered.at],
         _ => Vec::new(),

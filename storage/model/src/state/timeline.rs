@@ -81,7 +81,34 @@ impl State {
         };
         let subject = Subject::Alert(Alert { node, trouble });
         self.changed(context, Action::Created, subject);
+        self.netboot_again(context, machine);
         Ok(Effect::Done)
+    }
+
+    /// Watches the boot of a machine that was just switched on, so that it also stalls if no packet of it ever comes.
+    pub(super) fn await_boot(&mut self, context: Context<'_>, machine: Uuid) {
+        let Some(bootenv) = self.awaited(machine) else {
+            return;
+        };
+        let mut timeline = self
+            .timeline(machine)
+            .cloned()
+            .unwrap_or_else(|| empty(machine));
+        let begun = UnderWay {
+            bootenv,
+            attempt: None,
+            progress_at: context.at,
+            stalled: false,
+        };
+        let known = timeline
+            .under_way
+            .take()
+            .filter(|it| it.bootenv == begun.bootenv);
+        timeline.under_way = Some(known.map_or(begun, |it| it.goes_on(context.at)));
+        self.put(
+            RowKey::Timeline(machine),
+            Some(Row::Timeline(Arc::new(timeline))),
+        );
     }
 
     /// Stops watching a boot, without adding a fact to the timeline.

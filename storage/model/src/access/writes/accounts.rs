@@ -28,6 +28,9 @@ impl Check<'_> {
                 format!("role `{}` has rights that you lack", role.name)
             }
             Object::Provider(_) => "a provider decides who gets in".to_owned(),
+            Object::DiscoveryRule(_) => {
+                "a rule gives the secrets of its profiles to machines that nobody knows".to_owned()
+            }
             Object::Webhook(it) if !self.is_self(&it.owner) => format!(
                 "a webhook sees all that its owner `{}` may read, so it needs that user with all of its rights",
                 it.owner

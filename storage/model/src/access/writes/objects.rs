@@ -72,6 +72,21 @@ impl Check<'_> {
                 rights.require(Verb::Install, &after)?;
             }
         }
+        if let Object::Machine(machine) = new
+            && (fields.iter().any(|it| it.starts_with("bmc."))
+                || old.is_none() && machine.bmc.is_some())
+        {
+            rights.require(Verb::Power, &after)?;
+        }
+        if let Object::Expected(expected) = new {
+            self.put(&Object::Machine(expected.machine()), PutMode::Create)?;
+            if expected.address.is_some() {
+                rights.require(
+                    Verb::Write,
+                    &Target::all(ObjectKind::Reservation).labelled(Some(&expected.labels)),
+                )?;
+            }
+        }
         if let Object::Content(content) = new {
             content
                 .objects()

@@ -1,0 +1,106 @@
+//! The commands about the power and the discovery of machines. Since schema 5.
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::{
+    Batch, BmcIdentity, Mac, NodeId, PowerAction, PowerPhase, PowerStep, Reading, Revision, Sha256,
+    Sighting,
+};
+
+/// A write about the power of machines.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PowerCommand {
+    /// Orders that a machine is switched. A netboot belongs to the install of the machine, if it has one.
+    Order {
+        /// The machine.
+        machine: Uuid,
+        /// What to do.
+        action: PowerAction,
+        /// The orders with which it shares a limit.
+        batch: Option<Batch>,
+    },
+    /// Cancels the order of a machine. What was sent already stays done.
+    Cancel {
+        /// The machine.
+        machine: Uuid,
+    },
+    /// Gives a node the turn to send one step. The id of the turn is the revision of this command.
+    Take {
+        /// The order, and who asks.
+        by: Claimant,
+        /// What the node will send.
+        step: PowerStep,
+        /// What the controller has just said of itself.
+        identity: BmcIdentity,
+    },
+    /// Ends an order.
+    Report {
+        /// The order, and who ends it.
+        by: Claimant,
+        /// How it ended.
+        phase: PowerPhase,
+        /// Why, for people.
+        why: String,
+        /// What the controller said last.
+        reading: Option<Reading>,
+    },
+    /// Stores what has changed at controllers.
+    Saw(Vec<Reading>),
+    /// Forgets the identity of a machine's controller, because somebody has named the controller again.
+    Forget {
+        /// The machine.
+        machine: Uuid,
+    },
+    /// Lets a cluster that was restored act on machines again.
+    Resume,
+}
+
+/// A node that works on an order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Claimant {
+    /// The machine.
+    pub machine: Uuid,
+    /// The revision of the order.
+    pub order: Revision,
+    /// The node.
+    pub node: NodeId,
+    /// The last turn that it got for this order.
+    pub turn: Option<Revision>,
+}
+
+/// A write about discovery. To accept a machine is to write a machine with its MAC.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DiscoveryCommand {
+    /// Stores what a machine says that nobody knows.
+    Found(Sighting),
+    /// Stores what a known machine says.
+    Inventory {
+        /// The machine.
+        machine: Uuid,
+        /// What it says.
+        sighting: Sighting,
+    },
+    /// Lets the rules decide about a machine whose agent is waiting now.
+    Judge {
+        /// The machine.
+        mac: Mac,
+        /// Its agent. Refused if the stored hardware is from another boot.
+        agent: Sha256,
+    },
+    /// Lets a discovered machine boot its disk from now on.
+    Ignore {
+        /// The machine.
+        mac: Mac,
+    },
+    /// Takes a machine off the list. It comes back when it next reports.
+    Forget {
+        /// The machine.
+        mac: Mac,
+    },
+    /// Forgets the machines that have not been seen for long. The leader proposes this by itself.
+    Expire,
+}

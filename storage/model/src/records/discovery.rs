@@ -1,0 +1,154 @@
+//! Machines that nobody has accepted yet, and the hardware of those that are known. Since schema 5.
+
+use std::net::Ipv4Addr;
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::hardware::{Hardware, Mark, Part};
+use crate::{Mac, Revision, Sha256, Timestamp};
+
+/// What the agent of a machine has said in one boot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Sighting {
+    /// The card from which it booted. This is the only MAC that its address vouches for.
+    pub mac: Mac,
+    /// Its address.
+    pub address: Ipv4Addr,
+    /// The hash of a secret that the agent chose at its start.
+    pub agent: Sha256,
+    /// What it is made of.
+    pub hardware: Hardware,
+}
+
+/// A machine that has booted the discovery system, and that is not among the machines.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Discovered {
+    /// What it said last. Its MAC is the key.
+    pub sighting: Sighting,
+    /// When it was first seen.
+    pub found_at: Timestamp,
+    /// When it was last seen. While it waits, this moves once a day.
+    pub seen_at: Timestamp,
+    /// Whether somebody said that Muster should leave it alone.
+    pub ignored: bool,
+    /// The revision of the rule that was at its limit when this machine came. It then waits for a person.
+    pub over_limit_of: Option<Revision>,
+}
+
+/// The hardware of a known machine, and its history.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Inventory {
+    /// The machine. This is the key.
+    pub machine: Uuid,
+    /// What it said last.
+    pub sighting: Sighting,
+    /// When it said so.
+    pub seen_at: Timestamp,
+    /// The last changes, the oldest first.
+    pub changes: Vec<HardwareChange>,
+}
+
+/// A part that a machine has got or lost.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct HardwareChange {
+    /// When it was noticed.
+    pub at: Timestamp,
+    /// Whether the machine has got it.
+    pub added: bool,
+    /// The part.
+    pub part: Part,
+}
+
+/// Something that a machine of this site once had. It is kept for good, so that no rule installs this machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FormerMark {
+    /// What it had. This is the key.
+    pub mark: Mark,
+    /// The name of the machine.
+    pub machine: String,
+}
+
+/// How often something has happened lately.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Tally {
+    /// The rule that has accepted machines, or empty for machines that were discovered. This is the key.
+    pub rule: String,
+    /// The counts, each with the time of its last event.
+    pub counts: Vec<(Timestamp, u32)>,
+}
+
+impl Tally {
+    /// Into how many counts the time is divided.
+    const COUNTS: u64 = 60;
+
+    /// How often it has happened within so many seconds before now. At the edge this counts too many.
+    pub(crate) fn within(&self, secs: u64, now: Timestamp) -> u32 {
+        let recent = self
+            .counts
+            .iter()
+            .filter(|(at, _)| at.plus_secs(secs) > now);
+        recent.fold(0, |sum, (_, count)| sum.saturating_add(*count))
+    }
+
+    pub(crate) fn add(&mut self, secs: u64, now: Timestamp) {
+        self.counts.retain(|(at, _)| at.plus_secs(secs) > now);
+        let slot = |at: Timestamp| at.0 / (secs * 1000 / Self::COUNTS);
+        match self
+            .counts
+            .last_mut()
+            .filter(|(at, _)| slot(*at) == slot(now))
+        {
+            Some(last) => *last = (now, last.1.saturating_add(1)),
+            None => self.counts.push((now, 1)),
+        }
+    }
+}
+
+impl Inventory {
+    /// Whether a report has nothing new. Until switches have spoken, it keeps what they said in an earlier boot.
+    pub fn says(&self, sighting: &Sighting) -> bool {
+        self.sighting == self.with_links(sighting.clone())
+    }
+
+    /// A report with the links of cards that are still listening.
+    pub(crate) fn with_links(&self, mut sighting: Sighting) -> Sighting {
+        let is_listening = sighting.hardware.awaits_lldp;
+        for card in sighting
+            .hardware
+            .cards
+            .iter_mut()
+            .filter(|it| is_listening && it.port.is_empty())
+        {
+            if let Some(known) = self
+                .sighting
+                .hardware
+                .cards
+                .iter()
+                .find(|it| it.mac == card.mac)
+            {
+                (card.switch, card.port) = (known.switch.clone(), known.port.clone());
+            }
+        }
+        sighting
+    }
+}
+
+impl Sighting {
+    /// The MAC that it booted from, and then the others.
+    pub fn macs(&self) -> impl Iterator<Item = Mac> {
+        std::iter::once(self.mac).chain(self.hardware.macs().filter(|it| *it != self.mac))
+    }
+
+    /// The card that says where it is: the one that it booted from, or else any that has heard its switch.
+    pub fn link(&self) -> Option<&super::hardware::NetworkCard> {
+        let linked = self.hardware.cards.iter().filter(|it| !it.port.is_empty());
+        linked.min_by_key(|it| it.mac.parse::<Mac>().ok() != Some(self.mac))
+    }
+}

@@ -1,0 +1,258 @@
+//! The power of machines: what their controllers last said, and the orders to switch them. Since schema 5.
+
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::command::Actor;
+use crate::{Ended, NodeId, Revision, Timestamp};
+
+/// What the cluster knows of the power of a machine that has a controller.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Power {
+    /// The machine. This is the key.
+    pub machine: Uuid,
+    /// The last state that its controller said.
+    pub state: Option<PowerState>,
+    /// When it said so. Polls that find no change do not move this.
+    pub seen_at: Option<Timestamp>,
+    /// What the controller said of itself when it first answered.
+    pub identity: BmcIdentity,
+    /// Why the controller could not be used the last time.
+    pub problem: Option<BmcProblem>,
+    /// The present or last order.
+    pub order: Option<PowerOrder>,
+    /// The node that may be sending to the controller. It outlives an order that is cancelled.
+    pub turn: Option<Turn>,
+}
+
+/// Whether a machine is on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PowerState {
+    /// It is on, or not yet off.
+    On,
+    /// It is off, or not yet on.
+    Off,
+}
+
+/// Tells a controller from one that got its address later.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BmcIdentity {
+    /// The GUID of its system.
+    pub guid: Option<String>,
+    /// The serial of its system.
+    pub serial: Option<String>,
+}
+
+/// Why a controller cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[serde(deny_unknown_fields)]
+#[error("{detail}")]
+pub struct BmcProblem {
+    /// The kind of problem.
+    pub cause: BmcCause,
+    /// What is wrong and what to do, for people.
+    pub detail: String,
+}
+
+/// The kinds of problems with controllers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BmcCause {
+    /// It does not answer.
+    Unreachable,
+    /// Its certificate was not accepted.
+    Certificate,
+    /// It refuses the user or the password.
+    Login,
+    /// It is another one than before.
+    Identity,
+    /// It answers with an error, or with nonsense.
+    Answer,
+}
+
+/// An order to switch a machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PowerOrder {
+    /// The revision of the order. It identifies it.
+    pub order: Revision,
+    /// What to do.
+    pub action: PowerAction,
+    /// How far it has come.
+    pub phase: PowerPhase,
+    /// The last step that a node was allowed to send.
+    pub step: Option<PowerStep>,
+    /// The orders with which it shares a limit.
+    pub batch: Option<Batch>,
+    /// For a netboot: the install, and how often the machine was cycled for it.
+    pub install: Option<(Revision, u32)>,
+    /// When it was ordered.
+    pub ordered_at: Timestamp,
+    /// Who ordered it.
+    pub ordered_by: Actor,
+    /// When and why it ended.
+    pub ended: Option<Ended>,
+}
+
+/// The orders of one command for many machines.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Batch {
+    /// Its name. A machine gets one order with it, however often the request is sent.
+    pub name: String,
+    /// How many of its orders may run at a time.
+    pub at_once: u32,
+}
+
+/// What an order does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+pub enum PowerAction {
+    /// Switches the machine on.
+    On,
+    /// Switches it off at once, without a shutdown.
+    Off,
+    /// Switches it off, sees that it is off, and switches it on.
+    Cycle,
+    /// Presses its reset button.
+    Reset,
+    /// As `cycle`, and asks it to boot from the network once.
+    Netboot,
+}
+
+/// What is sent to a controller. An order never goes back to an earlier step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PowerStep {
+    /// May be repeated.
+    Off,
+    /// May be repeated.
+    On,
+    /// Is never repeated.
+    Reset,
+}
+
+/// How far an order has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PowerPhase {
+    /// Nothing was sent yet.
+    Waiting,
+    /// A node was allowed to send.
+    Running,
+    /// The machine is as it was ordered.
+    Done,
+    /// It is not.
+    Failed,
+    /// Nobody knows whether the controller did it.
+    Unknown,
+    /// The order was cancelled.
+    Cancelled,
+}
+
+/// The permission of one node to send to a controller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Turn {
+    /// The revision at which it was given. It identifies it.
+    pub id: Revision,
+    /// The node.
+    pub node: NodeId,
+    /// When it was given.
+    pub at: Timestamp,
+}
+
+/// What a node found when it asked a controller.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Reading {
+    /// The machine.
+    pub machine: Uuid,
+    /// The address of its controller. A reading of an earlier address is ignored.
+    pub address: String,
+    /// The last state that the controller said, and when.
+    pub state: Option<(PowerState, Timestamp)>,
+    /// What it said of itself.
+    pub identity: BmcIdentity,
+    /// Why it cannot be used now.
+    pub problem: Option<BmcProblem>,
+}
+
+impl Turn {
+    /// For how long a node may send after it has asked for a turn, in seconds.
+    pub const SEND_SECS: u64 = 5;
+
+    /// For how long after a turn no other node gets one, in seconds.
+    pub const KEPT_SECS: u64 = 15;
+
+    /// Whether other nodes must still wait.
+    pub fn is_kept(&self, now: Timestamp) -> bool {
+        now < self.at.plus_secs(Self::KEPT_SECS)
+    }
+}
+
+impl Batch {
+    /// The limit if a request has none.
+    pub const AT_ONCE: u32 = 10;
+
+    /// The highest limit.
+    pub const AT_ONCE_MAX: u32 = 1000;
+}
+
+impl Power {
+    /// Its order, if that has not ended.
+    pub fn open_order(&self) -> Option<&PowerOrder> {
+        self.order.as_ref().filter(|it| it.ended.is_none())
+    }
+
+    /// Whether its latest order is of this batch.
+    pub fn had(&self, batch: &Batch) -> bool {
+        self.order
+            .iter()
+            .flat_map(|it| &it.batch)
+            .any(|it| it.name == batch.name)
+    }
+
+    /// The problem, if a controller with this identity is not the recorded one.
+    pub fn check_identity(&self, found: &BmcIdentity) -> Result<(), BmcProblem> {
+        let known = &self.identity;
+        let pairs = [(&known.guid, &found.guid), (&known.serial, &found.serial)];
+        let mut both = pairs
+            .into_iter()
+            .filter(|(a, b)| a.is_some() && b.is_some())
+            .peekable();
+        if *known == BmcIdentity::default() || both.peek().is_some() && both.all(|(a, b)| a == b) {
+            return Ok(());
+        }
+        Err(BmcProblem {
+            cause: BmcCause::Identity,
+            detail: format!(
+                "another controller has this address now: it says {found}, and not {known}; check the address, then \
+                 run `muster machines bmc set` again"
+            ),
+        })
+    }
+}
+
+impl fmt::Display for BmcIdentity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.serial, &self.guid) {
+            (Some(serial), Some(guid)) => write!(f, "serial {serial}, GUID {guid}"),
+            (Some(serial), None) => write!(f, "serial {serial}"),
+            (None, Some(guid)) => write!(f, "GUID {guid}"),
+            (None, None) => f.write_str("nothing"),
+        }
+    }
+}
+
+words!(PowerState: On = "on", Off = "off");
+words!(PowerAction: On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot");
+words!(PowerPhase: Waiting = "waiting", Running = "running", Done = "done", Failed = "failed", Unknown = "unknown", Cancelled = "cancelled");
+words!(BmcCause: Unreachable = "unreachable", Certificate = "certificate", Login = "login", Identity = "identity", Answer = "answer");

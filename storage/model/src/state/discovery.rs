@@ -1,0 +1,325 @@
+//! Keeps the list of machines that nobody knows, and the hardware of those that are known.
+//!
+//! A machine leaves the list when any write gives its MAC to a machine. Its hardware then belongs to that one.
+
+mod judge;
+mod table;
+
+pub use judge::{Judgement, Likeness};
+pub(super) use table::DiscoveryTables;
+
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use super::row::{Row, RowKey};
+use super::table::{Context, State};
+use crate::command::{DiscoveryCommand, Effect, Rejection};
+use crate::event::{Action, Subject};
+use crate::{
+    Discovered, Expected, FormerMark, Hardware, HardwareChange, Inventory, Mac, Machine, Mark,
+    Sighting, Tally, Timestamp,
+};
+
+/// The bootenv in which a machine says what it is made of, and waits.
+pub const DISCOVERY: &str = "discovery";
+
+/// The most machines on the list. Anybody on a subnet can add to it.
+pub const DISCOVERED_MAX: usize = 5000;
+
+/// The most machines that come onto the list in a minute.
+pub const DISCOVERED_PER_MINUTE: u32 = 120;
+
+/// After how long a machine that was not seen leaves the list, in seconds.
+const UNSEEN_SECS: u64 = 30 * 24 * 3600;
+
+/// How many changes of its hardware are kept for one machine.
+const CHANGES_MAX: usize = 256;
+
+/// The key of the tally of new machines. No rule has this name.
+const NEW: &str = "";
+
+impl State {
+    /// The machines that nobody has accepted, in the order of their MACs.
+    pub fn all_discovered(&self) -> impl ExactSizeIterator<Item = &Discovered> {
+        self.discovery.discovered.values().map(Arc::as_ref)
+    }
+
+    /// The discovered machine that booted from this MAC, or else one that says that it has it.
+    pub fn discovered(&self, mac: Mac) -> Option<&Discovered> {
+        let claims = self
+            .discovery
+            .claims
+            .range((mac, Mac([0; 6]))..=(mac, Mac([0xff; 6])));
+        let mut keys = std::iter::once(mac).chain(claims.map(|(_, key)| *key));
+        keys.find_map(|key| self.discovery.discovered.get(&key))
+            .map(Arc::as_ref)
+    }
+
+    /// The entry that a report is about. A machine that boots from another card is the same if each report has the
+    /// other's card.
+    pub fn discovered_as(&self, sighting: &Sighting) -> Option<&Discovered> {
+        self.discovered(sighting.mac)
+            .filter(|it| sighting.macs().any(|mac| mac == it.sighting.mac))
+    }
+
+    /// The hardware of a machine.
+    pub fn inventory(&self, machine: Uuid) -> Option<&Inventory> {
+        self.discovery.inventories.get(&machine).map(Arc::as_ref)
+    }
+
+    /// How many agents may be waiting, at most.
+    pub fn agents(&self) -> usize {
+        self.discovery.discovered.len() + self.discovery.inventories.len()
+    }
+
+    /// The expected machine with this serial.
+    pub fn expected(&self, serial: &str) -> Option<&Expected> {
+        self.get(self.discovery.expected.get(&Mark::of_serial(serial)?)?)
+    }
+
+    /// Whether a machine is due to leave the list.
+    pub fn has_unseen(&self, now: Timestamp) -> bool {
+        self.unseen(now).next().is_some()
+    }
+
+    fn unseen(&self, now: Timestamp) -> impl Iterator<Item = Mac> {
+        let due = self
+            .discovery
+            .unseen
+            .iter()
+            .take_while(move |(at, _)| at.plus_secs(UNSEEN_SECS) <= now);
+        due.map(|(_, mac)| *mac)
+    }
+
+    /// Refuses a further machine if the list is full, or grows too fast.
+    pub fn check_room_to_discover(&self, now: Timestamp) -> Result<(), Rejection> {
+        let lately = self
+            .discovery
+            .tallies
+            .get(NEW)
+            .map_or(0, |it| it.within(60, now));
+        let why = if self.discovery.discovered.len() >= DISCOVERED_MAX {
+            format!(
+                "{DISCOVERED_MAX} discovered machines are waiting already; accept or forget some"
+            )
+        } else if lately >= DISCOVERED_PER_MINUTE {
+            format!(
+                "{DISCOVERED_PER_MINUTE} machines were discovered in the last minute; this one tries again"
+            )
+        } else {
+            return Ok(());
+        };
+        Err(Rejection::Conflict(why))
+    }
+
+    pub(super) fn execute_discovery(
+        &mut self,
+        context: Context<'_>,
+        command: &DiscoveryCommand,
+    ) -> Result<Effect, Rejection> {
+        match command {
+            DiscoveryCommand::Found(sighting) => self.found_machine(context, sighting)?,
+            DiscoveryCommand::Inventory { machine, sighting } => {
+                self.named_machine(*machine)?;
+                self.take_inventory(context, *machine, sighting.clone(), context.at);
+            }
+            DiscoveryCommand::Judge { mac, agent } => {
+                let found = self.listed(*mac)?;
+                if found.sighting.agent != *agent {
+                    return Err(Rejection::Conflict(
+                        "the machine has booted again".to_owned(),
+                    ));
+                }
+                self.carry_out(context, found)?;
+            }
+            DiscoveryCommand::Ignore { mac } => {
+                let found = Discovered {
+                    ignored: true,
+                    ..self.listed(*mac)?
+                };
+                self.write_discovered(context, Action::Updated, found);
+            }
+            DiscoveryCommand::Forget { mac } => {
+                self.unlist(context, self.listed(*mac)?.sighting.mac)
+            }
+            DiscoveryCommand::Expire => {
+                for mac in Vec::from_iter(self.unseen(context.at)) {
+                    self.unlist(context, mac);
+                }
+            }
+        }
+        Ok(Effect::Done)
+    }
+
+    fn listed(&self, mac: Mac) -> Result<Discovered, Rejection> {
+        let found = self
+            .discovery
+            .discovered
+            .get(&mac)
+            .map(|it| Discovered::clone(it));
+        found.ok_or_else(|| Rejection::NotFound {
+            kind: "discovered machine".to_owned(),
+            key: mac.to_string(),
+        })
+    }
+
+    fn found_machine(
+        &mut self,
+        context: Context<'_>,
+        sighting: &Sighting,
+    ) -> Result<(), Rejection> {
+        if self.machine_with_mac(sighting.mac).is_some() {
+            return Err(Rejection::Conflict("a machine has this MAC".to_owned()));
+        }
+        let (sighting, seen_at) = (sighting.clone(), context.at);
+        let Some(known) = self.discovered_as(&sighting).cloned() else {
+            self.check_room_to_discover(context.at)?;
+            self.count(NEW, 60, context.at);
+            let found = Discovered {
+                sighting,
+                found_at: seen_at,
+                seen_at,
+                ignored: false,
+                over_limit_of: None,
+            };
+            self.write_discovered(context, Action::Created, found);
+            return Ok(());
+        };
+        if known.sighting.mac != sighting.mac {
+            self.unlist(context, known.sighting.mac);
+        }
+        self.write_discovered(
+            context,
+            Action::Updated,
+            Discovered {
+                sighting,
+                seen_at,
+                ..known
+            },
+        );
+        Ok(())
+    }
+
+    fn count(&mut self, rule: &str, secs: u64, now: Timestamp) {
+        let known = self.discovery.tallies.get(rule).cloned();
+        let mut tally = known.unwrap_or(Tally {
+            rule: rule.to_owned(),
+            counts: Vec::new(),
+        });
+        tally.add(secs, now);
+        self.put(RowKey::Tally(rule.to_owned()), Some(Row::Tally(tally)));
+    }
+
+    fn write_discovered(&mut self, context: Context<'_>, action: Action, found: Discovered) {
+        self.changed(context, action, Subject::Discovered(found.sighting.mac));
+        self.put(
+            RowKey::Discovered(found.sighting.mac),
+            Some(Row::Discovered(Arc::new(found))),
+        );
+    }
+
+    fn unlist(&mut self, context: Context<'_>, mac: Mac) {
+        self.put(RowKey::Discovered(mac), None);
+        self.changed(context, Action::Deleted, Subject::Discovered(mac));
+    }
+
+    fn take_inventory(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        mut sighting: Sighting,
+        seen_at: Timestamp,
+    ) {
+        let mut changes = Vec::new();
+        if let Some(known) = self.inventory(machine).cloned() {
+            sighting = known.with_links(sighting);
+            let (old, new) = (&known.sighting.hardware, &sighting.hardware);
+            changes = known.changes;
+            changes.extend(differences(old, new, seen_at));
+            changes.drain(..changes.len().saturating_sub(CHANGES_MAX));
+            let name = self
+                .machines_by_uuid
+                .get(&machine)
+                .cloned()
+                .unwrap_or_default();
+            self.remember_marks(
+                &name,
+                old.marks().filter(|mark| new.marks().all(|it| it != *mark)),
+            );
+        }
+        let inventory = Inventory {
+            machine,
+            sighting,
+            seen_at,
+            changes,
+        };
+        self.put(
+            RowKey::Inventory(machine),
+            Some(Row::Inventory(Arc::new(inventory))),
+        );
+        self.changed(context, Action::Updated, Subject::Hardware(machine));
+    }
+
+    /// Follows a change of a machine's MACs, or its deletion.
+    pub(super) fn follow_macs(
+        &mut self,
+        context: Context<'_>,
+        old: Option<&Machine>,
+        new: Option<&Machine>,
+    ) {
+        if self.schema() < 5 {
+            return;
+        }
+        if let Some(old) = old {
+            let lost = old
+                .macs
+                .iter()
+                .filter(|mac| new.is_none_or(|it| !it.macs.contains(mac)));
+            self.remember_marks(&old.name, lost.map(|mac| Mark::of_mac(*mac)));
+            if let Some(inventory) = self.inventory(old.uuid).filter(|_| new.is_none()).cloned() {
+                self.remember_marks(&old.name, inventory.sighting.hardware.marks());
+                self.put(RowKey::Inventory(old.uuid), None);
+            }
+        }
+        let Some(new) = new else { return };
+        for mac in &new.macs {
+            if let Ok(found) = self.listed(*mac) {
+                self.unlist(context, *mac);
+                self.take_inventory(context, new.uuid, found.sighting, found.seen_at);
+            }
+        }
+    }
+
+    fn remember_marks(&mut self, machine: &str, marks: impl Iterator<Item = Mark>) {
+        for mark in marks {
+            let former = FormerMark {
+                mark: mark.clone(),
+                machine: machine.to_owned(),
+            };
+            self.put(RowKey::FormerMark(mark), Some(Row::FormerMark(former)));
+        }
+    }
+}
+
+fn differences(old: &Hardware, new: &Hardware, at: Timestamp) -> Vec<HardwareChange> {
+    let (mut lost, mut got) = (old.parts(), Vec::new());
+    for part in new.parts() {
+        match lost.iter().position(|it| *it == part) {
+            Some(place) => drop(lost.remove(place)),
+            // The first word of a switch is no change.
+            None if part.kind == "link"
+                && old.awaits_lldp
+                && old
+                    .cards
+                    .iter()
+                    .any(|it| it.mac == part.id && it.port.is_empty()) => {}
+            None => got.push(part),
+        }
+    }
+    let change = |added| move |part| HardwareChange { at, added, part };
+    lost.into_iter()
+        .map(change(false))
+        .chain(got.into_iter().map(change(true)))
+        .collect()
+}

@@ -1,0 +1,396 @@
+//! Decides what becomes of a discovered machine. No rule installs one that the site has known (invariant 16).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
+
+use super::DISCOVERY;
+use crate::command::{PutMode, Rejection};
+use crate::event::Action;
+use crate::state::PAUSED;
+use crate::state::table::{Context, State};
+use crate::{
+    Command, Discovered, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK, Kind as _, Mac,
+    Machine, Mark, Object, ObjectKind, Reservation, Revision, Sighting, Timestamp,
+};
+
+/// The time that the limit of a rule is for, in seconds.
+const HOUR_SECS: u64 = 3600;
+
+/// What the rules say about a discovered machine.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Judgement<'a> {
+    /// It becomes a machine.
+    Accept {
+        /// The machine. Its name may still have the placeholder for a number.
+        machine: Box<Machine>,
+        /// The rule that matches. Without one, the machine was expected.
+        rule: Option<&'a DiscoveryRule>,
+    },
+    /// Its rule is at its limit. This is stored, so that it does not go on by itself an hour later.
+    OverLimit(&'a DiscoveryRule),
+    /// It waits, for this reason.
+    Wait(String),
+}
+
+/// A machine of this site that a discovered one may be.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Likeness {
+    /// Its name.
+    pub machine: String,
+    /// Whether it was deleted, or has lost these parts.
+    pub is_former: bool,
+    /// What both have.
+    pub marks: Vec<Mark>,
+    /// Whether another machine has just as much in common.
+    pub is_tie: bool,
+}
+
+impl State {
+    /// The known or former machine with which a report has most in common.
+    pub fn likeness(&self, sighting: &Sighting) -> Option<Likeness> {
+        let mut shared = BTreeMap::<(bool, &str), BTreeSet<Mark>>::new();
+        for mac in sighting.macs() {
+            if let Some(owner) = self.machines_by_mac.get(&mac) {
+                shared
+                    .entry((true, owner))
+                    .or_default()
+                    .insert(Mark::of_mac(mac));
+            }
+        }
+        for mark in sighting
+            .hardware
+            .marks()
+            .chain([Mark::of_mac(sighting.mac)])
+        {
+            let owners = self
+                .discovery
+                .marks
+                .range((mark.clone(), Uuid::nil())..=(mark.clone(), Uuid::max()));
+            // Two are enough for a tie.
+            let owners = owners
+                .take(2)
+                .filter_map(|(_, uuid)| Some((true, self.machines_by_uuid.get(uuid)?)));
+            for (exists, name) in
+                owners.chain(self.discovery.former.get(&mark).map(|it| (false, it)))
+            {
+                shared
+                    .entry((exists, name))
+                    .or_default()
+                    .insert(mark.clone());
+            }
+        }
+        let ((exists, name), marks) = shared
+            .iter()
+            .max_by_key(|((exists, _), marks)| (marks.len(), *exists))?;
+        Some(Likeness {
+            machine: (*name).to_owned(),
+            is_former: !exists,
+            marks: marks.iter().cloned().collect(),
+            is_tie: shared
+                .iter()
+                .any(|((_, other), its)| other != name && its.len() == marks.len()),
+        })
+    }
+
+    /// The MACs that a discovered machine gets: those of its cards that belong to nobody else.
+    pub fn free_macs(&self, sighting: &Sighting, owner: Option<&str>) -> Vec<Mac> {
+        let is_free = |mac: &Mac| {
+            self.machines_by_mac
+                .get(mac)
+                .is_none_or(|it| Some(it.as_str()) == owner)
+                && (*mac == sighting.mac || !self.discovery.discovered.contains_key(mac))
+        };
+        let mut seen = BTreeSet::new();
+        sighting
+            .macs()
+            .filter(|mac| is_free(mac) && seen.insert(*mac))
+            .collect()
+    }
+
+    /// The machine that a discovered one becomes if nobody says more: the expected one, or one that is named after its
+    /// serial or MAC.
+    pub fn plain_machine(&self, sighting: &Sighting) -> Machine {
+        let expected = self
+            .expected(&sighting.hardware.serial)
+            .map(Expected::machine);
+        let machine = expected.unwrap_or_else(|| {
+            let names = ["{serial}", "m-{mac}"]
+                .into_iter()
+                .filter_map(|it| DiscoveryRule::filled(it, sighting).ok());
+            let is_usable =
+                |name: &String| name.parse::<Mac>().is_err() && name.parse::<Uuid>().is_err();
+            let name = names
+                .filter(is_usable)
+                .min_by_key(|it| self.get::<Machine>(it).is_some());
+            Machine {
+                name: name.unwrap_or_default(),
+                ..Machine::default()
+            }
+        });
+        Machine {
+            macs: self.free_macs(sighting, None),
+            bootenv: DISCOVERY.to_owned(),
+            ..machine
+        }
+    }
+
+    /// The writes that make a discovered machine a known one. If it is the expected one, that entry goes.
+    pub fn acceptance(&self, sighting: &Sighting, machine: Machine) -> Vec<Command> {
+        let expected = self
+            .expected(&sighting.hardware.serial)
+            .filter(|it| it.name == machine.name);
+        let reservation = expected
+            .and_then(|it| it.address)
+            .map(|address| Reservation {
+                address,
+                machine: Some(machine.uuid),
+                ..Reservation::default()
+            });
+        let gone = expected.map(|it| Command::Delete {
+            kind: ObjectKind::Expected,
+            key: it.key(),
+        });
+        let objects = [Object::Machine(machine)]
+            .into_iter()
+            .chain(reservation.map(Object::Reservation));
+        objects
+            .map(|object| Command::Put {
+                object,
+                mode: PutMode::Create,
+            })
+            .chain(gone)
+            .collect()
+    }
+
+    /// What the rules say about a discovered machine now.
+    pub fn judge(&self, found: &Discovered, now: Timestamp) -> Judgement<'_> {
+        self.try_judge(found, now).unwrap_or_else(Judgement::Wait)
+    }
+
+    fn try_judge(&self, found: &Discovered, now: Timestamp) -> Result<Judgement<'_>, String> {
+        let sighting = &found.sighting;
+        if found.ignored {
+            return Err("it is ignored, and boots its disk".to_owned());
+        }
+        if let Some(like) = self.likeness(sighting) {
+            return Err(like.to_string());
+        }
+        if self.is_paused() {
+            return Err(PAUSED.to_owned());
+        }
+        let mut machine = self.plain_machine(sighting);
+        let expected = self.expected(&sighting.hardware.serial);
+        let rule = self.rule_for(sighting)?;
+        match rule {
+            Some(rule) => self.apply_rule(rule, sighting, &mut machine, expected.is_some())?,
+            None if expected.is_none() => return Err("no rule matches it".to_owned()),
+            None => {}
+        }
+        let sample = Machine {
+            name: machine.name.replace(DiscoveryRule::NUMBER, "1"),
+            ..machine.clone()
+        };
+        if self.get::<Machine>(&machine.name).is_some() {
+            return Err(format!(
+                "its name `{}` belongs to another machine",
+                machine.name
+            ));
+        }
+        if let Some(wrong) = sample.against(self).first() {
+            return Err(wrong.to_string());
+        }
+        if let Some(address) = expected
+            .and_then(|it| it.address)
+            .filter(|it| self.is_reserved(*it))
+        {
+            return Err(format!(
+                "its address {address} is reserved for another client"
+            ));
+        }
+        if let Some(rule) = rule {
+            if found.over_limit_of == Some(self.revision_of_rule(rule)) {
+                return Err(over_limit(rule));
+            }
+            let lately = self
+                .discovery
+                .tallies
+                .get(&rule.name)
+                .map_or(0, |it| it.within(HOUR_SECS, now));
+            if lately >= rule.limit() {
+                return Ok(Judgement::OverLimit(rule));
+            }
+        }
+        Ok(Judgement::Accept {
+            machine: Box::new(machine),
+            rule,
+        })
+    }
+
+    fn revision_of_rule(&self, rule: &DiscoveryRule) -> Revision {
+        self.revision_of(ObjectKind::DiscoveryRule, &rule.name)
+    }
+
+    /// The first rule that matches. A later one must not take a machine whose switch has not spoken yet.
+    fn rule_for(&self, sighting: &Sighting) -> Result<Option<&DiscoveryRule>, String> {
+        for rule in self
+            .all::<DiscoveryRule>()
+            .filter(|it| it.condition.fits_hardware(sighting))
+        {
+            if rule.needs_link() && sighting.hardware.awaits_lldp {
+                return Err(format!(
+                    "rule `{}` needs its switch port, and it is listening for LLDP",
+                    rule.name
+                ));
+            }
+            if rule.condition.fits_link(sighting) {
+                return Ok(Some(rule));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Gives a machine what a rule says. What was expected of it comes first.
+    fn apply_rule(
+        &self,
+        rule: &DiscoveryRule,
+        sighting: &Sighting,
+        machine: &mut Machine,
+        is_expected: bool,
+    ) -> Result<(), String> {
+        let of_rule = |problem: String| format!("rule `{}` matches, but {problem}", rule.name);
+        let filled = |text| {
+            DiscoveryRule::filled(text, sighting)
+                .map_err(|it| of_rule(format!("the machine has no {it}")))
+        };
+        if let Some(problem) = rule.problems(self).into_iter().next() {
+            return Err(of_rule(problem));
+        }
+        if let Some(name) = rule.machine_name.as_ref().filter(|_| !is_expected) {
+            machine.name = filled(name)?;
+        }
+        for (name, value) in &rule.labels {
+            machine.labels.entry(name.clone()).or_insert(filled(value)?);
+        }
+        let more = Vec::from_iter(
+            rule.profiles
+                .iter()
+                .filter(|it| !machine.profiles.contains(it))
+                .cloned(),
+        );
+        machine.profiles.extend(more);
+        let Some(bootenv) = &rule.bootenv else {
+            return Ok(());
+        };
+        if let Some(data) = sighting.hardware.data().filter(|_| !rule.overwrite) {
+            return Err(of_rule(format!(
+                "{data}, and the rule does not say `overwrite: true`"
+            )));
+        }
+        match self.disk_choice(machine, bootenv, sighting) {
+            DiskChoice::Stops(why) => Err(of_rule(why)),
+            DiskChoice::Erases(_) | DiskChoice::Unknown => Ok(()),
+        }
+    }
+
+    /// The disks that a bootenv would erase. Only those of content are known to go by the param.
+    pub fn disk_choice<'a>(
+        &self,
+        machine: &Machine,
+        bootenv: &str,
+        sighting: &'a Sighting,
+    ) -> DiskChoice<'a> {
+        let plain = |name| self.plain_param(Some(machine), name);
+        let has_own_layout = plain("install-layout-hook").is_some();
+        match plain(INSTALL_DISK) {
+            None if has_own_layout || self.content_with(ObjectKind::Bootenv, bootenv).is_none() => {
+                DiskChoice::Unknown
+            }
+            param => sighting.hardware.choose_disks(param),
+        }
+    }
+
+    pub(super) fn carry_out(
+        &mut self,
+        context: Context<'_>,
+        found: Discovered,
+    ) -> Result<(), Rejection> {
+        let (mut machine, rule) = match self.judge(&found, context.at) {
+            Judgement::Accept { machine, rule } => (*machine, rule.cloned()),
+            Judgement::Wait(why) => return Err(Rejection::Conflict(why)),
+            Judgement::OverLimit(rule) => {
+                let over_limit_of = Some(self.revision_of_rule(rule));
+                self.write_discovered(
+                    context,
+                    Action::Updated,
+                    Discovered {
+                        over_limit_of,
+                        ..found
+                    },
+                );
+                return Ok(());
+            }
+        };
+        let numbered = |number: u32| {
+            machine
+                .name
+                .replace(DiscoveryRule::NUMBER, &number.to_string())
+        };
+        let is_free = |name: &String| {
+            self.get::<Machine>(name).is_none() && self.get::<Expected>(name).is_none()
+        };
+        if machine.name.contains(DiscoveryRule::NUMBER) {
+            machine.name = (1..u32::MAX)
+                .map(numbered)
+                .find(is_free)
+                .unwrap_or_default();
+        }
+        self.settle_uuid(context, &mut machine)?;
+        let uuid = machine.uuid;
+        for command in self.acceptance(&found.sighting, machine) {
+            self.execute(context, &command)?;
+        }
+        let Some(rule) = rule else { return Ok(()) };
+        self.count(&rule.name, HOUR_SECS, context.at);
+        match &rule.bootenv {
+            Some(bootenv) => self.order_install(context, uuid, bootenv, None).map(drop),
+            None => Ok(()),
+        }
+    }
+}
+
+impl std::fmt::Display for Judgement<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Accept {
+                rule: Some(rule), ..
+            } => write!(f, "rule `{}` accepts it when it next reports", rule.name),
+            Self::Accept { machine, .. } => write!(
+                f,
+                "it is expected as `{}`, and is accepted when it next reports",
+                machine.name
+            ),
+            Self::OverLimit(rule) => f.write_str(&over_limit(rule)),
+            Self::Wait(why) => f.write_str(why),
+        }
+    }
+}
+
+fn over_limit(rule: &DiscoveryRule) -> String {
+    format!(
+        "rule `{}` was at its limit of {} machines an hour",
+        rule.name,
+        rule.limit()
+    )
+}
+
+impl std::fmt::Display for Likeness {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let marks = Vec::from_iter(self.marks.iter().take(3).map(|it| it.0.as_str())).join(", ");
+        match (self.is_tie, self.is_former) {
+            (true, _) => write!(f, "it has parts of several machines of this site ({marks})"),
+            (false, true) => write!(f, "this site has known it as `{}` ({marks})", self.machine),
+            (false, false) => write!(f, "it may be machine `{}` ({marks})", self.machine),
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! The rows of discovery, and their indexes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use crate::state::{Row, RowKey};
+use crate::{Discovered, FormerMark, Inventory, Mac, Mark, Tally, Timestamp};
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::state) struct DiscoveryTables {
+    pub discovered: BTreeMap<Mac, Arc<Discovered>>,
+    pub inventories: BTreeMap<Uuid, Arc<Inventory>>,
+    pub former: BTreeMap<Mark, String>,
+    pub tallies: BTreeMap<String, Tally>,
+    /// Each MAC that a discovered machine claims, with the key of this machine.
+    pub claims: BTreeSet<(Mac, Mac)>,
+    /// The discovered machines that are not ignored, by when they were last seen.
+    pub unseen: BTreeSet<(Timestamp, Mac)>,
+    /// The marks in the hardware of known machines.
+    pub marks: BTreeSet<(Mark, Uuid)>,
+    /// The names of expected machines, by their serials.
+    pub expected: BTreeMap<Mark, String>,
+}
+
+impl DiscoveryTables {
+    pub fn rows(&self) -> impl Iterator<Item = Row> {
+        let former = self.former.iter();
+        let former = former.map(|(mark, machine)| FormerMark {
+            mark: mark.clone(),
+            machine: machine.clone(),
+        });
+        self.timed_rows()
+            .chain(self.inventories.values().cloned().map(Row::Inventory))
+            .chain(former.map(Row::FormerMark))
+    }
+
+    /// The rows with times that rules compare with the present.
+    pub fn timed_rows(&self) -> impl Iterator<Item = Row> {
+        let discovered = self.discovered.values().cloned().map(Row::Discovered);
+        discovered.chain(self.tallies.values().cloned().map(Row::Tally))
+    }
+
+    /// A copy for a rehearsal. No write of a user depends on former marks.
+    pub fn rehearsed(&self) -> Self {
+        Self {
+            discovered: self.discovered.clone(),
+            inventories: self.inventories.clone(),
+            expected: self.expected.clone(),
+            ..Self::default()
+        }
+    }
+
+    /// Writes or deletes a row. Returns the old one.
+    pub fn index(&mut self, key: &RowKey, row: Option<Row>) -> Option<Row> {
+        let old = match key {
+            RowKey::Discovered(mac) => self.discovered.remove(mac).map(Row::Discovered),
+            RowKey::Inventory(machine) => self.inventories.remove(machine).map(Row::Inventory),
+            RowKey::Tally(rule) => self.tallies.remove(rule).map(Row::Tally),
+            RowKey::FormerMark(mark) => {
+                let former = self.former.remove_entry(mark);
+                former.map(|(mark, machine)| Row::FormerMark(FormerMark { mark, machine }))
+            }
+            _ => None,
+        };
+        self.derive(old.as_ref(), false);
+        self.derive(row.as_ref(), true);
+        match row {
+            Some(Row::Discovered(it)) => drop(self.discovered.insert(it.sighting.mac, it)),
+            Some(Row::Inventory(it)) => drop(self.inventories.insert(it.machine, it)),
+            Some(Row::Tally(it)) => drop(self.tallies.insert(it.rule.clone(), it)),
+            Some(Row::FormerMark(it)) => drop(self.former.insert(it.mark, it.machine)),
+            _ => {}
+        }
+        old
+    }
+
+    fn derive(&mut self, row: Option<&Row>, comes: bool) {
+        match row {
+            Some(Row::Discovered(it)) => {
+                let key = it.sighting.mac;
+                update(
+                    &mut self.claims,
+                    it.sighting.macs().map(|mac| (mac, key)),
+                    comes,
+                );
+                update(
+                    &mut self.unseen,
+                    (!it.ignored).then_some((it.seen_at, key)),
+                    comes,
+                );
+            }
+            Some(Row::Inventory(it)) => {
+                let marks = it.sighting.hardware.marks();
+                update(&mut self.marks, marks.map(|mark| (mark, it.machine)), comes);
+            }
+            _ => {}
+        }
+    }
+}
+
+fn update<T: Ord>(index: &mut BTreeSet<T>, items: impl IntoIterator<Item = T>, comes: bool) {
+    for item in items {
+        match comes {
+            true => index.insert(item),
+            false => index.remove(&item),
+        };
+    }
+}

@@ -1,0 +1,482 @@
+//! The rules for switching machines (invariant 15).
+//!
+//! A node sends a step only within [`Turn::SEND_SECS`] after it has asked for the turn and got it. No other node gets
+//! a turn for [`Turn::KEPT_SECS`], so two never send at once. An order never goes back to an earlier step, and a
+//! reset gets one turn.
+
+mod table;
+
+pub(super) use table::PowerTable;
+
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use super::row::{Row, RowKey};
+use super::table::{Context, Meta, State};
+use crate::command::{Claimant, Effect, PowerCommand, Rejection};
+use crate::event::{Action, Subject};
+use crate::rules::{check_name, invalid};
+use crate::{
+    Alert, Batch, BmcIdentity, Ended, Machine, NodeId, Power, PowerAction, PowerOrder, PowerPhase,
+    PowerStep, Reading, Trouble, Turn,
+};
+
+/// Why a cluster that was restored does not act.
+pub const PAUSED: &str = "this cluster was restored, and acts on no machine yet; make sure that the old cluster is \
+    gone, then run `muster cluster resume`";
+
+impl State {
+    /// What is known of the power of a machine.
+    pub fn power(&self, machine: Uuid) -> Option<&Power> {
+        self.power.rows.get(&machine).map(Arc::as_ref)
+    }
+
+    /// All machines of whose power something is known.
+    pub fn powers(&self) -> impl Iterator<Item = &Power> {
+        self.power.rows.values().map(Arc::as_ref)
+    }
+
+    /// The machines with an order that has not ended, the oldest order first.
+    pub fn open_power_orders(&self) -> impl Iterator<Item = (&Power, &PowerOrder)> {
+        let powers = self
+            .power
+            .open
+            .iter()
+            .filter_map(|(_, machine)| self.power(*machine));
+        powers.filter_map(|power| Some((power, power.open_order()?)))
+    }
+
+    /// How many more orders of a batch may run now.
+    pub fn room_in(&self, batch: &Batch) -> u32 {
+        batch
+            .at_once
+            .saturating_sub(self.power.running.get(&batch.name).copied().unwrap_or(0))
+    }
+
+    /// Whether the cluster was restored, and nobody has said yet that it may act on machines.
+    pub fn is_paused(&self) -> bool {
+        self.meta.paused
+    }
+
+    /// Whether a reading says something new. Only then is it written.
+    pub fn is_news(&self, reading: &Reading) -> bool {
+        let summary = |it: &Power| {
+            (
+                it.state,
+                it.identity.clone(),
+                it.problem.as_ref().map(|it| it.cause),
+            )
+        };
+        let known = self.power_or_blank(reading.machine);
+        summary(&self.power_after(known.clone(), reading)) != summary(&known)
+    }
+
+    pub(super) fn execute_power(
+        &mut self,
+        context: Context<'_>,
+        command: &PowerCommand,
+    ) -> Result<Effect, Rejection> {
+        match command {
+            PowerCommand::Order {
+                machine,
+                action,
+                batch,
+            } => self.order_power(context, *machine, *action, batch.as_ref())?,
+            PowerCommand::Cancel { machine } => {
+                let name = &self.named_machine(*machine)?.name;
+                if self.power(*machine).and_then(Power::open_order).is_none() {
+                    return Err(Rejection::Conflict(format!(
+                        "machine `{name}` has no open power order"
+                    )));
+                }
+                self.cancel_power(
+                    context,
+                    *machine,
+                    &format!("{} cancelled it", context.actor.0),
+                );
+            }
+            PowerCommand::Take { by, step, identity } => {
+                self.take_turn(context, by, *step, identity)?
+            }
+            PowerCommand::Report {
+                by,
+                phase,
+                why,
+                reading,
+            } => self.report_power(context, by, (*phase, why), reading.as_ref())?,
+            PowerCommand::Saw(readings) => {
+                for reading in readings {
+                    let power = self.power_after(self.power_or_blank(reading.machine), reading);
+                    self.write_power(context, power);
+                }
+            }
+            PowerCommand::Forget { machine } => self.forget_controller(context, *machine),
+            PowerCommand::Resume => self.set_paused(false),
+        }
+        Ok(Effect::Done)
+    }
+
+    fn order_power(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        action: PowerAction,
+        batch: Option<&Batch>,
+    ) -> Result<(), Rejection> {
+        let machine = self.named_machine(uuid)?;
+        let (name, known) = (&machine.name, self.power_or_blank(uuid));
+        if let Some(batch) = batch {
+            check_name("batch", &batch.name)?;
+            if !(1..=Batch::AT_ONCE_MAX).contains(&batch.at_once) {
+                return Err(invalid(
+                    "at_once",
+                    &format!("must be 1 to {}", Batch::AT_ONCE_MAX),
+                ));
+            }
+            if known.had(batch) {
+                return Ok(());
+            }
+        }
+        self.check_unlocked(machine)?;
+        let refusal = match known.open_order() {
+            _ if machine.bmc.is_none() => machine.lacks_bmc(),
+            _ if self.is_paused() => PAUSED.to_owned(),
+            Some(open) => format!(
+                "machine `{name}` has an open power order ({}); wait for it, or run `muster machines power cancel {name}`",
+                open.action
+            ),
+            None => {
+                let install = self
+                    .active_install(uuid)
+                    .filter(|_| action == PowerAction::Netboot);
+                let order = PowerOrder {
+                    batch: batch.cloned(),
+                    install: install.map(|it| (it.order, 1)),
+                    ..new_order(context, action)
+                };
+                self.write_power(
+                    context,
+                    Power {
+                        order: Some(order),
+                        ..known
+                    },
+                );
+                return Ok(());
+            }
+        };
+        Err(Rejection::Conflict(refusal))
+    }
+
+    /// The power of a machine whose order a node may work on now.
+    fn claimed(
+        &self,
+        context: Context<'_>,
+        by: &Claimant,
+    ) -> Result<(Power, PowerOrder), Rejection> {
+        let power = self.power_or_blank(by.machine);
+        let order = power.order.clone().filter(|it| it.order == by.order);
+        let is_anothers = power
+            .turn
+            .is_some_and(|it| Some(it.id) != by.turn && it.is_kept(context.at));
+        match order {
+            Some(order) if !is_anothers => Ok((power, order)),
+            _ => Err(Rejection::Conflict(
+                "another node or another order has the turn".to_owned(),
+            )),
+        }
+    }
+
+    fn take_turn(
+        &mut self,
+        context: Context<'_>,
+        by: &Claimant,
+        step: PowerStep,
+        identity: &BmcIdentity,
+    ) -> Result<(), Rejection> {
+        let (mut power, mut order) = self.claimed(context, by)?;
+        let refuse = |why: &str| Err(Rejection::Conflict(why.to_owned()));
+        if order.ended.is_some() {
+            return refuse("the order has ended");
+        }
+        if order.step > Some(step)
+            || order.step == Some(PowerStep::Reset)
+            || order.step.is_some() && step == PowerStep::Reset
+        {
+            return refuse("the order is past this step");
+        }
+        if order.step.is_none() && order.batch.as_ref().is_some_and(|it| self.room_in(it) == 0) {
+            return refuse("as many orders of the batch are running as its limit allows");
+        }
+        power
+            .check_identity(identity)
+            .or_else(|problem| refuse(&problem.detail))?;
+        if power.identity == BmcIdentity::default() {
+            power.identity = identity.clone();
+        }
+        (order.phase, order.step) = (PowerPhase::Running, Some(step));
+        power.turn = Some(Turn {
+            id: context.revision,
+            node: by.node,
+            at: context.at,
+        });
+        self.write_power(
+            context,
+            Power {
+                order: Some(order),
+                ..power
+            },
+        );
+        Ok(())
+    }
+
+    fn report_power(
+        &mut self,
+        context: Context<'_>,
+        by: &Claimant,
+        (phase, why): (PowerPhase, &str),
+        reading: Option<&Reading>,
+    ) -> Result<(), Rejection> {
+        let (mut power, order) = self.claimed(context, by)?;
+        let had_the_turn = power.turn.take().is_some_and(|it| Some(it.id) == by.turn);
+        if let Some(reading) = reading {
+            power = self.power_after(power, reading);
+        }
+        match order.step {
+            _ if order.ended.is_some() => self.write_power(context, power),
+            Some(PowerStep::Reset) if !had_the_turn => {
+                let why = "the node that sent the reset did not report; look at the machine before you order another";
+                self.end_power(context, power, PowerPhase::Unknown, why, by.node);
+            }
+            _ => self.end_power(context, power, phase, why, by.node),
+        }
+        Ok(())
+    }
+
+    fn end_power(
+        &mut self,
+        context: Context<'_>,
+        mut power: Power,
+        phase: PowerPhase,
+        why: &str,
+        node: NodeId,
+    ) {
+        let machine = power.machine;
+        let Some(order) = &mut power.order else {
+            return;
+        };
+        let (action, why) = (order.action, why.to_owned());
+        (order.phase, order.ended) = (
+            phase,
+            Some(Ended {
+                at: context.at,
+                why: why.clone(),
+            }),
+        );
+        self.write_power(context, power);
+        match phase {
+            PowerPhase::Failed | PowerPhase::Unknown => {
+                let trouble = Trouble::PowerFailed {
+                    machine,
+                    action,
+                    why,
+                };
+                self.changed(
+                    context,
+                    Action::Created,
+                    Subject::Alert(Alert { node, trouble }),
+                );
+            }
+            PowerPhase::Done if action == PowerAction::Netboot => self.await_boot(context, machine),
+            _ => {}
+        }
+    }
+
+    /// Cancels the order of a machine, if it has an open one.
+    pub(super) fn cancel_power(&mut self, context: Context<'_>, machine: Uuid, why: &str) {
+        if let Some(power) = self.power(machine).filter(|it| it.open_order().is_some()) {
+            self.end_power(
+                context,
+                power.clone(),
+                PowerPhase::Cancelled,
+                why,
+                NodeId::default(),
+            );
+        }
+    }
+
+    /// Cancels the netboot of an install that has ended.
+    pub(super) fn cancel_netboot(&mut self, context: Context<'_>, machine: Uuid) {
+        if self
+            .power(machine)
+            .and_then(Power::open_order)
+            .is_some_and(|it| it.install.is_some())
+        {
+            self.cancel_power(context, machine, "its install has ended");
+        }
+    }
+
+    /// Cycles a machine again whose install has stalled, if it was ordered with power and has attempts left. After any
+    /// other order, a person has taken over.
+    pub(super) fn netboot_again(&mut self, context: Context<'_>, machine: Uuid) {
+        let again = self.power(machine).and_then(|power| {
+            let (last, install) = (power.order.as_ref()?, self.active_install(machine)?);
+            let (_, cycles) = last.install.filter(|(order, _)| *order == install.order)?;
+            let has_attempts = cycles.max(install.attempt) < install.attempts;
+            let order = PowerOrder {
+                batch: last.batch.clone(),
+                install: Some((install.order, cycles + 1)),
+                ordered_by: last.ordered_by.clone(),
+                ..new_order(context, PowerAction::Netboot)
+            };
+            (has_attempts && last.phase == PowerPhase::Done).then(|| Power {
+                order: Some(order),
+                ..power.clone()
+            })
+        });
+        if let Some(power) = again {
+            self.write_power(context, power);
+        }
+    }
+
+    /// Follows a change of a machine's controller. Each machine that has one has a row, by which it is polled.
+    pub(super) fn follow_bmc(
+        &mut self,
+        context: Context<'_>,
+        old: Option<&Machine>,
+        new: Option<&Machine>,
+    ) {
+        let Some(machine) = new.or(old).map(|it| it.uuid) else {
+            return;
+        };
+        let [before, after] = [old, new].map(|it| it?.bmc.as_deref());
+        match self.power(machine).cloned() {
+            None if after.is_some() => self.put(
+                RowKey::Power(machine),
+                Some(Row::Power(Arc::new(self.power_or_blank(machine)))),
+            ),
+            Some(_) if new.is_none() => self.put(RowKey::Power(machine), None),
+            Some(_) if after.map(|it| &it.address) != before.map(|it| &it.address) => {
+                self.forget_controller(context, machine)
+            }
+            Some(known) if after != before => self.write_power(
+                context,
+                Power {
+                    problem: None,
+                    ..known
+                },
+            ),
+            _ => {}
+        }
+    }
+
+    fn forget_controller(&mut self, context: Context<'_>, machine: Uuid) {
+        self.cancel_power(
+            context,
+            machine,
+            "the controller of the machine was changed",
+        );
+        let Power { order, turn, .. } = self.power_or_blank(machine);
+        self.write_power(
+            context,
+            Power {
+                machine,
+                order,
+                turn,
+                ..Power::default()
+            },
+        );
+    }
+
+    /// Keeps a restored cluster from acting. What its backup says about machines may be old.
+    pub(super) fn pause(&mut self, context: Context<'_>) {
+        if self.schema() < 5 {
+            return;
+        }
+        self.set_paused(true);
+        for mut power in Vec::from_iter(self.powers().cloned()) {
+            let machine = power.machine;
+            power.order.iter_mut().for_each(|it| it.install = None);
+            self.write_power(context, power);
+            self.cancel_power(context, machine, "the cluster was restored");
+        }
+    }
+
+    fn set_paused(&mut self, paused: bool) {
+        let meta = Meta {
+            paused,
+            ..self.meta.clone()
+        };
+        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+    }
+
+    /// What is known of the power of a machine, which may be nothing.
+    pub fn power_or_blank(&self, machine: Uuid) -> Power {
+        self.power(machine).cloned().unwrap_or(Power {
+            machine,
+            ..Power::default()
+        })
+    }
+
+    /// What is known after a reading. One of another address or controller, or an older one, says nothing.
+    pub fn power_after(&self, mut power: Power, reading: &Reading) -> Power {
+        let bmc = self
+            .machine_with_uuid(power.machine)
+            .and_then(|it| it.bmc.as_ref());
+        if bmc.is_none_or(|it| it.address != reading.address) {
+            return power;
+        }
+        let stranger = reading
+            .state
+            .and_then(|_| power.check_identity(&reading.identity).err());
+        let seen = reading
+            .state
+            .filter(|(_, at)| stranger.is_none() && Some(*at) >= power.seen_at);
+        if let Some((state, at)) = seen {
+            (power.state, power.seen_at) = (Some(state), Some(at));
+            power.identity.guid = power.identity.guid.or(reading.identity.guid.clone());
+            power.identity.serial = power.identity.serial.or(reading.identity.serial.clone());
+        }
+        power.problem = stranger.or(reading.problem.clone());
+        power
+    }
+
+    fn write_power(&mut self, context: Context<'_>, power: Power) {
+        let known = self.power_or_blank(power.machine);
+        if known == power {
+            return;
+        }
+        let told = |it: &Power| {
+            (
+                it.state,
+                it.problem.clone(),
+                it.order.as_ref().map(|it| (it.order, it.phase)),
+            )
+        };
+        if told(&known) != told(&power) {
+            self.changed(
+                context,
+                Action::Updated,
+                Subject::Power(Box::new(power.clone())),
+            );
+        }
+        self.put(
+            RowKey::Power(power.machine),
+            Some(Row::Power(Arc::new(power))),
+        );
+    }
+}
+
+fn new_order(context: Context<'_>, action: PowerAction) -> PowerOrder {
+    PowerOrder {
+        order: context.revision,
+        action,
+        phase: PowerPhase::Waiting,
+        step: None,
+        batch: None,
+        install: None,
+        ordered_at: context.at,
+        ordered_by: context.actor.clone(),
+        ended: None,
+    }
+}

@@ -1,0 +1,53 @@
+//! The rows about power, and their indexes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use crate::state::Row;
+use crate::{Power, PowerPhase, Revision};
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::state) struct PowerTable {
+    pub rows: BTreeMap<Uuid, Arc<Power>>,
+    /// The machines with open orders, by the revision of the order.
+    pub open: BTreeSet<(Revision, Uuid)>,
+    /// How many orders of each batch are running.
+    pub running: BTreeMap<String, u32>,
+}
+
+impl PowerTable {
+    /// Writes or deletes a row. Returns the old one.
+    pub fn index(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {
+        let old = self.rows.remove(&machine);
+        if let Some(old) = &old {
+            self.count(old, false);
+        }
+        if let Some(Row::Power(new)) = row {
+            self.count(&new, true);
+            self.rows.insert(machine, new);
+        }
+        old.map(Row::Power)
+    }
+
+    fn count(&mut self, power: &Power, comes: bool) {
+        let Some(order) = power.open_order() else {
+            return;
+        };
+        match comes {
+            true => self.open.insert((order.order, power.machine)),
+            false => self.open.remove(&(order.order, power.machine)),
+        };
+        if let Some(batch) = order
+            .batch
+            .as_ref()
+            .filter(|_| order.phase == PowerPhase::Running)
+        {
+            let before = self.running.remove(&batch.name).unwrap_or(0);
+            let count = before.saturating_add_signed(if comes { 1 } else { -1 });
+            self.running
+                .extend((count > 0).then(|| (batch.name.clone(), count)));
+        }
+    }
+}

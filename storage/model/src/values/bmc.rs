@@ -1,0 +1,196 @@
+//! The management controller of a machine, as people name it.
+
+use std::fmt;
+use std::net::Ipv6Addr;
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Mac, Sha256};
+use crate::command::Rejection;
+use crate::records::Sealed;
+use crate::rules::{invalid, is_host};
+
+/// The longest address, user or password, in bytes.
+const TEXT_MAX: usize = 255;
+
+/// The management controller (BMC) that switches a machine on and off.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Bmc {
+    /// Its host name, IP address or URL. Or its MAC, if it has a lease from this cluster.
+    #[schemars(extend("examples" = ["10.77.1.50"]))]
+    pub address: String,
+    /// The user with which nodes log in.
+    #[schemars(extend("examples" = ["root"]))]
+    pub user: String,
+    /// The password of this user. It is stored encrypted, and no answer shows it. A new address or certificate needs it
+    /// again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["seven-green-herons"]))]
+    pub password: Option<String>,
+    /// The password, encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub password_sealed: Option<Sealed>,
+    /// How nodes talk to it. Default: what the URL says; else Redfish if there is a `certificate`, and IPMI if not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["redfish"]))]
+    pub protocol: Option<BmcProtocol>,
+    /// The SHA-256 of its TLS certificate. By Redfish, the password goes to no other one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c"]))]
+    pub certificate: Option<Sha256>,
+}
+
+impl fmt::Debug for Bmc {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Bmc({} at {})", self.user, self.address)
+    }
+}
+
+/// How nodes talk to a controller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+pub enum BmcProtocol {
+    /// Redfish, over TLS.
+    Redfish,
+    /// IPMI 2.0.
+    Ipmi,
+}
+
+impl FromStr for BmcProtocol {
+    type Err = String;
+
+    /// Also reads the names that MAAS, Ironic and Metal3 have for their drivers.
+    fn from_str(text: &str) -> Result<Self, String> {
+        let word = text.trim().to_ascii_lowercase();
+        match word.as_str() {
+            "ipmi" | "ipmitool" | "ipmilan" | "lanplus" | "lan_2_0" => Ok(Self::Ipmi),
+            "https" => Ok(Self::Redfish),
+            _ if word == "http" || word.ends_with("+http") => {
+                Err("plain HTTP would show the password to the network; use https://".to_owned())
+            }
+            _ if word.contains("redfish") => Ok(Self::Redfish),
+            _ => Err(format!(
+                "`{text}` is not a protocol of controllers; use redfish or ipmi"
+            )),
+        }
+    }
+}
+
+/// The parts of [`Bmc::address`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BmcAddress {
+    /// Who it is.
+    pub host: BmcHost,
+    /// The port, if it is not that of the protocol.
+    pub port: Option<u16>,
+    /// What the scheme of a URL says.
+    pub protocol: Option<BmcProtocol>,
+    /// The path of the system, for a Redfish service that has several.
+    pub system: Option<String>,
+}
+
+/// How a controller is found.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BmcHost {
+    /// By a host name or an IP address.
+    Name(String),
+    /// By the lease of this MAC.
+    Leased(Mac),
+}
+
+impl FromStr for BmcAddress {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        // The text is not repeated, because it has a password.
+        if text.contains('@') {
+            return Err("must not have a user or a password in it; give them apart".to_owned());
+        }
+        let (protocol, rest) = match text.split_once("://") {
+            Some((scheme, rest)) => (Some(scheme.parse()?), rest),
+            None => (None, text),
+        };
+        let wrong = || format!("`{text}` is not a host, a URL or a MAC; write it as in 10.77.1.50");
+        let (place, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+        let (host, port) = host_and_port(place).ok_or_else(wrong)?;
+        let path = path
+            .split(['#', '?'])
+            .next()
+            .unwrap_or_default()
+            .trim_end_matches('/');
+        let is_system = path.starts_with("/redfish/v1/Systems/");
+        if protocol.is_none() && !path.is_empty() && !path.starts_with("/redfish")
+            || !path.chars().all(|c| c.is_ascii_graphic())
+        {
+            return Err(wrong());
+        }
+        Ok(Self {
+            host,
+            port,
+            protocol: protocol.or((!path.is_empty()).then_some(BmcProtocol::Redfish)),
+            system: is_system.then(|| path.to_owned()),
+        })
+    }
+}
+
+fn host_and_port(text: &str) -> Option<(BmcHost, Option<u16>)> {
+    if let Ok(mac) = text.parse() {
+        return Some((BmcHost::Leased(mac), None));
+    }
+    let (host, port) = match text.rsplit_once(':') {
+        Some((host, port)) if text.parse::<Ipv6Addr>().is_err() && !text.ends_with(']') => {
+            (host, Some(port.parse().ok().filter(|port| *port != 0)?))
+        }
+        _ => (text, None),
+    };
+    let host = host.trim_start_matches('[').trim_end_matches(']');
+    // The resolver would read `10.1.5` and `010.1.1.5` as other addresses than people mean.
+    let is_numbers = host.chars().all(|c| c.is_ascii_digit() || c == '.');
+    let is_valid = match is_numbers {
+        true => host.parse::<std::net::Ipv4Addr>().is_ok(),
+        false => is_host(host.trim_end_matches('.')),
+    };
+    is_valid.then(|| (BmcHost::Name(host.to_ascii_lowercase()), port))
+}
+
+impl Bmc {
+    /// The parts of its address, with the protocol if that is said anywhere.
+    pub fn place(&self) -> Result<BmcAddress, String> {
+        let place: BmcAddress = self.address.parse()?;
+        match (place.protocol, self.protocol) {
+            (Some(one), Some(other)) if one != other => {
+                Err("its URL and `protocol` name different protocols; leave out one".to_owned())
+            }
+            (one, other) => Ok(BmcAddress {
+                protocol: one.or(other),
+                ..place
+            }),
+        }
+    }
+
+    /// The reasons not to write it.
+    pub fn against(&self) -> Vec<Rejection> {
+        let texts = [
+            ("bmc.address", Some(&self.address)),
+            ("bmc.user", Some(&self.user)),
+            ("bmc.password", self.password.as_ref()),
+        ];
+        let is_wrong = |text: &String| {
+            !(1..=TEXT_MAX).contains(&text.len()) || text.contains(char::is_control)
+        };
+        let wrong = texts
+            .into_iter()
+            .filter(|(_, text)| text.is_some_and(is_wrong));
+        let problem = format!("must have 1 to {TEXT_MAX} bytes, on one line");
+        let mut found = Vec::from_iter(wrong.map(|(field, _)| invalid(field, &problem)));
+        if found.is_empty() {
+            found.extend(self.place().err().map(|why| invalid("bmc.address", &why)));
+        }
+        found
+    }
+}
