@@ -22,7 +22,7 @@ run_tests = $(nextest) run $(workspace)
 
 .PHONY: build build-chaos build-bench deb release demo demo-stop test test-long test-api test-package test-upgrade \
 	test-firmware test-systems e2e-debian proof rules sim chaos fuzz bench bench-dhcp bench-boot lint fmt clean \
-	console console-pictures \
+	agent console console-pictures \
 	rocksdb setup previous payload
 
 # Building
@@ -33,8 +33,13 @@ define build_release
 	install -D -m 755 -t target/bin $(cargo_target)/release/$(1)
 endef
 
-build: rocksdb console
+build: rocksdb console agent
 	$(call build_release,muster)
+
+# The agent: a static program, for the discovery system. Only its own crate needs the flag.
+agent:
+	cargo rustc $(LOCKED) --quiet --profile agent --package muster-agent -- -C target-feature=+crt-static
+	install -D -m 755 -C -t target/bin $(cargo_target)/agent/muster-agent
 
 # The web console. The next build of `muster` has it.
 console := api/console
@@ -109,7 +114,7 @@ test-api: rocksdb
 	$(scripts)/test-api.sh $(checked)
 
 # The package alone: installed in clean Debians, upgraded, removed.
-test-package: setup previous
+test-package: setup previous agent
 	$(build_checked)
 	$(scripts)/test-package.sh "$$(deploy/build/previous.sh --kept)" $(checked)
 
@@ -221,5 +226,5 @@ setup: rocksdb
 previous: rocksdb
 	$(timed) "build the last release" deploy/build/previous.sh
 
-payload: setup
+payload: setup agent
 	$(timed) "prepare the lab" $(scripts)/prepare-lab.sh

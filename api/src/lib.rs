@@ -9,6 +9,7 @@ pub mod audit;
 pub mod auth;
 pub mod certificates;
 mod cluster_error;
+pub mod controllers;
 pub mod delivery;
 pub mod journal;
 pub mod node;
@@ -38,6 +39,8 @@ pub struct App {
     pub(crate) gathered: audit::Gathered,
     /// What this node remembers of providers.
     pub(crate) oidc: oidc::Memory,
+    /// The readings of controllers that this node is taking.
+    pub controllers: controllers::Controllers,
     /// The services beside the API.
     pub(crate) node: Box<dyn node::Node>,
     /// Cancelled when the server stops: ends streams that would never end by themselves.
@@ -60,6 +63,7 @@ impl App {
             auth: auth::Memory::default(),
             gathered: audit::Gathered::default(),
             oidc: oidc::Memory::default(),
+            controllers: controllers::Controllers::default(),
             node: Box::new(node),
             stopping,
             backups: Arc::new(Semaphore::new(rest::BACKUPS_MAX)),

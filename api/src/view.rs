@@ -4,9 +4,11 @@
 //! `available` and `problems` added, and with secrets taken out.
 
 mod certificate;
+mod hardware;
 mod nodes;
 mod placed;
 
+pub use hardware::{discovered, inventory, power};
 pub use nodes::{node_status, nodes};
 pub use placed::{placed, placement};
 
@@ -17,8 +19,8 @@ use muster_render::template::{Compiled, Sources};
 use muster_storage::event::{Change, Subject};
 use muster_storage::model::Step;
 use muster_storage::model::{
-    Alert, Artifact, Fact, Install, Lease, Lock, Member, NodeId, Object, ObjectKind, Record,
-    Sha256, Trouble,
+    Alert, Artifact, DiskChoice, Fact, Install, Lease, Lock, Member, NodeId, Object, ObjectKind,
+    Record, Sha256, Trouble,
 };
 use muster_storage::{Revision, State, Timestamp};
 use muster_types::events::Event;
@@ -182,6 +184,16 @@ pub fn add(shown: &mut Value, group: &impl Serialize) {
 pub fn install(state: &State, install: &Install) -> machines::Install {
     let served = install.served.as_ref();
     let ended = install.ended.as_ref();
+    let known = state
+        .inventory(install.machine)
+        .filter(|_| install.is_active())
+        .zip(state.machine_with_uuid(install.machine));
+    let erases = match known
+        .map(|(it, machine)| state.disk_choice(machine, &install.bootenv, &it.sighting))
+    {
+        Some(DiskChoice::Erases(disks)) => disks.iter().map(ToString::to_string).collect(),
+        _ => Vec::new(),
+    };
     machines::Install {
         machine: machine_name(state, install.machine),
         uuid: install.machine.to_string(),
@@ -197,6 +209,7 @@ pub fn install(state: &State, install: &Install) -> machines::Install {
         served_by: served.map(|served| node_name(state, served.node)),
         ended_at: ended.map(|ended| ended.at.into()),
         why: ended.map(|ended| ended.why.clone()),
+        erases,
         warnings: Vec::new(),
     }
 }
@@ -385,6 +398,11 @@ pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timesta
         Subject::Schema(number) => json!({"schema": number}),
         Subject::Install(it) => to_json(&install(state, it)),
         Subject::Lock(it) => to_json(&lock(state, it)),
+        Subject::Power(it) => to_json(&power(state, it)),
+        Subject::Discovered(mac) => json!({"mac": mac}),
+        Subject::Hardware(machine) => {
+            json!({"machine": machine_name(state, *machine), "uuid": machine})
+        }
         Subject::Step(step) => {
             let mut shown = to_json(&fact(state, &step.fact));
             shown["machine"] = machine_name(state, step.machine).into();
@@ -452,6 +470,13 @@ fn alert(state: &State, alert: &Alert) -> Value {
             let name = machine_name(state, *machine);
             json!({"node": node, "machine": name, "uuid": machine, "bootenv": bootenv,
                 "since": time(*since)})
+        }
+        Trouble::PowerFailed {
+            machine,
+            action,
+            why,
+        } => {
+            json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine, "action": action, "why": why})
         }
         Trouble::NodeCopied {
             member,

@@ -19,6 +19,7 @@ tools=$!
 $deploy/media/grub.sh
 $deploy/media/installer.sh --virtual "${XDG_CACHE_HOME:-$HOME/.cache}/muster/installer-virtual"
 $deploy/media/medium.sh live "$scratch"
+$deploy/media/discovery.sh "${XDG_CACHE_HOME:-$HOME/.cache}/muster/built/discovery"
 ./clean-debian.sh
 ./metadata-readers.sh
 ./answer-validators.sh

@@ -35,8 +35,7 @@ begin_initramfs $package
 . "$(dirname "$0")/netboot.sh"
 
 add_network "${@:2}"
-add_modules ext4 crc32c_generic vfat nls_{cp437,ascii} hv_storvsc nvme mtip32xx virtio_blk xen-blkfront \
-    $(drivers 'ata|message|scsi')
+add_disk_drivers ext4 crc32c_generic vfat nls_{cp437,ascii}
 # busybox cannot change a GPT, finds only the first file system with a label, and unpacks slowly.
 unpack "$work/tools" fdisk util-linux pigz $(LC_ALL=C apt-cache depends fdisk | sed -n '/libc6/d; s/^ *Depends: lib/lib/p')
 add_programs $(find "$work/tools" -path '*bin/sfdisk' -o -path '*bin/blkid' -o -path '*bin/pigz')

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Fills a directory with the files of a medium that Muster builds itself. `muster media add` runs this script.
 #
-#   medium.sh [--rebuild] [--disk FILE] disk|live DIR [PACKAGE…]
+#   medium.sh [--rebuild] [--disk FILE] disk|live|discovery DIR [PACKAGE…]
 #
 # `disk` is the installer with disk.img.gz: a Debian with cloud-init, or the image FILE. `live` is the rescue system.
+# `discovery` is the discovery system, with the agent that $AGENT names.
 # DIR/about.txt says what the medium is. What was built is kept for the next time; --rebuild does not use it.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
@@ -93,6 +94,13 @@ flock --nonblock 7 || { echo "waiting for another build on this host"; flock 7; 
 if [ "$recipe" = live ]; then
     build rescue '' "$@"
     echo "version: Debian 12 of $made" >"$out/about.txt"
+elif [ "$recipe" = discovery ]; then
+    [ ${#firmware[@]} = $# ] || refuse "the discovery system takes only firmware with --package"
+    ldd "$AGENT" 2>&1 | grep -Eq 'statically linked|not a dynamic' && agent=$("$AGENT" --version 2>/dev/null) ||
+        refuse "$AGENT is not Muster's agent as a static program; in a clone of Muster, \`make agent\` builds it"
+    build discovery '' "$@"
+    install -m 644 "$AGENT" "$out/muster-agent"
+    echo "version: $agent, Debian 12 of $made" >"$out/about.txt"
 elif [ -n "$disk" ]; then
     echo "version: $(basename "$disk" | tr -d '\n')" >"$out/about.txt"
 else
@@ -100,5 +108,5 @@ else
     mv "$out/debian.img.gz" "$out/disk.img.gz"
     printf 'version: Debian 12 of %s\nsuite: bookworm\n' "$made" >"$out/about.txt"
 fi
-[ "$recipe" = live ] || build installer '' "${firmware[@]}"
+[ "$recipe" != disk ] || build installer '' "${firmware[@]}"
 add_signed_loaders

@@ -1,10 +1,15 @@
-# What the initrds of installer.sh and rescue.sh share: both fetch a large image from whichever node lives. This file
-# is sourced after begin_initramfs of assemble.sh.
+# What the initrds of installer.sh, rescue.sh and discovery.sh share: they fetch a file from whichever node lives. This
+# file is sourced after begin_initramfs of assemble.sh.
 
 # drivers FOLDERS: prints the drivers in the folders that match this pattern. It leaves out those for CDs, and those
 # for Fibre Channel and iSCSI, because other machines may use those disks.
 drivers() {
     sed -nE "/sr_mod|scsi_transport_(fc|iscsi)/d; \,^kernel/drivers/($1)/,s,^[^:]*/(.*)\.ko:.*,\1,p" "$modules/modules.dep"
+}
+
+# add_disk_drivers NAME…: adds the drivers of disks and their controllers to `root`, and these.
+add_disk_drivers() {
+    add_modules "$@" hv_storvsc nvme mtip32xx virtio_blk xen-blkfront $(drivers 'ata|message|scsi')
 }
 
 # add_programs FILE…: adds programs to /sbin of `root`, with their libraries: those in $work/tools, or else the host's.

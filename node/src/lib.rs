@@ -9,6 +9,7 @@ pub mod fault_injection;
 pub mod minority;
 pub mod notify;
 pub mod peers;
+pub mod power;
 pub mod ra;
 pub mod recent_log;
 pub mod reconcile;

@@ -7,6 +7,7 @@ use metrics::{Unit, describe_gauge};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Stream;
+use muster_storage::model::BmcCause;
 
 /// Most series of one metric. The fullest are shown, and the rest are counted.
 const SERIES_MAX: usize = 2000;
@@ -59,8 +60,24 @@ const SITE_CERTIFICATE: Family = (
     "When the last company certificate for a name of the site expires, by name; the same on every node",
 );
 
+const POWER_ORDERS: Family = (
+    "muster_power_orders_open",
+    "Power orders that have not ended; the same on every node",
+);
+const BMC_PROBLEMS: Family = (
+    "muster_bmc_problems",
+    "Controllers that cannot be used, by cause; the same on every node",
+);
+const DISCOVERED: Family = (
+    "muster_discovered_machines",
+    "Discovered machines that wait to be accepted; the same on every node",
+);
+
 /// All of them.
-const FAMILIES: [Family; 11] = [
+const FAMILIES: [Family; 14] = [
+    POWER_ORDERS,
+    BMC_PROBLEMS,
+    DISCOVERED,
     BUILD,
     DRAINING,
     LEASES,
@@ -99,6 +116,7 @@ pub fn read(cluster: &Cluster) -> String {
     let draining = u64::from(cluster.is_draining());
     family(&mut text, DRAINING, [([].as_slice(), draining)]);
     cluster.read(|state| of_state(&mut text, state));
+    cluster.read(|state| of_machines(&mut text, state));
     of_journal(&mut text, cluster);
     let now = cluster.now();
     let covered = cluster.read(|state| muster_api::certificates::coverage(state, now));
@@ -107,6 +125,38 @@ pub fn read(cluster: &Cluster) -> String {
         .map(|it| ([("name", it.name.as_str())], it.until.0 / 1000));
     family(&mut text, SITE_CERTIFICATE, ends);
     text
+}
+
+fn of_machines(text: &mut String, state: &State) {
+    family(
+        text,
+        POWER_ORDERS,
+        [([].as_slice(), state.open_power_orders().count() as u64)],
+    );
+    let causes = [
+        BmcCause::Unreachable,
+        BmcCause::Certificate,
+        BmcCause::Login,
+        BmcCause::Identity,
+        BmcCause::Answer,
+    ];
+    let count = |cause| {
+        state
+            .powers()
+            .flat_map(|it| &it.problem)
+            .filter(|it| it.cause == cause)
+            .count() as u64
+    };
+    let counts = causes.map(|cause| (cause.to_string(), count(cause)));
+    family(
+        text,
+        BMC_PROBLEMS,
+        counts
+            .iter()
+            .map(|(cause, count)| ([("cause", cause.as_str())], *count)),
+    );
+    let waiting = state.all_discovered().filter(|it| !it.ignored).count();
+    family(text, DISCOVERED, [([].as_slice(), waiting as u64)]);
 }
 
 fn of_journal(text: &mut String, cluster: &Cluster) {

@@ -130,6 +130,7 @@ pub fn describe() {
     crate::dhcp::metrics::describe();
     crate::boot::metrics::describe();
     crate::minority::describe();
+    crate::power::describe();
     crate::upkeep::describe();
     crate::event_log::describe();
     crate::scrape::describe();

@@ -35,8 +35,10 @@ pub struct Draft {
     pub fields: Map<String, Value>,
     /// The revision that the client read, if it sent one.
     pub read_at: Option<Revision>,
-    /// Stored secrets that were put back, by the name of their param or field.
+    /// Stored secrets of params that were put back.
     pub(crate) sealed: BTreeMap<String, Sealed>,
+    /// The stored secret outside of params, if it was put back.
+    pub(crate) own_sealed: Option<Sealed>,
     /// Whether a new user must have a password. So the copy of a person does not become a robot.
     needs_password: bool,
     /// The values of params that have numbers which lose their spelling, as they were typed.
@@ -117,7 +119,12 @@ impl Draft {
 
     /// Makes a draft from fields that all belong to the object itself.
     pub fn of_fields(kind: ObjectKind, fields: Map<String, Value>) -> Result<Self, Problem> {
-        match fields.keys().find(|name| is_sealed(name)) {
+        let of_bmc = fields
+            .get("bmc")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flat_map(Map::keys);
+        match fields.keys().chain(of_bmc).find(|name| is_sealed(name)) {
             Some(name) => Err(unknown_field(
                 name,
                 "send secrets in plain text, and the cluster encrypts them",
@@ -127,6 +134,7 @@ impl Draft {
                 fields,
                 read_at: None,
                 sealed: BTreeMap::new(),
+                own_sealed: None,
                 needs_password: false,
                 respelled: Vec::new(),
             }),
@@ -241,10 +249,11 @@ impl Draft {
         if let Object::Role(role) = &object {
             rules::check_words(role)?;
         } else if let Some(secret) = object.secret() {
-            *secret.sealed = self.sealed.into_values().next();
+            *secret.sealed = self.own_sealed;
         } else if let Object::Param(param) = &mut object {
-            param.default_sealed = self.sealed.into_values().next();
-        } else if let Some(params) = object.params_mut() {
+            param.default_sealed = self.own_sealed;
+        }
+        if let Some(params) = object.params_mut() {
             *params.sealed = self.sealed;
         }
         Ok(object)
@@ -352,6 +361,16 @@ pub fn parse<T: DeserializeOwned>(value: Value) -> Result<T, Problem> {
     serde_path_to_error::deserialize(value).map_err(|error| explain(error.path(), error.inner()))
 }
 
+/// What other tools call some fields.
+const OTHER_NAMES: [(&str, &str); 6] = [
+    ("gateway", "routers"),
+    ("nameservers", "dns_servers"),
+    ("hostname", "name"),
+    ("username", "user"),
+    ("ipmi", "bmc"),
+    ("system", "bootenv"),
+];
+
 /// The problem of a value that cannot be read. It names the wrong field.
 fn explain(path: &Path, error: &serde_json::Error) -> Problem {
     let path = path.to_string();
@@ -373,7 +392,14 @@ fn explain(path: &Path, error: &serde_json::Error) -> Problem {
     if let Some(field) = named("unknown field `") {
         let advice = message.split_once(", ").map_or("", |(_, advice)| advice);
         let name = field.rsplit('.').next().unwrap_or_default();
-        match nearest(name, advice.split('`').skip(1).step_by(2)) {
+        let known = || advice.split('`').skip(1).step_by(2);
+        let elsewhere = OTHER_NAMES
+            .iter()
+            .find(|(said, meant)| *said == name && known().any(|it| it == *meant));
+        match elsewhere
+            .map(|(_, meant)| *meant)
+            .or_else(|| nearest(name, known()))
+        {
             Some(PASSWORD_HASH) => unknown_field(&field, "did you mean `password`?"),
             Some(near) => unknown_field(&field, &format!("{advice}; did you mean `{near}`?")),
             None => unknown_field(&field, advice),
@@ -382,6 +408,9 @@ fn explain(path: &Path, error: &serde_json::Error) -> Problem {
         Problem::invalid(&field, MISSING)
     } else if path.is_empty() {
         Problem::new("invalid", plainly(&message))
+    } else if path == "bmc.password" {
+        // The message of the parser has the value.
+        Problem::invalid(&path, "must be a string; put the value in quotes")
     } else {
         Problem::invalid(&path, plainly(&message))
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use muster_model::access::ADMIN;
 use muster_model::{HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User};
 use muster_types::Problem;
+use muster_types::fields::lookup;
 use serde_json::{Map, Value, json};
 
 use super::{Draft, PASSWORD, PASSWORD_HASH};
@@ -39,24 +40,58 @@ impl Draft {
                 let known = param.default_sealed.as_ref().filter(|_| hidden);
                 known.map(|known| self.keep("default", known)).is_some()
             }
-            object => match object.params() {
-                Some(known) => {
-                    let sent = self.fields.get_mut("params").and_then(Value::as_object_mut);
-                    sent.is_some_and(|sent| keep_params(known, sent, &mut self.sealed))
-                }
-                None => self.keep_own_secret(object).is_some(),
-            },
+            object => {
+                let sent = self.fields.get_mut("params").and_then(Value::as_object_mut);
+                let params = object.params().zip(sent);
+                let has_params =
+                    params.is_some_and(|(known, sent)| keep_params(known, sent, &mut self.sealed));
+                self.keep_own_secret(object).is_some() || has_params
+            }
         };
         kept.then_some(record.revision)
     }
 
+    /// Puts back the fields that programs of 0.3.0 cannot know, if they are left out. Returns the revision that they
+    /// came from.
+    pub fn keep_newer_fields(&mut self, state: &State) -> Option<Revision> {
+        let record = state.object(self.kind, self.key()?)?;
+        let name = match &record.object {
+            Object::Machine(it) if it.bmc.is_some() => "bmc",
+            Object::Subnet(it) if it.discovery => "discovery",
+            _ => return None,
+        };
+        let stored = record
+            .object
+            .clone()
+            .without_secrets(|_| false)
+            .fields()
+            .remove(name)?;
+        self.fields.entry(name).or_insert(stored);
+        Some(record.revision)
+    }
+
     /// A secret stays only with the address that it was given for.
     fn keep_own_secret(&mut self, stored: &Object) -> Option<()> {
-        let (name, sealed) = stored.sealed().next()?;
-        let belongs_to = self.kind.blank().secret()?.belongs_to;
-        let stays =
-            belongs_to.is_none_or(|field| self.fields.get(field) == stored.fields().get(field));
-        (stays && self.leaves_out(name)).then(|| self.keep(name, sealed))
+        if stored.params().is_some() && stored.bmc().is_none() {
+            return None;
+        }
+        let (known, mut stored) = (Value::Object(stored.fields()), stored.clone());
+        let secret = stored.secret()?;
+        let sent = Value::Object(self.fields.clone());
+        // A digest has several spellings.
+        let is_same = |field: &&str| match (lookup(&sent, field), lookup(&known, field)) {
+            (Value::String(one), Value::String(other)) if field.ends_with("certificate") => {
+                one.eq_ignore_ascii_case(&other)
+            }
+            (one, other) => one == other,
+        };
+        let is_left_out = [Value::Null, HIDDEN.into()].contains(&lookup(&sent, secret.name));
+        let sealed = secret
+            .sealed
+            .as_ref()
+            .filter(|_| is_left_out && secret.belongs_to.iter().all(is_same))?;
+        self.keep(secret.name, sealed);
+        Some(())
     }
 
     fn leaves_out(&self, field: &str) -> bool {
@@ -66,8 +101,14 @@ impl Draft {
     }
 
     fn keep(&mut self, field: &str, sealed: &Sealed) {
-        self.fields.remove(field);
-        self.sealed.insert(field.to_owned(), sealed.clone());
+        let _ = match field.split_once('.') {
+            Some((outer, inner)) => self
+                .fields
+                .get_mut(outer)
+                .and_then(|it| it.as_object_mut()?.remove(inner)),
+            None => self.fields.remove(field),
+        };
+        self.own_sealed = Some(sealed.clone());
     }
 }
 
@@ -93,19 +134,24 @@ pub fn lacking(state: &State, object: &Object) -> Option<Problem> {
     if let Object::User(user) = object {
         return against_user(state, user);
     }
-    let name = super::secret_field(object.kind())?;
+    if object.bmc().is_none() {
+        super::secret_field(object.kind())?;
+    }
     let is_stored = state.object(object.kind(), &object.key()).is_some();
     let mut object = object.clone();
     let secret = object.secret().filter(|it| it.sealed.is_none())?;
     let why = match (secret.plain.as_deref(), secret.belongs_to) {
-        (None | Some(HIDDEN), Some(field)) if is_stored => {
-            format!("{MISSING}; a new `{field}` needs the secret again")
+        (None | Some(HIDDEN), fields @ [_, ..]) if is_stored => {
+            format!(
+                "{MISSING}; a new `{}` needs the secret again",
+                fields.join("` or `")
+            )
         }
         (Some(HIDDEN), _) => no_value(),
         (None, _) => MISSING.to_owned(),
         (Some(_), _) => return None,
     };
-    Some(Problem::invalid(name, why))
+    Some(Problem::invalid(secret.name, why))
 }
 
 fn against_user(state: &State, user: &User) -> Option<Problem> {

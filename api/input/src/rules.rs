@@ -3,7 +3,7 @@
 use muster_model::access::{Rule, Scope};
 use muster_model::{ObjectKind, Role};
 use muster_types::Problem;
-use muster_types::fields::{ADDED, INSTALL, LOCKED};
+use muster_types::fields::{ADDED, HARDWARE, INSTALL, LOCKED, POWER};
 use muster_types::nearest::advice;
 use serde_json::{Map, Value};
 
@@ -11,7 +11,7 @@ use super::findings::LISTED_MAX;
 use crate::shapes;
 
 /// What belongs to a machine, and counts as a field of it in rules.
-const MACHINE_PARTS: [&str; 4] = [INSTALL, LOCKED, "report", "timeline"];
+const MACHINE_PARTS: [&str; 6] = [INSTALL, LOCKED, POWER, HARDWARE, "report", "timeline"];
 
 /// Turns selectors that are written as text into maps, and refuses limits without a value.
 pub fn read_limits(rules: Option<&mut Value>) -> Result<(), Vec<Problem>> {

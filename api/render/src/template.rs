@@ -182,6 +182,13 @@ impl Job {
         self
     }
 
+    /// Gives the template no secure params.
+    #[must_use]
+    pub fn without_secrets(mut self) -> Self {
+        self.seen.secrets.clear();
+        self
+    }
+
     /// Whether the text may contain secrets.
     pub fn has_secrets(&self) -> bool {
         !self.masks && !self.seen.secrets.is_empty()

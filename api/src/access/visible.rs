@@ -127,6 +127,8 @@ fn reads_causes(rights: &Rights, kind: ObjectKind) -> bool {
     };
     let causes = match kind {
         Machine => BOOTED,
+        ObjectKind::DiscoveryRule => &[Bootenv, Template, Artifact, Medium, Profile],
+        ObjectKind::Expected => &[Machine, Profile],
         Bootenv | Settings => &[Bootenv, Template, Artifact, Medium],
         Template => &[Template],
         Profile => &[Param, Artifact],

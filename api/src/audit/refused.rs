@@ -83,6 +83,9 @@ fn of_route(method: &Method, route: &[&str]) -> Option<(&'static str, &'static s
             ("ordered", "install")
         }
         ("DELETE", ["machines", _, "install"]) => ("cancelled", "install"),
+        ("POST", ["machines", _, "power"] | ["bulk", "machines", "power"]) => ("ordered", "power"),
+        ("DELETE", ["machines", _, "power"]) => ("cancelled", "power"),
+        ("POST", ["cluster", "resume"]) => ("resumed", "cluster"),
         ("POST" | "PUT", ["machines", _, "lock"]) => ("created", "lock"),
         ("DELETE", ["machines", _, "lock"]) => ("deleted", "lock"),
         ("GET", ["machines", _, "secrets"]) => ("read", "secret"),

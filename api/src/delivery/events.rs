@@ -21,6 +21,11 @@ const OTHERS: &[(&str, &[&str])] = &[
         &["ordered", "started", "installed", "failed", "cancelled"],
     ),
     ("lock", &["created", "deleted"]),
+    (
+        "power",
+        &["ordered", "done", "failed", "unknown", "cancelled"],
+    ),
+    ("discovered", &["ignored", "deleted"]),
     (LEASE, &["released", "declined", "expired", "deleted"]),
     (REQUEST, &["refused", "failed"]),
     (ALERT, &Trouble::LABELS),
@@ -29,7 +34,10 @@ const OTHERS: &[(&str, &[&str])] = &[
         &["read", "verified", "started", "trimmed", "dropped"],
     ),
     ("backup", &["created"]),
-    ("cluster", &["founded", "restored", "finalized", "ordered"]),
+    (
+        "cluster",
+        &["founded", "restored", "resumed", "finalized", "ordered"],
+    ),
     ("join_token", &["created", "revoked"]),
     ("key", &["created", "deleted"]),
     (

@@ -95,7 +95,7 @@ fn broader_kind(act: &Act) -> Option<&'static str> {
         // A sign-on by password has an entry of this kind beside that of its session.
         "token" if is_by_provider && act.action == "signed_on" => Some("user"),
         _ if act.outcome == Ending::Done => None,
-        "install" | "lock" | "secret" => Some("machine"),
+        "install" | "lock" | "power" | "secret" => Some("machine"),
         "token" => Some("user"),
         "join_token" => Some("cluster"),
         "set" => Some("request"),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use muster_input::merge::Fields;
 use muster_raft::{Digester, Keyring, Purpose};
-use muster_storage::model::{Object, ObjectKind, Sealed};
+use muster_storage::model::{Bmc, Object, ObjectKind, Sealed};
 use muster_storage::state::Owner;
 use serde_json::{Value, json};
 
@@ -101,8 +101,17 @@ impl Digests {
             // It identifies the machine, like the key.
             fields.remove("uuid");
         }
+        if let Some((bmc, sealed)) = fields
+            .get_mut("bmc")
+            .and_then(Value::as_object_mut)
+            .zip(object.bmc().and_then(|it| it.password_sealed.as_ref()))
+        {
+            bmc.remove("password_sealed");
+            bmc.insert("password".to_owned(), open(Bmc::SEALED_NAME, sealed));
+        }
         let sealed = object
             .sealed()
+            .filter(|(name, _)| *name != Bmc::SEALED_NAME)
             .map(|(name, sealed)| (name.to_owned(), open(name, sealed)));
         if let Object::Param(_) = object {
             fields.extend(sealed.map(|(_, value)| ("default".to_owned(), value)));

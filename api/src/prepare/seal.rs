@@ -7,7 +7,7 @@ use std::sync::Arc;
 use muster_input::no_value;
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed};
+use muster_storage::model::{Bmc, HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed};
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
 use muster_types::Problem;
@@ -82,7 +82,7 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
         known: known.collect(),
         has_secret_field: objects
             .iter()
-            .any(|it| muster_input::secret_field(it.kind()).is_some()),
+            .any(|it| it.bmc().is_some() || muster_input::secret_field(it.kind()).is_some()),
         secure,
         holders: holders.into_values().collect(),
     })
@@ -131,10 +131,18 @@ fn seal_object(
         let known = known.and_then(|known| sealed_in(known, name));
         seal_value(keyring, &owner.place(name), field, value, known)
     };
+    // The rules see only the encrypted password.
+    if let Some(wrong) = object
+        .bmc()
+        .filter(|it| it.password.is_some())
+        .and_then(|it| it.against().into_iter().next())
+    {
+        return Err(wrong.into());
+    }
     if let Some(secret) = object.secret()
         && let Some(value) = secret.plain.take()
     {
-        *secret.sealed = Some(seal(secret.name, secret.name, &value.into())?);
+        *secret.sealed = Some(seal(&secret.sealed_name(), secret.name, &value.into())?);
     }
     if let Object::Param(param) = object {
         if param.secure
@@ -172,7 +180,7 @@ pub fn reseal(keyring: &Keyring, object: &mut Object) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Decrypts the secret of a webhook, or the private key of a certificate.
+/// Decrypts the secret of a webhook, the private key of a certificate, or the password of a controller.
 pub fn open_secret(cluster: &Cluster, object: &Object) -> Result<String, Problem> {
     let (kind, key) = (object.kind(), object.key());
     let unreadable = || {
@@ -181,7 +189,7 @@ pub fn open_secret(cluster: &Cluster, object: &Object) -> Result<String, Problem
             format!("{kind} `{key}` has no secret that can be read; write it again"),
         )
     };
-    let name = muster_input::secret_field(kind).ok_or_else(unreadable)?;
+    let name = muster_input::secret_field(kind).unwrap_or(Bmc::SEALED_NAME);
     let sealed = sealed_in(object, name).ok_or_else(unreadable)?;
     let place = Owner { kind, key: &key }.place(name);
     let text = cluster

@@ -144,6 +144,13 @@ fn enter<'a>(form: &'a Form, name: &str) -> Result<&'a Form, Vec<&'a str>> {
 
 /// As [`enter`], for a field that nobody writes.
 fn enter_added<'a>(schema: &'a Value, name: &str) -> Result<&'a Value, Vec<&'a str>> {
+    if let Some(item) = schema.get("items") {
+        return if name.parse::<usize>().is_ok() {
+            Ok(item)
+        } else {
+            enter_added(item, name)
+        };
+    }
     let fields = schema["properties"].as_object().ok_or_else(Vec::new)?;
     fields
         .get(name)

@@ -70,7 +70,13 @@ impl Field {
                     | "machine"
             ) | (
                 Resource::MACHINES,
-                "install" | "locked" | "address" | "phase" | "last_seen"
+                "install"
+                    | "locked"
+                    | "address"
+                    | "phase"
+                    | "last_seen"
+                    | fields::POWER
+                    | fields::HARDWARE
             ) | (Resource::Leases, "machine" | "node")
                 | (
                     Resource::Objects(ObjectKind::User),
@@ -253,6 +259,13 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
         "install" => state
             .install(uuid)
             .map(|it| to_json(&view::install(state, it))),
+        fields::POWER => state
+            .power(uuid)
+            .filter(|_| machine.bmc.is_some())
+            .map(|it| to_json(&view::power(state, it))),
+        fields::HARDWARE => state
+            .inventory(uuid)
+            .map(|it| to_json(&view::inventory(it))),
         "locked" => state.lock(uuid).map(|it| to_json(&view::lock(state, it))),
         "phase" => state
             .install(uuid)

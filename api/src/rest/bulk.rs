@@ -37,6 +37,7 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::BULK_PATCH, change::<api::PatchAll>);
     handlers.on(&api::BULK_DELETE, change::<api::DeleteAll>);
     handlers.on(&api::BULK_INSTALL_MACHINES, change::<api::InstallAll>);
+    handlers.on(&api::BULK_POWER_MACHINES, change::<api::PowerAll>);
     handlers.on(&api::BULK_LABEL_MACHINES, change::<api::LabelAll>);
 }
 

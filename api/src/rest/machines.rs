@@ -1,6 +1,9 @@
-//! What only machines have: boots, installs, locks and secrets.
+//! What only machines have: boots, installs, locks, secrets, power and hardware.
 
 pub mod boot;
 pub mod boots;
+pub mod discovered;
+pub mod import;
 pub mod installs;
+pub mod power;
 pub mod secrets;

@@ -182,7 +182,15 @@ async fn put_draft(
     // Hashing takes long, so do it once and not for each attempt.
     let draft = admitted(app, rights, key, draft.with_key(key)?, mode).await?;
     // Secrets that are put back belong to the revision that was read.
-    let prepare = || std::future::ready(settle(app, rights, draft.clone(), mode, force));
+    let prepare = || {
+        let mut draft = draft.clone();
+        let kept = app.cluster.read(|state| draft.keep_newer_fields(state));
+        let settled = settle(app, rights, draft, mode, force);
+        std::future::ready(settled.map(|it| Settled {
+            read: kept.or(it.read),
+            ..it
+        }))
+    };
     let (written, report) = put_over(app, &caller, meant, mode, force, prepare).await?;
     written
         .show(rights, app, created(written.new), report)

@@ -116,7 +116,7 @@ fn tag(route: &Route) -> &str {
     match subject(&route.path) {
         _ if !route.is_versioned => "service",
         "apply" => "sets",
-        "boot" | "boots" => "machines",
+        "boot" | "boots" | "discovered" | "import" => "machines",
         "built-in" => "content",
         "diagnosis" => "cluster",
         "watch" => "events",

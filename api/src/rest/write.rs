@@ -73,10 +73,21 @@ impl Caller {
     /// Whether a request with this idempotency key was applied. Then its conditions must not be checked again: the
     /// write itself may have made them false.
     pub fn repeats(&self, app: &App) -> bool {
-        self.key.is_some() && {
-            let (request, _) = self.identity(app);
-            app.cluster.read(|state| state.remembers(request))
-        }
+        self.key.is_some() && app.cluster.read(|state| self.repeats_in(state))
+    }
+
+    /// As [`Caller::repeats`], for a caller that is reading the state.
+    pub fn repeats_in(&self, state: &muster_storage::State) -> bool {
+        self.key
+            .as_ref()
+            .is_some_and(|it| state.remembers(self.request_id(&it.key)))
+    }
+
+    fn request_id(&self, key: &str) -> RequestId {
+        let digest: [u8; 32] =
+            sha2::Sha256::digest(format!("{}\0{key}", self.access.actor.0)).into();
+        let half = digest.first_chunk::<16>().copied().unwrap_or_default();
+        RequestId(Builder::from_custom_bytes(half).into_uuid())
     }
 
     /// Keeps the result of the trial renders for the answer of a dry run.
@@ -94,11 +105,7 @@ impl Caller {
                 (RequestId(Uuid::new_v4()), Remember::Retry { since })
             }
             Some(IdempotencyKey { key, asked }) => {
-                let name = format!("{}\0{key}", self.access.actor.0);
-                let digest: [u8; 32] = sha2::Sha256::digest(name).into();
-                let half = digest.first_chunk::<16>().copied().unwrap_or_default();
-                let id = Builder::from_custom_bytes(half);
-                (RequestId(id.into_uuid()), Remember::Key { asked: *asked })
+                (self.request_id(key), Remember::Key { asked: *asked })
             }
         }
     }

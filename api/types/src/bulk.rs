@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use muster_model::access::Verb::{Delete, Install, Write};
+use muster_model::access::Verb::{Delete, Install, Power, Write};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -27,6 +27,8 @@ endpoints! {
     /// Install the machines that a selector chooses, at most 256 in one call.
     pub const BULK_INSTALL_MACHINES: Endpoint<BulkResult, Bulk<InstallAll>> =
         post("/bulk/machines/install", OfKind(Install)).dry(Dry::OwnAnswer);
+    /// Switch the machines that a selector chooses, at most 256 in one call.
+    pub const BULK_POWER_MACHINES: Endpoint<BulkResult, Bulk<PowerAll>> = post("/bulk/machines/power", OfKind(Power)).dry(Dry::OwnAnswer);
     /// Label the machines that a selector chooses, at most 256 in one call.
     pub const BULK_LABEL_MACHINES: Endpoint<BulkResult, Bulk<LabelAll>> =
         post("/bulk/machines/label", OfKind(Write)).dry(Dry::OwnAnswer);
@@ -97,6 +99,32 @@ pub struct InstallAll {
     /// Also install machines that this bootenv has installed already. Then go on with `after`, not with the same call.
     #[serde(default)]
     pub reinstall: bool,
+    /// Also boot them from the network now, by their controllers. This needs the right `power`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub power: bool,
+    /// With `power`: how many machines are switched at a time. Default: 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_once: Option<u32>,
+    /// With `power`: a name for these orders, which share the limit. A machine gets one order with this name, so the call can be
+    /// repeated. Default: a new name for each call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<String>,
+}
+
+/// An order to switch many machines.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"action": "on"}))]
+#[serde(deny_unknown_fields)]
+pub struct PowerAll {
+    /// What to do.
+    pub action: muster_model::PowerAction,
+    /// How many machines are switched at a time. Default: 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_once: Option<u32>,
+    /// A name for these orders, which share the limit. A machine gets one order with this name, so the call can be
+    /// repeated. Default: a new name for each call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<String>,
 }
 
 /// Labels for many machines.

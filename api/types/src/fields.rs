@@ -38,9 +38,15 @@ pub const INSTALL: &str = "install";
 /// What is added to a machine that is locked.
 pub const LOCKED: &str = "locked";
 
-/// Fields of a machine that follow from its leases, its install and its timeline. Answers have them only on request,
+/// The state of a machine that has a controller.
+pub const POWER: &str = "power";
+
+/// What a machine is made of.
+pub const HARDWARE: &str = "hardware";
+
+/// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 3] = [
+pub const DERIVED: [(&str, &str); 5] = [
     (
         "address",
         "The address of its latest lease, or else the one that is reserved for it",
@@ -49,6 +55,11 @@ pub const DERIVED: [(&str, &str); 3] = [
     (
         "last_seen",
         "When it last booted, reported or was given a lease",
+    ),
+    (POWER, "Whether it is on, and its latest power order"),
+    (
+        HARDWARE,
+        "What it was made of when it last booted the discovery system",
     ),
 ];
 

@@ -15,7 +15,7 @@ use crate::endpoint::{Dry, Endpoint, delete, get, patch, post, put};
 use crate::values::{ADDRESS, DIGEST, Done, Fields, MAC, Page, REVISION, Raw, Time};
 use crate::writes::CHECK_WARNING;
 
-const UUID: &str = "6f1c2a9e-3b7d-4c58-9a10-2d4e8b7f5c31";
+pub(crate) const UUID: &str = "6f1c2a9e-3b7d-4c58-9a10-2d4e8b7f5c31";
 
 endpoints! {
     /// Install a machine.
@@ -98,6 +98,9 @@ pub struct InstallOrder {
     pub bootenv: String,
     /// How many times it may boot the installer. Default: the setting `install_attempts`.
     pub attempts: Option<u32>,
+    /// Also boot it from the network now, by its controller. This needs the right `power`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub power: bool,
 }
 
 /// An order to lock a machine.
@@ -185,6 +188,8 @@ answers! {
         pub ended_at: Option<Time>,
         /// Why it ended.
         pub why: Option<String> = "cancelled by admin",
+        /// Until it ends, if the hardware of the machine is known: the disks that it erases.
+        pub erases?: Vec<String> = ["nvme0n1, 960.1 GB, serial S4EVNX0N"],
         /// In the answer to the order: what the checks of the bootenv warn about.
         pub warnings?: Vec<String> = [CHECK_WARNING],
     }

@@ -8,7 +8,8 @@ use crate::endpoint::{Declaration, Described, Dry, Needs};
 use crate::query::{Force, Freshness, Parameter, Query as _};
 use crate::resource::Resource;
 use crate::{
-    access, apply, audit, bulk, cluster, events, leases, machines, objects, service, uploads,
+    access, apply, audit, bulk, cluster, discovery, events, leases, machines, objects, power,
+    service, uploads,
 };
 
 /// The path prefix of the API.
@@ -37,10 +38,12 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         audit::ENDPOINTS,
         bulk::ENDPOINTS,
         cluster::ENDPOINTS,
+        discovery::ENDPOINTS,
         events::ENDPOINTS,
         leases::ENDPOINTS,
         machines::ENDPOINTS,
         objects::ENDPOINTS,
+        power::ENDPOINTS,
         service::ENDPOINTS,
         uploads::ENDPOINTS,
     ];

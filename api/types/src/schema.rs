@@ -50,7 +50,13 @@ pub fn searchable(resource: Resource) -> Value {
     let mut schema = shown(resource, generator);
     if resource == Resource::MACHINES {
         let address = json!({"type": "string", "examples": [ADDRESS]});
-        let others = [Phase::json_schema, Time::json_schema].map(|it| it(generator).to_value());
+        let others = [
+            Phase::json_schema,
+            Time::json_schema,
+            crate::power::Power::json_schema,
+            crate::discovery::Inventory::json_schema,
+        ]
+        .map(|it| it(generator).to_value());
         for ((name, about), mut field) in
             DERIVED.into_iter().zip([address].into_iter().chain(others))
         {

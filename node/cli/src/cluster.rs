@@ -87,6 +87,10 @@ pub enum ClusterCommand {
     ///
     /// Set the clocks first. Leases and tokens keep the time that they have left.
     CorrectTime,
+    /// Let a cluster that was restored or recovered switch machines and apply rules again.
+    ///
+    /// First make sure that no node of the old cluster is running.
+    Resume,
     /// Make a node fail on purpose, and measure how clients are affected.
     #[command(subcommand)]
     Drill(DrillCommand),
@@ -138,6 +142,16 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
         ClusterCommand::CorrectTime => {
             let call = Call::to(&CORRECT_TIME, &[]).body(&Nothing {});
             printer.object(&client.json(call).await?)
+        }
+        ClusterCommand::Resume => {
+            client
+                .send(
+                    Call::to(&muster_types::power::RESUME_CLUSTER, &[])
+                        .body(&Nothing {})
+                        .newer(),
+                )
+                .await?;
+            printer.done("the cluster acts on machines")
         }
         ClusterCommand::Drill(_) => Err(Error::Usage("drills are run elsewhere".to_owned())),
         ClusterCommand::Drain { node, wait } => {

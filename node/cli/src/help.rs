@@ -15,7 +15,8 @@ use crate::Cli;
 pub const GROUPS: &[(&str, &[&str])] = &[
     ("Get started", &["serve", "login", "context", "whoami", "explain", "completion"]),
     ("Describe the site in files", &["apply", "diff", "export", "sets"]),
-    ("Install machines", &["machines", "media", "content", "params", "profiles"]),
+    ("Add machines", &["machines", "rules", "expected"]),
+    ("Install machines", &["media", "content", "params", "profiles"]),
     ("Choose what machines boot", &["bootenvs", "templates", "artifacts", "render", "boot"]),
     ("Give out addresses", &["subnets", "reservations", "leases"]),
     ("Control access", &["users", "roles", "tokens", "providers", "certificates"]),

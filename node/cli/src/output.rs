@@ -1,5 +1,6 @@
 //! Printing answers: tables for people, JSON and YAML for programs.
 
+mod sheet;
 pub mod style;
 
 pub use muster_input::yaml::yaml;
@@ -26,6 +27,8 @@ pub enum Format {
     Json,
     /// YAML with the same structure as the JSON.
     Yaml,
+    /// A list as a sheet, with the columns of its table. All else is printed as for people.
+    Csv,
 }
 
 /// Prints in the form that was asked for.
@@ -40,7 +43,7 @@ impl Printer {
 
     /// Whether the output is for programs: JSON or YAML.
     pub fn for_programs(self) -> bool {
-        self.0 != Format::Table
+        matches!(self.0, Format::Json | Format::Yaml)
     }
 
     /// A text as it is.
@@ -55,7 +58,7 @@ impl Printer {
         match self.0 {
             Format::Json => self.text(&format!("{value:#}\n")),
             Format::Yaml => self.text(&yaml(value)),
-            Format::Table => {
+            Format::Table | Format::Csv => {
                 let mut value = value.clone();
                 style::localise("", &mut value);
                 self.text(&yaml(&value))
@@ -67,8 +70,14 @@ impl Printer {
     pub fn list(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
         match self.0 {
             Format::Table => self.text(&table(&items, columns)),
+            Format::Csv => self.text(&sheet::csv(&items, columns)),
             Format::Json | Format::Yaml => self.object(&Value::Array(items)),
         }
+    }
+
+    /// Whether lists are printed as sheets.
+    pub fn is_sheet(self) -> bool {
+        self.0 == Format::Csv
     }
 
     /// Whether the output is JSON.
@@ -81,8 +90,8 @@ impl Printer {
         match self.0 {
             Format::Json => self.text(&format!("{value}\n")),
             Format::Yaml => self.text(&format!("---\n{}", yaml(value))),
-            Format::Table if value["action"] == "synced" => Ok(()),
-            Format::Table => {
+            Format::Table | Format::Csv if value["action"] == "synced" => Ok(()),
+            Format::Table | Format::Csv => {
                 let cell = |name| cell(value, name);
                 self.text(&format!(
                     "{} {:>12} {:8} {} {} ({})\n",
@@ -100,7 +109,7 @@ impl Printer {
     /// What was done, for people only.
     pub fn done(self, text: &str) -> Result<(), Error> {
         match self.0 {
-            Format::Table => self.text(&format!("{text}\n")),
+            Format::Table | Format::Csv => self.text(&format!("{text}\n")),
             Format::Json | Format::Yaml => Ok(()),
         }
     }

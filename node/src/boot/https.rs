@@ -6,7 +6,7 @@ use axum::Router;
 use axum::extract::{ConnectInfo, Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use axum::routing::get;
+use axum::routing::{get, post};
 
 use super::http::{bearer, refusal, refused};
 use super::{Requester, Source, Target, Tree, metrics};
@@ -14,7 +14,9 @@ use crate::spans::{Protocol, Visit};
 
 /// The routes that a node serves beside its API.
 pub fn router(tree: Tree) -> Router {
+    let agents = post(super::agent::answer).with_state(tree.cluster().clone());
     Router::new()
+        .route(muster_types::agent::REPORT_PATH, agents)
         .route("/machines/{uuid}/{*path}", get(answer))
         .with_state(tree)
 }

@@ -3,6 +3,7 @@
 //! [`Tree`] alone decides what is at a path for a client. [`serve`] offers it by HTTP, and [`crate::tftp`] by TFTP.
 //! Nothing is stored for a machine in advance: scripts and files are rendered on request.
 
+mod agent;
 pub(crate) mod arch;
 mod content;
 mod disk;

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use muster_raft::Cluster;
 use muster_render::template;
 use muster_storage::State;
-use muster_storage::model::{LeaseState, Mac, Sha256};
+use muster_storage::model::{LeaseState, Mac, Sha256, Subnet};
 use sha2::Digest as _;
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -309,6 +309,14 @@ pub(super) fn leased_to(state: &State, address: IpAddr) -> Option<Mac> {
     };
     let lease = &state.lease(address)?.object;
     lease.mac.filter(|_| lease.state == LeaseState::Bound)
+}
+
+/// The subnet that has an address.
+fn subnet_of(state: &State, address: IpAddr) -> Option<&Subnet> {
+    match address.to_canonical() {
+        IpAddr::V4(address) => state.subnet_with(&[address], address),
+        IpAddr::V6(_) => None,
+    }
 }
 
 fn text_content(text: String) -> Content {

@@ -50,7 +50,7 @@ pub fn boot(
     };
     let chosen = firmware::platform_of(request)
         .and_then(|platform| state.loader(client.mac, subnet, platform));
-    let signed = signed_loader(state, request, view, chosen.is_some());
+    let signed = signed_loader(state, request, subnet, view, chosen.is_some());
     let in_medium = signed.as_ref().and_then(|signed| signed.sha256);
     let overrides = Overrides {
         next_server: state.next_server_of(client, subnet),
@@ -116,6 +116,7 @@ fn for_device(
 fn signed_loader(
     state: &State,
     request: &Request,
+    subnet: &Subnet,
     view: &PeerView<'_>,
     is_chosen: bool,
 ) -> Option<SignedLoader> {
@@ -126,7 +127,7 @@ fn signed_loader(
         false if names(standard(platform).name).all(is_missing) => UsualLoader::Missing,
         false => UsualLoader::Ipxe,
     };
-    state.signed_loader(request.client.mac?, platform.arch(), usual)
+    state.signed_loader((request.client.mac?, Some(subnet)), platform.arch(), usual)
 }
 
 /// Where a client fetches its loader: from this node, if it has the file. Otherwise from another

@@ -24,6 +24,9 @@ pub struct Site {
     /// Who gets in. It names users and tokens, so only its findings leave the node.
     #[serde(skip)]
     pub access: Access,
+    /// Controllers and discovery.
+    #[serde(skip)]
+    pub machines: super::machines::Machines,
 }
 
 /// A node that said nothing.

@@ -11,6 +11,7 @@ mod cluster;
 mod dhcp;
 mod journal;
 mod loaders;
+mod machines;
 mod node;
 mod objects;
 #[cfg(test)]
@@ -24,6 +25,7 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     }
     findings.extend(access::findings(&site.access));
     findings.extend(journal::findings(&site.access));
+    findings.extend(machines::findings(&site.machines));
     findings.extend(site.unheard.iter().map(node::unheard));
     for node in &site.nodes {
         findings.extend(node::findings(node));

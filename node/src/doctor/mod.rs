@@ -1,11 +1,12 @@
 //! What is wrong with a site, and what to do about it.
 //!
-//! `access`, `host` and `site` gather [`facts`]. [`judge`] turns them into findings; it is a pure function.
+//! `access`, `host`, `machines` and `site` gather [`facts`]. [`judge`] turns them into findings; it is a pure function.
 
 pub mod access;
 pub mod facts;
 pub mod host;
 pub mod judge;
+pub mod machines;
 mod ports;
 pub mod site;
 

@@ -112,6 +112,7 @@ impl Inspector {
         let mut site = Site {
             cluster: Some(self.cluster()),
             access: Access::of(&self.cluster, self.cluster.now()),
+            machines: self.cluster.read(super::machines::Machines::of),
             ..Site::default()
         };
         for answer in futures::future::join_all(asked).await {

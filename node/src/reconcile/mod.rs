@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use muster_raft::{Cluster, VouchedByAll};
+use muster_storage::command::DiscoveryCommand;
 use muster_storage::{Command, NodeId, State, Timestamp};
 use tokio_util::sync::CancellationToken;
 
@@ -56,7 +57,10 @@ pub fn plan(state: &State, leader: NodeId, view: LeaderView) -> Vec<Command> {
         to: state.common_schema(),
     });
     let leases = correct.into_iter().chain(expire).chain(reclaim);
-    leases.chain(stalled).chain(raise).collect()
+    let unseen = state
+        .has_unseen(now)
+        .then(|| DiscoveryCommand::Expire.into());
+    leases.chain(stalled).chain(unseen).chain(raise).collect()
 }
 
 /// Proposes the commands of [`plan`] every second, while this node leads.

@@ -11,7 +11,7 @@ use crate::boot::Recorder;
 use crate::dhcp::{self, Interfaces};
 use crate::minority::Minority;
 use crate::reconcile;
-use crate::{boot, event_log, ra, tftp, upkeep};
+use crate::{boot, event_log, power, ra, tftp, upkeep};
 use muster_config::ServeOptions;
 
 /// Services that run.
@@ -80,6 +80,11 @@ pub fn start(
         Ok(())
     });
 
+    let (power, token) = (power::run(app.clone()), stop.clone());
+    services.spawn(async move {
+        token.run_until_cancelled(power).await;
+        Ok(())
+    });
     let isos = boot::Isos::default();
     let boot_options = boot::Options {
         isos: isos.clone(),

@@ -42,8 +42,16 @@ impl NodeView {
         format!("{}/machines/{}", self.url(), machine.uuid)
     }
 
-    fn to_value(&self) -> Value {
-        json!({"name": self.name, "address": self.address, "url": self.url()})
+    /// Base URL of the TLS port, without a slash at the end.
+    fn https_url(&self, state: &State) -> Option<String> {
+        let port = state.member_named(&self.name)?.api_port;
+        Some(format!("https://{}", SocketAddr::new(self.address, port)))
+    }
+
+    fn to_value(&self, state: &State) -> Value {
+        without_nulls(
+            json!({"name": self.name, "address": self.address, "url": self.url(), "https_url": self.https_url(state)}),
+        )
     }
 }
 
@@ -218,9 +226,11 @@ impl RenderContext<'_> {
         }
         if let Some(cluster) = state.cluster() {
             variables.insert("ca".to_owned(), cluster.ca_pem.as_str().into());
+            let digest = muster_storage::journal::digest(cluster.ca_pem.as_bytes());
+            variables.insert("ca_sha256".to_owned(), digest.to_string().into());
         }
-        variables.insert("node".to_owned(), self.node.to_value());
-        let nodes = self.nodes.iter().map(NodeView::to_value).collect();
+        variables.insert("node".to_owned(), self.node.to_value(state));
+        let nodes = self.nodes.iter().map(|it| it.to_value(state)).collect();
         variables.insert("nodes".to_owned(), Value::Array(nodes));
         let (mut params, secrets) = split(values);
         for (name, value) in &mut params {
@@ -263,11 +273,8 @@ impl RenderContext<'_> {
             .collect();
         let lease = state.bound_leases(machine).next();
         let address = lease.map(|lease| lease.address.to_string());
-        let https_urls = self.nodes.iter().filter_map(|node| {
-            let member = state.members().find(|it| it.name == node.name)?;
-            let address = SocketAddr::new(node.address, member.api_port);
-            Some(format!("https://{address}/machines/{}", machine.uuid))
-        });
+        let https_urls = self.nodes.iter().filter_map(|node| node.https_url(state));
+        let https_urls = https_urls.map(|url| format!("{url}/machines/{}", machine.uuid));
         without_nulls(json!({
             "name": machine.name,
             "uuid": machine.uuid,
@@ -281,6 +288,7 @@ impl RenderContext<'_> {
             "https_urls": Vec::from_iter(https_urls),
             "address": address,
             "token": self.token,
+            "hardware": state.inventory(machine.uuid).map(|it| &it.sighting.hardware),
         }))
     }
 }

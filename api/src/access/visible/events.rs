@@ -6,7 +6,7 @@ use muster_storage::journal::Act;
 use muster_storage::model::{Object, ObjectKind, Trouble};
 use muster_storage::{Change, State};
 use muster_types::events::Event;
-use muster_types::fields::{INSTALL, LOCKED};
+use muster_types::fields::{HARDWARE, INSTALL, LOCKED, POWER};
 use serde_json::Value;
 
 use super::{all, field, hides_machine, leases_of, machine, object, readable_fields, site};
@@ -50,10 +50,14 @@ pub fn subject(
         Subject::Member(_) | Subject::Schema(_) => all(rights, Scope::Cluster),
         Subject::Install(it) => part(it.machine, INSTALL),
         Subject::Lock(it) => part(it.machine, LOCKED),
+        Subject::Power(it) => part(it.machine, POWER),
+        Subject::Hardware(machine) => part(*machine, HARDWARE),
+        Subject::Discovered(_) => all(rights, Scope::MACHINES),
         Subject::Report(it) => part(it.machine, "report"),
         Subject::Step(it) => part(it.machine, TIMELINE),
         Subject::Alert(alert) => match &alert.trouble {
             Trouble::InstallFailed { machine, .. } => part(*machine, INSTALL),
+            Trouble::PowerFailed { machine, .. } => part(*machine, POWER),
             Trouble::BootStalled { machine, .. } => part(*machine, TIMELINE),
             // They name clients.
             Trouble::ForeignServer { .. } | Trouble::AddressInUse { .. } => {
@@ -86,6 +90,7 @@ pub fn act(rights: &Rights, state: &State, act: &Act) -> bool {
     match (act.kind.as_str(), &act.subject) {
         // The act has the name and the labels of the machine, even if that was deleted since.
         ("install", _) => field(rights, &target(Scope::MACHINES), INSTALL),
+        ("power", _) => field(rights, &target(Scope::MACHINES), POWER),
         ("lock", _) => field(rights, &target(Scope::MACHINES), LOCKED),
         (_, Some(about)) => subject(rights, state, about, Value::Null).is_some(),
         ("secret", None) => all(rights, Scope::Audit) && rights.sees(&target(Scope::MACHINES)),
@@ -99,7 +104,9 @@ pub fn act(rights: &Rights, state: &State, act: &Act) -> bool {
 /// What events of a kind can be about.
 pub fn scopes_of(kind: &str) -> Vec<Scope> {
     match kind {
-        "install" | "lock" | "report" | "step" => vec![Scope::MACHINES],
+        "install" | "lock" | "report" | "step" | "power" | "discovered" | "hardware" => {
+            vec![Scope::MACHINES]
+        }
         "alert" => vec![
             Scope::MACHINES,
             Scope::Cluster,

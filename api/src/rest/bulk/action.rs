@@ -3,11 +3,13 @@
 use muster_input::Draft;
 use muster_input::read::Node;
 use muster_storage::access::Rights;
-use muster_storage::command::PutMode;
-use muster_storage::model::{InstallPhase, LeaseState, Machine, Object, Record};
+use muster_storage::command::{PowerCommand, PutMode};
+use muster_storage::model::{
+    Batch, InstallPhase, LeaseState, Machine, Object, PowerAction, Record,
+};
 use muster_storage::{Command, Revision};
 use muster_types::Problem;
-use muster_types::bulk::{DeleteAll, InstallAll, LabelAll, PatchAll};
+use muster_types::bulk::{DeleteAll, InstallAll, LabelAll, PatchAll, PowerAll};
 use muster_types::query::Force;
 use muster_types::resource::Resource;
 
@@ -22,7 +24,9 @@ use crate::rest::write::trial::{self, Report};
 pub enum Action {
     Patch(Patch),
     Delete,
-    Install(InstallAll),
+    /// With the batch of its netboots, if it has power.
+    Install(InstallAll, Option<Batch>),
+    Power(PowerAction, Batch),
     Label(LabelAll),
 }
 
@@ -46,7 +50,30 @@ impl Change for InstallAll {
     const VERB: &str = "install";
 
     fn action(_: Resource, body: Node) -> Result<Action, Problem> {
-        muster_input::read_as(body).map(Action::Install)
+        let order: Self = muster_input::read_as(body)?;
+        let batch = order
+            .power
+            .then(|| batch(order.batch.clone(), order.at_once));
+        Ok(Action::Install(order, batch))
+    }
+}
+
+impl Change for PowerAll {
+    const VERB: &str = "power";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        let order: Self = muster_input::read_as(body)?;
+        Ok(Action::Power(
+            order.action,
+            batch(order.batch, order.at_once),
+        ))
+    }
+}
+
+fn batch(name: Option<String>, at_once: Option<u32>) -> Batch {
+    Batch {
+        name: name.unwrap_or_else(|| uuid::Uuid::new_v4().to_string()),
+        at_once: at_once.unwrap_or(Batch::AT_ONCE),
     }
 }
 
@@ -154,12 +181,34 @@ impl Action {
                 })?);
                 report = trial::before_write(app, rights, &[], &[(kind, key)], force).await?;
             }
-            (Self::Install(order), Object::Machine(machine)) => {
+            (Self::Power(action, batch), Object::Machine(machine)) => {
+                let order = PowerCommand::Order {
+                    machine: machine.uuid,
+                    action: *action,
+                    batch: Some(batch.clone()),
+                };
+                commands.push(allowed(order.into())?);
+                if app
+                    .cluster
+                    .read(|state| state.power(machine.uuid).is_some_and(|it| it.had(batch)))
+                {
+                    return Ok(None);
+                }
+            }
+            (Self::Install(order, batch), Object::Machine(machine)) => {
                 commands.push(allowed(Command::OrderInstall {
                     machine: machine.uuid,
                     bootenv: order.bootenv.clone(),
                     attempts: order.attempts,
                 })?);
+                if batch.is_some() {
+                    let netboot = PowerCommand::Order {
+                        machine: machine.uuid,
+                        action: PowerAction::Netboot,
+                        batch: batch.clone(),
+                    };
+                    commands.push(allowed(netboot.into())?);
+                }
                 if !is_needed(order, app, machine) {
                     return Ok(None);
                 }
@@ -176,7 +225,7 @@ impl Action {
                     return Ok(None);
                 }
             }
-            (Self::Install(_) | Self::Label(_), _) => return Ok(None),
+            (Self::Install(..) | Self::Power(..) | Self::Label(_), _) => return Ok(None),
         }
         Ok(Some(Plan {
             command: Command::Many(commands),

@@ -42,7 +42,7 @@ const IDLE_PAUSE: std::time::Duration = std::time::Duration::from_millis(100);
 const STEPS_SINCE: u16 = 3;
 
 /// The kinds of events that can be about a machine.
-const OF_MACHINES: [&str; 8] = [
+const OF_MACHINES: [&str; 10] = [
     "machine",
     "reservation",
     "lease",
@@ -51,6 +51,8 @@ const OF_MACHINES: [&str; 8] = [
     "lock",
     "alert",
     "step",
+    "power",
+    "hardware",
 ];
 
 pub fn bind(handlers: &mut Handlers) {
@@ -391,12 +393,14 @@ fn machine_of(subject: &Subject) -> Option<Uuid> {
         Subject::Install(it) => Some(it.machine),
         Subject::Lock(it) => Some(it.machine),
         Subject::Step(it) => Some(it.machine),
+        Subject::Power(it) => Some(it.machine),
+        Subject::Hardware(machine) => Some(*machine),
         Subject::Alert(alert) => match alert.trouble {
-            Trouble::InstallFailed { machine, .. } | Trouble::BootStalled { machine, .. } => {
-                Some(machine)
-            }
+            Trouble::InstallFailed { machine, .. }
+            | Trouble::BootStalled { machine, .. }
+            | Trouble::PowerFailed { machine, .. } => Some(machine),
             _ => None,
         },
-        Subject::Member(_) | Subject::Schema(_) => None,
+        Subject::Member(_) | Subject::Schema(_) | Subject::Discovered(_) => None,
     }
 }

@@ -25,8 +25,10 @@ pub fn adapt(
     let mut object = state.version_without_secrets(earlier.object.clone(), earlier.revision);
     let present = present.map(|it| it.clone().without_secrets(|name| state.is_secure(name)));
     let present = present.as_ref();
+    let lost = keep_bmc(&mut object, present);
     settle_secret(&mut object, present, secret)?;
     let mut warnings = keep_params(&mut object, present);
+    warnings.extend(lost);
     warnings.extend(match &mut object {
         Object::Machine(machine) => keep_boot(state, machine, present.and_then(Machine::of)),
         Object::Param(param) => keep_default(param, present.and_then(Param::of)),
@@ -58,6 +60,20 @@ pub fn adapt(
     })
 }
 
+/// A controller cannot be without its password, so it stays as it is now. Returns a warning if it was another one.
+fn keep_bmc(object: &mut Object, present: Option<&Object>) -> Option<String> {
+    let now = present.and_then(Object::bmc).cloned().map(Box::new);
+    let earlier = match object {
+        Object::Machine(it) => std::mem::replace(&mut it.bmc, now.clone()),
+        Object::Expected(it) => std::mem::replace(&mut it.bmc, now.clone()),
+        _ => None,
+    };
+    let address = earlier.filter(|it| Some(it) != now.as_ref())?.address;
+    Some(format!(
+        "the controller at {address} does not come back, because the history has no passwords; run `muster machines bmc set`"
+    ))
+}
+
 /// A webhook or a certificate cannot be without its secret, and a stored one never goes to another URL.
 fn settle_secret(
     object: &mut Object,
@@ -65,7 +81,8 @@ fn settle_secret(
     given: Option<&str>,
 ) -> Result<(), Problem> {
     let kind = object.kind();
-    let Some(secret) = object.secret() else {
+    let is_own = muster_input::secret_field(kind).is_some();
+    let Some(secret) = object.secret().filter(|_| is_own) else {
         let unwanted = |_| {
             Err(Problem::invalid(
                 "secret",
@@ -76,7 +93,7 @@ fn settle_secret(
     };
     *secret.plain = Some(given.unwrap_or(HIDDEN).to_owned());
     let (name, belongs_to) = (secret.name, secret.belongs_to);
-    let why = match (given, present, belongs_to) {
+    let why = match (given, present, belongs_to.first().copied()) {
         (None, None, _) => format!("the `{name}` of a deleted {kind} is not kept"),
         (None, Some(present), Some(field))
             if present.fields().get(field) != object.fields().get(field) =>

@@ -4,7 +4,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::ObjectKind;
+use muster_storage::command::PowerCommand;
+use muster_storage::model::{ObjectKind, PowerAction};
 use muster_storage::{Command, Effect};
 use muster_types::machines::{
     self as api, BootStep, CurrentLock, Install, InstallOrder, LabelChanges, LastReport, NewLock,
@@ -61,20 +62,37 @@ async fn order(
     conditions: Conditions,
     body: Document<InstallOrder>,
 ) -> Result<Encoded<Install>, Problem> {
-    let InstallOrder { bootenv, attempts } = body.read()?;
+    let InstallOrder {
+        bootenv,
+        attempts,
+        power,
+    } = body.read()?;
     let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = Command::OrderInstall {
         machine,
         bootenv: bootenv.clone(),
         attempts,
     };
+    let netboot = PowerCommand::Order {
+        machine,
+        action: PowerAction::Netboot,
+        batch: None,
+    };
+    let command = match power {
+        true => Command::Many(vec![command, netboot.into()]),
+        false => command,
+    };
     permit::command(&app, caller.rights(), &command)?;
     let report = trial::before_install(&app, caller.rights(), machine, &bootenv, force).await?;
     caller.tried(report.as_ref());
     let location = location(&["machines", &object.1, "install"]);
     let outcome = conditions.write(&app, caller, object, command).await?;
-    match outcome.result {
-        Ok(Effect::Install(install)) => {
+    let effect = match outcome.result {
+        Ok(Effect::Many(effects)) => effects.into_iter().next(),
+        other => other.ok(),
+    };
+    match effect {
+        Some(Effect::Install(install)) => {
             let mut body = app.cluster.read(|state| view::install(state, &install));
             body.warnings = report.map(|it| it.warnings()).unwrap_or_default();
             Ok(Encoded::created(location, body))

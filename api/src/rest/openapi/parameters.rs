@@ -114,12 +114,16 @@ fn in_path(name: &str, route: &Route) -> Value {
         Some(Resource::Objects(kind)) => format!("The {} of the {kind}", kind.key_field()),
         Some(Resource::Leases) => "The address of the lease".to_owned(),
         Some(Resource::Nodes) => "The name or id of the node".to_owned(),
+        None if route.path.contains("/discovered/") => {
+            "The MAC, serial, address or suggested name of the machine".to_owned()
+        }
         None => format!("The {name} of the {}", tag(route).trim_end_matches('s')),
     };
     let example = match (resource, name) {
         (Some(resource), _) => example_key(resource),
         (None, _) if tag(route) == "tokens" => "3fa85f6457174562".into(),
         (None, _) if tag(route) == "content" => "debian-12".into(),
+        (None, _) if tag(route) == "machines" => "52:54:00:00:00:57".into(),
         (None, "id") => "9d3f6b20-51c8-4e7a-b2d4-7a0c8e5f1936".into(),
         (None, _) => "default".into(),
     };

@@ -220,11 +220,18 @@ impl Conditions {
             key,
             revision,
         };
-        let all = self.guard.into_iter().chain([expect, command]).collect();
+        let mut all = Vec::from_iter(self.guard.into_iter().chain([expect]));
+        let (conditions, is_many) = (all.len(), matches!(command, Command::Many(_)));
+        match command {
+            Command::Many(commands) => all.extend(commands),
+            one => all.push(one),
+        }
         let mut outcome = write(app, caller, None, Command::Many(all)).await?;
         if let Ok(Effect::Many(effects)) = &mut outcome.result {
-            let last = effects.pop().unwrap_or(Effect::Done);
-            outcome.result = Ok(last);
+            effects.drain(..conditions.min(effects.len()));
+            if !is_many {
+                outcome.result = Ok(effects.pop().unwrap_or(Effect::Done));
+            }
         }
         Ok(outcome)
     }

@@ -236,7 +236,9 @@ fn difference(
         Action::Deleted => writes::Change::Deleted,
     };
     let key = match subject {
-        Subject::Install(_) | Subject::Lock(_) => real.machine(&subject.key())?.name.clone(),
+        Subject::Install(_) | Subject::Lock(_) | Subject::Power(_) => {
+            real.machine(&subject.key())?.name.clone()
+        }
         _ => subject.key(),
     };
     Some(Difference {
@@ -263,6 +265,8 @@ fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
         Subject::Lease(it) => to_json(&view::lease(state, state.lease(it.address)?)),
         Subject::Install(it) => to_json(&view::install(state, state.install(it.machine)?)),
         Subject::Lock(it) => to_json(&view::lock(state, state.lock(it.machine)?)),
+        Subject::Power(it) => to_json(&view::power(state, state.power(it.machine)?)),
+        Subject::Discovered(mac) => json!({"mac": mac, "ignored": state.discovered(*mac)?.ignored}),
         _ => return readable(rights, state, stored(state, subject)?),
     };
     visible::subject(rights, state, subject, shown)

@@ -9,7 +9,7 @@ use muster_render::template::trial::{Case, Failure, Overlay, Tried, run};
 use muster_render::template::{self, NodeView};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
-use muster_storage::model::{Machine, Medium, Object, ObjectKind};
+use muster_storage::model::{DiskChoice, Machine, Medium, Object, ObjectKind};
 use muster_types::Problem;
 use muster_types::query::Force;
 use muster_types::values::to_json;
@@ -178,6 +178,17 @@ pub async fn before_install(
         missing.extend(medium.and_then(outdated));
         if !missing.is_empty() && !visible::site(rights) {
             missing = vec![HIDDEN_FILE.to_owned()];
+        }
+        let choice = state
+            .inventory(machine.uuid)
+            .map(|it| state.disk_choice(&machine, &bootenv.name, &it.sighting));
+        if let Some(DiskChoice::Stops(why)) = choice {
+            let sees = visible::site(rights) || insight::sees_texts(rights, state, &machine);
+            missing.push(if sees {
+                why
+            } else {
+                "its disks do not fit the param `install-disk`".to_owned()
+            });
         }
         if bootenv.kernel.is_none() && bootenv.system.is_none() {
             missing.push("the bootenv has no kernel".to_owned());

@@ -24,11 +24,15 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "assemble.sh",
     "bootstrap.sh",
     "debian.sh",
+    "discovery.sh",
     "image.sh",
     "installer.sh",
     "netboot.sh",
     "rescue.sh"
 ];
+
+/// Where the Debian package has the agent.
+const PACKAGED_AGENT: &str = "/usr/lib/muster/muster-agent";
 
 /// The exit code with which `medium.sh` refuses its input.
 const REFUSED: i32 = 2;
@@ -40,6 +44,9 @@ pub struct Options {
     /// Your own disk image with cloud-init: qcow2, or raw, also compressed with gzip, xz or zstd.
     #[arg(long, value_name = "FILE")]
     disk: Option<PathBuf>,
+    /// The agent for the discovery system [default: that of the package, or `muster-agent` beside this program].
+    #[arg(long, value_name = "FILE")]
+    agent: Option<PathBuf>,
     /// A further Debian package for a medium that is built, such as firmware. Can be repeated.
     #[arg(long = "package", value_name = "NAME", value_parser = package)]
     packages: Vec<String>,
@@ -51,7 +58,7 @@ pub struct Options {
 impl Options {
     /// Whether one of the flags was given.
     pub fn any(&self) -> bool {
-        self.disk.is_some() || !self.packages.is_empty() || self.rebuild
+        self.disk.is_some() || self.agent.is_some() || !self.packages.is_empty() || self.rebuild
     }
 }
 
@@ -79,7 +86,17 @@ pub fn make(
     command.arg(match recipe {
         Recipe::Disk => "disk",
         Recipe::Live => "live",
+        Recipe::Discovery => "discovery",
     });
+    match (recipe, &options.agent) {
+        (Recipe::Discovery, given) => drop(command.env("AGENT", agent(given.as_deref())?)),
+        (_, Some(_)) => {
+            return Err(Error::Usage(
+                "only the discovery system has an agent; leave out --agent".to_owned(),
+            ));
+        }
+        (_, None) => {}
+    }
     command.arg(out).args(&options.packages);
     command.env("MIRROR", mirror.unwrap_or_default());
     if let Some(proxy) = proxy {
@@ -92,6 +109,24 @@ pub fn make(
         Some(REFUSED) => Err(Error::Usage(problem)),
         _ => Err(Error::Failed(problem)),
     }
+}
+
+/// The absolute path of the agent.
+fn agent(given: Option<&Path>) -> Result<PathBuf, Error> {
+    let beside = std::env::current_exe()
+        .ok()
+        .map(|it| it.with_file_name("muster-agent"));
+    let usual = beside
+        .into_iter()
+        .chain([PACKAGED_AGENT.into()])
+        .find(|it| it.is_file());
+    let found = given
+        .map(Path::to_owned)
+        .or(usual)
+        .and_then(|it| it.canonicalize().ok());
+    found.ok_or_else(|| {
+        Error::Usage("the agent is not there; run `make agent` in a clone of Muster, then add --agent target/bin/muster-agent".to_owned())
+    })
 }
 
 /// The absolute path of the user's image, which no tool takes for a flag or a URL.

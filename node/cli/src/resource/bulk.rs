@@ -30,11 +30,17 @@ const ATTEMPTS: usize = 3;
 pub struct Many {
     #[command(flatten)]
     selector: Selector,
-    /// Do not ask before objects are changed that -l or --where selects.
+    /// Do not ask first.
     #[arg(short, long)]
-    yes: bool,
+    pub yes: bool,
     #[command(flatten)]
     pub mode: Mode,
+}
+
+/// What became of the objects, and why the command stopped early, if it did.
+pub struct Sending {
+    pub outcomes: Vec<Sent<BulkItem>>,
+    failure: Option<Error>,
 }
 
 impl Many {
@@ -52,6 +58,18 @@ impl Many {
         change: T,
         is_repeatable: bool,
     ) -> Result<(), Error> {
+        let sent = self.send(context, (resource, verb), call, change).await?;
+        self.report(context, sent, is_repeatable)
+    }
+
+    /// As [`Many::run`], without the report.
+    pub async fn send<T: Clone + Serialize>(
+        &self,
+        context: &Context,
+        (resource, verb): (&str, &str),
+        call: Call<BulkResult, Bulk<T>>,
+        change: T,
+    ) -> Result<Sending, Error> {
         let condition = self.selector.condition()?;
         let key = Resource::all()
             .find(|it| it.plural() == resource)
@@ -105,15 +123,15 @@ impl Many {
         }
         match failure {
             Some(error) if outcomes.iter().all(|it| it.outcome == Outcome::Left) => Err(error),
-            failure => self.report(context, outcomes, failure, is_repeatable),
+            failure => Ok(Sending { outcomes, failure }),
         }
     }
 
-    fn report(
+    /// Prints what became of each object. It is an error unless all are as they should be.
+    pub fn report(
         &self,
         context: &Context,
-        outcomes: Vec<Sent<BulkItem>>,
-        failure: Option<Error>,
+        Sending { outcomes, failure }: Sending,
         is_repeatable: bool,
     ) -> Result<(), Error> {
         let counts = [
@@ -124,6 +142,8 @@ impl Many {
         ];
         let [done, unchanged, refused, left] =
             counts.map(|word| outcomes.iter().filter(|it| it.outcome == word).count());
+        // Power orders also end as failed, unknown or cancelled.
+        let failed = outcomes.len() - done - unchanged - refused - left;
         for outcome in &outcomes {
             tell_of_trial(&outcome.told);
             tell(&outcome.told);
@@ -156,6 +176,9 @@ impl Many {
         self.mode.remind();
         let mut summary =
             format!("{done} done, {unchanged} unchanged, {refused} refused, {left} left");
+        if failed > 0 {
+            summary += &format!(", {failed} not done");
+        }
         if let Some(error) = failure {
             summary = format!("{error}\nmuster: {summary}");
         }
@@ -163,11 +186,11 @@ impl Many {
             summary += match is_repeatable {
                 true => "; run the command again to go on",
                 false => {
-                    "; select only those that are left, or finished machines are installed again"
+                    "; select only those that are left, or it is done to the others a second time"
                 }
             };
         }
-        match (done + unchanged, refused + left) {
+        match (done + unchanged, refused + left + failed) {
             (_, 0) => Ok(()),
             (0, _) => Err(Error::Failed(summary)),
             _ => Err(Error::PartlyDone(summary)),

@@ -1,25 +1,31 @@
 //! `muster machines`: objects, installs, locks, labels, params, secrets and timelines.
 
+mod bmc;
+mod discovered;
+mod import;
+mod install;
+mod power;
+
 use std::collections::BTreeMap;
 use std::io::{IsTerminal as _, stdout};
 
 use clap::Subcommand;
 use muster_client::Call;
 use muster_model::ObjectKind;
-use muster_types::bulk::{BULK_INSTALL_MACHINES, BULK_LABEL_MACHINES, InstallAll, LabelAll};
+use muster_types::bulk::{BULK_LABEL_MACHINES, LabelAll};
 use muster_types::machines::{
-    CANCEL_INSTALL, GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, GET_REPORT, GET_TIMELINE,
-    INSTALL_MACHINE, InstallOrder, LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, SecretQuery,
-    UNLOCK_MACHINE,
+    Boot, CANCEL_INSTALL, GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, GET_REPORT, GET_TIMELINE,
+    LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, SecretQuery, UNLOCK_MACHINE,
 };
 use muster_types::objects::LIST_OBJECTS;
+use muster_types::values::to_json;
 use serde_json::Value;
 
-use super::boot::{boot, provide};
+use super::boot::boot;
 use super::bulk::Many;
 use super::write::Mode;
 use super::{Verb, list, requests};
-use crate::{Context, Error, media};
+use crate::{Context, Error};
 
 /// What can be done with machines.
 #[derive(Debug, Subcommand)]
@@ -30,25 +36,21 @@ pub enum MachineVerb {
     /// Install a machine, or all that meet a condition.
     ///
     /// The machine boots a bootenv with `installs: true` until it reports that it is installed.
-    Install {
-        /// Name, UUID, MAC or IP address of the machine.
-        #[arg(required_unless_present = "selector", conflicts_with = "selector")]
-        machine: Option<String>,
-        /// Install the machine with this bootenv.
-        #[arg(long, value_name = "NAME")]
-        bootenv: String,
-        /// Allow this many boots for the install [default: the setting `install_attempts`].
-        #[arg(long, value_name = "N")]
-        attempts: Option<u32>,
-        /// Order the install even if the machine cannot boot the bootenv as it is now.
-        #[arg(long)]
-        force: bool,
-        /// With -l or --where: also install machines that this bootenv has installed already.
-        #[arg(long)]
-        reinstall: bool,
-        #[command(flatten)]
-        many: Many,
-    },
+    Install(install::InstallOptions),
+    /// Switch machines on and off by their controllers, or ask for their state.
+    #[command(subcommand)]
+    Power(power::PowerVerb),
+    /// Name the management controller of a machine.
+    #[command(subcommand)]
+    Bmc(bmc::BmcVerb),
+    /// Create and update machines from a sheet.
+    ///
+    /// The command says how it has read each column. An empty cell changes nothing. If a row is wrong, nothing is
+    /// written.
+    Import(import::ImportOptions),
+    /// What can be done with machines that nobody knows.
+    #[command(flatten)]
+    Discovery(discovered::DiscoveryVerb),
     /// Set what a machine boots from now on, for example `rescue` or `memtest`; `local` is its disk.
     Boot {
         /// Name, UUID, MAC or IP address of the machine.
@@ -139,33 +141,11 @@ const PARAMS: &[&str] = &["name", "value", "from", "problem"];
 pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
     match verb {
         MachineVerb::Object(verb) => super::run(context, ObjectKind::Machine, verb).await,
-        MachineVerb::Install {
-            machine,
-            bootenv,
-            attempts,
-            force,
-            reinstall,
-            many,
-        } => {
-            provide(context, &bootenv, many.mode).await?;
-            media::before_install(context, &bootenv, many.mode).await?;
-            let Some(machine) = machine else {
-                let call = requests::forced(Call::to(&BULK_INSTALL_MACHINES, &[]), force);
-                let order = InstallAll {
-                    bootenv,
-                    attempts,
-                    reinstall,
-                };
-                return many
-                    .run(context, ("machines", "install"), call, order, !reinstall)
-                    .await;
-            };
-            let call =
-                Call::to(&INSTALL_MACHINE, &[&machine]).body(&InstallOrder { bootenv, attempts });
-            many.mode
-                .write(context, requests::forced(call, force), "")
-                .await
-        }
+        MachineVerb::Install(options) => install::run(context, options).await,
+        MachineVerb::Power(verb) => power::run(context, verb).await,
+        MachineVerb::Bmc(verb) => bmc::run(context, verb).await,
+        MachineVerb::Import(options) => import::run(context, options).await,
+        MachineVerb::Discovery(verb) => discovered::run(context, verb).await,
         MachineVerb::Boot {
             machine,
             bootenv,
@@ -250,15 +230,10 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Boots => {
             let call = Call::to(&muster_types::machines::LIST_BOOTS, &[]).newer();
             let mut boots = requests::pages(context, call, None).await?;
-            if !context.printer.for_programs() {
-                for boot in &mut boots {
-                    let machine = boot["machine"].take();
-                    *boot = boot["steps"]
-                        .as_array_mut()
-                        .and_then(Vec::pop)
-                        .unwrap_or_default();
-                    boot["machine"] = machine;
-                }
+            for json in boots.iter_mut().filter(|_| !context.printer.for_programs()) {
+                let mut boot: Boot = requests::read(json)?;
+                *json = to_json(&boot.steps.pop().unwrap_or_default());
+                json["machine"] = boot.machine.into();
             }
             context.printer.list(boots, &[&["machine"], FACTS].concat())
         }

@@ -33,6 +33,16 @@ impl<T: DeserializeOwned> Sent<T> {
         items.into_iter().map(both).collect()
     }
 
+    /// The same item with other values in some fields.
+    pub fn with(&self, fields: Value) -> Result<Self, Error> {
+        let mut json = self.json.clone();
+        json_patch::merge(&mut json, &fields);
+        Ok(Self {
+            typed: read(&json)?,
+            json,
+        })
+    }
+
     pub fn json_of(items: Vec<Self>) -> Vec<Value> {
         items.into_iter().map(|it| it.json).collect()
     }

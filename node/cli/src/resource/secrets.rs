@@ -68,17 +68,27 @@ pub async fn fill_in(
             continue;
         };
         let fields = secrets.as_object().into_iter().flatten();
-        let fields = fields
-            .filter(|(name, _)| !["kind", "params", kind.key_field()].contains(&name.as_str()));
+        let fields = fields.filter(|(name, _)| {
+            !["kind", "params", "bmc", kind.key_field()].contains(&name.as_str())
+        });
         let params = secrets["params"].as_object().into_iter().flatten();
         for (parent, (name, value)) in fields
             .map(|it| ("", it))
             .chain(params.map(|it| ("/params", it)))
+            .chain(
+                secrets["bmc"]
+                    .as_object()
+                    .into_iter()
+                    .flatten()
+                    .map(|it| ("/bmc", it)),
+            )
         {
             let field = format!("{parent}/{name}");
             let is_absent = matches!(
                 (kind, &*field),
-                (ObjectKind::Artifact, "/file") | (ObjectKind::User, "/password")
+                (ObjectKind::Artifact, "/file")
+                    | (ObjectKind::User, "/password")
+                    | (_, "/bmc/password")
             ) || parent.is_empty() && secret_field(kind) == Some(name.as_str());
             match (
                 object
@@ -183,14 +193,15 @@ pub fn with_advice(mut error: Error, missing: &[String]) -> Error {
         let [kind, key, field] = [&problem.kind, &problem.key, &problem.field]
             .map(|it| it.as_deref().unwrap_or_default());
         let text = &problem.detail;
-        let is_secret =
-            field == "password" || kind.parse().ok().and_then(secret_field) == Some(field);
+        let is_secret = field == "password"
+            || field == "bmc.password"
+            || kind.parse().ok().and_then(secret_field) == Some(field);
         if text.contains(HIDDEN) || is_secret && text.contains("is missing") {
             let entry = form
                 .entry((kind, key))
                 .or_insert_with(|| json!({"kind": kind, "name": key}));
             match field.split_once('.') {
-                Some(("params", name)) => entry["params"][name] = Value::Null,
+                Some((outer @ ("params" | "bmc"), name)) => entry[outer][name] = Value::Null,
                 _ => entry[field] = Value::Null,
             }
         }

@@ -90,6 +90,8 @@ pub enum Recipe {
     Disk,
     /// A system that runs in memory.
     Live,
+    /// The discovery system, with the agent.
+    Discovery,
 }
 
 /// Files in an apt archive.

@@ -251,6 +251,11 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
             to_json(&view::install(state, &install)),
         ),
         Row::Lock(lock) => (whole, "lock".into(), to_json(&view::lock(state, &lock))),
+        Row::Power(power) => (whole, "power".into(), to_json(&view::power(state, &power))),
+        Row::Discovered(found) => (whole, "discovered".into(), json!(found)),
+        Row::Inventory(inventory) => (whole, "hardware".into(), json!(inventory)),
+        Row::FormerMark(former) => (whole, "former_mark".into(), json!(former)),
+        Row::Tally(tally) => (whole, "tally".into(), json!(tally)),
         Row::Applied(applied) => (whole, "applied".into(), json!(applied)),
         Row::Timeline(timeline) => {
             let facts: Vec<_> = timeline

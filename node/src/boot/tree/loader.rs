@@ -53,7 +53,9 @@ impl Tree {
         let (node, mut nodes) = template::nodes_for(&self.cluster, Some(client.address));
         let heading = self.cluster.read(|state| {
             let mac = mac.or_else(|| leased_to(state, client.address));
-            let plan = mac.map(|mac| state.boot_plan(&BootClient { mac }));
+            let plan = mac.map(|mac| {
+                state.boot_plan_in(&BootClient { mac }, super::subnet_of(state, client.address))
+            });
             let machine = plan.as_ref().and_then(|plan| plan.machine);
             Heading {
                 machine: machine.map(|machine| machine.name.clone()),
@@ -158,7 +160,8 @@ impl Tree {
     async fn refuses_loaders(&self, client: Requester) -> Option<String> {
         let refuses = |state: &State| {
             let mac = leased_to(state, client.address)?;
-            let plan = state.boot_plan(&BootClient { mac });
+            let plan =
+                state.boot_plan_in(&BootClient { mac }, super::subnet_of(state, client.address));
             let refuses = match state.local_boot(plan.machine) {
                 LocalBoot::Refuse => true,
                 LocalBoot::Auto => client.uefi_http,

@@ -6,12 +6,13 @@ use muster_render::machine_token;
 use muster_render::template::trial::{self, Case, Overlay};
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, Step};
-use muster_storage::state::{BootClient, BootTarget};
+use muster_storage::state::{BootClient, BootTarget, DISCOVERY};
 use muster_storage::{Revision, State, Timestamp};
 
 use super::loader::chained_ipxe;
 use super::{
-    CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, leased_to, text_content,
+    CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, leased_to, subnet_of,
+    text_content,
 };
 use crate::boot::provenance::Provenance;
 use crate::boot::script::{self, Build, File, Heading, Language, Places, Task};
@@ -245,7 +246,7 @@ fn plan(
     keyring: Option<&Keyring>,
     heading: &mut Heading,
 ) -> Result<Work, Unopened> {
-    let plan = state.boot_plan(&BootClient { mac });
+    let plan = state.boot_plan_in(&BootClient { mac }, subnet_of(state, heading.address));
     heading.machine = plan.machine.map(|machine| machine.name.clone());
     heading.provenance = Provenance::of_script(state, &plan);
     heading.rule = plan.rule;
@@ -307,7 +308,10 @@ fn plan(
             nodes: nodes.to_vec(),
             token: token.clone(),
         };
-        let job = Job::text(state, &context, &bootenv.kernel_args);
+        let job = match Job::text(state, &context, &bootenv.kernel_args) {
+            job if machine.is_none() && bootenv.name == DISCOVERY => job.without_secrets(),
+            job => job,
+        };
         // The state does not know the architecture of an unknown machine.
         match medium.filter(|_| machine.is_none()) {
             Some(medium) => job.with_medium(state, &context, medium),

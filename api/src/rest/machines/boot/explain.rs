@@ -262,7 +262,7 @@ fn firmware(
             "the default".to_owned(),
         ),
     };
-    let signed = state.signed_loader(mac, arch, usual);
+    let signed = state.signed_loader((mac, subnet), arch, usual);
     let (loader, why) = signed.map_or((loader, why), |it| (it.loader.into(), it.why));
     BootPlan {
         architecture: arch.into(),

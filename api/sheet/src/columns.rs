@@ -1,0 +1,426 @@
+//! Finds the header of a sheet, and what each column means.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::Fault;
+use crate::grid::{Row, TITLES_MAX};
+
+/// What a column has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Meaning {
+    /// The name of the machine.
+    Name,
+    /// MACs of the machine. Several columns may have some.
+    Mac,
+    /// The address to reserve for it.
+    Address,
+    /// Its serial.
+    Serial,
+    /// A note for people.
+    Description,
+    /// Its profiles.
+    Profiles,
+    /// The host or URL of its controller.
+    BmcAddress,
+    /// The MAC of its controller.
+    BmcMac,
+    /// The user of its controller.
+    BmcUser,
+    /// The password of its controller.
+    BmcPassword,
+    /// The protocol of its controller.
+    BmcProtocol,
+    /// The value of this label.
+    Label(String),
+    /// Labels, as in `a=b|c=d`.
+    Labels,
+    /// In a sheet with a row for each card: the name of the card.
+    Interface,
+    /// In such a sheet: whether it is the card that the machine boots from.
+    Default,
+    /// In a sheet of networks: this field of a subnet.
+    OfSubnet(&'static str),
+    /// Nothing that Muster needs.
+    Ignored,
+}
+
+/// The meanings with their words, and the headers that have them: in lower case, with only letters and digits.
+const KNOWN: &[(Meaning, &str, &str)] = &[
+    (
+        Meaning::Name,
+        "name",
+        "name hostname host node nodename machine machinename server servername device devicename computername systemname fqdn rechnername",
+    ),
+    (
+        Meaning::Mac,
+        "mac",
+        "mac macs macaddress macaddresses macaddr macadresse macadressen adressemac ethernetaddress hardwareaddress hwaddr hwaddress physicaladdress",
+    ),
+    (
+        Meaning::Address,
+        "address",
+        "ip ips address ipaddress ipaddr ipv4 ipv4address ipadresse adresseip adresse adminip hostip primaryip primaryip4 primaryipv4 fixedaddress osip",
+    ),
+    (
+        Meaning::Serial,
+        "serial",
+        "serial serialnumber serialno serialnr sn servicetag serverservicetag systemserial systemserialnumber chassisserial seriennummer numerodeserie",
+    ),
+    (
+        Meaning::Description,
+        "description",
+        "description comment comments note notes beschreibung kommentar bemerkung",
+    ),
+    (Meaning::Profiles, "profiles", "profiles"),
+    (
+        Meaning::BmcAddress,
+        "bmc.address",
+        "bmc bmcip bmcaddress bmcaddr bmcipaddress bmcipadresse bmcadresse bmcipv4 bmchost bmchostname bmcurl bmcname bmcfqdn",
+    ),
+    (
+        Meaning::BmcMac,
+        "bmc.mac",
+        "bmcmac bmcmacaddress bmcmacaddr bmcmacadresse",
+    ),
+    (
+        Meaning::BmcUser,
+        "bmc.user",
+        "bmcuser bmcusername bmclogin bmcbenutzer user username login benutzer",
+    ),
+    (
+        Meaning::BmcPassword,
+        "bmc.password",
+        "bmcpassword bmcpass bmcpasswd bmcpw bmcpwd bmcpasswort bmcdefaultpassword password pass passwd passwort kennwort",
+    ),
+    (Meaning::BmcProtocol, "bmc.protocol", "bmctype bmcprotocol"),
+    (Meaning::Labels, "labels", "labels"),
+    (Meaning::Interface, "interface", "interface"),
+    (Meaning::Default, "default", "default"),
+    (Meaning::Ignored, "ignore", ""),
+];
+
+/// The headers that become labels, by the name of the label.
+const LABELS: &[(&str, &str)] = &[
+    (
+        "rack",
+        "rack racktag rackname rackid racknumber rackno cabinet schrank",
+    ),
+    (
+        "position",
+        "position rank positionustart u ru unit rackunit rackposition racku slot he",
+    ),
+    ("model", "model devicetype servermodel modelnumber modell"),
+    ("vendor", "vendor manufacturer make hersteller"),
+    ("role", "role devicerole rolle"),
+    ("appliance", "appliance"),
+    ("group", "group groups groupname"),
+    ("function", "functionalgroupname"),
+    ("site", "site datacenter"),
+    ("location", "location room standort"),
+    ("row", "row"),
+    ("tenant", "tenant"),
+    ("owner", "owner"),
+    ("tags", "tags"),
+    ("asset-tag", "assettag"),
+];
+
+/// What vendors and tools call a controller.
+const CONTROLLERS: [&str; 11] = [
+    "ipmi",
+    "idrac",
+    "drac",
+    "ilom",
+    "ilo",
+    "xcc",
+    "imm",
+    "redfish",
+    "controller",
+    "oob",
+    "power",
+];
+
+/// Headers whose column may be about the machine or about its controller.
+const EITHER: [&str; 2] = ["management", "mgmt"];
+
+/// A sheet without its titles.
+pub struct Table {
+    pub columns: Vec<(String, Meaning)>,
+    pub rows: Vec<Row>,
+}
+
+impl Table {
+    pub fn has(&self, meaning: &Meaning) -> bool {
+        self.columns.iter().any(|(_, it)| it == meaning)
+    }
+}
+
+impl fmt::Display for Meaning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Label(name) => write!(f, "labels.{name}"),
+            Self::OfSubnet(field) => f.write_str(field),
+            other => f.write_str(
+                KNOWN
+                    .iter()
+                    .find(|(it, ..)| it == other)
+                    .map_or("", |(_, word, _)| word),
+            ),
+        }
+    }
+}
+
+/// A header without its case, its punctuation and a remark in brackets.
+fn plain(header: &str) -> String {
+    let lower = header.to_lowercase().replace('é', "e");
+    let remark = lower.split_once('(').filter(|(_, rest)| {
+        !["bmc"]
+            .iter()
+            .chain(&CONTROLLERS)
+            .any(|it| rest.contains(it))
+    });
+    remark
+        .map_or(lower.as_str(), |(start, _)| start)
+        .chars()
+        .filter(char::is_ascii_alphanumeric)
+        .collect()
+}
+
+fn meaning_of(header: &str) -> Option<Meaning> {
+    let start = ["labels.", "label.", "label:"]
+        .iter()
+        .find(|it| header.to_ascii_lowercase().starts_with(*it));
+    if let Some(name) = start.and_then(|it| header.get(it.len()..)) {
+        return Some(Meaning::Label(name.trim().to_owned()));
+    }
+    let word = plain(header);
+    let has = |list: &str, word: &str| list.split(' ').any(|it| it == word && !it.is_empty());
+    let known = |word: &str| {
+        KNOWN
+            .iter()
+            .find(|(.., all)| has(all, word))
+            .map(|(it, ..)| it.clone())
+    };
+    let names = || ["bmc"].iter().chain(&CONTROLLERS);
+    let of_controller = names().find_map(|it| word.strip_prefix(it).or(word.strip_suffix(it)));
+    if let Some(rest) = of_controller.filter(|_| word != "power") {
+        return known(&format!("bmc{rest}"));
+    }
+    // `NIC1 MAC`, `mac2`, `eth0_mac`, `PXE MAC Address`.
+    let letters = word.replace(|c: char| c.is_ascii_digit(), "");
+    let cards = [
+        "", "nic", "eth", "eno", "lan", "lom", "port", "onboard", "pxe", "boot", "admin", "host",
+        "primary", "system", "server",
+    ];
+    let is_mac = |rest: &str| known(rest) == Some(Meaning::Mac);
+    if cards.iter().any(|it| {
+        letters.strip_prefix(it).is_some_and(is_mac) || letters.strip_suffix(it).is_some_and(is_mac)
+    }) {
+        return Some(Meaning::Mac);
+    }
+    let label = LABELS.iter().find(|(_, all)| has(all, &word));
+    known(&word).or(label.map(|(name, _)| Meaning::Label((*name).to_owned())))
+}
+
+/// How many cells of a row are known headers.
+pub fn score(row: &Row) -> usize {
+    row.cells
+        .iter()
+        .filter(|it| it.text.len() < 100 && meaning_of(it.text.trim()).is_some())
+        .count()
+}
+
+/// Reads the word for a meaning that somebody gives a column.
+fn told_meaning(header: &str, word: &str) -> Result<Meaning, Fault> {
+    let known = KNOWN
+        .iter()
+        .find(|(_, it, _)| *it == word)
+        .map(|(it, ..)| it.clone());
+    known.or_else(|| meaning_of(word)).ok_or_else(|| {
+        let words = Vec::from_iter(KNOWN.iter().map(|(_, word, _)| *word)).join(", ");
+        Fault::of_file(format!(
+            "column `{header}` cannot mean `{word}`; there are labels.NAME, {words}"
+        ))
+    })
+}
+
+pub fn find(
+    mut rows: Vec<Row>,
+    told: &BTreeMap<String, String>,
+    notes: &mut Vec<String>,
+) -> Result<Table, Vec<Fault>> {
+    let told_for = |header: &str| {
+        told.iter()
+            .find(|(it, _)| it.trim().to_lowercase() == header.trim().to_lowercase())
+    };
+    let weight = |row: &Row| {
+        score(row)
+            + row
+                .cells
+                .iter()
+                .filter(|it| told_for(&it.text).is_some())
+                .count()
+    };
+    let top = rows.iter().take(TITLES_MAX).map(weight).enumerate();
+    let Some((place, 1..)) = top.min_by_key(|(_, weight)| std::cmp::Reverse(*weight)) else {
+        let problem = match rows.is_empty() {
+            true => "the file is empty",
+            false => {
+                "no row names the columns; put a row above the machines, such as: name,mac,address,rack"
+            }
+        };
+        return Err(vec![Fault::of_file(problem)]);
+    };
+    let header = rows.remove(place);
+    rows.drain(..place);
+    if place > 0 {
+        notes.push(format!(
+            "row {} names the columns; what is above it was not read",
+            header.number
+        ));
+    }
+    let (mut columns, mut faults) = (Vec::new(), Vec::new());
+    for cell in &header.cells {
+        let text = String::from_iter(
+            cell.text
+                .trim()
+                .chars()
+                .map(|c| if c.is_control() { ' ' } else { c }),
+        );
+        let meaning = match told_for(&cell.text) {
+            Some((_, word)) => told_meaning(&text, word.trim())
+                .map_err(|it| faults.push(it))
+                .ok(),
+            None if is_either(&text) => {
+                let problem = format!(
+                    "column `{text}` may be about the machine or about its controller; {}",
+                    advice(&text, "bmc.address")
+                );
+                faults.push(Fault::at(header.number, problem));
+                None
+            }
+            None => meaning_of(&text),
+        };
+        columns.push((text, meaning.unwrap_or(Meaning::Ignored)));
+    }
+    let unused = told.keys().filter(|it| {
+        !columns
+            .iter()
+            .any(|(header, _)| header.to_lowercase() == it.trim().to_lowercase())
+    });
+    faults.extend(unused.map(|it| Fault::at(header.number, format!("there is no column `{it}`"))));
+    // A second page of a printed list repeats the header.
+    let texts =
+        |row: &Row| Vec::from_iter(row.cells.iter().map(|it| it.text.trim().to_lowercase()));
+    let repeated = texts(&header);
+    rows.retain(|row| {
+        texts(row) != repeated
+            && !row.cells.first().is_some_and(|it| {
+                it.text.starts_with('#') && !it.text[1..].starts_with(|c: char| c.is_ascii_digit())
+            })
+    });
+    let mut table = Table { columns, rows };
+    table.settle(|header| told_for(header).is_some());
+    faults.extend(
+        table
+            .doubts()
+            .into_iter()
+            .map(|it| Fault::at(header.number, it)),
+    );
+    if faults.is_empty() {
+        Ok(table)
+    } else {
+        Err(faults)
+    }
+}
+
+fn is_either(header: &str) -> bool {
+    let word = plain(header);
+    let rest = EITHER
+        .iter()
+        .find_map(|it| meaning_of(word.strip_prefix(it)?));
+    matches!(rest, Some(Meaning::Address | Meaning::Mac))
+}
+
+fn advice(header: &str, meaning: &str) -> String {
+    format!("rename it, or say what it means, as in --column '{header}={meaning}'")
+}
+
+impl Table {
+    /// Decides what depends on other columns.
+    fn settle(&mut self, is_told: impl Fn(&str) -> bool) {
+        let has_controller = self.has(&Meaning::BmcAddress) || self.has(&Meaning::BmcMac);
+        let has_cards = self.has(&Meaning::Interface);
+        let all = self.columns.clone();
+        let is_bare = |header: &str| {
+            !plain(header).contains("bmc")
+                && !CONTROLLERS.iter().any(|it| plain(header).contains(it))
+        };
+        let is_filled = |at: usize| {
+            self.rows.iter().any(|row| {
+                row.cells
+                    .get(at)
+                    .is_some_and(|it| !it.text.trim().is_empty())
+            })
+        };
+        let filled = Vec::from_iter((0..all.len()).map(is_filled));
+        for (at, (header, meaning)) in self
+            .columns
+            .iter_mut()
+            .enumerate()
+            .filter(|(_, it)| !is_told(&it.0))
+        {
+            let twins = || {
+                all.iter()
+                    .enumerate()
+                    .filter(|(other, it)| *other != at && it.1 == *meaning)
+            };
+            let is_unused = match *meaning {
+                // A login without more words is that of the controller only if the sheet has no other.
+                Meaning::BmcUser | Meaning::BmcPassword => {
+                    is_bare(header)
+                        && (!has_controller && !has_cards || twins().any(|(_, it)| !is_bare(&it.0)))
+                }
+                Meaning::Default => !has_cards,
+                Meaning::Description => twins().any(|(other, _)| other < at),
+                Meaning::Mac | Meaning::Ignored => false,
+                _ => {
+                    filled.get(at) == Some(&false)
+                        && twins().any(|(other, _)| other < at || filled.get(other) == Some(&true))
+                }
+            };
+            if is_unused {
+                *meaning = Meaning::Ignored;
+            }
+        }
+    }
+
+    fn doubts(&self) -> Vec<String> {
+        let mut found = Vec::new();
+        for (at, (header, meaning)) in self.columns.iter().enumerate() {
+            let first = self.columns.iter().take(at).find(|(_, it)| it == meaning);
+            if let Some((first, _)) = first
+                .filter(|_| !matches!(meaning, Meaning::Mac | Meaning::Ignored | Meaning::Labels))
+            {
+                found.push(format!(
+                    "columns `{first}` and `{header}` both mean {meaning}; for one of them, {}",
+                    advice(header, "ignore")
+                ));
+            }
+        }
+        let keys = [
+            Meaning::Name,
+            Meaning::Mac,
+            Meaning::Serial,
+            Meaning::BmcAddress,
+            Meaning::BmcMac,
+        ];
+        if !keys.iter().any(|it| self.has(it)) {
+            found.push(format!(
+                "no column has names, MACs, serials or controllers; {}",
+                advice("HEADER", "mac")
+            ));
+        }
+        found
+    }
+}

@@ -1,0 +1,134 @@
+//! Reads a list of machines from a spreadsheet: CSV with any usual separator and encoding, or xlsx.
+//!
+//! Nothing is guessed. What could be read in two ways, and what a spreadsheet has spoiled, is a [`Fault`] with its row.
+//! No text of this crate quotes a password.
+
+mod columns;
+mod grid;
+mod networks;
+mod rows;
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+use muster_model::{BmcProtocol, Mac};
+
+pub use columns::Meaning;
+pub use networks::Network;
+
+/// The most rows of a sheet. A machine may have a row for each card.
+pub const ROWS_MAX: usize = 100_000;
+
+/// What a sheet says.
+#[derive(Debug, Default)]
+pub struct Sheet {
+    /// Its columns, each with its header.
+    pub columns: Vec<(String, Meaning)>,
+    /// Its machines.
+    pub machines: Vec<Entry>,
+    /// Its networks, if it is Stacki's sheet of them.
+    pub networks: Vec<Network>,
+    /// What people should know of how it was read.
+    pub notes: Vec<String>,
+}
+
+/// What a sheet says of one machine. An empty cell says nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Entry {
+    /// Its first row, as a spreadsheet counts.
+    pub row: usize,
+    /// Its name.
+    pub name: Option<String>,
+    /// Its MACs.
+    pub macs: Vec<Mac>,
+    /// The address to reserve for it.
+    pub address: Option<Ipv4Addr>,
+    /// Its serial.
+    pub serial: Option<String>,
+    /// A note for people.
+    pub description: Option<String>,
+    /// Its profiles.
+    pub profiles: Vec<String>,
+    /// Its labels.
+    pub labels: BTreeMap<String, String>,
+    /// Its controller.
+    pub bmc: Controller,
+}
+
+/// What a sheet says of the controller of a machine.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Controller {
+    /// Its host or URL.
+    pub address: Option<String>,
+    /// Its MAC.
+    pub mac: Option<Mac>,
+    /// Its user.
+    pub user: Option<String>,
+    /// Its password.
+    pub password: Option<String>,
+    /// Its protocol.
+    pub protocol: Option<BmcProtocol>,
+}
+
+impl Controller {
+    /// What the field `address` of a machine's controller gets.
+    pub fn place(&self) -> Option<String> {
+        self.address.clone().or(self.mac.map(|it| it.to_string()))
+    }
+}
+
+impl std::fmt::Debug for Controller {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "Controller({:?}, {:?}, {:?})",
+            self.place(),
+            self.user,
+            self.protocol
+        )
+    }
+}
+
+/// Something that is wrong with a sheet.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}{problem}", row.map(|it| format!("row {it}: ")).unwrap_or_default())]
+pub struct Fault {
+    /// The row, as a spreadsheet counts. None if it is about the whole file.
+    pub row: Option<usize>,
+    /// What is wrong, and what to do.
+    pub problem: String,
+}
+
+impl Fault {
+    /// A fault of one row.
+    pub fn at(row: usize, problem: impl Into<String>) -> Self {
+        Self {
+            row: Some(row),
+            problem: problem.into(),
+        }
+    }
+
+    fn of_file(problem: impl Into<String>) -> Self {
+        Self {
+            row: None,
+            problem: problem.into(),
+        }
+    }
+}
+
+/// Reads a file. `told` says what some columns mean, by their headers. Returns all faults at once.
+pub fn read(bytes: &[u8], told: &BTreeMap<String, String>) -> Result<Sheet, Vec<Fault>> {
+    let mut notes = Vec::new();
+    let grid = grid::read(bytes, &mut notes).map_err(|it| vec![it])?;
+    if let Some(networks) = networks::read(&grid) {
+        return networks;
+    }
+    let table = columns::find(grid, told, &mut notes)?;
+    let machines = rows::read(&table, &mut notes)?;
+    Ok(Sheet {
+        columns: table.columns,
+        machines,
+        networks: Vec::new(),
+        notes,
+    })
+}

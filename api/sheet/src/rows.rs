@@ -1,0 +1,362 @@
+//! Turns the rows of a table into machines.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+use muster_model::{BmcAddress, Mac, real_serial};
+
+use crate::columns::{Meaning, Table};
+use crate::grid::{Cell, Form, Row};
+use crate::{Controller, Entry, Fault};
+
+/// What people write into a cell that has nothing.
+const NOTHING: [&str; 7] = ["", "-", "–", "n/a", "none", "null", "tbd"];
+
+const AS_TEXT: &str = "format the column as text, and take the values from their source again";
+
+/// One row, which may be one card of a machine.
+#[derive(Default)]
+struct Line {
+    entry: Entry,
+    interface: Option<String>,
+    is_default: bool,
+    /// Whether its controller is of a kind that Muster cannot switch.
+    is_manual: bool,
+}
+
+pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fault>> {
+    let (mut faults, mut entries, mut by_name) = (Vec::new(), Vec::<Entry>::new(), BTreeMap::new());
+    for row in &table.rows {
+        let line = line(table, row, &mut faults);
+        if line.entry
+            == (Entry {
+                row: row.number,
+                ..Entry::default()
+            })
+        {
+            continue;
+        }
+        let name = line
+            .entry
+            .name
+            .clone()
+            .filter(|_| table.has(&Meaning::Interface));
+        let at = name.map_or(entries.len(), |name| {
+            *by_name.entry(name).or_insert(entries.len())
+        });
+        if at == entries.len() {
+            entries.push(Entry {
+                row: row.number,
+                ..Entry::default()
+            });
+        }
+        if let Some(entry) = entries.get_mut(at) {
+            join(entry, line, notes);
+        }
+    }
+    faults.extend(repeats(&entries));
+    faults.sort_by_key(|it| it.row);
+    match (faults.is_empty(), entries.is_empty()) {
+        (true, false) => Ok(entries),
+        (true, true) => Err(vec![Fault::of_file(
+            "the sheet has a header, but no machines",
+        )]),
+        (false, _) => Err(faults),
+    }
+}
+
+fn line(table: &Table, row: &Row, faults: &mut Vec<Fault>) -> Line {
+    let mut line = Line::default();
+    line.entry.row = row.number;
+    if row
+        .cells
+        .iter()
+        .skip(table.columns.len())
+        .any(|it| !it.text.trim().is_empty())
+    {
+        // The cells may have moved, so any of them may be a password.
+        faults.push(Fault::at(
+            row.number,
+            "it has more cells than the header; put a cell that has the separator in quotes",
+        ));
+        return line;
+    }
+    for ((header, meaning), cell) in table.columns.iter().zip(&row.cells) {
+        let is_empty = cell.text.trim().is_empty()
+            || *meaning != Meaning::BmcPassword
+                && NOTHING.contains(&cell.text.trim().to_lowercase().as_str());
+        if !is_empty && let Err(problem) = take(&mut line, meaning, cell) {
+            faults.push(Fault::at(
+                row.number,
+                format!("column `{header}`: {problem}"),
+            ));
+        }
+    }
+    if line.is_manual {
+        line.entry.bmc = Controller::default();
+    }
+    line
+}
+
+fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
+    let entry = &mut line.entry;
+    let text = cell
+        .text
+        .trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}'));
+    // `machines list -o csv` writes this before what a spreadsheet would take for a formula.
+    let text = text
+        .strip_prefix('\'')
+        .filter(|it| !it.ends_with('\''))
+        .unwrap_or(text);
+    let is_exact = matches!(
+        meaning,
+        Meaning::Mac | Meaning::BmcMac | Meaning::Serial | Meaning::BmcPassword
+    );
+    match (meaning, cell.form) {
+        (Meaning::Ignored, _) => return Ok(()),
+        (_, Form::Lost) => return Err(format!("the spreadsheet has made {text} of it; {AS_TEXT}")),
+        (_, Form::Number) if is_exact => {
+            return Err(format!(
+                "the spreadsheet has made a number of it; {AS_TEXT}"
+            ));
+        }
+        (Meaning::BmcPassword, _) => {}
+        _ if is_exact && is_power_of_ten(text)
+            || text.starts_with('#') && text.ends_with(['!', '?'])
+            || text == "#N/A" =>
+        {
+            return Err(format!("the spreadsheet has made {text} of it; {AS_TEXT}"));
+        }
+        _ => {}
+    }
+    let items = || {
+        text.split([',', ';', '|', ' ', '\n'])
+            .filter(|it| !it.is_empty())
+    };
+    match meaning {
+        Meaning::Name => entry.name = Some(text.to_owned()),
+        Meaning::Mac => entry.macs.extend(macs(text)?),
+        Meaning::Address => entry.address = Some(address(text)?),
+        Meaning::Serial => {
+            entry.serial = Some(real_serial(text).ok_or(
+                "this is what many machines have in place of a serial; leave the cell empty",
+            )?);
+        }
+        Meaning::Description => entry.description = Some(text.to_owned()),
+        Meaning::Profiles => entry.profiles = items().map(str::to_owned).collect(),
+        Meaning::BmcAddress => {
+            let place = address(text).map_or_else(|_| text.to_owned(), |it| it.to_string());
+            place
+                .parse::<BmcAddress>()
+                .map_err(|why| why.replace(&format!("`{place}`"), &shown(text)))?;
+            entry.bmc.address = Some(place);
+        }
+        Meaning::BmcMac => entry.bmc.mac = macs(text)?.first().copied(),
+        Meaning::BmcUser => entry.bmc.user = Some(text.to_owned()),
+        Meaning::BmcPassword if text == muster_model::HIDDEN => {}
+        Meaning::BmcPassword => entry.bmc.password = Some(cell.text.trim().to_owned()),
+        Meaning::BmcProtocol if text.eq_ignore_ascii_case("manual") => line.is_manual = true,
+        Meaning::BmcProtocol => {
+            entry.bmc.protocol = Some(
+                text.parse()
+                    .map_err(|_| "it must be redfish, ipmi or manual")?,
+            )
+        }
+        Meaning::Label(name) => drop(entry.labels.insert(name.clone(), text.to_owned())),
+        Meaning::Labels => {
+            let pairs = text
+                .split([',', ';', '|', '\n'])
+                .map(|it| it.split_once('=').unwrap_or((it, "")));
+            let pairs =
+                pairs.map(|(name, value)| (name.trim().to_owned(), value.trim().to_owned()));
+            entry
+                .labels
+                .extend(pairs.filter(|(name, _)| !name.is_empty()));
+        }
+        Meaning::Interface => line.interface = Some(text.to_lowercase()),
+        Meaning::Default => line.is_default = is_true(text),
+        Meaning::OfSubnet(_) | Meaning::Ignored => {}
+    }
+    Ok(())
+}
+
+/// A cell for a message. A password that has slipped into another column is not shown: only what has the characters of
+/// an address is.
+fn shown(text: &str) -> String {
+    let is_address = text.len() <= 60
+        && text.contains([':', '.', '-'])
+        && text
+            .chars()
+            .all(|c| c.is_ascii_hexdigit() || ":.-/ oO".contains(c));
+    if is_address {
+        format!("`{text}`")
+    } else {
+        "the cell".to_owned()
+    }
+}
+
+/// As in `5.254E+11` or `1,00E+10`.
+fn is_power_of_ten(text: &str) -> bool {
+    let is_number = |it: &str| {
+        !it.is_empty()
+            && it
+                .chars()
+                .all(|c| c.is_ascii_digit() || c == '.' || c == ',')
+    };
+    text.to_uppercase()
+        .split_once("E+")
+        .is_some_and(|(digits, power)| is_number(digits) && is_number(power))
+}
+
+fn macs(text: &str) -> Result<Vec<Mac>, String> {
+    let mut found = Vec::new();
+    for part in text
+        .split([',', ';', '|', '\n', '/'])
+        .map(str::trim)
+        .filter(|it| !it.is_empty())
+    {
+        let several = || {
+            part.split_whitespace()
+                .map(str::parse)
+                .collect::<Result<Vec<Mac>, _>>()
+        };
+        match part.parse().map(|one| vec![one]).or_else(|_| several()) {
+            Ok(macs) => found.extend(macs),
+            Err(_) if part.len() < 12 && part.chars().all(|c| c.is_ascii_digit()) => {
+                return Err(format!(
+                    "the spreadsheet has made a number of it, without the zeros at its start; {AS_TEXT}"
+                ));
+            }
+            Err(_) => {
+                return Err(format!(
+                    "{} is not a MAC; write six hexadecimal bytes, as in 52:54:00:00:00:50",
+                    shown(part)
+                ));
+            }
+        }
+    }
+    match found.iter().find(|it| it.0 == [0; 6] || it.0[0] & 1 == 1) {
+        Some(mac) => Err(format!("no network card has the MAC {mac}")),
+        None => Ok(found),
+    }
+}
+
+/// An address, also with its prefix length, or with zeros that make it sort well.
+pub fn address(text: &str) -> Result<Ipv4Addr, String> {
+    let host = text
+        .split_once('/')
+        .filter(|(_, length)| length.parse::<u8>().is_ok())
+        .map_or(text, |(host, _)| host);
+    let octets = host
+        .split('.')
+        .map(|it| it.parse::<u8>().ok().filter(|_| it.len() <= 3))
+        .collect::<Option<Vec<u8>>>();
+    let octets = octets.and_then(|it| <[u8; 4]>::try_from(it).ok());
+    octets.map(Ipv4Addr::from).ok_or_else(|| {
+        format!(
+            "{} is not an IPv4 address; write it as in 10.77.0.50",
+            shown(text)
+        )
+    })
+}
+
+/// Adds a row to its machine. Stacki lists the controller as a card named `ipmi`.
+fn join(entry: &mut Entry, line: Line, notes: &mut Vec<String>) {
+    let mut new = line.entry;
+    if matches!(line.interface.as_deref(), Some("ipmi" | "bmc")) {
+        (new.bmc.address, new.bmc.mac) = (
+            new.address.take().map(|it| it.to_string()),
+            new.macs.drain(..).next(),
+        );
+    }
+    if let Some((first, second)) = entry.address.zip(new.address) {
+        let left = if line.is_default { first } else { second };
+        notes.push(format!(
+            "row {}: a machine gets one address, so {left} is not reserved",
+            new.row
+        ));
+    }
+    let (mut before, after) = (std::mem::take(&mut entry.macs), new.macs);
+    let all = match line.is_default {
+        true => [after, before].concat(),
+        false => {
+            before.extend(after);
+            before
+        }
+    };
+    for mac in all {
+        if !entry.macs.contains(&mac) {
+            entry.macs.push(mac);
+        }
+    }
+    entry.address = if line.is_default {
+        new.address.or(entry.address)
+    } else {
+        entry.address.or(new.address)
+    };
+    entry.name = entry.name.take().or(new.name);
+    entry.serial = entry.serial.take().or(new.serial);
+    entry.description = entry.description.take().or(new.description);
+    entry.profiles.extend(
+        new.profiles
+            .into_iter()
+            .filter(|it| !entry.profiles.contains(it))
+            .collect::<Vec<_>>(),
+    );
+    new.labels.append(&mut entry.labels);
+    entry.labels = new.labels;
+    let (known, said) = (std::mem::take(&mut entry.bmc), new.bmc);
+    entry.bmc = Controller {
+        address: known.address.or(said.address),
+        mac: known.mac.or(said.mac),
+        user: known.user.or(said.user),
+        password: known.password.or(said.password),
+        protocol: known.protocol.or(said.protocol),
+    };
+}
+
+/// What two machines, or a machine and a controller, cannot share.
+fn repeats(entries: &[Entry]) -> Vec<Fault> {
+    let (mut seen, mut faults) = (BTreeMap::new(), Vec::new());
+    for entry in entries {
+        let macs = entry
+            .macs
+            .iter()
+            .chain(&entry.bmc.mac)
+            .map(|it| format!("the MAC {it}"));
+        let addresses = entry
+            .address
+            .iter()
+            .map(Ipv4Addr::to_string)
+            .chain(entry.bmc.address.clone());
+        let name = entry
+            .name
+            .iter()
+            .map(|it| format!("the name `{}`", it.to_lowercase()));
+        let serial = entry
+            .serial
+            .iter()
+            .map(|it| format!("the serial {}", it.to_uppercase()));
+        for what in macs
+            .chain(addresses.map(|it| format!("the address {it}")))
+            .chain(name)
+            .chain(serial)
+        {
+            match seen.insert(what.clone(), entry.row) {
+                Some(row) if row == entry.row => faults.push(Fault::at(
+                    row,
+                    format!("the machine and its controller both have {what}"),
+                )),
+                Some(row) => {
+                    faults.push(Fault::at(entry.row, format!("{what} is in row {row} too")))
+                }
+                None => {}
+            }
+        }
+    }
+    faults
+}
+
+pub fn is_true(text: &str) -> bool {
+    matches!(text.to_lowercase().as_str(), "true" | "yes" | "1" | "wahr")
+}

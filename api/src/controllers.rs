@@ -1,0 +1,129 @@
+//! How this node reaches the controller of a machine. Orders are carried out in `node/src/power`.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use muster_bmc::order::Controller as _;
+use muster_bmc::{Session, Target};
+use muster_raft::Cluster;
+use muster_storage::State;
+use muster_storage::command::PowerCommand;
+use muster_storage::model::{
+    Bmc, BmcCause, BmcProblem, ClientKey, LeaseState, Mac, Machine, Object, Reading,
+};
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+use crate::prepare::open_secret;
+
+/// How long a reading may take.
+const READ: Duration = Duration::from_secs(25);
+
+/// Lets this node take one reading of a controller at a time.
+#[derive(Default)]
+pub struct Controllers(Mutex<HashMap<Uuid, Weak<tokio::sync::Mutex<()>>>>);
+
+/// The target for the stored controller of a machine.
+pub fn target(cluster: &Cluster, machine: &Machine) -> Result<Target, BmcProblem> {
+    let problem = |detail| BmcProblem {
+        cause: BmcCause::Answer,
+        detail,
+    };
+    let bmc = machine
+        .bmc
+        .as_ref()
+        .ok_or_else(|| problem("the machine has no controller".to_owned()))?;
+    let password =
+        open_secret(cluster, &Object::Machine(machine.clone())).map_err(|it| problem(it.detail))?;
+    target_with(cluster, bmc, password)
+}
+
+/// The target for a controller that may not be stored yet.
+pub fn target_with(cluster: &Cluster, bmc: &Bmc, password: String) -> Result<Target, BmcProblem> {
+    Target::new(bmc, password, |mac| {
+        cluster.read(|state| leased(state, mac))
+    })
+}
+
+/// Most controllers send a client identifier, which is their MAC after the type of Ethernet (RFC 2132 §9.14).
+fn leased(state: &State, mac: Mac) -> Option<std::net::Ipv4Addr> {
+    let keys = [
+        ClientKey::Mac(mac),
+        ClientKey::Id(muster_storage::model::Octets([&[1], &mac.0[..]].concat())),
+    ];
+    let leases = keys.iter().flat_map(|key| state.leases_of(key));
+    let bound = leases
+        .filter(|it| it.object.state == LeaseState::Bound)
+        .max_by_key(|it| it.updated_at);
+    // Others send an identifier of their own. Only a reservation finds those without a search through all leases.
+    bound
+        .map(|it| it.object.address)
+        .or_else(|| state.reserved_for_mac(mac))
+}
+
+impl Controllers {
+    /// Asks the controller of a machine for its state. `system` is what earlier readings have found, and saves requests.
+    pub async fn read(
+        &self,
+        cluster: &Cluster,
+        machine: &Machine,
+        system: &mut Option<String>,
+    ) -> Reading {
+        let turn = self.turn_of(machine.uuid);
+        let asked = async {
+            let _turn = turn.lock().await;
+            let mut target = target(cluster, machine)?;
+            target.system = target.system.or(system.take());
+            let (mut session, at) = (Session::new(target), cluster.now());
+            let status = session.status().await;
+            *system = session.system().filter(|_| status.is_ok());
+            session.close().await;
+            Ok((status?, at))
+        };
+        let detail = format!("the controller did not answer within {} s", READ.as_secs());
+        let found = tokio::time::timeout(READ, asked)
+            .await
+            .unwrap_or(Err(BmcProblem {
+                cause: BmcCause::Unreachable,
+                detail,
+            }));
+        Reading {
+            machine: machine.uuid,
+            address: machine
+                .bmc
+                .as_ref()
+                .map(|it| it.address.clone())
+                .unwrap_or_default(),
+            state: found.as_ref().ok().map(|(status, at)| (status.state, *at)),
+            identity: found
+                .as_ref()
+                .map(|(status, _)| status.identity.clone())
+                .unwrap_or_default(),
+            problem: found.err(),
+        }
+    }
+
+    fn turn_of(&self, machine: Uuid) -> Arc<tokio::sync::Mutex<()>> {
+        let mut turns = self.0.lock();
+        turns.retain(|_, it| it.strong_count() > 0);
+        let turn = turns
+            .get(&machine)
+            .and_then(Weak::upgrade)
+            .unwrap_or_default();
+        turns.insert(machine, Arc::downgrade(&turn));
+        turn
+    }
+}
+
+/// Writes those of the readings that say something new. If that fails, the next reading is new too.
+pub async fn store(cluster: &Cluster, mut readings: Vec<Reading>) {
+    cluster.read(|state| readings.retain(|it| state.is_news(it)));
+    if !readings.is_empty() && cluster.has_quorum() {
+        let proposal = cluster.own_proposal(PowerCommand::Saw(readings).into());
+        match cluster.propose(proposal).await {
+            Ok(outcome) => cluster.applied(outcome.revision).await,
+            Err(error) => tracing::debug!(%error, "cannot store what controllers said"),
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! Creates and updates machines from a sheet. An empty cell leaves a field as it is, so a second import changes nothing.
+
+mod wanted;
+
+use std::collections::BTreeSet;
+
+use axum::Json;
+use axum::extract::State;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use muster_input::Draft;
+use muster_sheet::{Fault, Sheet};
+use muster_storage::Command;
+use muster_storage::access::Rights;
+use muster_storage::command::PutMode;
+use muster_storage::model::{Object, ObjectKind};
+use muster_types::Problem;
+use muster_types::discovery::{
+    self as api, Import, Imported, ImportedColumn, ImportedRow, RowResult,
+};
+use muster_types::query::Force;
+use muster_types::writes::Told;
+use serde_json::{Value, json};
+
+use crate::rest::handlers::Handlers;
+use crate::rest::lookup;
+use crate::rest::objects::patch::Patch;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::Forced;
+use crate::rest::write::settle::{admitted, settle};
+use crate::rest::write::{On, permit, rejected, trial, write};
+use crate::{App, Shared, prepare};
+use wanted::{Wanted, Wish};
+
+/// How many faults and notes an answer lists.
+const TOLD_MAX: usize = 100;
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::IMPORT_MACHINES, import);
+}
+
+/// The writes for one object.
+struct Step {
+    item: ImportedRow,
+    commands: Vec<Command>,
+}
+
+async fn import(
+    State(app): State<Shared>,
+    On(caller): On,
+    Forced(force): Forced,
+    body: Document<Import>,
+) -> Result<Json<Imported>, Problem> {
+    let (request, rights) = (body.read()?, caller.rights());
+    // A sheet can take as much memory as a large apply.
+    let _room = app.large_apply.acquire().await;
+    let mut sheet = read(&request).await?;
+    let (wanted, mut faults) = wanted::of(&app, rights, &request, &mut sheet).await;
+    let mut steps = Vec::new();
+    for one in wanted {
+        let row = one.row;
+        match step(&app, rights, one, force).await {
+            Ok(step) => steps.push(step),
+            Err(problem) if problem.code == "forbidden" || problem.status.is_server_error() => {
+                return Err(problem.inside(&format!("row {row}")));
+            }
+            Err(problem) => faults.push(Fault::at(row, problem.detail)),
+        }
+        tokio::task::coop::consume_budget().await;
+    }
+    let objects = rehearse(&app, rights, &steps, &mut faults);
+    if !faults.is_empty() {
+        return Err(refusal(faults));
+    }
+    let report = trial::before_write(&app, rights, &objects, &[], force).await?;
+    let (items, commands): (Vec<_>, Vec<_>) =
+        steps.into_iter().map(|it| (it.item, it.commands)).unzip();
+    for (number, part) in commands
+        .chunks(Command::MANY_MAX / 2)
+        .map(<[_]>::concat)
+        .filter(|it| !it.is_empty())
+        .enumerate()
+    {
+        write(
+            &app,
+            caller.for_object(&number.to_string()),
+            None,
+            Command::Many(part),
+        )
+        .await?;
+    }
+    let warnings = match &caller.dry_run {
+        Some(dry_run) => dry_run.result(rights, &objects).0,
+        None => app
+            .cluster
+            .read(|state| prepare::warnings_for(rights, state, &objects)),
+    };
+    sheet.notes.truncate(TOLD_MAX);
+    sheet.notes.extend(prepare::told(&warnings));
+    let columns = sheet
+        .columns
+        .into_iter()
+        .map(|(header, it)| ImportedColumn {
+            header,
+            meaning: it.to_string(),
+        });
+    let told = Told {
+        warnings: Some(sheet.notes),
+        trial: report.map(|it| it.trial()),
+    };
+    Ok(Json(Imported {
+        columns: columns.collect(),
+        items,
+        told,
+    }))
+}
+
+async fn read(request: &Import) -> Result<Sheet, Problem> {
+    let bytes = STANDARD
+        .decode(request.file.trim())
+        .map_err(|_| Problem::invalid("file", "is not base64"))?;
+    let columns = request.columns.clone();
+    let read = tokio::task::spawn_blocking(move || muster_sheet::read(&bytes, &columns)).await;
+    read.map_err(|_| Problem::invalid("file", "is a damaged workbook; save it again"))?
+        .map_err(refusal)
+}
+
+fn refusal(mut faults: Vec<Fault>) -> Problem {
+    faults.sort_by_key(|it| it.row);
+    faults.dedup();
+    let mut lines = Vec::from_iter(faults.iter().take(TOLD_MAX).map(Fault::to_string));
+    lines
+        .extend((faults.len() > TOLD_MAX).then(|| format!("and {} more", faults.len() - TOLD_MAX)));
+    Problem::new(
+        "invalid",
+        format!("nothing was imported:\n  {}", lines.join("\n  ")),
+    )
+    .with("problems", json!(lines))
+}
+
+async fn step(app: &App, rights: &Rights, wanted: Wanted, force: Force) -> Result<Step, Problem> {
+    let Wanted {
+        row,
+        kind,
+        key,
+        wish,
+        detail,
+    } = wanted;
+    let known = app
+        .cluster
+        .read(|state| lookup::stored(rights, state, kind, &key).cloned());
+    let mut item = ImportedRow {
+        row,
+        kind: kind.to_string(),
+        key: key.clone(),
+        detail,
+        ..ImportedRow::default()
+    };
+    let mut commands = Vec::new();
+    item.result = match (wish, known) {
+        (Wish::Skip, _) => RowResult::Skipped,
+        (Wish::Delete, _) => {
+            let delete = Command::Delete { kind, key };
+            permit::command(app, rights, &delete)?;
+            commands.push(delete);
+            RowResult::Deleted
+        }
+        (Wish::Have { fields, if_new }, None) => {
+            let mut all = if_new;
+            json_patch::merge(&mut all, &fields);
+            let draft = admitted(
+                app,
+                rights,
+                &key,
+                draft(kind, all)?.with_key(&key)?,
+                PutMode::Create,
+            )
+            .await?;
+            let object = settle(app, rights, draft, PutMode::Create, force)?.object;
+            commands.push(Command::Put {
+                object,
+                mode: PutMode::Create,
+            });
+            RowResult::Created
+        }
+        (Wish::Have { fields, .. }, Some(known)) => {
+            let object = Patch::Merge(draft(kind, fields)?)
+                .applied_to(app, rights, kind, &key, force)
+                .await?
+                .object;
+            item.fields = known.object.changed_fields(&object);
+            if item.fields.is_empty() {
+                return Ok(Step {
+                    item: ImportedRow {
+                        result: RowResult::Unchanged,
+                        ..item
+                    },
+                    commands,
+                });
+            }
+            commands.push(Command::Expect {
+                kind,
+                key,
+                revision: known.revision,
+            });
+            commands.push(Command::Put {
+                object,
+                mode: PutMode::Replace,
+            });
+            RowResult::Changed
+        }
+    };
+    Ok(Step { item, commands })
+}
+
+fn draft(kind: ObjectKind, fields: Value) -> Result<Draft, Problem> {
+    Draft::of_fields(kind, muster_input::parse(fields)?)
+}
+
+/// Finds all that the cluster would refuse. Returns the objects that are written.
+fn rehearse(app: &App, rights: &Rights, steps: &[Step], faults: &mut Vec<Fault>) -> Vec<Object> {
+    let mut copy = app.cluster.read(muster_storage::State::rehearse);
+    let (mut objects, mut seen) = (Vec::new(), BTreeSet::new());
+    for Step { item, commands } in steps {
+        if item.result != RowResult::Skipped
+            && item.result != RowResult::Deleted
+            && !seen.insert((&item.kind, &item.key))
+        {
+            faults.push(Fault::at(
+                item.row,
+                format!("an earlier row is about {} `{}` too", item.kind, item.key),
+            ));
+        }
+        for command in commands {
+            match command {
+                Command::Delete { kind, key } => copy.remove(*kind, key),
+                Command::Put { object, .. } => {
+                    let refused = copy.write(object.clone()).into_iter();
+                    faults.extend(refused.map(|it| {
+                        Fault::at(item.row, rejected::problem(rights, copy.state(), it).detail)
+                    }));
+                    objects.push(object.clone());
+                }
+                _ => {}
+            }
+        }
+    }
+    objects
+}

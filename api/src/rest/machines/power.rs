@@ -1,0 +1,245 @@
+//! The controllers of machines, their state, and orders to switch them.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use muster_input::Draft;
+use muster_storage::Command;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::command::{PowerCommand, PutMode};
+use muster_storage::model::{Bmc, BmcCause, Machine, ObjectKind};
+use muster_storage::state::PAUSED;
+use muster_types::cluster::Nothing;
+use muster_types::power::{self as api, NewBmc, NewPowerOrder, Power, PowerQuery, TriedBmc};
+use muster_types::{Problem, fields};
+use serde_json::json;
+
+use crate::access::Access;
+use crate::rest::handlers::{Encoded, Handlers};
+use crate::rest::objects::patch::Patch;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::{Forced, Key, Params, location};
+use crate::rest::write::conditions::Conditions;
+use crate::rest::write::{On, permit, rejected, write};
+use crate::rest::{DONE, lookup};
+use crate::{App, Shared, controllers, view};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_POWER, show);
+    handlers.on(&api::ORDER_POWER, order);
+    handlers.on(&api::CANCEL_POWER, cancel);
+    handlers.on(&api::SET_BMC, set_bmc);
+    handlers.on(&api::RESUME_CLUSTER, resume);
+}
+
+fn machine(app: &App, rights: &Rights, key: &str) -> Result<Machine, Problem> {
+    app.cluster
+        .read(|state| lookup::machine(rights, state, key).cloned())
+}
+
+fn stored(app: &App, machine: &Machine) -> Power {
+    app.cluster
+        .read(|state| view::power(state, &state.power_or_blank(machine.uuid)))
+}
+
+async fn show(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+    Params(PowerQuery { fresh }): Params<PowerQuery>,
+) -> Result<Json<Power>, Problem> {
+    let machine = machine(&app, &access.rights, &key)?;
+    access
+        .rights
+        .require(Verb::Read, &Target::machine(&machine).field(fields::POWER))?;
+    if machine.bmc.is_none() {
+        return Err(Problem::new("not_found", machine.lacks_bmc()));
+    }
+    // Controllers lock a user out after some wrong passwords, so a reader must not be able to cause them.
+    let power = app.cluster.read(|state| state.power_or_blank(machine.uuid));
+    let is_refused = power.problem.is_some_and(|it| it.cause == BmcCause::Login);
+    match fresh && (!is_refused || access.rights.may(Verb::Power, &Target::machine(&machine))) {
+        true => Ok(Json(read_now(&app, &machine).await)),
+        false => Ok(Json(stored(&app, &machine))),
+    }
+}
+
+/// The power of a machine, as its controller says it now.
+async fn read_now(app: &App, machine: &Machine) -> Power {
+    if app.cluster.read(muster_storage::State::is_paused) {
+        return Power {
+            problem: Some(PAUSED.to_owned()),
+            ..stored(app, machine)
+        };
+    }
+    let reading = app.controllers.read(&app.cluster, machine, &mut None).await;
+    controllers::store(&app.cluster, vec![reading.clone()]).await;
+    app.cluster.read(|state| {
+        view::power(
+            state,
+            &state.power_after(state.power_or_blank(machine.uuid), &reading),
+        )
+    })
+}
+
+async fn order(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(key): Key,
+    conditions: Conditions,
+    body: Document<NewPowerOrder>,
+) -> Result<Encoded<Power>, Problem> {
+    let NewPowerOrder { action } = body.read()?;
+    let machine = machine(&app, caller.rights(), &key)?;
+    let command = PowerCommand::Order {
+        machine: machine.uuid,
+        action,
+        batch: None,
+    };
+    conditions
+        .write(
+            &app,
+            caller,
+            (ObjectKind::Machine, machine.name.clone()),
+            command.into(),
+        )
+        .await?;
+    Ok(Encoded::created(
+        location(&["machines", &machine.name, "power"]),
+        stored(&app, &machine),
+    ))
+}
+
+async fn cancel(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(key): Key,
+    conditions: Conditions,
+) -> Result<StatusCode, Problem> {
+    let machine = machine(&app, caller.rights(), &key)?;
+    let command = PowerCommand::Cancel {
+        machine: machine.uuid,
+    };
+    conditions
+        .write(
+            &app,
+            caller,
+            (ObjectKind::Machine, machine.name),
+            command.into(),
+        )
+        .await?;
+    Ok(DONE)
+}
+
+/// Stores the controller even if it does not answer: it may not be cabled yet.
+async fn set_bmc(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(key): Key,
+    Forced(force): Forced,
+    body: Document<NewBmc>,
+) -> Result<Json<TriedBmc>, Problem> {
+    let NewBmc {
+        address,
+        user,
+        password,
+        protocol,
+        certificate,
+        accept_certificate,
+    } = body.read()?;
+    let (rights, address) = (caller.rights(), address.trim().to_owned());
+    let known = machine(&app, rights, &key)?;
+    let forget = Command::from(PowerCommand::Forget {
+        machine: known.uuid,
+    });
+    permit::command(&app, rights, &forget)?;
+    let kept = known
+        .bmc
+        .as_ref()
+        .filter(|it| it.address == address)
+        .and_then(|it| it.certificate);
+    let mut bmc = Bmc {
+        address,
+        user,
+        password: Some(password),
+        protocol,
+        certificate: certificate.or(kept),
+        password_sealed: None,
+    };
+    if let Some(wrong) = bmc.against().into_iter().next() {
+        return Err(app
+            .cluster
+            .read(|state| rejected::problem(rights, state, wrong)));
+    }
+    let offered = async {
+        if app.cluster.read(muster_storage::State::is_paused) {
+            return Err(PAUSED.to_owned());
+        }
+        let target =
+            controllers::target_with(&app.cluster, &bmc, String::new()).map_err(|it| it.detail)?;
+        target.offered_certificate().await.map_err(|it| it.detail)
+    };
+    let offered = offered.await;
+    if accept_certificate && certificate.is_none() {
+        let failed = |why| {
+            Problem::new(
+                "conflict",
+                format!("there is no certificate to accept: {why}"),
+            )
+        };
+        bmc.certificate = offered.clone().map_err(failed)?.or(bmc.certificate);
+    }
+    let changes = json!({"bmc": {
+        "address": bmc.address, "user": bmc.user, "password": bmc.password, "protocol": bmc.protocol, "certificate": bmc.certificate,
+    }});
+    let patch = Patch::Merge(Draft::of_fields(
+        ObjectKind::Machine,
+        muster_input::parse(changes)?,
+    )?);
+    let settled = patch
+        .applied_to(&app, rights, ObjectKind::Machine, &known.name, force)
+        .await?;
+    let expect = settled.read.map(|revision| Command::Expect {
+        kind: ObjectKind::Machine,
+        key: known.name.clone(),
+        revision,
+    });
+    let put = Command::Put {
+        object: settled.object,
+        mode: PutMode::Replace,
+    };
+    write(
+        &app,
+        caller.clone(),
+        None,
+        Command::Many(expect.into_iter().chain([put, forget]).collect()),
+    )
+    .await?;
+    let power = match caller.dry_run {
+        Some(_) => Power::default(),
+        None => read_now(&app, &machine(&app, rights, &known.name)?).await,
+    };
+    let offered = offered
+        .ok()
+        .flatten()
+        .filter(|it| Some(*it) != bmc.certificate);
+    Ok(Json(TriedBmc {
+        power,
+        certificate: bmc.certificate.map(|it| it.to_string()),
+        offered_certificate: offered.map(|it| it.to_string()),
+    }))
+}
+
+async fn resume(
+    State(app): State<Shared>,
+    On(caller): On,
+    body: Document<Nothing>,
+) -> Result<StatusCode, Problem> {
+    body.read()?;
+    let command = Command::from(PowerCommand::Resume);
+    permit::command(&app, caller.rights(), &command)?;
+    if app.cluster.read(muster_storage::State::is_paused) {
+        write(&app, caller, None, command).await?;
+    }
+    Ok(DONE)
+}

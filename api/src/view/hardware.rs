@@ -1,0 +1,84 @@
+//! The JSON form of the power and the hardware of machines, and of discovered machines.
+
+use muster_storage::model::{Discovered, Inventory, Power, PowerAction, PowerPhase, Step};
+use muster_storage::{State, Timestamp};
+use muster_types::{discovery, power};
+
+/// The power of a machine.
+pub fn power(state: &State, power: &Power) -> power::Power {
+    let order = power.order.as_ref().map(|order| {
+        let mut facts = state
+            .timeline(power.machine)
+            .into_iter()
+            .flat_map(|it| &it.facts);
+        let asked = || {
+            facts.any(|it| {
+                it.node.is_some()
+                    && it.step != Step::Reported
+                    && it.until.unwrap_or(it.at) >= order.ordered_at
+            })
+        };
+        power::PowerOrder {
+            id: order.order.0,
+            action: order.action.into(),
+            phase: order.phase.into(),
+            batch: order.batch.as_ref().map(|it| it.name.clone()),
+            ordered_at: order.ordered_at.into(),
+            ordered_by: order.ordered_by.0.clone(),
+            ended_at: order.ended.as_ref().map(|it| it.at.into()),
+            why: order.ended.as_ref().map(|it| it.why.clone()),
+            booted: ((order.action, order.phase) == (PowerAction::Netboot, PowerPhase::Done))
+                .then(asked),
+        }
+    });
+    power::Power {
+        machine: super::machine_name(state, power.machine),
+        uuid: power.machine.to_string(),
+        state: power.state.map(Into::into),
+        seen_at: power.seen_at.map(Into::into),
+        serial: power.identity.serial.clone(),
+        guid: power.identity.guid.clone(),
+        cause: power.problem.as_ref().map(|it| it.cause.into()),
+        problem: power.problem.as_ref().map(|it| it.detail.clone()),
+        order,
+    }
+}
+
+/// The hardware of a machine.
+pub fn inventory(inventory: &Inventory) -> discovery::Inventory {
+    let changes = inventory
+        .changes
+        .iter()
+        .map(|it| discovery::HardwareChange {
+            at: it.at.into(),
+            change: if it.added { "added" } else { "removed" }.to_owned(),
+            part: it.part.kind.clone(),
+            id: it.part.id.clone(),
+            about: it.part.about.clone(),
+        });
+    discovery::Inventory {
+        hardware: inventory.sighting.hardware.clone(),
+        seen_at: inventory.seen_at.into(),
+        changed_at: inventory.changes.last().map(|it| it.at.into()),
+        changes: changes.collect(),
+    }
+}
+
+/// A discovered machine, with what the rules say about it now.
+pub fn discovered(state: &State, found: &Discovered, now: Timestamp) -> discovery::Discovered {
+    let sighting = &found.sighting;
+    discovery::Discovered {
+        mac: sighting.mac.to_string(),
+        address: sighting.address.to_string(),
+        name: state.plain_machine(sighting).name,
+        ignored: found.ignored,
+        why: state.judge(found, now).to_string(),
+        resembles: state
+            .likeness(sighting)
+            .filter(|it| !it.is_former && !it.is_tie)
+            .map(|it| it.machine),
+        found_at: found.found_at.into(),
+        seen_at: found.seen_at.into(),
+        hardware: sighting.hardware.clone(),
+    }
+}

@@ -1,0 +1,164 @@
+//! How machines get into a site: by discovery, or from a sheet. Also what they are made of.
+
+use std::collections::BTreeMap;
+
+use muster_model::Hardware;
+use muster_model::access::Scope;
+use muster_model::access::Verb::{Read, Write};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::{Dry, Endpoint, delete, get, post};
+use crate::query::Paging;
+use crate::values::{ADDRESS, Done, MAC, Page, Time};
+use crate::writes::Told;
+
+endpoints! {
+    /// List the machines that have booted the discovery system, and that nobody has accepted.
+    pub const LIST_DISCOVERED: Endpoint<Page<Discovered>, (), Paging> = get("/discovered", Right(Read, Scope::MACHINES));
+    /// Return a discovered machine, by its MAC, serial, address or suggested name.
+    pub const GET_DISCOVERED: Endpoint<Discovered> = get("/discovered/{key}", Right(Read, Scope::MACHINES));
+    /// Make a discovered machine a known one.
+    pub const ACCEPT_DISCOVERED: Endpoint<Accepted, Acceptance> =
+        post("/discovered/{key}/accept", Right(Write, Scope::MACHINES)).dry(Dry::Report);
+    /// Let a discovered machine boot its disk from now on.
+    pub const IGNORE_DISCOVERED: Endpoint<Done, crate::cluster::Nothing> =
+        post("/discovered/{key}/ignore", Right(Write, Scope::MACHINES)).dry(Dry::Report);
+    /// Take a machine off the list. It comes back when it next reports.
+    pub const FORGET_DISCOVERED: Endpoint<Done> = delete("/discovered/{key}", Right(Write, Scope::MACHINES)).dry(Dry::Report);
+    /// What a machine is made of, and what has changed.
+    pub const GET_HARDWARE: Endpoint<Inventory> = get("/machines/{key}/hardware", OfKind(Read));
+    /// Create and update machines from a sheet. If a row is wrong, nothing is written.
+    pub const IMPORT_MACHINES: Endpoint<Imported, Import> = post("/import/machines", Right(Write, Scope::MACHINES)).dry(Dry::OwnAnswer);
+}
+
+/// What a discovered machine becomes.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"name": "m7"}))]
+#[serde(deny_unknown_fields)]
+pub struct Acceptance {
+    /// The name of a new machine. Default: the suggested one.
+    pub name: Option<String>,
+    /// It is this known machine, with new parts. That one gets its MACs.
+    pub same_as: Option<String>,
+}
+
+/// A sheet, and how to read it.
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"file": "bmFtZSxtYWMKbTgsNTI6NTQ6MDA6MDA6MDA6NTgK"}))]
+#[serde(deny_unknown_fields)]
+pub struct Import {
+    /// The bytes of a CSV or xlsx file, in base64.
+    pub file: String,
+    /// What some columns mean, by their headers, as in `{"Mgmt IP": "bmc.address"}`.
+    #[serde(default)]
+    pub columns: BTreeMap<String, String>,
+    /// The user of controllers for which the sheet has none.
+    pub bmc_user: Option<String>,
+    /// The password of controllers for which the sheet has none.
+    pub bmc_password: Option<String>,
+    /// Accept the certificates of controllers that have no accepted one.
+    #[serde(default)]
+    pub accept_certificate: bool,
+}
+
+words! {
+    /// What became of a row.
+    pub enum RowResult { Created = "created", Changed = "changed", Unchanged = "unchanged", Deleted = "deleted", Skipped = "skipped" }
+}
+
+answers! {
+    /// A machine that nobody has accepted. All that it says of itself is untrusted.
+    pub struct Discovered {
+        /// The MAC that it booted from.
+        pub mac: String = MAC,
+        /// Its address.
+        pub address: String = ADDRESS,
+        /// The name that it gets if nobody gives another.
+        pub name: String = "7xk2q53",
+        /// Whether it is left alone, and boots its disk.
+        pub ignored: bool,
+        /// Why it waits.
+        pub why: String = "no rule matches it",
+        /// The known machine that it may be.
+        pub resembles: Option<String> = "m1",
+        /// When it was first seen.
+        pub found_at: Time,
+        /// When it was last seen. While it waits, this moves once a day.
+        pub seen_at: Time,
+        /// What it is made of.
+        pub hardware: Hardware,
+    }
+
+    /// The machine that a discovered one has become.
+    pub struct Accepted {
+        /// Its name.
+        pub machine: String = "m7",
+        /// Its MACs.
+        pub macs: Vec<String> = [MAC],
+    }
+
+    /// What a machine was made of when it last booted the discovery system.
+    pub struct Inventory {
+        /// What it said.
+        #[serde(flatten)]
+        pub hardware: Hardware,
+        /// When it said so.
+        pub seen_at: Time,
+        /// When the last change was noticed.
+        pub changed_at: Option<Time>,
+        /// The last changes, the oldest first.
+        pub changes: Vec<HardwareChange>,
+    }
+
+    /// A part that a machine has got or lost.
+    pub struct HardwareChange {
+        /// When it was noticed.
+        pub at: Time,
+        /// `added` or `removed`.
+        pub change: String = "removed",
+        /// What it is, for example `disk`, `card` or `firmware`.
+        pub part: String = "disk",
+        /// Its serial or MAC.
+        pub id: String = "S4EVNX0N",
+        /// Its model, size or place.
+        pub about: String = "960 GB SAMSUNG MZQL2960HCJR",
+    }
+
+    /// How a sheet was read, and what came of it.
+    pub struct Imported {
+        /// Its columns.
+        pub columns: Vec<ImportedColumn>,
+        /// The objects that its rows stand for.
+        pub items: Vec<ImportedRow>,
+        /// Warnings and the trial.
+        #[serde(flatten)]
+        pub told: Told,
+    }
+
+    /// How a column was read.
+    pub struct ImportedColumn {
+        /// Its header.
+        pub header: String = "iDRAC IP",
+        /// The field that it gives, or `ignore`.
+        pub meaning: String = "bmc.address",
+    }
+
+    /// An object that a row stands for.
+    pub struct ImportedRow {
+        /// The row, as a spreadsheet counts.
+        pub row: usize = 2,
+        /// `machine`, `expected`, `reservation` or `subnet`.
+        pub kind: String = "machine",
+        /// The key of the object.
+        pub key: String = "m8",
+        /// What became of it.
+        pub result: RowResult,
+        /// The fields that change.
+        pub fields: Vec<String> = ["labels.rack"],
+        /// What the row gives it, or why it was skipped.
+        pub detail: String = MAC,
+    }
+}

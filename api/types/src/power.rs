@@ -1,0 +1,144 @@
+//! The controllers of machines, and orders to switch them.
+
+use muster_model::access::{Scope, Verb};
+use muster_model::{BmcCause, BmcProtocol, PowerAction, PowerPhase, PowerState, Sha256};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::cluster::Nothing;
+use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::{Dry, Endpoint, delete, get, post, put};
+use crate::values::{DIGEST, Done, REVISION, Time};
+
+endpoints! {
+    /// Whether a machine is on, and its latest power order.
+    pub const GET_POWER: Endpoint<Power, (), PowerQuery> = get("/machines/{key}/power", OfKind(Verb::Read));
+    /// Order that a machine is switched. The answer comes when the order is committed, not when it is done.
+    pub const ORDER_POWER: Endpoint<Power, NewPowerOrder> =
+        post("/machines/{key}/power", OfKind(Verb::Power)).dry(Dry::Report).conditional().statuses(&[201]);
+    /// Cancel the power order of a machine. What was sent already stays done.
+    pub const CANCEL_POWER: Endpoint<Done> = delete("/machines/{key}/power", OfKind(Verb::Power)).dry(Dry::Report).conditional();
+    /// Name the controller of a machine, and try it.
+    pub const SET_BMC: Endpoint<TriedBmc, NewBmc> = put("/machines/{key}/bmc", OfKind(Verb::Power)).dry(Dry::Report);
+    /// Let a cluster that was restored switch machines and apply rules again.
+    pub const RESUME_CLUSTER: Endpoint<Done, Nothing> = post("/cluster/resume", Right(Verb::Admin, Scope::Cluster));
+}
+
+queries! {
+    /// How new the state must be.
+    pub struct PowerQuery {
+        /// `true`: ask the controller now. Default: what it said last.
+        pub fresh?: bool,
+    }
+}
+
+/// An order to switch a machine.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"action": "on"}))]
+#[serde(deny_unknown_fields)]
+pub struct NewPowerOrder {
+    /// What to do.
+    pub action: PowerAction,
+}
+
+/// The controller of a machine.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"address": "ipmi://127.0.0.1:9", "user": "root", "password": "seven-green-herons"}))]
+#[serde(deny_unknown_fields)]
+pub struct NewBmc {
+    /// Its host name, IP address or URL. Or its MAC, if it has a lease from this cluster.
+    pub address: String,
+    /// The user with which nodes log in.
+    pub user: String,
+    /// The password of this user.
+    pub password: String,
+    /// How nodes talk to it. Default: what the URL says; else Redfish if its certificate is accepted, and IPMI if not.
+    pub protocol: Option<BmcProtocol>,
+    /// Accept the certificate with this SHA-256.
+    pub certificate: Option<Sha256>,
+    /// Accept the certificate that it shows now.
+    #[serde(default)]
+    pub accept_certificate: bool,
+}
+
+words! {
+    /// Whether a machine is on.
+    pub enum Switched from PowerState { On = "on", Off = "off" }
+}
+
+words! {
+    /// What a power order does.
+    pub enum Action from PowerAction { On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot" }
+}
+
+words! {
+    /// How far a power order has come.
+    pub enum Progress from PowerPhase {
+        Waiting = "waiting", Running = "running", Done = "done", Failed = "failed", Unknown = "unknown", Cancelled = "cancelled",
+    }
+}
+
+words! {
+    /// Why a controller cannot be used.
+    pub enum Cause from BmcCause {
+        Unreachable = "unreachable", Certificate = "certificate", Login = "login", Identity = "identity", Answer = "answer",
+    }
+}
+
+answers! {
+    /// The power of a machine.
+    pub struct Power {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// UUID of the machine.
+        pub uuid: String = crate::machines::UUID,
+        /// The last state that its controller said.
+        pub state: Option<Switched>,
+        /// When it said so. Polls that find no change do not move this.
+        pub seen_at: Option<Time>,
+        /// The serial that its controller says.
+        pub serial: Option<String> = "7XK2Q53",
+        /// The GUID that its controller says.
+        pub guid: Option<String> = "4c4c4544-0058-4b10-8032-b7c04f513533",
+        /// Why the controller cannot be used, for programs.
+        pub cause: Option<Cause>,
+        /// Why it cannot be used, for people.
+        pub problem: Option<String> = "the controller at 10.77.1.50 does not answer",
+        /// Its latest order.
+        pub order?: Option<PowerOrder>,
+    }
+
+    /// An order to switch a machine, and its progress.
+    pub struct PowerOrder {
+        /// The revision of the order. It identifies it.
+        pub id: u64 = REVISION,
+        /// What it does.
+        pub action: Action,
+        /// How far it has come.
+        pub phase: Progress,
+        /// The orders with which it shares a limit.
+        pub batch: Option<String> = "rack-12-on",
+        /// When it was ordered.
+        pub ordered_at: Time,
+        /// Who ordered it.
+        pub ordered_by: String = "admin",
+        /// When it ended.
+        pub ended_at: Option<Time>,
+        /// Why it ended.
+        pub why: Option<String> = "it is on",
+        /// Of a netboot that is done: whether the machine has asked a node what to boot since it was ordered.
+        pub booted?: Option<bool>,
+    }
+
+    /// What came of trying a controller that was stored.
+    pub struct TriedBmc {
+        /// The power of its machine.
+        #[serde(flatten)]
+        pub power: Power,
+        /// The SHA-256 of the certificate that is accepted.
+        pub certificate: Option<String> = DIGEST,
+        /// The SHA-256 of the certificate that it shows, if that is another one.
+        pub offered_certificate: Option<String> = DIGEST,
+    }
+}

@@ -1,0 +1,13 @@
+kind: bootenv
+name: discovery
+description: Says what the machine is made of, and waits
+system: discovery
+# A machine that nobody knows has no `machine`. The node puts its card into BOOTIF.
+kernel_args: >-
+  muster.image=/media/{{ medium.name }}/muster-agent
+  muster.urls={{ [it.url for it in nodes] | join(sep=",") }}
+  muster.nodes={{ [it.https_url for it in nodes] | join(sep=",") }}
+  muster.ca={{ ca_sha256 }}
+  {% if machine is defined and machine.token is defined %}muster.token={{ machine.token }} {% endif -%}
+  BOOTIF=01-00-00-00-00-00-00 scsi_mod.scan=sync
+  {% include "common/kernel-args" %}

@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# Makes the discovery system: a Debian kernel, and an initrd with busybox and drivers. It fetches Muster's agent from a
+# node and runs it. It writes to no disk.
+#
+#   discovery.sh [DIR [PACKAGE…]]
+#
+# writes DIR/vmlinuz and DIR/initrd.img. Each PACKAGE adds firmware that some cards need, as for installer.sh.
+#
+# The system reads these kernel arguments:
+#   muster.image=PATH     the agent, as a file of a medium
+#   muster.urls=URL,URL   the boot services of all live nodes
+#   muster.nodes=URL,URL  their TLS ports
+#   muster.ca=SHA256      the digest of the cluster's authority
+#   muster.token=TOKEN    the token of the machine, if it is known
+set -euo pipefail
+. "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
+begin "${1:-$cache/discovery}" "${@:2}" "$(cat "$(dirname "$0")/netboot.sh")"
+begin_initramfs linux-image-amd64
+. "$(dirname "$0")/netboot.sh"
+add_network "${@:2}"
+add_disk_drivers ipmi_{si,ssif,devintf} efivarfs vmd
+
+cat >"$root/init" <<'INIT'
+#!/bin/busybox sh
+. /etc/start.sh
+. /etc/fetch.sh
+image=$(argument muster.image)
+bases=$(argument muster.urls | tr , ' ')
+
+again() {
+    echo "MUSTER-FAILED $*"
+    sleep 10
+    reboot -f
+}
+
+network_up || again "the network does not work"
+# The machine may wait for longer than its lease lasts.
+udhcpc -i "$card" -s /etc/udhcpc -f >/dev/null 2>&1 &
+own=$card
+
+# All cards listen for their switches, but only one answers for the address.
+echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore
+for card in $(ls /sys/class/net | grep ^eth); do ifconfig "$card" up allmulti; done
+# The firmware of Intel's X710 keeps LLDP for itself.
+mount -t debugfs debug /sys/kernel/debug 2>/dev/null
+for command in /sys/kernel/debug/i40e/*/command; do [ ! -e "$command" ] || echo lldp stop >"$command"; done
+
+modprobe -qa ipmi_devintf efivarfs
+mount -t efivarfs efivars /sys/firmware/efi/efivars 2>/dev/null
+fetch dd of=/bin/muster-agent 2>/dev/null && [ "$sum" = "$expected" ] || again "cannot fetch the agent"
+chmod 755 /bin/muster-agent
+
+# A disk that came after the first report might have data.
+for _ in 1 2 3 4 5 6 7 8 9 10; do
+    there=$(ls /sys/block)
+    sleep 3
+    load_drivers
+    [ "$there" != "$(ls /sys/block)" ] || break
+done
+
+MUSTER_NODES=$(argument muster.nodes) MUSTER_CA_SHA256=$(argument muster.ca) MUSTER_TOKEN=$(argument muster.token) \
+    muster-agent discover "$own" || again "the agent has failed"
+reboot -f
+INIT
+chmod 755 "$root/init"
+
+pack initrd.img
+cp "$kernel" "$work/vmlinuz"
+finish vmlinuz initrd.img
+echo "discovery: made vmlinuz ($version) and initrd.img ($(stat -c %s "$dir/initrd.img") bytes) in $dir"

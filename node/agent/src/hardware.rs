@@ -1,0 +1,186 @@
+//! Reads what a machine is made of from the files of Linux, below a root.
+
+mod controller;
+mod disks;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use muster_model::{Hardware, MemoryModule, NetworkCard};
+
+/// The variable of UEFI that says whether Secure Boot is on. Four bytes of attributes come before its value.
+const SECURE_BOOT: &str =
+    "sys/firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c";
+
+/// The text of a file. Empty if it cannot be read.
+pub fn text(path: impl AsRef<Path>) -> String {
+    let bytes = fs::read(path).unwrap_or_default();
+    String::from_utf8_lossy(&bytes)
+        .trim_matches(|c: char| c.is_whitespace() || c == '\0')
+        .to_owned()
+}
+
+/// What is in a folder, in order.
+fn entries(folder: PathBuf) -> Vec<PathBuf> {
+    let mut all = Vec::from_iter(
+        fs::read_dir(folder)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|it| it.path()),
+    );
+    all.sort();
+    all
+}
+
+fn name(path: &Path) -> String {
+    path.file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
+}
+
+fn first(texts: impl IntoIterator<Item = String>) -> String {
+    texts
+        .into_iter()
+        .find(|it| !it.is_empty())
+        .unwrap_or_default()
+}
+
+pub fn read(root: &Path) -> Hardware {
+    let dmi = |file| text(root.join("sys/class/dmi/id").join(file));
+    let tree = |file| text(root.join("proc/device-tree").join(file));
+    let field = |file, name| {
+        let all = text(root.join(file));
+        let line = all
+            .lines()
+            .filter_map(|it| it.split_once(':'))
+            .find(|(it, _)| it.trim() == name);
+        line.map(|(_, value)| value.trim().to_owned())
+            .unwrap_or_default()
+    };
+    let place = |cpu: &PathBuf| {
+        ["physical_package_id", "core_id"].map(|it| text(cpu.join("topology").join(it)))
+    };
+    let threads = Vec::from_iter(
+        entries(root.join("sys/devices/system/cpu"))
+            .iter()
+            .map(place)
+            .filter(|[it, _]| !it.is_empty()),
+    );
+    let modules = Vec::from_iter(tables(root, 17).filter_map(|it| module(&it)));
+    // The kernel keeps a part of the memory for itself, so the sum of the modules comes first.
+    let seen_mb = field("proc/meminfo", "MemTotal")
+        .trim_end_matches(" kB")
+        .parse()
+        .unwrap_or(0_u64)
+        >> 10;
+    let memory_mb = modules
+        .iter()
+        .map(|it| it.size_mb)
+        .sum::<u64>()
+        .max(seen_mb);
+    let (bmc_address, bmc_mac) = controller::read(root).unwrap_or_default();
+    let mut hardware = Hardware {
+        vendor: dmi("sys_vendor"),
+        model: first([dmi("product_name"), tree("model")]),
+        serial: first(
+            [
+                dmi("product_serial"),
+                dmi("chassis_serial"),
+                tree("serial-number"),
+            ]
+            .map(|it| muster_model::real_serial(&it).unwrap_or_default()),
+        ),
+        board_serial: dmi("board_serial"),
+        uuid: dmi("product_uuid"),
+        arch: std::env::consts::ARCH.replace("aarch64", "arm64"),
+        processor: first(
+            [field("proc/cpuinfo", "model name")]
+                .into_iter()
+                .chain(tables(root, 4).map(|it| string(&it, 0x10))),
+        ),
+        sockets: BTreeSet::from_iter(threads.iter().map(|[socket, _]| socket)).len() as u32,
+        cores: BTreeSet::from_iter(&threads).len() as u32,
+        threads: threads.len() as u32,
+        memory_gb: (memory_mb + 512) >> 10,
+        modules,
+        bmc_address,
+        bmc_mac,
+        tpm: text(root.join("sys/class/tpm/tpm0/tpm_version_major")),
+        firmware: if root.join("sys/firmware/efi").exists() {
+            "uefi"
+        } else {
+            "bios"
+        }
+        .to_owned(),
+        firmware_version: dmi("bios_version"),
+        secure_boot: fs::read(root.join(SECURE_BOOT)).is_ok_and(|it| it.get(4) == Some(&1)),
+        ..Hardware::default()
+    };
+    refresh(root, &mut hardware);
+    hardware
+}
+
+/// Reads again what can come late: links and disks.
+pub fn refresh(root: &Path, hardware: &mut Hardware) {
+    let cards = entries(root.join("sys/class/net"))
+        .into_iter()
+        .filter(|it| it.join("device").exists());
+    hardware.cards = Vec::from_iter(cards.map(|card| {
+        NetworkCard {
+            name: name(&card),
+            mac: text(card.join("address")),
+            driver: fs::read_link(card.join("device/driver"))
+                .map(|it| name(&it))
+                .unwrap_or_default(),
+            speed_mbps: text(card.join("speed")).parse().unwrap_or(0),
+            ..NetworkCard::default()
+        }
+    }));
+    hardware.driverless = disks::driverless(root);
+    hardware.disks = disks::read(root, &hardware.disks);
+}
+
+/// The structures of SMBIOS of one type (DMTF DSP0134).
+fn tables(root: &Path, kind: u8) -> impl Iterator<Item = Vec<u8>> {
+    let all = entries(root.join("sys/firmware/dmi/entries")).into_iter();
+    all.filter(move |it| name(it).starts_with(&format!("{kind}-")))
+        .filter_map(|it| fs::read(it.join("raw")).ok())
+}
+
+/// The fields of a structure. Its strings follow them, each ended by a 0.
+fn fields(table: &[u8]) -> Option<(&[u8], &[u8])> {
+    table.split_at_checked(usize::from(*table.get(1)?))
+}
+
+/// The string whose number, from 1, is in a field.
+fn string(table: &[u8], at: usize) -> String {
+    let found = fields(table).and_then(|(fields, strings)| {
+        strings
+            .split(|it| *it == 0)
+            .nth(usize::from(fields.get(at)?.checked_sub(1)?))
+    });
+    String::from_utf8_lossy(found.unwrap_or_default())
+        .trim()
+        .to_owned()
+}
+
+fn module(table: &[u8]) -> Option<MemoryModule> {
+    let (fields, _) = fields(table)?;
+    let size_mb = match u16::from_le_bytes(*fields.get(0x0c..)?.first_chunk()?) {
+        0x7fff => u32::from_le_bytes(*fields.get(0x1c..)?.first_chunk()?).into(),
+        // Empty, unknown, or a flash chip that is counted in KiB.
+        0 | 0x8000.. => return None,
+        size => size.into(),
+    };
+    Some(MemoryModule {
+        slot: string(table, 0x10),
+        size_mb,
+        model: string(table, 0x1a),
+        serial: string(table, 0x18),
+    })
+}

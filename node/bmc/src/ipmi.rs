@@ -1,0 +1,145 @@
+//! The commands of IPMI 2.0 that switch a machine. Numbers of sections are those of its specification.
+
+mod packet;
+mod session;
+
+use std::time::Duration;
+
+use muster_model::{BmcCause, BmcIdentity, BmcProblem, PowerState, PowerStep, real_uuid};
+use uuid::Uuid;
+
+use crate::order::{Controller, Permit, Status, Unsent};
+use crate::{Target, problem, redfish};
+use session::{Command, Session};
+
+const GET_SYSTEM_GUID: Command = (0x06, 0x37);
+const GET_CHASSIS_STATUS: Command = (0x00, 0x01);
+const CHASSIS_CONTROL: Command = (0x00, 0x02);
+const SET_BOOT_OPTIONS: Command = (0x00, 0x08);
+
+/// Completion codes (§5.2) that say to try again: node busy, initialising, and not in the present state.
+const BUSY: [u8; 3] = [0xc0, 0xd2, 0xd5];
+const NO_PRIVILEGE: u8 = 0xd4;
+
+pub struct Ipmi {
+    target: Target,
+    session: Option<Session>,
+    identity: BmcIdentity,
+}
+
+impl Ipmi {
+    pub fn new(target: Target) -> Self {
+        Self {
+            target,
+            session: None,
+            identity: BmcIdentity::default(),
+        }
+    }
+
+    async fn session(&mut self) -> Result<&mut Session, BmcProblem> {
+        if let Some(session) = self.session.take() {
+            return Ok(self.session.insert(session));
+        }
+        let mut session = match Session::open(&self.target).await {
+            Err(problem)
+                if problem.cause == BmcCause::Unreachable && self.target.protocol.is_none() =>
+            {
+                let offered = redfish::probe(&self.target).await.map_err(|_| problem)?;
+                return Err(redfish::unaccepted(
+                    "does not answer IPMI, and has Redfish with a certificate that nobody has accepted",
+                    offered,
+                ));
+            }
+            opened => opened?,
+        };
+        let (code, guid) = session.ask(GET_SYSTEM_GUID, &[]).await?;
+        let guid = <[u8; 16]>::try_from(guid)
+            .ok()
+            .filter(|_| code == 0)
+            .unwrap_or(session.guid);
+        self.identity.guid = real_uuid(&Uuid::from_bytes_le(guid).to_string());
+        Ok(self.session.insert(session))
+    }
+
+    pub async fn close(&mut self) {
+        if let Some(session) = self.session.take() {
+            session.close().await;
+        }
+    }
+}
+
+fn refused(code: u8) -> String {
+    format!("the controller answered with the IPMI code 0x{code:02x}")
+}
+
+impl Controller for Ipmi {
+    async fn status(&mut self) -> Result<Status, BmcProblem> {
+        let answer = self.session().await?.ask(GET_CHASSIS_STATUS, &[]).await;
+        // It may have forgotten the session.
+        self.session.take_if(|_| answer.is_err());
+        let state = match answer.map(|(code, data)| (code, data.first().map(|it| it & 1)))? {
+            (0, Some(1)) => PowerState::On,
+            (0, Some(_)) => PowerState::Off,
+            (code, _) => return Err(problem(BmcCause::Answer, refused(code))),
+        };
+        Ok(Status {
+            state,
+            identity: self.identity.clone(),
+        })
+    }
+
+    async fn reset_by_cycle(&mut self) -> Result<Option<Duration>, BmcProblem> {
+        Ok(None)
+    }
+
+    /// The session in which the identity was read is the one that sends.
+    async fn get_ready(&mut self) -> Result<(), BmcProblem> {
+        Ok(())
+    }
+
+    async fn send(&mut self, step: PowerStep, permit: Permit) -> Result<(), Unsent> {
+        let session = self
+            .session
+            .as_mut()
+            .filter(|_| permit.holds())
+            .ok_or(Unsent::Late)?;
+        // §28.3. A lost packet is not sent again: nothing tells it from a lost answer.
+        let control = match step {
+            PowerStep::Off => 0,
+            PowerStep::On => 1,
+            PowerStep::Reset => 3,
+        };
+        match session
+            .ask_once(CHASSIS_CONTROL, &[control])
+            .await
+            .map_err(|it| Unsent::Silent(it.detail))?
+        {
+            0 => Ok(()),
+            NO_PRIVILEGE => Err(Unsent::Refused(problem(
+                BmcCause::Login,
+                "the user may not switch the machine; make it an operator",
+            ))),
+            code if BUSY.contains(&code) => Err(Unsent::Busy(refused(code))),
+            code => Err(Unsent::Error(refused(code))),
+        }
+    }
+
+    /// §28.12. Without the first request, the controller forgets the second after 60 s. Some refuse the first.
+    async fn boot_from_network(&mut self, is_uefi: bool, permit: Permit) -> Result<(), String> {
+        let once = if is_uefi { 0xa0 } else { 0x80 };
+        let mut code = 0;
+        for option in [&[0x03, 0x08][..], &[0x05, once, 0x04, 0, 0, 0]] {
+            let session = self.session.as_mut().filter(|_| permit.holds());
+            let session = session.ok_or("the controller is too slow to set the next boot")?;
+            code = session
+                .ask_once(SET_BOOT_OPTIONS, option)
+                .await
+                .map_err(|it| it.detail)?;
+        }
+        if code == 0 {
+            Ok(())
+        } else {
+            Err(refused(code))
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Talks to the management controllers of machines, by Redfish and by IPMI 2.0.
+//!
+//! This crate knows no cluster. [`order::carry_out`] does one order, and asks a [`order::Fence`] before each step that it
+//! sends. A [`Session`] is the [`order::Controller`] of a real machine.
+
+mod ipmi;
+pub mod order;
+mod redfish;
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use muster_model::{Bmc, BmcCause, BmcHost, BmcProblem, BmcProtocol, Mac, PowerStep, Sha256};
+
+use order::{Controller, Permit, Status, Unsent};
+
+/// How long the lookup of a name, and a connection, may take.
+const CONNECT: Duration = Duration::from_secs(5);
+
+/// Where a controller is, and how to log in. It has no `Debug`, because of the password.
+#[derive(Clone)]
+pub struct Target {
+    host: String,
+    port: Option<u16>,
+    protocol: Option<BmcProtocol>,
+    user: String,
+    password: String,
+    certificate: Option<Sha256>,
+    /// The path of its Redfish system. With it, a poll is one request.
+    pub system: Option<String>,
+}
+
+impl Target {
+    /// The target for a controller. `leased` finds the address that a MAC has.
+    pub fn new(
+        bmc: &Bmc,
+        password: String,
+        leased: impl FnOnce(Mac) -> Option<Ipv4Addr>,
+    ) -> Result<Self, BmcProblem> {
+        let place = bmc
+            .place()
+            .map_err(|why| problem(BmcCause::Unreachable, why))?;
+        let host = match place.host {
+            BmcHost::Name(name) => name,
+            BmcHost::Leased(mac) => leased(mac).map(|it| it.to_string()).ok_or_else(|| {
+                let why = format!(
+                    "the controller with the MAC {mac} has no lease; see `muster leases why {mac}`"
+                );
+                problem(BmcCause::Unreachable, why)
+            })?,
+        };
+        Ok(Self {
+            host,
+            port: place.port,
+            protocol: place.protocol,
+            user: bmc.user.clone(),
+            password,
+            certificate: bmc.certificate,
+            system: place.system,
+        })
+    }
+
+    /// The certificate of its Redfish service. No password is sent. None if it is to be asked by IPMI.
+    pub async fn offered_certificate(&self) -> Result<Option<Sha256>, BmcProblem> {
+        match self.protocol {
+            Some(BmcProtocol::Ipmi) => Ok(None),
+            Some(BmcProtocol::Redfish) => redfish::probe(self).await.map(Some),
+            None => Ok(redfish::probe(self).await.ok()),
+        }
+    }
+
+    async fn addresses(&self, usual_port: u16) -> Result<Vec<SocketAddr>, BmcProblem> {
+        let found = tokio::net::lookup_host((self.host.as_str(), self.port.unwrap_or(usual_port)));
+        match tokio::time::timeout(CONNECT, found).await {
+            Ok(Ok(found)) => Ok(found.take(3).collect()),
+            _ => Err(problem(
+                BmcCause::Unreachable,
+                format!("the name `{}` cannot be resolved on this node", self.host),
+            )),
+        }
+    }
+}
+
+/// The dealings with one controller for one order or one reading. End it with [`Session::close`].
+pub struct Session(Driver);
+
+enum Driver {
+    Redfish(Box<redfish::Redfish>),
+    Ipmi(Box<ipmi::Ipmi>),
+}
+
+impl Session {
+    /// Sends nothing yet.
+    pub fn new(target: Target) -> Self {
+        Self(match (target.protocol, target.certificate) {
+            (Some(BmcProtocol::Redfish), _) | (None, Some(_)) => {
+                Driver::Redfish(Box::new(redfish::Redfish::new(target)))
+            }
+            (Some(BmcProtocol::Ipmi), _) | (None, None) => {
+                Driver::Ipmi(Box::new(ipmi::Ipmi::new(target)))
+            }
+        })
+    }
+
+    /// The path of its Redfish system, once that is known.
+    pub fn system(&self) -> Option<String> {
+        match &self.0 {
+            Driver::Redfish(it) => it.target.system.clone(),
+            Driver::Ipmi(_) => None,
+        }
+    }
+
+    /// The MACs of the machine's network cards.
+    pub async fn macs(&mut self) -> Result<Vec<Mac>, BmcProblem> {
+        match &mut self.0 {
+            Driver::Redfish(it) => it.macs().await,
+            Driver::Ipmi(it) => {
+                it.status().await?;
+                Err(problem(
+                    BmcCause::Answer,
+                    "IPMI does not tell the MACs of a machine",
+                ))
+            }
+        }
+    }
+
+    /// Logs out. Controllers have few sessions.
+    pub async fn close(self) {
+        if let Driver::Ipmi(mut it) = self.0 {
+            it.close().await;
+        }
+    }
+}
+
+/// Calls the same method of whichever driver a session has.
+macro_rules! driver {
+    ($session:ident.$method:ident($($argument:expr),*)) => {
+        match &mut $session.0 {
+            Driver::Redfish(it) => it.$method($($argument),*).await,
+            Driver::Ipmi(it) => it.$method($($argument),*).await,
+        }
+    };
+}
+
+impl Controller for Session {
+    async fn status(&mut self) -> Result<Status, BmcProblem> {
+        driver!(self.status())
+    }
+
+    async fn reset_by_cycle(&mut self) -> Result<Option<Duration>, BmcProblem> {
+        driver!(self.reset_by_cycle())
+    }
+
+    async fn get_ready(&mut self) -> Result<(), BmcProblem> {
+        driver!(self.get_ready())
+    }
+
+    async fn send(&mut self, step: PowerStep, permit: Permit) -> Result<(), Unsent> {
+        driver!(self.send(step, permit))
+    }
+
+    async fn boot_from_network(&mut self, is_uefi: bool, permit: Permit) -> Result<(), String> {
+        driver!(self.boot_from_network(is_uefi, permit))
+    }
+}
+
+fn problem(cause: BmcCause, detail: impl Into<String>) -> BmcProblem {
+    BmcProblem {
+        cause,
+        detail: detail.into(),
+    }
+}
+
+fn login_refused(user: &str) -> BmcProblem {
+    let why = format!(
+        "the controller refuses the user `{user}` or the password; run `muster machines bmc set` again"
+    );
+    problem(BmcCause::Login, why)
+}

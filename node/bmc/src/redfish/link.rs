@@ -1,0 +1,239 @@
+//! HTTPS to a controller that is known by the digest of its certificate.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{HeaderMap, Request, StatusCode};
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::client::conn::http1::{Builder, SendRequest};
+use hyper_util::rt::TokioIo;
+use muster_client::outbound::{cause, crypto};
+use muster_model::{BmcCause, BmcProblem, Sha256, Turn, printable};
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
+use serde_json::Value;
+use socket2::SockRef;
+use tokio::net::TcpStream;
+use tokio::task::AbortHandle;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+
+use crate::{CONNECT, Target, problem};
+
+/// How long a handshake, and an answer, may take.
+const HANDSHAKE: Duration = Duration::from_secs(15);
+const ANSWER: Duration = Duration::from_secs(30);
+
+/// The longest answer, in bytes.
+const ANSWER_MAX: usize = 1 << 20;
+
+/// A connection. Dropping it discards what was not delivered yet.
+pub struct Link {
+    /// The digest of the certificate. The controller has proved that it has the key.
+    pub certificate: Sha256,
+    sender: SendRequest<Full<Bytes>>,
+    task: AbortHandle,
+}
+
+/// What a controller has answered.
+pub struct Answer {
+    pub status: StatusCode,
+    pub headers: HeaderMap,
+    /// Null if it is not JSON.
+    pub body: Value,
+}
+
+impl Link {
+    /// Connects to whoever is there.
+    pub async fn open(target: &Target) -> Result<Self, BmcProblem> {
+        let stream = connect(target).await?;
+        let failed = |error: &dyn std::error::Error| {
+            let why = format!(
+                "TLS with the controller at {} failed: {}; if it is old, use IPMI",
+                target.host,
+                cause(error)
+            );
+            problem(BmcCause::Unreachable, why)
+        };
+        let config = ClientConfig::builder_with_provider(Arc::new(crypto()))
+            .with_safe_default_protocol_versions();
+        let config = config
+            .map_err(|it| failed(&it))?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(KeyHolder));
+        let name = ServerName::try_from(target.host.clone()).map_err(|it| failed(&it))?;
+        let handshake =
+            TlsConnector::from(Arc::new(config.with_no_client_auth())).connect(name, stream);
+        let stream = timeout(HANDSHAKE, handshake)
+            .await
+            .map_err(|_| silent(target))?
+            .map_err(|it| failed(&it))?;
+        let shown = stream
+            .get_ref()
+            .1
+            .peer_certificates()
+            .and_then(<[_]>::first);
+        let certificate = muster_model::journal::digest(shown.map_or(&[], |it| it));
+        // Some controllers read only headers in their usual spelling.
+        let handshake = Builder::new()
+            .title_case_headers(true)
+            .handshake(TokioIo::new(stream));
+        let (sender, connection) = handshake.await.map_err(|it| failed(&it))?;
+        let task = tokio::spawn(connection).abort_handle();
+        Ok(Self {
+            certificate,
+            sender,
+            task,
+        })
+    }
+
+    /// Sends a request once, and reads its answer. The error says why there is none.
+    pub async fn ask(&mut self, request: Request<Full<Bytes>>) -> Result<Answer, String> {
+        let asked = async {
+            self.sender.ready().await?;
+            let (head, body) = self.sender.send_request(request).await?.into_parts();
+            let body = Limited::new(body, ANSWER_MAX).collect().await?.to_bytes();
+            let body = serde_json::from_slice(&body).unwrap_or_default();
+            Ok::<_, Box<dyn std::error::Error + Send + Sync>>(Answer {
+                status: head.status,
+                headers: head.headers,
+                body,
+            })
+        };
+        match timeout(ANSWER, asked).await {
+            Ok(answer) => answer.map_err(|error| {
+                format!(
+                    "the connection to the controller broke ({})",
+                    cause(&*error)
+                )
+            }),
+            Err(_) => Err(format!(
+                "the controller did not answer within {} s",
+                ANSWER.as_secs()
+            )),
+        }
+    }
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+async fn connect(target: &Target) -> Result<TcpStream, BmcProblem> {
+    let mut failure = silent(target);
+    for address in target.addresses(443).await? {
+        match timeout(CONNECT, TcpStream::connect(address)).await {
+            Ok(Ok(stream)) => {
+                // Otherwise the kernel would deliver a step when a broken network heals, long after its turn.
+                let patience = Duration::from_secs(Turn::SEND_SECS);
+                let set = SockRef::from(&stream)
+                    .set_tcp_user_timeout(Some(patience))
+                    .and(stream.set_nodelay(true));
+                return set.map(|()| stream).map_err(|_| failure);
+            }
+            Ok(Err(error)) => {
+                failure.detail = format!("the controller at {address} cannot be reached: {error}")
+            }
+            Err(_) => {}
+        }
+    }
+    Err(failure)
+}
+
+fn silent(target: &Target) -> BmcProblem {
+    let why = format!(
+        "the controller at {} does not answer; check its address, and that every node has a route to it",
+        target.host
+    );
+    problem(BmcCause::Unreachable, why)
+}
+
+impl Answer {
+    /// Its status and its message, for people.
+    pub fn told(&self) -> String {
+        let places = [
+            "/error/@Message.ExtendedInfo/0/Message",
+            "/error/@Message.ExtendedInfo/0/MessageId",
+            "/error/message",
+        ];
+        let message = places.iter().find_map(|it| self.body.pointer(it)?.as_str());
+        let message = message
+            .map(|it| format!(" ({})", printable(it)))
+            .unwrap_or_default();
+        format!("the controller answered {}{message}", self.status.as_u16())
+    }
+
+    /// The text of a header.
+    pub fn header(&self, name: &str) -> Option<&str> {
+        self.headers.get(name)?.to_str().ok()
+    }
+}
+
+/// Checks only that the server has the key of its certificate. Who may be sent a password is decided by the digest.
+#[derive(Debug)]
+struct KeyHolder;
+
+impl KeyHolder {
+    /// The usual check refuses certificates of X.509 version 1, which many controllers have.
+    fn check(
+        message: &[u8],
+        certificate: &[u8],
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        let (_, parsed) = x509_parser::parse_x509_certificate(certificate)
+            .map_err(|_| CertificateError::BadEncoding)?;
+        let key = &parsed.public_key().subject_public_key.data;
+        let schemes = crypto().signature_verification_algorithms.mapping.iter();
+        let mut algorithms = schemes
+            .filter(|(scheme, _)| *scheme == signed.scheme)
+            .flat_map(|(_, all)| *all);
+        match algorithms.any(|it| {
+            it.verify_signature(key, message, signed.signature())
+                .is_ok()
+        }) {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => Err(CertificateError::BadSignature.into()),
+        }
+    }
+}
+
+impl ServerCertVerifier for KeyHolder {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Self::check(message, certificate, signed)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Self::check(message, certificate, signed)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        crypto()
+            .signature_verification_algorithms
+            .supported_schemes()
+    }
+}

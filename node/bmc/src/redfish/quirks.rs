@@ -1,0 +1,84 @@
+//! What one vendor's controllers need, from `quirks.yaml`.
+
+use std::sync::LazyLock;
+
+use serde::Deserialize;
+use serde_json::Value;
+
+static ALL: LazyLock<Vec<Quirks>> = LazyLock::new(|| read().unwrap_or_default());
+
+/// An entry of the file, or the sum of those that fit a controller.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Quirks {
+    vendor: String,
+    model: String,
+    source: String,
+    /// What a request for a boot from the network says about BIOS and UEFI.
+    pub boot_mode: Option<BootMode>,
+    /// Words by which an error says that the request may be repeated later.
+    pub busy: Vec<String>,
+    /// The settings object, below the system.
+    pub settings: Option<String>,
+    /// The machine cannot be reset, and is switched off for this long instead.
+    pub reset_by_cycle_secs: Option<u64>,
+}
+
+/// By default, a request repeats the mode that the controller has.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BootMode {
+    /// It says nothing.
+    Omit,
+    /// It names the firmware that the machine has booted with.
+    Firmware,
+}
+
+fn read() -> Option<Vec<Quirks>> {
+    let list = muster_input::read::documents(include_bytes!("../../quirks.yaml"))
+        .ok()?
+        .pop()?;
+    serde_json::from_value(list.into()).ok()
+}
+
+impl Quirks {
+    /// Those of the controller with this service root and this system.
+    pub fn of(root: &Value, system: &Value) -> Self {
+        let lower = |value: &Value| value.as_str().unwrap_or_default().to_lowercase();
+        let oem = root["Oem"].as_object().into_iter().flat_map(|it| it.keys());
+        let vendors = Vec::from_iter(
+            oem.map(|it| it.to_lowercase())
+                .chain([&root["Vendor"], &system["Manufacturer"]].map(lower)),
+        );
+        let fits = |it: &&Self| {
+            vendors
+                .iter()
+                .any(|vendor| vendor.starts_with(&it.vendor.to_lowercase()))
+                && lower(&system["Model"]).contains(&it.model.to_lowercase())
+        };
+        ALL.iter()
+            .filter(fits)
+            .cloned()
+            .fold(Self::default(), |sum, it| Self {
+                boot_mode: sum.boot_mode.or(it.boot_mode),
+                busy: [sum.busy, it.busy].concat(),
+                settings: sum.settings.or(it.settings),
+                reset_by_cycle_secs: sum.reset_by_cycle_secs.or(it.reset_by_cycle_secs),
+                source: it.source,
+                ..sum
+            })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn every_quirk_has_a_vendor_and_a_source() {
+        let all = super::read().unwrap_or_default();
+        assert!(!all.is_empty(), "quirks.yaml cannot be read");
+        assert!(
+            all.iter()
+                .all(|it| !it.vendor.is_empty() && !it.source.is_empty())
+        );
+    }
+}

@@ -1,0 +1,144 @@
+//! `muster machines bmc`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use muster_client::Call;
+use muster_model::{BmcProtocol, Sha256};
+use muster_types::objects::{PATCH_OBJECT, PatchBody};
+use muster_types::power::{Cause, NewBmc, SET_BMC};
+use serde_json::json;
+
+use super::power::ASK_WAIT;
+use crate::resource::Mode;
+use crate::{Context, Error, confirm, files};
+
+/// What can be done with the controller of a machine.
+#[derive(Debug, Subcommand)]
+pub enum BmcVerb {
+    /// Name the controller of a machine, and try it.
+    ///
+    /// It is stored even if it does not answer. By Redfish, the password goes only to a certificate that was accepted.
+    Set(SetOptions),
+    /// Forget the controller of a machine, and its password.
+    Unset {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        #[command(flatten)]
+        mode: Mode,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct SetOptions {
+    /// Name, UUID, MAC or IP address of the machine.
+    machine: String,
+    /// Where the controller is: HOST[:PORT], https://HOST, ipmi://HOST, or its MAC if it has a lease.
+    #[arg(long, value_name = "URL|HOST")]
+    address: String,
+    /// Log in to the controller as this user.
+    #[arg(long, value_name = "NAME")]
+    user: String,
+    /// Read the password of this user from this file; `-` for standard input.
+    #[arg(long, value_name = "FILE")]
+    password_file: PathBuf,
+    /// Talk to it by redfish or ipmi [default: Redfish if its certificate is accepted, else IPMI].
+    #[arg(long, value_name = "NAME")]
+    protocol: Option<BmcProtocol>,
+    /// Accept the certificate that it shows now.
+    #[arg(long)]
+    accept_certificate: bool,
+    /// Accept the certificate with this SHA-256.
+    #[arg(long, value_name = "HEX", conflicts_with = "accept_certificate", value_parser = digest)]
+    certificate: Option<Sha256>,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+/// Also as browsers and OpenSSL print it.
+fn digest(text: &str) -> Result<Sha256, muster_model::BadSha256> {
+    text.rsplit('=')
+        .next()
+        .unwrap_or(text)
+        .replace([':', ' '], "")
+        .parse()
+}
+
+pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
+    match verb {
+        BmcVerb::Set(options) => set(context, options).await,
+        BmcVerb::Unset { machine, mode } => {
+            let call = Call::to(&PATCH_OBJECT, &["machines", &machine])
+                .body(&PatchBody(json!({"bmc": null})));
+            mode.write_briefly(context, call, &format!("{machine} has no controller"))
+                .await
+        }
+    }
+}
+
+async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
+    let SetOptions {
+        machine,
+        address,
+        user,
+        password_file,
+        protocol,
+        accept_certificate,
+        certificate,
+        mode,
+    } = options;
+    let mut bmc = NewBmc {
+        address,
+        user,
+        password: files::secret(&password_file)?,
+        protocol,
+        certificate,
+        accept_certificate,
+    };
+    let call = |bmc: &NewBmc| {
+        Call::to(&SET_BMC, &[&machine])
+            .body(bmc)
+            .newer()
+            .patience(2 * ASK_WAIT)
+    };
+    if mode.dry_run {
+        return mode.write(context, call(&bmc), "").await;
+    }
+    let (mut tried, mut json) = context.client.ask_with_json(call(&bmc)).await?;
+    if let Some(offered) = tried
+        .offered_certificate
+        .clone()
+        .filter(|_| tried.power.cause == Some(Cause::Certificate))
+        && confirm::can_ask()
+        && confirm::ask(&format!(
+            "The controller has a certificate with the SHA-256 {offered}.\nSend it the password?"
+        ))?
+    {
+        bmc.certificate = offered.parse().ok();
+        (tried, json) = context.client.ask_with_json(call(&bmc)).await?;
+    }
+    if let Some(problem) = &tried.power.problem {
+        eprintln!("muster: warning: the controller is stored, but cannot be used yet: {problem}");
+    }
+    if context.printer.for_programs() {
+        return context.printer.object(&json);
+    }
+    let Some(state) = tried.power.state else {
+        return Ok(());
+    };
+    let how = tried
+        .certificate
+        .filter(|_| protocol != Some(BmcProtocol::Ipmi));
+    let how = how.map_or("IPMI".to_owned(), |it| {
+        format!("Redfish, with the certificate {it}")
+    });
+    let serial = tried
+        .power
+        .serial
+        .map(|it| format!(" (serial {it})"))
+        .unwrap_or_default();
+    context.printer.done(&format!(
+        "{}{serial} is {state}; its controller answers by {how}",
+        tried.power.machine
+    ))
+}

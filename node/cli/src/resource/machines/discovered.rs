@@ -1,0 +1,253 @@
+//! The commands for discovered machines, and for the hardware of all.
+
+use clap::Subcommand;
+use muster_client::{Call, Error as ClientError};
+use muster_model::Hardware;
+use muster_types::cluster::Nothing;
+use muster_types::discovery::{
+    ACCEPT_DISCOVERED, Acceptance, Discovered, FORGET_DISCOVERED, GET_DISCOVERED, GET_HARDWARE,
+    IGNORE_DISCOVERED, Inventory, LIST_DISCOVERED,
+};
+use muster_types::values::to_json;
+
+use crate::output::{aligned, shown, table};
+use crate::resource::Mode;
+use crate::resource::requests::{Sent, pages, read};
+use crate::{Context, Error};
+
+/// What can be done with machines that nobody knows.
+#[derive(Debug, Subcommand)]
+pub enum DiscoveryVerb {
+    /// List the machines that were discovered and not accepted, each with why it waits.
+    Discovered,
+    /// Make a discovered machine a known one. It goes on waiting until you install it.
+    Accept {
+        /// MAC, serial, IP address or suggested name of the discovered machine.
+        machine: String,
+        /// Give it this name [default: the suggested one].
+        #[arg(long)]
+        name: Option<String>,
+        /// It is this known machine, with a new card or board. That one gets its MACs.
+        #[arg(long, value_name = "MACHINE", conflicts_with = "name")]
+        same_as: Option<String>,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Leave a discovered machine alone: it boots its disk from now on.
+    Ignore {
+        /// MAC, serial, IP address or suggested name of the discovered machine.
+        machine: String,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Take a discovered or ignored machine off the list. It comes back when it next reports.
+    Forget {
+        /// MAC, serial, IP address or suggested name of the discovered machine.
+        machine: String,
+        #[command(flatten)]
+        mode: Mode,
+    },
+    /// Print what a known or discovered machine is made of, and what has changed.
+    Hardware {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        /// Print only the changes since this time, as in `7d` or `2026-03-01`.
+        #[arg(long, value_name = "TIME", value_parser = crate::audit::moment::parse)]
+        since: Option<String>,
+    },
+}
+
+pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
+    match verb {
+        DiscoveryVerb::Discovered => list(context).await,
+        DiscoveryVerb::Accept {
+            machine,
+            name,
+            same_as,
+            mode,
+        } => {
+            let call = Call::to(&ACCEPT_DISCOVERED, &[&machine])
+                .body(&Acceptance { name, same_as })
+                .newer();
+            if mode.dry_run || context.printer.for_programs() {
+                return mode.write(context, call, "").await;
+            }
+            let accepted = context.client.ask(call).await?;
+            context.printer.done(&format!(
+                "it is machine {} now, with the MACs {}",
+                accepted.machine,
+                accepted.macs.join(", ")
+            ))
+        }
+        DiscoveryVerb::Ignore { machine, mode } => {
+            let call = Call::to(&IGNORE_DISCOVERED, &[&machine])
+                .body(&Nothing {})
+                .newer();
+            mode.write(
+                context,
+                call,
+                &format!("{machine} is ignored, and boots its disk"),
+            )
+            .await
+        }
+        DiscoveryVerb::Forget { machine, mode } => {
+            mode.write(
+                context,
+                Call::to(&FORGET_DISCOVERED, &[&machine]).newer(),
+                &format!("{machine} is forgotten"),
+            )
+            .await
+        }
+        DiscoveryVerb::Hardware { machine, since } => {
+            hardware(context, &machine, since.as_deref()).await
+        }
+    }
+}
+
+async fn list(context: &Context) -> Result<(), Error> {
+    let items = pages(context, Call::to(&LIST_DISCOVERED, &[]).newer(), None).await?;
+    if context.printer.for_programs() || context.printer.is_sheet() {
+        return context.printer.list(
+            items,
+            &[
+                "mac",
+                "name",
+                "address",
+                "hardware.vendor",
+                "hardware.model",
+                "hardware.serial",
+                "why",
+            ],
+        );
+    }
+    let rows = Sent::<Discovered>::all(items)?.into_iter().map(|it| {
+        let hardware = &it.hardware;
+        let model = format!("{} {}", hardware.vendor, hardware.model);
+        let size = format!(
+            "{} cores, {} GiB, {} disks",
+            hardware.cores,
+            hardware.memory_gb,
+            hardware.disks.len()
+        );
+        vec![
+            it.mac.clone(),
+            it.name.clone(),
+            it.address.clone(),
+            shown("", &model.trim()),
+            size,
+            it.why.clone(),
+        ]
+    });
+    let header = ["MAC", "NAME", "ADDRESS", "MODEL", "SIZE", "WHY IT WAITS"]
+        .map(str::to_owned)
+        .to_vec();
+    context
+        .printer
+        .text(&aligned(std::iter::once(header).chain(rows).collect()))
+}
+
+async fn hardware(context: &Context, machine: &str, since: Option<&str>) -> Result<(), Error> {
+    let json = match context
+        .client
+        .json(Call::to(&GET_HARDWARE, &[machine]).newer())
+        .await
+    {
+        Err(error @ ClientError::Problem { status: 404, .. }) => {
+            let found = context
+                .client
+                .ask(Call::to(&GET_DISCOVERED, &[machine]).newer())
+                .await
+                .map_err(|_| error)?;
+            to_json(&Inventory {
+                hardware: found.hardware,
+                seen_at: found.seen_at,
+                ..Inventory::default()
+            })
+        }
+        answer => answer?,
+    };
+    let mut inventory: Inventory = read(&json)?;
+    let columns = ["at", "change", "part", "id", "about"];
+    if let Some(since) = since {
+        let time = |text: &str| text.parse::<jiff::Timestamp>().ok();
+        inventory.changes.retain(|it| time(&it.at.0) >= time(since));
+        return context
+            .printer
+            .list(inventory.changes.iter().map(to_json).collect(), &columns);
+    }
+    if context.printer.for_programs() {
+        return context.printer.object(&json);
+    }
+    let mut text = summary(&inventory.hardware, &shown("seen_at", &inventory.seen_at));
+    if !inventory.changes.is_empty() {
+        text += &format!("\n{}", table(&inventory.changes, &columns));
+    }
+    context.printer.text(&text)
+}
+
+fn summary(hardware: &Hardware, seen: &str) -> String {
+    let secure = if hardware.secure_boot {
+        ", Secure Boot"
+    } else {
+        ""
+    };
+    let facts = [
+        ("model", format!("{} {}", hardware.vendor, hardware.model)),
+        ("serial", hardware.serial.clone()),
+        ("UUID", hardware.uuid.clone()),
+        (
+            "processors",
+            format!(
+                "{} x {}, {} cores, {} threads",
+                hardware.sockets, hardware.processor, hardware.cores, hardware.threads
+            ),
+        ),
+        (
+            "memory",
+            format!(
+                "{} GiB in {} modules",
+                hardware.memory_gb,
+                hardware.modules.len()
+            ),
+        ),
+        (
+            "firmware",
+            format!(
+                "{} {}{secure}",
+                hardware.firmware, hardware.firmware_version
+            ),
+        ),
+        (
+            "controller",
+            format!("{} {}", hardware.bmc_address, hardware.bmc_mac),
+        ),
+        ("TPM", hardware.tpm.clone()),
+        ("no driver for", hardware.driverless.join(", ")),
+        ("seen at", seen.to_owned()),
+    ];
+    let facts = facts.into_iter().filter(|(_, it)| !it.trim().is_empty());
+    format!(
+        "{}\n{}\n{}",
+        aligned(
+            facts
+                .map(|(name, it)| vec![name.to_owned(), it.trim().to_owned()])
+                .collect()
+        ),
+        table(
+            &hardware.disks,
+            &[
+                "name",
+                "size_mb",
+                "model",
+                "serial",
+                "wwn",
+                "removable",
+                "blank"
+            ]
+        ),
+        table(
+            &hardware.cards,
+            &["name", "mac", "driver", "speed_mbps", "switch", "port"]
+        ),
+    )
+}

@@ -1,0 +1,144 @@
+//! `muster machines import`. The node reads the sheet, so that the console gets the same result.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use clap::Args;
+use muster_client::Call;
+use muster_types::discovery::{IMPORT_MACHINES, Import, Imported, RowResult};
+use muster_types::limits::BODY_MAX;
+
+use crate::output::aligned;
+use crate::resource::{Mode, forced, tell, tell_of_trial};
+use crate::{Context, Error, files};
+
+/// How long a node may take. It may have to ask every controller.
+const IMPORT_WAIT: Duration = Duration::from_secs(30 * 60);
+
+/// The largest file, so that it fits into a request as base64.
+const FILE_MAX: usize = BODY_MAX / 3 * 2;
+
+/// What `import` takes.
+#[derive(Debug, Args)]
+pub struct ImportOptions {
+    /// A CSV or xlsx file with a header; `-` for standard input.
+    file: PathBuf,
+    /// Say what a column means, as in 'Mgmt IP=bmc.address', 'Zeile=labels.row' or 'IP=ignore'. Can be repeated.
+    #[arg(long = "column", value_name = "HEADER=FIELD", value_parser = column)]
+    columns: Vec<(String, String)>,
+    /// Log in as this user to controllers for which the sheet has none.
+    #[arg(long, value_name = "NAME")]
+    bmc_user: Option<String>,
+    /// Read the password of controllers for which the sheet has none from this file.
+    #[arg(long, value_name = "FILE")]
+    bmc_password_file: Option<PathBuf>,
+    /// Accept the certificates of controllers that have no accepted one.
+    #[arg(long)]
+    accept_certificate: bool,
+    /// Even if templates no longer render for some machines.
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+fn column(text: &str) -> Result<(String, String), &'static str> {
+    let (header, field) = text
+        .rsplit_once('=')
+        .ok_or("write HEADER=FIELD, as in 'Mgmt IP=bmc.address'")?;
+    Ok((header.to_owned(), field.to_owned()))
+}
+
+pub async fn run(context: &Context, options: ImportOptions) -> Result<(), Error> {
+    let bytes = files::bytes(&options.file, FILE_MAX)?;
+    let import = Import {
+        file: STANDARD.encode(bytes),
+        columns: options.columns.into_iter().collect(),
+        bmc_user: options.bmc_user,
+        bmc_password: options
+            .bmc_password_file
+            .as_deref()
+            .map(files::secret)
+            .transpose()?,
+        accept_certificate: options.accept_certificate,
+    };
+    let call = Call::to(&IMPORT_MACHINES, &[])
+        .body(&import)
+        .newer()
+        .patience(IMPORT_WAIT);
+    let (imported, json) = context
+        .client
+        .ask_with_json(options.mode.of(forced(call, options.force)))
+        .await?;
+    match context.printer.for_programs() {
+        true => context.printer.object(&json)?,
+        false => context.printer.text(&for_people(&imported))?,
+    }
+    tell_of_trial(&imported.told);
+    tell(&imported.told);
+    options.mode.remind();
+    let skipped = imported
+        .items
+        .iter()
+        .filter(|it| it.result == RowResult::Skipped)
+        .count();
+    let problem = format!(
+        "{skipped} rows were skipped; import the sheet again when their controllers can be used"
+    );
+    match skipped {
+        0 => Ok(()),
+        all if all == imported.items.len() => Err(Error::Failed(problem)),
+        _ => Err(Error::PartlyDone(problem)),
+    }
+}
+
+fn for_people(imported: &Imported) -> String {
+    let with_header = |header: &[&str], rows: Vec<Vec<String>>| {
+        aligned(
+            std::iter::once(header.iter().map(|it| (*it).to_owned()).collect())
+                .chain(rows)
+                .collect(),
+        )
+    };
+    let named = imported.columns.iter().filter(|it| !it.header.is_empty());
+    let columns = named.map(|it| vec![it.header.clone(), it.meaning.replace("ignore", "not read")]);
+    let rows = imported
+        .items
+        .iter()
+        .filter(|it| it.result != RowResult::Unchanged)
+        .map(|it| {
+            let detail = if it.fields.is_empty() {
+                it.detail.clone()
+            } else {
+                it.fields.join(", ")
+            };
+            vec![
+                it.row.to_string(),
+                it.kind.clone(),
+                it.key.clone(),
+                it.result.to_string(),
+                detail,
+            ]
+        });
+    let rows = match Vec::from_iter(rows) {
+        rows if rows.is_empty() => String::new(),
+        rows => with_header(&["ROW", "KIND", "KEY", "RESULT", "DETAIL"], rows) + "\n",
+    };
+    let counts = [RowResult::Created, RowResult::Changed, RowResult::Unchanged].map(|result| {
+        format!(
+            "{} {result}",
+            imported
+                .items
+                .iter()
+                .filter(|it| it.result == result)
+                .count()
+        )
+    });
+    format!(
+        "{}\n{rows}{}\n",
+        with_header(&["COLUMN", "READ AS"], columns.collect()),
+        counts.join(", ")
+    )
+}

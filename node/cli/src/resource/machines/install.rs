@@ -1,0 +1,93 @@
+//! `muster machines install`.
+
+use clap::Args;
+use muster_client::Call;
+use muster_types::bulk::{BULK_INSTALL_MACHINES, InstallAll};
+use muster_types::machines::{INSTALL_MACHINE, InstallOrder};
+
+use super::power::{self, Pace};
+use crate::resource::boot::provide;
+use crate::resource::bulk::Many;
+use crate::resource::requests::forced;
+use crate::{Context, Error, media};
+
+/// What `install` takes.
+#[derive(Debug, Args)]
+pub struct InstallOptions {
+    /// Name, UUID, MAC or IP address of the machine.
+    #[arg(required_unless_present = "selector", conflicts_with = "selector")]
+    machine: Option<String>,
+    /// Install the machine with this bootenv.
+    #[arg(long, value_name = "NAME")]
+    bootenv: String,
+    /// Also boot the machine from the network now, by its controller. If the boot stalls, it is cycled again.
+    #[arg(long)]
+    power: bool,
+    /// Allow this many boots for the install [default: the setting `install_attempts`].
+    #[arg(long, value_name = "N")]
+    attempts: Option<u32>,
+    /// Order the install even if the machine cannot boot the bootenv as it is now.
+    #[arg(long)]
+    force: bool,
+    /// With -l or --where: also install machines that this bootenv has installed already.
+    #[arg(long)]
+    reinstall: bool,
+    #[command(flatten)]
+    pace: Pace,
+    #[command(flatten)]
+    many: Many,
+}
+
+pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error> {
+    let InstallOptions {
+        machine,
+        bootenv,
+        power,
+        attempts,
+        force,
+        reinstall,
+        pace,
+        many,
+    } = options;
+    provide(context, &bootenv, many.mode).await?;
+    media::before_install(context, &bootenv, many.mode).await?;
+    let waits = power && !pace.no_wait && !many.mode.dry_run;
+    let Some(machine) = machine else {
+        let batch = power.then(|| uuid::Uuid::new_v4().to_string());
+        let order = InstallAll {
+            bootenv,
+            attempts,
+            reinstall,
+            power,
+            at_once: power.then_some(pace.at_once),
+            batch: batch.clone(),
+        };
+        let call = forced(Call::to(&BULK_INSTALL_MACHINES, &[]), force);
+        let verb = if power {
+            "cycle and install"
+        } else {
+            "install"
+        };
+        let mut sent = many.send(context, ("machines", verb), call, order).await?;
+        if let Some(batch) = batch.filter(|_| waits) {
+            power::follow(context, &batch, &mut sent).await?;
+        }
+        return many.report(context, sent, !reinstall);
+    };
+    if power {
+        power::confirm_off(context, &machine, &many).await?;
+    }
+    let call = Call::to(&INSTALL_MACHINE, &[&machine]).body(&InstallOrder {
+        bootenv,
+        attempts,
+        power,
+    });
+    many.mode.write(context, forced(call, force), "").await?;
+    if waits {
+        let ending = power::ending(&power::wait_for(context, &machine).await?).map_err(|error| {
+            Error::PartlyDone(format!("{error}\nmuster: the install stays ordered, and begins when the machine next boots from the network"))
+        })?;
+        eprintln!("muster: {ending}");
+    }
+    Ok(())
+}

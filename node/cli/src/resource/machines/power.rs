@@ -1,0 +1,396 @@
+//! `muster machines power`: orders that machines are switched, and waits until each order has ended.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use futures::{StreamExt as _, TryStreamExt as _};
+use muster_client::{Call, Error as ClientError};
+use muster_model::{Batch, PowerAction};
+use muster_types::bulk::{BULK_POWER_MACHINES, PowerAll};
+use muster_types::power::{
+    CANCEL_POWER, GET_POWER, NewPowerOrder, ORDER_POWER, Power, PowerQuery, Progress, Switched,
+};
+use muster_types::selector::quoted;
+use muster_types::values::to_json;
+use serde_json::json;
+
+use crate::output::{aligned, shown};
+use crate::resource::bulk::{Many, Sending};
+use crate::resource::list::search;
+use crate::resource::requests::{pages, read};
+use crate::resource::select::Selector;
+use crate::{Context, Error, confirm};
+
+/// How long a node may take to ask a controller.
+pub const ASK_WAIT: Duration = Duration::from_secs(60);
+
+/// How many controllers `status` asks at a time.
+const ASKED_AT_ONCE: usize = 64;
+
+/// The first and the longest pause between two looks at orders.
+const LOOKS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(1));
+
+/// For how long no node may answer before the command stops waiting.
+const OUTAGE: Duration = Duration::from_secs(120);
+
+/// What can be done with the power of machines.
+#[derive(Debug, Subcommand)]
+pub enum PowerVerb {
+    /// Switch machines on.
+    On(Switching),
+    /// Switch machines off at once, without a shutdown.
+    Off(Switching),
+    /// Switch machines off, see that they are off, and switch them on.
+    Cycle(Switching),
+    /// Press the reset button of machines. A reset that is in doubt is never repeated.
+    Reset(Switching),
+    /// Ask controllers whether their machines are on.
+    ///
+    /// If one does not answer, the command shows what it said last, and when.
+    Status {
+        /// Name, UUID, MAC or IP address of the machine [default: all that have a controller].
+        #[arg(conflicts_with = "selector")]
+        machine: Option<String>,
+        #[command(flatten)]
+        selector: Selector,
+        /// Ask no controller, and show what each said last.
+        #[arg(long)]
+        cached: bool,
+    },
+    /// Cancel power orders that have not ended. What was sent already stays done.
+    Cancel {
+        /// Name, UUID, MAC or IP address of the machine.
+        #[arg(required_unless_present = "selector", conflicts_with = "selector")]
+        machine: Option<String>,
+        #[command(flatten)]
+        selector: Selector,
+    },
+}
+
+/// What the verbs that switch take.
+#[derive(Debug, Args)]
+pub struct Switching {
+    /// Name, UUID, MAC or IP address of the machine.
+    #[arg(required_unless_present = "selector", conflicts_with = "selector")]
+    machine: Option<String>,
+    #[command(flatten)]
+    pace: Pace,
+    #[command(flatten)]
+    many: Many,
+}
+
+/// How orders are carried out and waited for.
+#[derive(Debug, Args)]
+pub struct Pace {
+    /// With -l or --where: switch this many machines at a time.
+    #[arg(long, value_name = "N", default_value_t = Batch::AT_ONCE, value_parser = clap::value_parser!(u32).range(1..=i64::from(Batch::AT_ONCE_MAX)))]
+    pub at_once: u32,
+    /// End when the power orders are stored. The cluster carries them out either way.
+    #[arg(long)]
+    pub no_wait: bool,
+}
+
+pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
+    let (action, switching) = match verb {
+        PowerVerb::On(it) => (PowerAction::On, it),
+        PowerVerb::Off(it) => (PowerAction::Off, it),
+        PowerVerb::Cycle(it) => (PowerAction::Cycle, it),
+        PowerVerb::Reset(it) => (PowerAction::Reset, it),
+        PowerVerb::Status {
+            machine,
+            selector,
+            cached,
+        } => return status(context, machine, &selector, !cached).await,
+        PowerVerb::Cancel { machine, selector } => {
+            return cancel(context, machine, &selector).await;
+        }
+    };
+    let Switching {
+        machine,
+        pace,
+        many,
+    } = switching;
+    let Some(machine) = machine else {
+        let batch = uuid::Uuid::new_v4().to_string();
+        let order = PowerAll {
+            action,
+            at_once: Some(pace.at_once),
+            batch: Some(batch.clone()),
+        };
+        let call = Call::to(&BULK_POWER_MACHINES, &[]);
+        let mut sent = many
+            .send(
+                context,
+                ("machines", &format!("power {action}")),
+                call,
+                order,
+            )
+            .await?;
+        if !pace.no_wait && !many.mode.dry_run {
+            follow(context, &batch, &mut sent).await?;
+        }
+        return many.report(
+            context,
+            sent,
+            matches!(action, PowerAction::On | PowerAction::Off),
+        );
+    };
+    if action != PowerAction::On {
+        confirm_off(context, &machine, &many).await?;
+    }
+    let call = Call::to(&ORDER_POWER, &[&machine])
+        .body(&NewPowerOrder { action })
+        .newer();
+    if many.mode.dry_run || pace.no_wait {
+        return many
+            .mode
+            .write_briefly(context, call, &format!("{machine}: {action} is ordered"))
+            .await;
+    }
+    let ordered = context.client.ask(call).await?;
+    let power = wait_for(context, &ordered.uuid).await?;
+    if context.printer.for_programs() {
+        context.printer.object(&to_json(&power))?;
+    }
+    context.printer.done(&ending(&power)?)
+}
+
+/// On a terminal, asks before a machine is switched off that may be running.
+pub async fn confirm_off(context: &Context, machine: &str, many: &Many) -> Result<(), Error> {
+    if many.yes || many.mode.dry_run || !confirm::can_ask() {
+        return Ok(());
+    }
+    let power = ask(context, machine, true).await?;
+    match (&power.state, &power.problem) {
+        (Some(Switched::Off), None) => Ok(()),
+        (Some(Switched::On), None) => confirm::require(&format!(
+            "{} is on, and stops without a shutdown. Continue?",
+            power.machine
+        )),
+        _ => confirm::require(&format!(
+            "{} may be on, and stops without a shutdown. Continue?",
+            power.machine
+        )),
+    }
+}
+
+async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power, ClientError> {
+    let call = Call::to(&GET_POWER, &[machine])
+        .with(&PowerQuery { fresh })
+        .newer();
+    context
+        .client
+        .ask(if fresh { call.patience(ASK_WAIT) } else { call })
+        .await
+}
+
+/// The power of the machines that meet a condition, as it is stored.
+async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Error> {
+    let found = pages(
+        context,
+        search("machines", Some(condition)).query("fields", "power"),
+        None,
+    )
+    .await?;
+    found.iter().map(|it| read(&it["power"])).collect()
+}
+
+fn selected(selector: &Selector, condition: &str) -> Result<String, Error> {
+    Ok(selector
+        .condition()?
+        .map_or(condition.to_owned(), |it| format!("{condition} and ({it})")))
+}
+
+fn is_open(power: &Power) -> bool {
+    power.order.as_ref().is_some_and(|it| it.ended_at.is_none())
+}
+
+/// Looks until `look` has a result, also while nodes fail.
+async fn until<T>(look: impl AsyncFn() -> Result<Option<T>, Error>) -> Result<T, Error> {
+    let (mut pause, mut answered) = (LOOKS.0, tokio::time::Instant::now());
+    loop {
+        match look().await {
+            Ok(Some(result)) => return Ok(result),
+            Ok(None) => answered = tokio::time::Instant::now(),
+            Err(Error::Api(
+                ClientError::Unreachable { .. }
+                | ClientError::Problem {
+                    status: 502..=504, ..
+                },
+            )) if answered.elapsed() < OUTAGE => {}
+            Err(error) => {
+                eprintln!(
+                    "muster: the cluster has the power orders, and goes on with them; see `muster machines power status`"
+                );
+                return Err(error);
+            }
+        }
+        tokio::time::sleep(pause).await;
+        pause = (pause * 2).min(LOOKS.1);
+    }
+}
+
+/// The power of a machine when its order has ended.
+pub async fn wait_for(context: &Context, machine: &str) -> Result<Power, Error> {
+    until(async || Ok(Some(ask(context, machine, false).await?).filter(|it| !is_open(it)))).await
+}
+
+/// How the order of a machine has ended. It is an error unless it is done.
+pub fn ending(power: &Power) -> Result<String, Error> {
+    let order = power.order.clone().unwrap_or_default();
+    let (machine, why) = (&power.machine, order.why.unwrap_or_default());
+    match order.phase {
+        Progress::Done => Ok(format!("{machine}: {why}")),
+        Progress::Unknown => Err(Error::Failed(format!(
+            "{machine}: the outcome of `{}` is unknown: {why}",
+            order.action
+        ))),
+        phase => Err(Error::Failed(format!(
+            "{machine}: `{}` {phase}: {why}",
+            order.action
+        ))),
+    }
+}
+
+/// Waits for the orders of a batch, and puts how each has ended in place of its outcome.
+pub async fn follow(context: &Context, batch: &str, sent: &mut Sending) -> Result<(), Error> {
+    let of_batch = format!("power.order.batch={}", quoted(batch));
+    let bar = indicatif::ProgressBar::new(sent.outcomes.len() as u64);
+    until(async || {
+        let open = search(
+            "machines",
+            Some(&format!(
+                "{of_batch} and power.order.phase in (waiting, running)"
+            )),
+        );
+        let count = context
+            .client
+            .ask(
+                open.query("count", "true")
+                    .query("limit", "1")
+                    .query("fields", "name"),
+            )
+            .await?
+            .count;
+        bar.set_position(sent.outcomes.len().saturating_sub(count.unwrap_or(0)) as u64);
+        Ok((count.unwrap_or(0) == 0).then_some(()))
+    })
+    .await?;
+    bar.finish_and_clear();
+    let ended = std::collections::BTreeMap::from_iter(
+        stored(context, &of_batch)
+            .await?
+            .into_iter()
+            .map(|it| (it.machine.clone(), it)),
+    );
+    for item in &mut sent.outcomes {
+        let Some(power) = ended.get(&item.key) else {
+            continue;
+        };
+        let order = power.order.clone().unwrap_or_default();
+        *item =
+            item.with(json!({"outcome": order.phase, "reason": order.why, "state": power.state}))?;
+    }
+    Ok(())
+}
+
+async fn status(
+    context: &Context,
+    machine: Option<String>,
+    selector: &Selector,
+    fresh: bool,
+) -> Result<(), Error> {
+    let all = match &machine {
+        Some(machine) => vec![ask(context, machine, fresh).await?],
+        None if fresh => {
+            let known = stored(context, &selected(selector, "power")?).await?;
+            let asked = futures::stream::iter(&known).map(|it| ask(context, &it.uuid, true));
+            asked.buffered(ASKED_AT_ONCE).try_collect().await?
+        }
+        None => stored(context, &selected(selector, "power")?).await?,
+    };
+    match (
+        context.printer.for_programs() || context.printer.is_sheet(),
+        all.as_slice(),
+    ) {
+        (true, [one]) if machine.is_some() && !context.printer.is_sheet() => {
+            context.printer.object(&to_json(one))?
+        }
+        (true, _) => context.printer.list(
+            all.iter().map(to_json).collect(),
+            &["machine", "state", "seen_at", "problem"],
+        )?,
+        (false, []) => eprintln!(
+            "muster: no such machine has a controller; see `muster machines bmc set --help`"
+        ),
+        (false, _) => context.printer.text(&table(&all))?,
+    }
+    let failed = Vec::from_iter(all.iter().filter(|it| fresh && it.problem.is_some()));
+    match failed.as_slice() {
+        [] => Ok(()),
+        [one] if all.len() == 1 => Err(Error::Failed(one.problem.clone().unwrap_or_default())),
+        _ if failed.len() == all.len() => {
+            Err(Error::Failed("no controller can be used".to_owned()))
+        }
+        _ => Err(Error::PartlyDone(format!(
+            "{} of {} controllers cannot be used",
+            failed.len(),
+            all.len()
+        ))),
+    }
+}
+
+fn table(all: &[Power]) -> String {
+    let rows = all.iter().map(|it| {
+        let order = it
+            .order
+            .as_ref()
+            .map(|it| format!("{} {}", it.action, it.phase));
+        let state = it.state.as_ref().map_or("unknown", Switched::as_str);
+        vec![
+            it.machine.clone(),
+            state.to_owned(),
+            shown("seen_at", &it.seen_at),
+            shown("", &order),
+            it.problem.clone().unwrap_or("-".to_owned()),
+        ]
+    });
+    let header = ["MACHINE", "POWER", "SEEN AT", "LAST ORDER", "PROBLEM"]
+        .map(str::to_owned)
+        .to_vec();
+    aligned(std::iter::once(header).chain(rows).collect())
+}
+
+async fn cancel(
+    context: &Context,
+    machine: Option<String>,
+    selector: &Selector,
+) -> Result<(), Error> {
+    let call = |machine: &str| Call::to(&CANCEL_POWER, &[machine]).newer();
+    if let Some(machine) = machine {
+        context.client.send(call(&machine)).await?;
+        return context
+            .printer
+            .done(&format!("the power order of {machine} is cancelled"));
+    }
+    let open = stored(
+        context,
+        &selected(selector, "power.order.phase in (waiting, running)")?,
+    )
+    .await?;
+    let cancelled = futures::stream::iter(&open).map(async |it| {
+        match context.client.send(call(&it.uuid)).await {
+            // It has ended in the meantime.
+            Err(ClientError::Problem { status: 409, .. }) => Ok(0),
+            other => other.map(|_| 1),
+        }
+    });
+    let counts: Vec<usize> = cancelled
+        .buffer_unordered(ASKED_AT_ONCE)
+        .try_collect()
+        .await?;
+    context.printer.done(&format!(
+        "{} power orders are cancelled",
+        counts.iter().sum::<usize>()
+    ))
+}

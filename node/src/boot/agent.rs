@@ -1,0 +1,247 @@
+//! Hears the agents of machines in the discovery system, on the TLS port. They have no login, so only the card that
+//! holds the address of the request counts as proved.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{ConnectInfo, Request, State as Shared};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse as _, Response};
+use muster_raft::Cluster;
+use muster_render::machine_token;
+use muster_storage::command::DiscoveryCommand;
+use muster_storage::model::{Mac, Machine, Sighting, SubnetMode};
+use muster_storage::state::{BootClient, BootTarget, DISCOVERY, Judgement};
+use muster_storage::{Actor, Proposal, State, Timestamp, journal};
+use muster_types::agent::{REPORT_MAX, Reply, Report};
+use tokio::time::timeout;
+
+use super::http::refusal;
+use super::tree::leased_to;
+
+/// How long a report may take to arrive, and to be stored.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The least time between two writes for one agent, and the longest while it waits, in seconds.
+const WRITE_SECS: (u64, u64) = (2, 24 * 3600);
+
+/// How many reports a cluster should get in a second, and the shortest and longest pause of an agent in seconds.
+const PACE: (usize, u64, u64) = (100, 2, 120);
+
+pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -> Response {
+    let (head, body) = request.into_parts();
+    let body = timeout(PATIENCE, axum::body::to_bytes(body, REPORT_MAX)).await;
+    let report = body
+        .ok()
+        .and_then(|it| serde_json::from_slice::<Report>(&it.ok()?).ok());
+    let peer = head
+        .extensions
+        .get::<ConnectInfo<SocketAddr>>()
+        .map(|it| it.ip().to_canonical());
+    let (Some(report), Some(IpAddr::V4(address))) = (report, peer) else {
+        return refusal(
+            StatusCode::BAD_REQUEST,
+            "send the report of an agent, by IPv4",
+        );
+    };
+    if !cluster.has_quorum() {
+        return refusal(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "this node has no quorum; ask another one",
+        );
+    }
+    let Ok(mac) = report.mac.parse::<Mac>() else {
+        return refusal(StatusCode::BAD_REQUEST, "the report names no card");
+    };
+    let sighting = Sighting {
+        mac,
+        address,
+        agent: journal::digest(report.secret.as_bytes()),
+        hardware: report.hardware.tidied(),
+    };
+    let machine = cluster.read(|state| Some(state.machine_with_mac(mac)?.uuid));
+    let has_token = machine.is_some_and(|it| machine_token::is_good(&cluster, it, &report.token));
+    let now = cluster.now();
+    let (reply, write) = match cluster.read(|state| decide(state, sighting, has_token, now)) {
+        Ok(decision) => decision,
+        Err(why) => return refusal(StatusCode::FORBIDDEN, why),
+    };
+    if let Some((actor, command)) = write {
+        let proposal = Proposal {
+            actor,
+            ..cluster.own_proposal(command.into())
+        };
+        match timeout(PATIENCE, cluster.propose(proposal)).await {
+            Ok(Ok(outcome)) => cluster.applied(outcome.revision).await,
+            _ => {
+                return refusal(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    "the report cannot be stored now; try again",
+                );
+            }
+        }
+    }
+    Json(reply).into_response()
+}
+
+/// The reply, and what to write in whose name.
+type Decision = (Reply, Option<(Actor, DiscoveryCommand)>);
+
+fn decide(
+    state: &State,
+    sighting: Sighting,
+    has_token: bool,
+    now: Timestamp,
+) -> Result<Decision, &'static str> {
+    if state.schema() < 5 {
+        return Err("this cluster cannot store reports yet; run `muster cluster finalize`");
+    }
+    let (mac, subnet) = (
+        sighting.mac,
+        state.subnet_with(&[sighting.address], sighting.address),
+    );
+    let is_its = holds(state, mac, sighting.address);
+    let (mut reply, write) = match state.machine_with_mac(mac) {
+        Some(machine) => {
+            let known = state
+                .inventory(machine.uuid)
+                .is_some_and(|it| it.sighting.agent == sighting.agent);
+            if !(has_token || known || is_its) {
+                return Err("this address does not belong to the card of the report");
+            }
+            of_known(
+                state,
+                machine,
+                Some(sighting).filter(|_| has_token || known),
+                now,
+            )
+        }
+        None if !is_its => return Err("this address does not belong to the card of the report"),
+        None if subnet.is_some_and(|it| it.discovery) => of_unknown(state, sighting, now),
+        None => (restart("discovery is off on this subnet"), None),
+    };
+    let (per_second, least, most) = PACE;
+    let pause = u64::try_from(state.agents() / per_second)
+        .unwrap_or(most)
+        .clamp(least, most);
+    reply.again_secs = if write.is_some() { 1 } else { pause };
+    Ok((reply, write))
+}
+
+/// Whether a card has an address: by its lease, or because another DHCP server gives out the addresses there.
+fn holds(state: &State, mac: Mac, address: Ipv4Addr) -> bool {
+    let is_foreign = state
+        .subnet_with(&[address], address)
+        .is_some_and(|it| it.mode == SubnetMode::Proxy);
+    leased_to(state, address.into()).map_or(is_foreign, |holder| holder == mac)
+}
+
+fn restart(why: &str) -> Reply {
+    Reply {
+        restart: true,
+        ..wait(why)
+    }
+}
+
+fn wait(why: &str) -> Reply {
+    Reply {
+        say: why.to_owned(),
+        ..Reply::default()
+    }
+}
+
+/// `sighting` is there if the agent has proved that it runs on this machine.
+fn of_known(
+    state: &State,
+    machine: &Machine,
+    sighting: Option<Sighting>,
+    now: Timestamp,
+) -> Decision {
+    let stored = state.inventory(machine.uuid);
+    let news = sighting.filter(|new| {
+        stored.is_none_or(|it| !it.says(new) && it.seen_at.plus_secs(WRITE_SECS.0) <= now)
+    });
+    let write = news.map(|sighting| {
+        (
+            Actor(format!("machine:{}", machine.uuid)),
+            DiscoveryCommand::Inventory {
+                machine: machine.uuid,
+                sighting,
+            },
+        )
+    });
+    let is_switched = state
+        .power(machine.uuid)
+        .is_some_and(|it| it.open_order().is_some());
+    let plan = machine
+        .macs
+        .first()
+        .map(|mac| state.boot_plan(&BootClient { mac: *mac }).target);
+    let reply = match plan {
+        _ if machine.bootenv == DISCOVERY || is_switched => wait(&format!(
+            "this is machine {}; it waits for an install",
+            machine.name
+        )),
+        // It could only wait for longer after a restart.
+        Some(BootTarget::Hold { .. }) => wait(&format!(
+            "this is machine {0}; it waits, see: muster boot explain {0}",
+            machine.name
+        )),
+        _ => restart(&format!(
+            "this is machine {}; it boots {}",
+            machine.name, machine.bootenv
+        )),
+    };
+    (reply, write)
+}
+
+fn of_unknown(state: &State, sighting: Sighting, now: Timestamp) -> Decision {
+    let (mac, agent) = (sighting.mac, sighting.agent);
+    let own = Actor(format!("discovered:{mac}"));
+    let found = match state.discovered_as(&sighting) {
+        Some(found) if found.ignored => {
+            return (restart("this machine is ignored, and boots its disk"), None);
+        }
+        Some(found)
+            if found.sighting == sighting && now < found.seen_at.plus_secs(WRITE_SECS.1) =>
+        {
+            found
+        }
+        Some(found) if now < found.seen_at.plus_secs(WRITE_SECS.0) => {
+            return (wait("reporting"), None);
+        }
+        None if state.check_room_to_discover(now).is_err() => {
+            return (
+                wait("too many machines are being discovered; this one waits"),
+                None,
+            );
+        }
+        _ => {
+            return (
+                wait("reporting"),
+                Some((own, DiscoveryCommand::Found(sighting))),
+            );
+        }
+    };
+    let actor = match state.judge(found, now) {
+        // The reason names objects of the site, and this machine is a stranger.
+        Judgement::Wait(_) => {
+            return (
+                wait(&format!(
+                    "this machine is discovered; to accept it, run: muster machines accept {mac}"
+                )),
+                None,
+            );
+        }
+        Judgement::Accept {
+            rule: Some(rule), ..
+        }
+        | Judgement::OverLimit(rule) => Actor(format!("rule:{}", rule.name)),
+        Judgement::Accept { machine, .. } => Actor(format!("expected:{}", machine.name)),
+    };
+    (
+        wait("reporting"),
+        Some((actor, DiscoveryCommand::Judge { mac, agent })),
+    )
+}

@@ -1,0 +1,87 @@
+//! What keeps machines from being switched or discovered.
+
+use muster_storage::state::DISCOVERED_MAX;
+
+use super::super::machines::Machines;
+use super::cluster::MANY;
+use super::{Finding, Severity, found};
+
+pub fn findings(facts: &Machines) -> Vec<Finding> {
+    let warning = |check, finding: String, meaning, next: &str| {
+        found(Severity::Warning, check, finding, meaning, next)
+    };
+    let paused = facts.is_paused.then(|| {
+        let finding = "this cluster was restored, and is paused".to_owned();
+        warning(
+            "power",
+            finding,
+            "it switches no machine, and applies no rule",
+            "make sure that the old cluster is gone, then run `muster cluster resume`",
+        )
+    });
+    let problems = facts.problems.iter().map(|(cause, (names, first))| {
+        let finding = format!(
+            "the controllers of {} machines cannot be used; for `{}`: {first}",
+            names.len(),
+            names.first().map_or("", |it| it)
+        );
+        warning(
+            "power",
+            finding,
+            "these machines cannot be switched",
+            &format!("see `muster machines power status --cached --where power.cause={cause}`"),
+        )
+    });
+    let sharing = facts.sharing.iter().take(MANY).map(|names| {
+        let finding = format!(
+            "machines {} have the same controller",
+            names
+                .iter()
+                .take(MANY)
+                .cloned()
+                .collect::<Vec<_>>()
+                .join(", ")
+        );
+        warning(
+            "power",
+            finding,
+            "an order for one of them may switch another",
+            "correct the address with `muster machines bmc set`",
+        )
+    });
+    let without_medium = facts.without_medium.iter().take(MANY).map(|subnet| {
+        let finding = format!("subnet `{subnet}` has discovery, but there is no discovery system");
+        warning(
+            "discovery",
+            finding,
+            "unknown machines wait in their boot loader",
+            "run `muster media add discovery`",
+        )
+    });
+    let idle = facts.has_idle_rules.then(|| {
+        let finding = "there are rules, but no subnet has discovery".to_owned();
+        warning(
+            "discovery",
+            finding,
+            "no machine comes to the rules",
+            "run `muster subnets patch NAME -p 'discovery: true'`",
+        )
+    });
+    let full = (facts.discovered >= DISCOVERED_MAX).then(|| {
+        let finding = format!("the list of discovered machines is full, with {DISCOVERED_MAX}");
+        warning(
+            "discovery",
+            finding,
+            "no further machine is discovered",
+            "see `muster machines discovered`, and accept or forget some",
+        )
+    });
+    paused
+        .into_iter()
+        .chain(problems)
+        .chain(sharing)
+        .chain(without_medium)
+        .chain(idle)
+        .chain(full)
+        .collect()
+}

@@ -1,0 +1,75 @@
+//! The facts about controllers and discovery.
+
+use std::collections::BTreeMap;
+
+use muster_storage::State;
+use muster_storage::model::{BmcCause, DiscoveryRule, Machine, Subnet};
+use muster_storage::state::DISCOVERY;
+
+/// What the state says about controllers and discovery.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Machines {
+    /// Whether the cluster is paused, and has controllers or rules.
+    pub is_paused: bool,
+    /// For each kind of problem: the machines whose controllers have it, and what the first one says.
+    pub problems: BTreeMap<BmcCause, (Vec<String>, String)>,
+    /// The names of machines that have the same controller.
+    pub sharing: Vec<Vec<String>>,
+    /// The subnets with discovery, if nothing is there to boot.
+    pub without_medium: Vec<String>,
+    /// Whether there are rules, and no subnet has discovery.
+    pub has_idle_rules: bool,
+    /// How many machines are on the list of discovered ones.
+    pub discovered: usize,
+}
+
+impl Machines {
+    /// Reads them.
+    pub fn of(state: &State) -> Self {
+        let (mut facts, mut by_address) = (Self::default(), BTreeMap::<&str, Vec<String>>::new());
+        for power in state.powers() {
+            let Some(Machine {
+                name,
+                bmc: Some(bmc),
+                ..
+            }) = state.machine_with_uuid(power.machine)
+            else {
+                continue;
+            };
+            by_address
+                .entry(&bmc.address)
+                .or_default()
+                .push(name.clone());
+            if let Some(problem) = &power.problem {
+                let known = facts
+                    .problems
+                    .entry(problem.cause)
+                    .or_insert_with(|| (Vec::new(), problem.detail.clone()));
+                known.0.push(name.clone());
+            }
+        }
+        let discovering = Vec::from_iter(
+            state
+                .all::<Subnet>()
+                .filter(|it| it.discovery)
+                .map(|it| it.name.clone()),
+        );
+        let has_rules = state.all::<DiscoveryRule>().next().is_some();
+        Self {
+            is_paused: state.is_paused()
+                && (has_rules || !by_address.is_empty() || !discovering.is_empty()),
+            sharing: by_address.into_values().filter(|it| it.len() > 1).collect(),
+            has_idle_rules: has_rules && discovering.is_empty(),
+            without_medium: if state
+                .bootenv(DISCOVERY)
+                .is_some_and(|it| state.lacking(it, None).is_empty())
+            {
+                Vec::new()
+            } else {
+                discovering
+            },
+            discovered: state.all_discovered().len(),
+            ..facts
+        }
+    }
+}

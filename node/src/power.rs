@@ -1,0 +1,43 @@
+//! The leader's work with controllers: it carries out power orders, and polls for the state of machines.
+//!
+//! Only the fence in `State::apply` keeps two nodes from sending at once, so a node that wrongly believes that it leads
+//! does no harm.
+
+mod orders;
+mod polls;
+
+use metrics::{counter, describe_counter};
+use muster_api::Shared;
+use muster_raft::Cluster;
+use muster_storage::State;
+use muster_storage::model::PowerPhase;
+
+const ORDERS: &str = "muster_power_orders_total";
+const POLLS: &str = "muster_bmc_polls_total";
+
+/// Describes the metrics, and starts each at 0.
+pub fn describe() {
+    describe_counter!(
+        ORDERS,
+        "Power orders that this node has ended, by outcome: done, failed, unknown"
+    );
+    describe_counter!(
+        POLLS,
+        "Readings that this node has taken of controllers by itself, by outcome: answered, failed"
+    );
+    for outcome in [PowerPhase::Done, PowerPhase::Failed, PowerPhase::Unknown] {
+        counter!(ORDERS, "outcome" => outcome.to_string()).increment(0);
+    }
+    for outcome in ["answered", "failed"] {
+        counter!(POLLS, "outcome" => outcome).increment(0);
+    }
+}
+
+/// Never ends.
+pub async fn run(app: Shared) {
+    tokio::join!(orders::run(&app.cluster), polls::run(&app));
+}
+
+fn is_in_charge(cluster: &Cluster) -> bool {
+    cluster.is_leader() && cluster.has_quorum() && !cluster.read(State::is_paused)
+}

@@ -1,0 +1,220 @@
+//! Begins the orders that are due, takes the turns for their steps, and reports how they ended.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use metrics::counter;
+use muster_api::controllers;
+use muster_bmc::Session;
+use muster_bmc::order::{Ending, Fence, carry_out};
+use muster_raft::Cluster;
+use muster_storage::command::{Claimant, PowerCommand};
+use muster_storage::model::{
+    BmcIdentity, Machine, Power, PowerOrder, PowerPhase, PowerState, PowerStep, Reading, Step, Turn,
+};
+use muster_storage::{State, Timestamp};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+use uuid::Uuid;
+
+const TICK: Duration = Duration::from_millis(200);
+
+/// The most orders that a node works on at a time. Each has a socket.
+const WORKING_MAX: usize = 1024;
+
+/// For how long an order counts against its batch before it has sent anything. Slow and dead controllers then no
+/// longer hold up the others.
+const FIRST_ANSWER: Duration = Duration::from_secs(1);
+
+/// For how long a machine of a batch keeps its place after it is on, because it draws most current then.
+const INRUSH: Duration = Duration::from_secs(3);
+
+/// How often, and with which pause, a report is proposed.
+const REPORTS: (u32, Duration) = (10, Duration::from_secs(1));
+
+pub async fn run(cluster: &Cluster) {
+    let (mut tasks, mut begun) = (JoinSet::new(), HashMap::new());
+    loop {
+        sleep(TICK).await;
+        while tasks.try_join_next().is_some() {}
+        begun.retain(|_, (_, task): &mut (Instant, tokio::task::AbortHandle)| !task.is_finished());
+        if !super::is_in_charge(cluster) {
+            continue;
+        }
+        let (now, age) = (cluster.now(), |machine| {
+            begun.get(&machine).map(|(at, _)| at.elapsed())
+        });
+        let due =
+            cluster.read(|state| due(state, now, age, WORKING_MAX.saturating_sub(begun.len())));
+        for job in due {
+            begun.insert(
+                job.machine.uuid,
+                (Instant::now(), tasks.spawn(work(cluster.clone(), job))),
+            );
+        }
+    }
+}
+
+struct Job {
+    machine: Machine,
+    power: Power,
+    order: PowerOrder,
+    is_uefi: bool,
+}
+
+/// The orders to begin now. `age` says for how long this node has worked on a machine, if it does.
+fn due(
+    state: &State,
+    now: Timestamp,
+    age: impl Fn(Uuid) -> Option<Duration>,
+    most: usize,
+) -> Vec<Job> {
+    let (mut jobs, mut starting) = (Vec::new(), HashMap::<&str, u32>::new());
+    let (begun, others): (Vec<_>, Vec<_>) = state
+        .open_power_orders()
+        .partition(|(it, _)| age(it.machine).is_some());
+    for (power, order) in begun.into_iter().chain(others) {
+        let age = age(power.machine);
+        if age.is_some_and(|it| it >= FIRST_ANSWER) || power.turn.is_some_and(|it| it.is_kept(now))
+        {
+            continue;
+        }
+        if let Some(batch) = order.batch.as_ref().filter(|_| order.step.is_none()) {
+            let count = starting.entry(&batch.name).or_default();
+            if *count >= state.room_in(batch) {
+                continue;
+            }
+            *count += 1;
+        }
+        if let Some(machine) = state
+            .machine_with_uuid(power.machine)
+            .filter(|_| age.is_none() && jobs.len() < most)
+        {
+            let is_uefi = is_uefi(state, machine);
+            jobs.push(Job {
+                machine: machine.clone(),
+                power: power.clone(),
+                order: order.clone(),
+                is_uefi,
+            });
+        }
+    }
+    jobs
+}
+
+/// By the last loader that the machine fetched, or else by its hardware. Nearly all servers have UEFI.
+fn is_uefi(state: &State, machine: &Machine) -> bool {
+    let mut facts = state
+        .timeline(machine.uuid)
+        .into_iter()
+        .flat_map(|it| it.facts.iter().rev());
+    let by_loader = facts.find_map(|fact| match &fact.step {
+        Step::Loader { name } if name.to_lowercase().ends_with(".efi") => Some(true),
+        Step::Loader { name } if name.ends_with("pxe") || name.ends_with(".0") => Some(false),
+        _ => None,
+    });
+    by_loader.unwrap_or_else(|| {
+        state
+            .inventory(machine.uuid)
+            .is_none_or(|it| it.sighting.hardware.firmware != "bios")
+    })
+}
+
+async fn work(
+    cluster: Cluster,
+    Job {
+        machine,
+        power,
+        order,
+        is_uefi,
+    }: Job,
+) {
+    let by = Claimant {
+        machine: machine.uuid,
+        order: order.order,
+        node: cluster.node_id(),
+        turn: None,
+    };
+    let mut fence = Quorum {
+        cluster: &cluster,
+        by,
+    };
+    let ending = match controllers::target(&cluster, &machine) {
+        Ok(target) => {
+            let mut session = Session::new(target);
+            let ending = carry_out(&mut session, &mut fence, (&power, &order), is_uefi).await;
+            session.close().await;
+            ending
+        }
+        Err(problem) => Some(Ending {
+            phase: PowerPhase::Failed,
+            why: problem.detail.clone(),
+            status: None,
+            problem: Some(problem),
+        }),
+    };
+    let Some(Ending {
+        phase,
+        why,
+        status,
+        problem,
+    }) = ending
+    else {
+        // The order is begun again when this task has ended.
+        return sleep(REPORTS.1).await;
+    };
+    let state = status.as_ref().map(|it| (it.state, cluster.now()));
+    if order.batch.is_some()
+        && fence.by.turn.is_some()
+        && state.is_some_and(|(it, _)| it == PowerState::On)
+    {
+        sleep(INRUSH).await;
+    }
+    let reading = (state.is_some() || problem.is_some()).then(|| Reading {
+        machine: machine.uuid,
+        address: machine.bmc.map(|it| it.address).unwrap_or_default(),
+        state,
+        identity: status.map(|it| it.identity).unwrap_or_default(),
+        problem,
+    });
+    tracing::info!(machine = machine.name, action = %order.action, outcome = %phase, why, "a power order has ended");
+    let report = PowerCommand::Report {
+        by: fence.by,
+        phase,
+        why,
+        reading,
+    };
+    for _ in 0..REPORTS.0 {
+        if let Ok(outcome) = cluster
+            .propose(cluster.own_proposal(report.clone().into()))
+            .await
+        {
+            counter!(super::ORDERS, "outcome" => phase.to_string())
+                .increment(outcome.result.is_ok().into());
+            return cluster.applied(outcome.revision).await;
+        }
+        sleep(REPORTS.1).await;
+    }
+}
+
+/// Takes turns by the log.
+struct Quorum<'a> {
+    cluster: &'a Cluster,
+    by: Claimant,
+}
+
+impl Fence for Quorum<'_> {
+    async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> bool {
+        let take = PowerCommand::Take {
+            by: self.by,
+            step,
+            identity: identity.clone(),
+        };
+        let proposed = self.cluster.propose(self.cluster.own_proposal(take.into()));
+        match timeout(Duration::from_secs(Turn::SEND_SECS), proposed).await {
+            Ok(Ok(outcome)) if outcome.result.is_ok() => self.by.turn.replace(outcome.revision),
+            _ => return false,
+        };
+        true
+    }
+}

@@ -1,0 +1,150 @@
+//! Asks each controller for its state every two minutes. Only changes are written.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use metrics::counter;
+use muster_api::{Shared, controllers};
+use muster_storage::State;
+use muster_storage::model::{BmcCause, Machine, Reading};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+use uuid::Uuid;
+
+const TICK: Duration = Duration::from_secs(1);
+
+/// The time between two polls of a controller that answers.
+const EVERY: Duration = Duration::from_secs(120);
+
+/// The first and the longest pause for one that does not. It doubles each time.
+const AFTER_FAILURE: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(1800));
+
+/// The most polls at a time, and the most that begin in one tick.
+const POLLS_MAX: (usize, usize) = (1024, 200);
+
+/// What the leader remembers of one controller.
+struct Polled {
+    /// None while it is being asked.
+    due: Option<Instant>,
+    failures: u32,
+    system: Option<String>,
+    /// Its last answer. This is stored when it stops answering, so that people see how old the state is.
+    answered: Option<Reading>,
+}
+
+pub async fn run(app: &Shared) {
+    let (mut polls, mut all) = (JoinSet::new(), HashMap::<Uuid, Polled>::new());
+    loop {
+        sleep(TICK).await;
+        if !super::is_in_charge(&app.cluster) {
+            (polls, all) = Default::default();
+            continue;
+        }
+        let mut readings = Vec::new();
+        while let Some(Ok((reading, system))) = polls.try_join_next() {
+            let Reading { machine, .. } = reading;
+            readings.extend(
+                all.get_mut(&machine)
+                    .and_then(|it| it.took(reading, system)),
+            );
+        }
+        controllers::store(&app.cluster, readings).await;
+        let room = POLLS_MAX.0.saturating_sub(polls.len()).min(POLLS_MAX.1);
+        for (machine, mut system) in app.cluster.read(|state| due(state, &mut all, room)) {
+            let app = app.clone();
+            polls.spawn(async move {
+                (
+                    app.controllers
+                        .read(&app.cluster, &machine, &mut system)
+                        .await,
+                    system,
+                )
+            });
+        }
+    }
+}
+
+/// The machines to poll now, each with the path of its system.
+fn due(
+    state: &State,
+    all: &mut HashMap<Uuid, Polled>,
+    room: usize,
+) -> Vec<(Machine, Option<String>)> {
+    let (now, mut due) = (Instant::now(), Vec::new());
+    if all.len() > 2 * state.powers().count() {
+        all.retain(|machine, _| state.power(*machine).is_some());
+    }
+    for power in state.powers() {
+        // Machines are spread over the time by their UUIDs, so that a new leader does not ask all at once.
+        let first =
+            || EVERY.mul_f64(f64::from(power.machine.as_u128() as u16) / f64::from(u16::MAX));
+        let polled = all.entry(power.machine).or_insert_with(|| Polled {
+            due: Some(now + first()),
+            failures: 0,
+            system: None,
+            answered: None,
+        });
+        let is_new = power.state.is_none() && power.problem.is_none();
+        // More wrong passwords would lock the user out.
+        let is_refused = power
+            .problem
+            .as_ref()
+            .is_some_and(|it| it.cause == BmcCause::Login);
+        if due.len() >= room
+            || is_refused
+            || power.open_order().is_some()
+            || polled.due.is_none_or(|at| at > now && !is_new)
+        {
+            continue;
+        }
+        if is_new {
+            (polled.failures, polled.system, polled.answered) = (0, None, None);
+        }
+        if let Some(machine) = state
+            .machine_with_uuid(power.machine)
+            .filter(|it| it.bmc.is_some())
+        {
+            polled.due = None;
+            due.push((machine.clone(), polled.system.take()));
+        }
+    }
+    due
+}
+
+impl Polled {
+    /// Returns what to store. One lost poll of a controller that answered before is no news.
+    fn took(&mut self, reading: Reading, system: Option<String>) -> Option<Reading> {
+        let outcome = if reading.problem.is_none() {
+            "answered"
+        } else {
+            "failed"
+        };
+        counter!(super::POLLS, "outcome" => outcome).increment(1);
+        self.system = system;
+        let Some(problem) = &reading.problem else {
+            (self.due, self.failures, self.answered) =
+                (Some(Instant::now() + EVERY), 0, Some(reading.clone()));
+            return Some(reading);
+        };
+        let pause = AFTER_FAILURE
+            .0
+            .saturating_mul(2_u32.saturating_pow(self.failures))
+            .min(AFTER_FAILURE.1);
+        (self.due, self.failures) = (
+            Some(Instant::now() + pause),
+            self.failures.saturating_add(1),
+        );
+        match self
+            .answered
+            .clone()
+            .filter(|it| it.address == reading.address)
+        {
+            Some(_) if self.failures == 1 && problem.cause == BmcCause::Unreachable => None,
+            Some(answered) => Some(Reading {
+                problem: reading.problem,
+                ..answered
+            }),
+            None => Some(reading),
+        }
+    }
+}
