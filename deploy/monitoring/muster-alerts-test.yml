@@ -407,6 +407,36 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterBootsStall", alertstate="firing", severity="warning", cluster="s"}', value: 1}
+  - name: MusterPowerFailed
+    interval: 1m
+    input_series:
+      - {series: 'muster_alerts_total{cluster="s", instance="n1", job="muster", trouble="power_failed"}', values: '0+0x10 1+0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterPowerFailed", alertstate="firing"}', eval_time: 10m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterPowerFailed", alertstate="firing"}'
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterPowerFailed", alertstate="firing", severity="warning", cluster="s"}', value: 1}
+  - name: MusterControllersUnusable
+    interval: 1m
+    input_series:
+      - {series: 'muster_bmc_problems{cluster="s", instance="n1", job="muster", cause="login"}', values: '0+0x10 2+0x80'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterControllersUnusable", alertstate="firing"}', eval_time: 60m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterControllersUnusable", alertstate="firing"}'
+        eval_time: 80m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterControllersUnusable", alertstate="firing", severity="warning", cluster="s", cause="login"}', value: 1}
+  - name: MusterDiscoveryNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'muster_discovered_machines{cluster="s", instance="n1", job="muster"}', values: '40+0x10 4500+0x30'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterDiscoveryNearlyFull", alertstate="firing"}', eval_time: 15m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterDiscoveryNearlyFull", alertstate="firing"}'
+        eval_time: 30m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterDiscoveryNearlyFull", alertstate="firing", severity="warning", cluster="s"}', value: 1}
   - name: MusterBootErrors
     interval: 1m
     input_series:

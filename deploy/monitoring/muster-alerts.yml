@@ -428,6 +428,36 @@ groups:
             `muster machines timeline NAME` shows the last step. Look at the console of the machine. If many machines
             stall at once, check the switch.
 
+      - alert: MusterPowerFailed
+        expr: sum by (cluster) (increase(muster_alerts_total{trouble="power_failed"}[30m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A machine in cluster {{ $labels.cluster }} was not switched as ordered."
+          description: A power order failed, or nobody knows what came of it. Muster does not repeat it.
+          action: >-
+            Run `muster events list`. The event `alert` has the machine and the reason. Check `muster machines power
+            status NAME` before you order it again.
+
+      - alert: MusterControllersUnusable
+        expr: max by (cluster, cause) (muster_bmc_problems) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} controllers in cluster {{ $labels.cluster }} cannot be used ({{ $labels.cause }})."
+          description: Their machines cannot be switched, and what Muster shows of their power is old.
+          action: >-
+            `muster machines power status --cached --where power.cause` lists them. Then see docs/operate/power.md, "When
+            a controller cannot be used".
+
+      - alert: MusterDiscoveryNearlyFull
+        expr: max by (cluster) (muster_discovered_machines) > 4000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} discovered machines are waiting in cluster {{ $labels.cluster }}."
+          description: At 5,000, no further machine is discovered. One host may be reporting under many MACs.
+          action: Run `muster machines discovered`, and accept or forget some.
+
       - alert: MusterBootErrors
         expr: >-
           sum by (cluster, instance) (increase(muster_boot_requests_total{status=~"5.."}[10m])) > 10
