@@ -13,6 +13,7 @@ mod identity;
 mod installs;
 mod labels;
 mod leases;
+mod machines;
 mod members;
 mod names;
 mod objects;

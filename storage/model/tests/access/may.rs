@@ -1,6 +1,6 @@
 //! The decision itself, as a table.
 
-use muster_model::access::Verb::{Admin, Delete, Install, Read, Secrets, Use, Write};
+use muster_model::access::Verb::{Admin, Delete, Install, Power, Read, Secrets, Use, Write};
 use muster_model::access::{Rights, Scope, Target, Verb};
 use muster_model::{Command, Token};
 use serde_json::json;
@@ -26,6 +26,11 @@ fn rules_allow_what_they_name_and_nothing_else() {
         ("read *", Secrets, &Target::all(Scope::Backups), false),
         ("admin machines", Secrets, &m1, true),
         ("admin machines", Admin, &Target::any(Scope::Cluster), false),
+        ("power machines", Power, &m1, true),
+        ("power machines", Write, &m1, false),
+        ("write,delete,install,render,secrets *", Power, &m1, false),
+        ("admin machines", Power, &m1, false),
+        ("admin *", Power, &m1, true),
         ("install machines rack=r1", Install, &m1, true),
         ("install machines rack=r1", Install, &m2, false),
         ("install machines rack=r1", Install, &any, true),

@@ -1,8 +1,8 @@
 //! The rights that writes need, as a table.
 
 use muster_model::access::{Denied, Rights};
-use muster_model::command::PutMode;
-use muster_model::{Command, Token};
+use muster_model::command::{DiscoveryCommand, PowerCommand, PutMode};
+use muster_model::{Command, Mac, PowerAction, Token};
 use serde_json::json;
 
 use super::{change, delete, eve, put, racks, role, token};
@@ -82,6 +82,47 @@ fn rights_follow_labels_fields_and_references() {
         ("write,delete *", Command::RevokeJoinTokens, "`admin` on cluster"),
     ];
     let mut site = racks();
+    for (rules, command, expected) in cases {
+        let decided = eve(&mut site, rules).check(&site.state, &command);
+        let said = decided.map_or_else(|denied| denied.to_string(), |()| "allowed".to_owned());
+        assert!(said.contains(expected), "{rules}: {command:?}: {said}");
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn power_and_discovery_need_rights_of_their_own() {
+    let mut site = racks();
+    let bmc = json!({"address": "10.0.1.1", "user": "root", "password_sealed": {"key": 1, "octets": "01"}});
+    site.run(change(&site, "machine", "m2", json!({"bmc": bmc})));
+    let off = |name| {
+        let machine = site.state.machine(name).unwrap().uuid;
+        Command::from(PowerCommand::Order { machine, action: PowerAction::Off, batch: None })
+    };
+    let set = |name, bmc| change(&site, "machine", name, json!({"bmc": bmc}));
+    let expected = |bmc| put("expected", json!({"name": "m9", "serial": "7XK2Q53", "bmc": bmc}));
+    let ignore = || Command::from(DiscoveryCommand::Ignore { mac: Mac([0x52; 6]) });
+    let cases = [
+        ("power machines rack=r1", off("m1"), "allowed"),
+        ("power machines rack=r1", off("m2"), "does not exist"),
+        ("admin machines", off("m1"), "`power`"),
+        ("write machines", set("m1", bmc.clone()), "`power`"),
+        ("write machines", set("m2", json!(null)), "`power`"),
+        ("write machines", change(&site, "machine", "m2", json!({"description": "new"})), "allowed"),
+        ("write,power machines", set("m1", bmc.clone()), "allowed"),
+        ("write machines; power machines rack=r2", change(&site, "machine", "m1", json!({"labels": {"rack": "r2"}})), "your own rights"),
+        ("write roles; admin machines", role("r", "power machines"), "rights that you lack"),
+        ("write expected", expected(json!(null)), "`write` on machines"),
+        ("write expected,machines", expected(json!(null)), "allowed"),
+        ("write expected,machines", expected(bmc.clone()), "`power`"),
+        ("power machines", PowerCommand::Resume.into(), "`admin` on cluster"),
+        ("power machines", PowerCommand::Saw(Vec::new()).into(), "`admin` on cluster"),
+        ("write machines", ignore(), "allowed"),
+        ("write machines rack=r1", ignore(), "lacks"),
+        ("write machines", DiscoveryCommand::Expire.into(), "`admin` on cluster"),
+        ("write,delete,install *", put("rule", json!({"name": "all"})), "administrator"),
+        ("admin *", put("rule", json!({"name": "all"})), "allowed"),
+    ];
     for (rules, command, expected) in cases {
         let decided = eve(&mut site, rules).check(&site.state, &command);
         let said = decided.map_or_else(|denied| denied.to_string(), |()| "allowed".to_owned());
