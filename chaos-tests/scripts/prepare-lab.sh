@@ -24,4 +24,5 @@ $deploy/media/discovery.sh "${XDG_CACHE_HOME:-$HOME/.cache}/muster/built/discove
 ./metadata-readers.sh
 ./answer-validators.sh
 ./oidc-provider.sh
+./redfish-emulator.sh
 wait $tools

@@ -5,13 +5,20 @@
 #                        not given
 #
 # Its first partition is ext4. Booted, it writes `MUSTER-DISK` and what is in etc/hostname to the serial
-# port, and switches the machine off.
+# port, and switches the machine off. If it has etc/authorized_keys, it stays on, and root can log in by SSH.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
 
 begin "${1:-$cache/disk}"
 begin_initramfs linux-image-cloud-amd64
-add_modules virtio_pci virtio_blk nvme ext4
+add_modules virtio_pci virtio_blk virtio_net nvme ext4
+unpack "$work/ssh" dropbear-bin libtomcrypt1 libtommath1 libgmp10
+install -m 755 "$work/ssh/usr/sbin/dropbear" "$root/bin"
+libraries=usr/lib/x86_64-linux-gnu
+for library in $(LD_LIBRARY_PATH=$work/ssh/$libraries ldd "$root/bin/dropbear" | grep -o '/[^ ]*'); do
+    install -D -m 755 "$library" "$root${library#"$work/ssh"}"
+done
+echo root:x:0:0::/root:/bin/sh >"$root/etc/passwd"
 
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
@@ -20,6 +27,12 @@ load_drivers
 modprobe ext4
 mkdir /mnt
 mount -t ext4 -o ro LABEL=root /mnt && echo "MUSTER-DISK $(cat /mnt/etc/hostname)"
+if [ -e /mnt/etc/authorized_keys ] && network_up; then
+    hostname "$(cat /mnt/etc/hostname)"
+    mkdir -p -m 700 /root/.ssh /etc/dropbear
+    install -m 600 /mnt/etc/authorized_keys /root/.ssh
+    dropbear -R -E && echo MUSTER-SSH && sleep 3600
+fi
 poweroff -f
 INIT
 chmod 755 "$root/init"

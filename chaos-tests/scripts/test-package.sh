@@ -125,6 +125,7 @@ check_files() {
     equal "the unit" "$(on "$1" 'systemctl is-enabled muster; systemctl is-active muster')" $'enabled\nactive'
     equal "/var/lib/muster" "$(on "$1" 'stat -c %a:%U:%G /var/lib/muster')" 700:muster:muster
     equal "/usr/bin/muster" "$(on "$1" 'stat -c %a:%U:%G /usr/bin/muster')" 755:root:root
+    equal "the agent" "$(on "$1" '/usr/lib/muster/muster-agent --version' | cut -d ' ' -f 1)" muster-agent
     on "$1" 'test -e /usr/lib/ipxe/snponly.efi' || fail "there are no loaders"
     on "$1" 'systemd-analyze verify muster.service' || fail "the unit is not right"
     on "$1" 'systemd-analyze security --offline=true --threshold=20 muster.service >/dev/null' ||

@@ -59,6 +59,8 @@ tests=(
     fish
     rsyslog         # receives the audit record
     rsyslog-gnutls
+    openipmi        # ipmi_sim, the controller of a machine
+    ipmitool        # checks the controller that the tests bring for cipher suite 17
     ansible-core    # upgrades them
 )
 api=(
@@ -125,7 +127,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in rsyslog:rsyslog prometheus:prometheus etcd-server:etcd kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd prometheus:prometheus etcd-server:etcd kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi

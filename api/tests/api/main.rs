@@ -34,6 +34,7 @@ mod missing;
 mod named;
 mod objects;
 mod openapi;
+mod power;
 mod preview;
 mod query;
 mod reapplied;

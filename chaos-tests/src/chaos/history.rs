@@ -17,6 +17,8 @@ pub enum Record {
     Exchange(Exchange),
     /// A machine was switched on.
     Boot(Boot),
+    /// An order to switch a machine.
+    Switch(Switch),
     /// An injected fault.
     Fault(Fault),
 }
@@ -118,6 +120,23 @@ pub struct Boot {
     pub next_entries: usize,
     /// Its failed attempts.
     pub setbacks: Vec<String>,
+}
+
+/// An order to switch a machine, and what came of it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Switch {
+    /// When it was sent.
+    pub start: u64,
+    /// The machine. It gets no other order.
+    pub machine: String,
+    /// `cycle` or `reset`.
+    pub action: String,
+    /// Status of the answer, if there was one.
+    pub status: Option<u16>,
+    /// How the order has ended, if the cluster has it.
+    pub phase: Option<String>,
+    /// What the controller did.
+    pub done: Vec<String>,
 }
 
 /// An injected fault.

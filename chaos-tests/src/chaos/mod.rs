@@ -1,8 +1,8 @@
 //! Chaos: real nodes under mixed load and random faults from a seed. Afterwards the history of all clients is checked.
 //!
-//! [`plan`] chooses the faults and [`nemesis`] injects them into a [`site`]. [`objects`], [`leases`] and [`boots`] are
-//! the clients: they find nodes by [`endpoints`] and record a [`history`]. [`check`] finds violations for the
-//! [`report`].
+//! [`plan`] chooses the faults and [`nemesis`] injects them into a [`site`]. [`objects`], [`leases`], [`boots`] and
+//! [`power`] are the clients: they find nodes by [`endpoints`] and record a [`history`]. [`check`] finds violations for
+//! the [`report`].
 
 pub mod boots;
 pub mod check;
@@ -12,6 +12,7 @@ pub mod leases;
 pub mod nemesis;
 pub mod objects;
 pub mod plan;
+pub mod power;
 pub mod report;
 pub mod site;
 
@@ -35,6 +36,7 @@ use history::{History, Record};
 use leases::Leases;
 use objects::Objects;
 use plan::Step;
+use power::Switches;
 use report::Report;
 use site::Site;
 
@@ -71,7 +73,7 @@ pub fn run(options: &Options) -> Result<Report> {
     }
     let mut site = Site::found(options.nodes, options.other.clone())?;
     let history = History::default();
-    let worked = work(&mut site, &options.steps, options.seed, &history);
+    let worked = work(&mut site, options, &history);
     let checked = worked.and_then(|last| {
         let mut violations = Vec::new();
         let digests = same_state(&site, &mut violations)?;
@@ -103,7 +105,8 @@ pub fn check_again(history: &Path) -> Result<Report> {
 }
 
 /// Runs clients until all faults are repaired. Returns the final state.
-fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result<Last> {
+fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
+    let (steps, seed) = (&options.steps, options.seed);
     let endpoints = site.endpoints.clone();
     let lab = site.cluster.lab().clone();
     let boots = Boots::install(&site.cluster, history, leases::SUBNET)?;
@@ -111,8 +114,22 @@ fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result
     let leases = (0..SEGMENTS + RELAYS)
         .map(|number| Leases::new(&lab, &endpoints, history, number, number >= SEGMENTS))
         .collect::<Result<Vec<_>>>()?;
+    let length = steps.iter().map(|step| step.rest + step.lasts).sum();
+    // The other binary may be one that knows no controllers.
+    let switches = options
+        .other
+        .is_none()
+        .then(|| Switches::install(&site.cluster, length));
+    let switches = switches.transpose()?;
     let over = AtomicBool::new(false);
-    thread::scope(|scope| {
+    let orders = thread::scope(|scope| {
+        let orders = scope.spawn(|| {
+            Vec::from_iter(
+                switches
+                    .iter()
+                    .flat_map(|it| it.run(&endpoints, history, &over)),
+            )
+        });
         let (over, objects, boots) = (&over, &objects, &boots);
         let boots = scope.spawn(move || boots.run(over));
         let mut clients: Vec<_> = (0..API_CLIENTS)
@@ -135,7 +152,8 @@ fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result
         // An error of the nemesis explains those of the clients.
         let ended: Vec<Result<()>> = ended.collect();
         done?;
-        ended.into_iter().collect::<Result<()>>()
+        ended.into_iter().collect::<Result<()>>()?;
+        orders.join().map_err(|_| anyhow!("a client broke"))
     })?;
     objects.read_all()?;
     let at = history.now();
@@ -145,10 +163,11 @@ fn work(site: &mut Site, steps: &[Step], seed: u64, history: &History) -> Result
         let mac = mac.as_str().map(str::to_owned);
         (address, mac.unwrap_or_default())
     });
-    Ok(Last {
-        at,
-        bound: bound.collect(),
-    })
+    let bound = bound.collect();
+    if let Some(switches) = &switches {
+        switches.record(&site.cluster, orders, history)?;
+    }
+    Ok(Last { at, bound })
 }
 
 /// Checks that all nodes have the same objects. Then kills the nodes, and compares the digests of those that stopped at

@@ -78,6 +78,12 @@ impl Report {
             };
             count(&format!("boot, {}", boot.model), came);
         }
+        for switch in &parts.switches {
+            count(
+                &format!("power: {}", switch.action),
+                switch.phase.as_deref().unwrap_or("not taken"),
+            );
+        }
         let mut faults: BTreeMap<String, usize> = BTreeMap::new();
         for fault in &parts.faults {
             *faults.entry(fault.kind.clone()).or_default() += 1;

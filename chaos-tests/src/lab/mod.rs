@@ -6,6 +6,7 @@
 pub mod cluster;
 pub mod collector;
 pub mod content;
+pub mod controllers;
 pub mod machine;
 pub mod machine_disk;
 pub mod mirror;

@@ -99,6 +99,11 @@ pub fn readers() -> Result<PathBuf> {
     assemble("readers", &["bookworm", "trixie"])
 }
 
+/// The directory with `sushy-emulator` and its `python`.
+pub fn sushy() -> Result<PathBuf> {
+    Ok(assemble("sushy", &["python"])?.join("python/bin"))
+}
+
 /// The directory with stand-ins for parts of the debian-installer with this kernel.
 pub fn udebs(suite: &str, kernel: &str) -> Result<PathBuf> {
     let dir = dir("udebs")?;
@@ -124,6 +129,7 @@ fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> 
         "disk" => "scripts/small-disk-image.sh".to_owned(),
         "ipxe" => "scripts/newer-ipxe.sh".to_owned(),
         "readers" => "scripts/metadata-readers.sh".to_owned(),
+        "sushy" => "scripts/redfish-emulator.sh".to_owned(),
         "udebs" => "scripts/stand-in-udebs.sh".to_owned(),
         shipped => format!("../deploy/media/{shipped}.sh"),
     };

@@ -23,6 +23,7 @@ mod dhcp;
 mod emulated;
 mod lab;
 mod monitoring;
+mod power;
 mod upgrade;
 
 use std::path::{Path, PathBuf};

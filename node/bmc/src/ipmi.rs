@@ -2,6 +2,8 @@
 
 mod packet;
 mod session;
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 

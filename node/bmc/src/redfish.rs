@@ -159,7 +159,8 @@ impl Redfish {
     }
 
     /// Reads a resource. It follows redirects, tries the other spelling of a path, and asks a busy controller again.
-    async fn get(&mut self, path: &str) -> Result<Answer, BmcProblem> {
+    /// Returns the path at which it was found, too.
+    async fn find(&mut self, path: &str) -> Result<(String, Answer), BmcProblem> {
         let (mut path, mut is_respelled, mut attempt) = (path.to_owned(), false, 0);
         loop {
             attempt += 1;
@@ -173,7 +174,7 @@ impl Redfish {
                 answer.status.as_u16(),
                 answer.header("location").and_then(path_of),
             ) {
-                (200, _) if answer.body.is_object() => return Ok(answer),
+                (200, _) if answer.body.is_object() => return Ok((path, answer)),
                 (401 | 403, _) => return Err(self.refusal(&answer)),
                 _ if attempt >= 4 => {
                     return Err(nonsense(format!(
@@ -198,6 +199,10 @@ impl Redfish {
                 }
             }
         }
+    }
+
+    async fn get(&mut self, path: &str) -> Result<Answer, BmcProblem> {
+        Ok(self.find(path).await?.1)
     }
 
     fn refusal(&self, answer: &Answer) -> BmcProblem {
@@ -353,7 +358,8 @@ pub fn unaccepted(why: &str, certificate: Sha256) -> BmcProblem {
 impl Controller for Redfish {
     async fn status(&mut self) -> Result<Status, BmcProblem> {
         let path = self.find_system().await?;
-        self.system = self.get(&path).await?.body;
+        let (path, answer) = self.find(&path).await?;
+        (self.target.system, self.system) = (Some(path), answer.body);
         let text = |name: &str| self.system[name].as_str();
         let state = match text("PowerState")
             .unwrap_or_default()

@@ -32,6 +32,15 @@ fn profiles(dir: &Path) -> Vec<String> {
         .collect()
 }
 
+/// The node switches no machine until somebody says that it may.
+fn waits_for_resume(dir: &Path) {
+    let order = ["machines", "power", "off", "m1", "--no-wait"];
+    let paused = refused(dir, &order, 4);
+    assert!(paused.contains("muster cluster resume"), "{paused}");
+    done(dir, &["cluster", "resume"]);
+    done(dir, &[&order[..], &["--dry-run"]].concat());
+}
+
 #[test]
 fn a_cluster_is_backed_up_restored_and_recovered() {
     let scratch = tempfile::tempdir().unwrap();
@@ -45,6 +54,10 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
 
     let node = started(serve(&old).arg("--found"), &old);
     apply(&old, scratch.path(), "kept");
+    let machine = "{kind: machine, name: m1, macs: ['52:54:00:00:00:01'], \
+                   bmc: {address: 'ipmi://127.0.0.1:9', user: root, password: secret}}";
+    fs::write(path("m1.yaml"), machine).unwrap();
+    done(&old, &["apply", "-f", &text(&path("m1.yaml"))]);
     let kernel = path("vmlinuz");
     fs::write(&kernel, "kernel").unwrap();
     let upload = ["artifacts", "upload", kernel.to_str().unwrap()];
@@ -90,6 +103,7 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
     assert_eq!(status["nodes"][0]["name"], "n1");
     assert_eq!(profiles(&new), ["kept"]);
     apply(&new, scratch.path(), "after");
+    waits_for_resume(&new);
     // Not while it runs.
     let recover = ["node", "recover", "--i-know-writes-may-be-lost"];
     let running = refused(&new, &recover, 1);
@@ -107,5 +121,6 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
     );
     let node = started(&mut serve(&new), &new);
     assert_eq!(profiles(&new), ["after", "kept"]);
+    waits_for_resume(&new);
     assert_eq!(node.stop(), 0);
 }

@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 
 use serde::Serialize;
 
-use super::history::{Boot, Call, Exchange, Fault, Intent, Record, Response};
+use super::history::{Boot, Call, Exchange, Fault, Intent, Record, Response, Switch};
 
 /// A broken rule.
 #[derive(Clone, Debug, Serialize)]
@@ -37,6 +37,8 @@ pub enum Rule {
     Minority,
     /// No firmware and no client gives up.
     NobodyGivesUp,
+    /// A power order is done once, or is refused, or is reported as not done.
+    SwitchedOnce,
     /// After a fault the cluster recovers in time, and no node ends by itself.
     Heals,
     /// All nodes have the same state.
@@ -62,6 +64,8 @@ pub struct Parts {
     /// In the order of their ends.
     pub boots: Vec<Boot>,
     /// In the order of their starts.
+    pub switches: Vec<Switch>,
+    /// In the order of their starts.
     pub faults: Vec<Fault>,
 }
 
@@ -74,6 +78,7 @@ impl Parts {
                 Record::Call(call) => parts.calls.push(call),
                 Record::Exchange(exchange) => parts.exchanges.push(exchange),
                 Record::Boot(boot) => parts.boots.push(boot),
+                Record::Switch(switch) => parts.switches.push(switch),
                 Record::Fault(fault) => parts.faults.push(fault),
             }
         }
@@ -94,6 +99,7 @@ pub fn violations(parts: &Parts, last: Option<&Last>) -> Vec<Violation> {
     found.extend(leases::kept(&parts.exchanges, last));
     found.extend(leases::minority(parts));
     found.extend(nobody_gives_up(parts));
+    found.extend(switched_once(&parts.switches));
     found.extend(heals(&parts.faults));
     found
 }
@@ -118,6 +124,32 @@ fn nobody_gives_up(parts: &Parts) -> Vec<Violation> {
         part: vec![Record::Exchange(exchange.clone())],
     });
     boots.chain(clients).collect()
+}
+
+fn switched_once(switches: &[Switch]) -> Vec<Violation> {
+    let holds = |switch: &Switch| {
+        let done = Vec::from_iter(switch.done.iter().map(String::as_str));
+        let whole: &[&str] = if switch.action == "reset" {
+            &["reset"]
+        } else {
+            &["off", "on"]
+        };
+        match switch.phase.as_deref() {
+            None => done.is_empty() && switch.status != Some(201),
+            Some("done") => done == whole,
+            Some(_) => whole.starts_with(&done),
+        }
+    };
+    let wrong = switches.iter().filter(|it| !holds(it));
+    let wrong = wrong.map(|switch| Violation {
+        rule: Rule::SwitchedOnce,
+        what: format!(
+            "for one {} of {}, its controller did {:?}",
+            switch.action, switch.machine, switch.done
+        ),
+        part: vec![Record::Switch(switch.clone())],
+    });
+    wrong.collect()
 }
 
 fn heals(faults: &[Fault]) -> Vec<Violation> {

@@ -261,3 +261,29 @@ fn a_lease_that_is_not_there_at_the_end_is_lost() {
     late.at = 60 * SECOND;
     assert_eq!(rules(history(), &late), BTreeSet::new());
 }
+
+#[test]
+fn a_power_order_is_done_once_or_not_claimed() {
+    for (action, status, phase, done, holds) in [
+        ("cycle", 201, Some("done"), "off on", true),
+        ("cycle", 503, Some("failed"), "off", true),
+        ("reset", 201, Some("unknown"), "reset", true),
+        ("reset", 503, None, "", true),
+        ("reset", 201, None, "", false),
+        ("reset", 503, None, "reset", false),
+        ("reset", 201, Some("done"), "", false),
+        ("reset", 201, Some("unknown"), "reset reset", false),
+        ("cycle", 201, Some("done"), "off on off", false),
+    ] {
+        let switch = Record::Switch(Switch {
+            start: SECOND,
+            machine: "p0".to_owned(),
+            action: action.to_owned(),
+            status: Some(status),
+            phase: phase.map(str::to_owned),
+            done: done.split_whitespace().map(str::to_owned).collect(),
+        });
+        let expected = BTreeSet::from_iter((!holds).then_some(Rule::SwitchedOnce));
+        assert_eq!(broken(vec![switch]), expected, "{action} {phase:?} {done}");
+    }
+}

@@ -54,6 +54,8 @@ fn a_minute_of_chaos_breaks_no_promise() -> Result<()> {
         "DHCP, relayed: bind",
         "API: change",
         "API: get",
+        "power: cycle",
+        "power: reset",
     ] {
         ensure!(report.operations.contains_key(what), "no {what}\n{report}");
     }

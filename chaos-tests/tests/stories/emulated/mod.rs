@@ -1,6 +1,7 @@
 //! Stories that run QEMU. An emulated machine takes a processor, so few of them run at once.
 
 mod debian_installer;
+mod discovery;
 mod each_node;
 mod firmware;
 mod images;

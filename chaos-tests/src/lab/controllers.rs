@@ -1,0 +1,224 @@
+//! Management controllers for the machines of a lab: simulated ones by the thousand, and two emulators of others.
+
+pub mod emulators;
+mod redfish;
+
+use std::net::{Ipv4Addr, TcpListener};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use bytes::Bytes;
+use http_body_util::{BodyExt as _, Full};
+use hyper::body::Incoming;
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
+use parking_lot::{Mutex, MutexGuard};
+use rustls::ServerConfig;
+use tokio::runtime::Runtime;
+use tokio_rustls::TlsAcceptor;
+
+use crate::lab::{Host, Lab};
+
+/// The login of all controllers.
+pub const USER: &str = "root";
+/// See [`USER`].
+pub const PASSWORD: &str = "seven-green-herons";
+/// The host of all simulated controllers. Each has a port of its own, from the first one on.
+const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 7);
+const FIRST_PORT: usize = 20_000;
+
+/// Whose quirks a simulated controller has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Make {
+    /// It does what the standard says.
+    #[default]
+    Plain,
+    /// It is busy for the first `On` after an off, takes no boot mode, and has its service tag in `SKU`.
+    Dell,
+    /// It takes no boot mode, and only the strong form of its weak ETag.
+    Hpe,
+    /// It needs the boot mode, and knows its system only with a slash at the end.
+    Supermicro,
+    /// It takes the next boot only at a settings object that it does not name, and only with `If-Match: *`.
+    Ami,
+    /// Its first system is a board of accelerators, which does not boot.
+    Hgx,
+}
+
+/// How well a simulated controller works.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Health {
+    /// It answers at once.
+    #[default]
+    Well,
+    /// It takes this long for each request.
+    Slow(Duration),
+    /// It takes connections, and says nothing.
+    Dead,
+    /// It accepts orders, and does nothing.
+    Lying,
+    /// It answers orders with an error, and does them.
+    Grumbling,
+}
+
+/// One simulated controller with its machine.
+#[derive(Debug, Default)]
+pub struct Controller {
+    /// Its quirks.
+    pub make: Make,
+    /// How well it works.
+    pub health: Health,
+    /// The serial of its machine.
+    pub serial: String,
+    /// The MAC of its machine.
+    pub mac: String,
+    /// Whether the machine is on.
+    pub is_on: bool,
+    /// What it has done, in order: `off`, `on`, `reset`, and `pxe` for the next boot.
+    pub done: Vec<&'static str>,
+    /// How many requests had a password.
+    pub logins: usize,
+    /// It never answers the next request that does this, or the next `read`. Then this is None again.
+    pub hangs_at: Option<&'static str>,
+    boots_from_network: bool,
+    was_busy: bool,
+}
+
+/// Simulated Redfish controllers. They answer until this is dropped.
+#[derive(Debug)]
+pub struct Controllers {
+    /// The SHA-256 of their certificate.
+    pub certificate: String,
+    all: Vec<Arc<Mutex<Controller>>>,
+    _runtime: Runtime,
+    _host: Host,
+}
+
+impl Controllers {
+    /// Plugs in this many. Their machines are off.
+    pub fn start(lab: &Lab, count: usize) -> Result<Self> {
+        let host = lab.host("controllers", Some(ADDRESS))?;
+        let made = rcgen::generate_simple_self_signed(["controller".to_owned()])?;
+        let key = made.signing_key.serialize_der().try_into();
+        #[allow(deprecated)] // The provider of the whole program is the nodes' own.
+        let tls = ServerConfig::builder().with_no_client_auth();
+        let tls = tls.with_single_cert(
+            vec![made.cert.der().clone()],
+            key.map_err(anyhow::Error::msg)?,
+        )?;
+        let acceptor = TlsAcceptor::from(Arc::new(tls));
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build()?;
+        let files = nix::sys::resource::Resource::RLIMIT_NOFILE;
+        let (_, most) = nix::sys::resource::getrlimit(files)?;
+        nix::sys::resource::setrlimit(files, most, most)?;
+        let listen = |number| {
+            TcpListener::bind((ADDRESS, u16::try_from(FIRST_PORT + number)?))
+                .context("listening as a controller")
+        };
+        let listeners = host.inside(|| (0..count).map(listen).collect::<Result<Vec<_>>>())?;
+        let mut all = Vec::new();
+        for (number, listener) in listeners.into_iter().enumerate() {
+            let controller = Arc::new(Mutex::new(Controller {
+                serial: format!("SN{number:05}X"),
+                mac: format!("3c:ec:ef:00:{:02x}:{:02x}", number >> 8, number & 0xff),
+                ..Controller::default()
+            }));
+            listener.set_nonblocking(true)?;
+            runtime.spawn(serve(listener, acceptor.clone(), Arc::clone(&controller)));
+            all.push(controller);
+        }
+        let certificate = muster_model::journal::digest(made.cert.der()).to_string();
+        Ok(Self {
+            certificate,
+            all,
+            _runtime: runtime,
+            _host: host,
+        })
+    }
+
+    /// One controller, to look at or to change.
+    pub fn get(&self, number: usize) -> MutexGuard<'_, Controller> {
+        self.all[number].lock()
+    }
+
+    /// The URL of one controller.
+    pub fn url(&self, number: usize) -> String {
+        format!("https://{ADDRESS}:{}", FIRST_PORT + number)
+    }
+
+    /// Documents for `apply`: the machines `p0`, `p1` … with these controllers, all with the label `rack=power`.
+    pub fn machines(&self) -> String {
+        let machine = |number| {
+            let (mac, url, certificate) = (
+                self.get(number).mac.clone(),
+                self.url(number),
+                &self.certificate,
+            );
+            format!(
+                "kind: machine\nname: p{number}\nmacs: ['{mac}']\nlabels: {{rack: power}}\n\
+                 bmc: {{address: '{url}', user: {USER}, password: {PASSWORD}, certificate: '{certificate}'}}\n"
+            )
+        };
+        Vec::from_iter((0..self.all.len()).map(machine)).join("---\n")
+    }
+}
+
+async fn serve(
+    listener: TcpListener,
+    acceptor: TlsAcceptor,
+    controller: Arc<Mutex<Controller>>,
+) -> Result<()> {
+    let listener = tokio::net::TcpListener::from_std(listener)?;
+    loop {
+        let (mut stream, _) = listener.accept().await?;
+        let (acceptor, controller) = (acceptor.clone(), Arc::clone(&controller));
+        tokio::spawn(async move {
+            if controller.lock().health == Health::Dead {
+                tokio::io::copy(&mut stream, &mut tokio::io::sink()).await?;
+                return anyhow::Ok(());
+            }
+            stream.set_nodelay(true)?;
+            let stream = TokioIo::new(acceptor.accept(stream).await?);
+            let service = hyper::service::service_fn(|request| answer(&controller, request));
+            Ok(hyper::server::conn::http1::Builder::new()
+                .serve_connection(stream, service)
+                .await?)
+        });
+    }
+}
+
+async fn answer(
+    controller: &Mutex<Controller>,
+    request: Request<Incoming>,
+) -> Result<Response<Full<Bytes>>> {
+    let (head, body) = request.into_parts();
+    let body = serde_json::from_slice(&body.collect().await?.to_bytes()).unwrap_or_default();
+    let (status, body, hangs, health) = {
+        let mut controller = controller.lock();
+        let before = controller.done.len();
+        let (status, body) = controller.answer(&head, &body);
+        let did = controller.done.get(before).copied().unwrap_or("read");
+        let hangs = controller.hangs_at.take_if(|it| *it == did).is_some();
+        (status, body, hangs, controller.health)
+    };
+    match health {
+        _ if hangs => std::future::pending().await,
+        Health::Slow(delay) => tokio::time::sleep(delay).await,
+        _ => {}
+    }
+    let response = Response::builder()
+        .status(status)
+        .header("content-type", "application/json");
+    let body = if status == 204 {
+        String::new()
+    } else {
+        body.to_string()
+    };
+    Ok(response
+        .header("etag", redfish::WEAK_ETAG)
+        .body(body.into())?)
+}

@@ -1,0 +1,158 @@
+//! Controllers that others have written: OpenIPMI's `ipmi_sim` and OpenStack's `sushy-emulator`. Each has one machine,
+//! which is off at first.
+
+use std::fs::{self, File};
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+use std::process::{Child, Command};
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+
+use super::{PASSWORD, USER};
+use crate::lab::{Host, Lab, payload, run, wait_until};
+
+const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 8);
+const START: Duration = Duration::from_secs(120);
+
+/// The machine of `ipmi_sim`, which calls it with `get NAME…` or `set NAME VALUE…`.
+const CHASSIS: &str = r#"cd "$(dirname "$0")"
+verb=$1
+shift
+while [ $# -gt 0 ]; do
+    if [ "$verb" = get ]; then
+        echo "$1:$(cat "$1")"
+    else
+        echo "$2" >"$1"
+        echo "set $1 $2" >>log
+        shift
+    fi
+    shift
+done
+"#;
+
+/// A running emulator.
+#[derive(Debug)]
+pub struct Emulator {
+    /// What `machines bmc set --address` takes.
+    pub address: String,
+    /// Words in its log for `on`, `off`, `reset` and `pxe`.
+    words: [&'static str; 4],
+    dir: PathBuf,
+    child: Child,
+}
+
+impl Emulator {
+    /// A controller that speaks IPMI, with cipher suite 3 only.
+    pub fn ipmi_sim(lab: &Lab) -> Result<Self> {
+        let (host, dir) = place(lab)?;
+        let lan = format!(
+            "name \"m\"\nset_working_mc 0x20\nstartlan 1\naddr {ADDRESS} 623\npriv_limit admin\n\
+             allowed_auths_admin md5\nguid 3f1c9a52b7d04e6a8c215d9e07a4b6f3\nendlan\n\
+             chassis_control \"/bin/sh {}/chassis\"\nuser 2 true \"{USER}\" \"{PASSWORD}\" admin 10 md5\n",
+            dir.display()
+        );
+        let board = "mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n";
+        for (name, text) in [
+            ("lan", &*lan),
+            ("board", board),
+            ("chassis", CHASSIS),
+            ("power", "0"),
+            ("boot", "default"),
+        ] {
+            fs::write(dir.join(name), text)?;
+        }
+        let mut command = host.command("ipmi_sim");
+        command.args(["-n", "-c", "lan", "-f", "board", "-s", "state"]);
+        let words = ["set power 1", "set power 0", "set reset", "set boot pxe"];
+        Self::start(&host, command, dir, ADDRESS.to_string(), words)
+    }
+
+    /// A controller that speaks Redfish. It reaches a state up to 11 s after the order.
+    pub fn sushy(lab: &Lab) -> Result<Self> {
+        let (host, dir) = place(lab)?;
+        let tools = payload::sushy()?;
+        let hash = format!(
+            "import bcrypt; print('{USER}:' + bcrypt.hashpw(b'{PASSWORD}', bcrypt.gensalt(4)).decode())"
+        );
+        fs::write(
+            dir.join("users"),
+            run(Command::new(tools.join("python")).args(["-c", &hash]))?,
+        )?;
+        let made = rcgen::generate_simple_self_signed(["controller".to_owned()])?;
+        fs::write(dir.join("certificate"), made.cert.pem())?;
+        fs::write(dir.join("key"), made.signing_key.serialize_pem())?;
+        let settings = format!(
+            "SUSHY_EMULATOR_AUTH_FILE = 'users'\nSUSHY_EMULATOR_STATE_DIR = 'state'\n\
+             SUSHY_EMULATOR_SSL_CERT = 'certificate'\nSUSHY_EMULATOR_SSL_KEY = 'key'\n\
+             SUSHY_EMULATOR_LISTEN_IP = '{ADDRESS}'\nSUSHY_EMULATOR_LISTEN_PORT = 443\n\
+             import logging; logging.basicConfig(level='INFO')\n"
+        );
+        fs::write(dir.join("settings"), settings)?;
+        let mut command = host.command(tools.join("sushy-emulator"));
+        command
+            .args(["--fake", "--config"])
+            .arg(dir.join("settings"));
+        let words = [
+            "set to \"On\"",
+            "set to \"ForceOff\"",
+            "set to \"ForceRestart\"",
+            "device to \"Pxe\"",
+        ];
+        Self::start(&host, command, dir, format!("https://{ADDRESS}"), words)
+    }
+
+    fn start(
+        host: &Host,
+        mut command: Command,
+        dir: PathBuf,
+        address: String,
+        words: [&'static str; 4],
+    ) -> Result<Self> {
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(dir.join("log"))?;
+        let child = command
+            .current_dir(&dir)
+            .stdout(log.try_clone()?)
+            .stderr(log)
+            .spawn();
+        let emulator = Self {
+            address,
+            words,
+            dir,
+            child: child.context("starting an emulator")?,
+        };
+        let listens = || Ok((!host.run("ss", &["-Hltun"])?.is_empty()).then_some(()));
+        wait_until("the emulator to listen", START, listens).with_context(|| emulator.log())?;
+        Ok(emulator)
+    }
+
+    /// What it has done, in order: `off`, `on`, `reset`, and `pxe` for the next boot.
+    pub fn done(&self) -> Vec<&'static str> {
+        let named = || self.words.into_iter().zip(["on", "off", "reset", "pxe"]);
+        let log = self.log();
+        log.lines()
+            .filter_map(|line| Some(named().find(|(words, _)| line.contains(words))?.1))
+            .collect()
+    }
+
+    /// All that it has written.
+    pub fn log(&self) -> String {
+        fs::read_to_string(self.dir.join("log")).unwrap_or_default()
+    }
+}
+
+impl Drop for Emulator {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+fn place(lab: &Lab) -> Result<(Host, PathBuf)> {
+    let dir = lab.dir().join("emulator");
+    fs::create_dir_all(dir.join("state"))?;
+    Ok((lab.host("emulator", Some(ADDRESS))?, dir))
+}

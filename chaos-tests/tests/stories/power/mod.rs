@@ -1,0 +1,80 @@
+//! Stories about controllers: what they are sent, and what they are not.
+
+mod emulators;
+mod load;
+mod passwords;
+mod quirks;
+mod takeover;
+
+use anyhow::{Result, ensure};
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::controllers::{Controllers, PASSWORD, USER};
+use muster_chaos::lab::node::Answer;
+use muster_chaos::lab::{content, wait_until};
+use serde_json::Value;
+
+use crate::{BOOT, with_logs};
+
+/// Founds a cluster with the bootenv `installer`. No machine of these stories boots it.
+fn found(nodes: u8) -> Result<Cluster> {
+    let cluster = Cluster::found(nodes)?;
+    let kernel = cluster.lab().dir().join("kernel");
+    std::fs::write(&kernel, "kernel")?;
+    content::upload(&cluster, &kernel, "kernel")?;
+    cluster.apply("kind: bootenv\nname: installer\nkernel: kernel\ninstalls: true\n")?;
+    Ok(cluster)
+}
+
+/// Runs a story with some nodes and some controllers, which the cluster does not know yet.
+fn with_controllers(
+    nodes: u8,
+    count: usize,
+    story: impl FnOnce(&Cluster, &Controllers) -> Result<()>,
+) -> Result<()> {
+    let cluster = found(nodes)?;
+    let controllers = Controllers::start(cluster.lab(), count)?;
+    with_logs(&cluster, || story(&cluster, &controllers))
+}
+
+/// Runs a command line of `muster machines` whose arguments have no spaces. Its input is the password.
+pub fn machines(cluster: &Cluster, line: &str) -> Result<Answer> {
+    let words = Vec::from_iter(["machines"].into_iter().chain(line.split(' ')));
+    let node = cluster
+        .running()
+        .next()
+        .ok_or_else(|| anyhow::anyhow!("no node runs"))?;
+    node.cli_with(&words, PASSWORD)
+}
+
+/// The command line that names the controller of a machine.
+pub fn bmc_set(machine: &str, address: &str) -> String {
+    format!("bmc set {machine} --address {address} --user {USER} --password-file -")
+}
+
+/// Waits until the order of a machine has ended, and returns it.
+fn ended(cluster: &Cluster, machine: &str) -> Result<Value> {
+    wait_until("a power order to end", BOOT, || {
+        let power: Value =
+            machines(cluster, &format!("power status {machine} --cached"))?.json()?;
+        ensure!(power["order"]["ended_at"].is_string(), "{power}");
+        Ok(Some(power["order"].clone()))
+    })
+}
+
+/// Checks that a command has failed, and has said why.
+fn fails_with(answer: &Answer, words: &str) -> Result<()> {
+    ensure!(
+        answer.code != 0 && answer.stderr.contains(words),
+        "no failure with {words:?}: {answer:?}"
+    );
+    Ok(())
+}
+
+fn has_done(controllers: &Controllers, number: usize, expected: &[&str]) -> Result<()> {
+    let controller = controllers.get(number);
+    ensure!(
+        controller.done == expected,
+        "not {expected:?}: {controller:?}"
+    );
+    Ok(())
+}
