@@ -12,7 +12,7 @@ from schemathesis.checks import not_a_server_error
 from schemathesis.core.failures import FailureGroup
 from schemathesis.specs.openapi import checks
 
-from node import API, FILE
+from node import API, FILE, NEW_MAC
 
 schemathesis.serializer.alias("application/offset+octet-stream", "application/octet-stream")
 
@@ -29,7 +29,7 @@ NOT_GENERATED = {"drain_node", "fail_node", "delete_node", "renew_certificates",
 REFUSED = {"get_lease", "delete_lease", "wait_for_lease", "delete_node", "fail_node", "replace_node"}
 REFUSED |= {"sign_on", "sign_off", "begin_sign_on", "finish_sign_on", "recognise_iso"}
 # Other values make the node wait, or probe the network.
-BOUNDED = {"min_revision": 1, "timeout_secs": 0, "probe": "false"}
+BOUNDED = {"min_revision": 1, "timeout_secs": 0, "probe": "false", "fresh": "false"}
 STREAMS = {"watch": "list=true", "get_events": "after=0&limit=20"}
 
 INSTALL = ("POST", "machines/m1/install", {"bootenv": "debian"})
@@ -39,6 +39,8 @@ UNUSE = ("PUT", "bootenvs/debian", {})
 BEFORE = {
     **dict.fromkeys(["get_install", "cancel_install", "explain_boot", "get_machine"], [INSTALL]),
     "get_timeline": [INSTALL, ("DELETE", "machines/m1/install", None)],
+    "cancel_power": [("POST", "machines/m1/power", {"action": "on"})],
+    "get_hardware": [("POST", f"discovered/{NEW_MAC}/accept", {"same_as": "m1"})],
     "unlock_machine": [("PUT", "machines/m1/lock", {})],
     "delete_machine": [UNRESERVE],
     "delete_profile": [("PATCH", "machines/m1", {"profiles": []})],
@@ -110,6 +112,10 @@ class Tester:
         """Gets the node ready for the example of an operation, and returns its parameters."""
         name, node = name_of(operation), self.node
         node.restore()
+        if name.endswith(("_discovered", "_hardware")):
+            node.discover()
+        if "power" in name:
+            node.name_controller()
         for method, path, body in BEFORE.get(re.sub("^(create|undelete)_", "delete_", name), []):
             node.call(method, f"{API}/{path}", json=body)
         if name == "get_report":

@@ -13,6 +13,8 @@ START_SECS = 60
 API = "/api/v1"
 # The bytes of the example artifact.
 FILE = b"kernel"
+# The example of a discovered machine.
+NEW_MAC = "52:54:00:00:00:57"
 # A larger upload is refused for its size, whatever room the disk has.
 SETTINGS = {"artifacts": {"max_bytes": 1 << 20}, "password_min_length": 8}
 
@@ -54,6 +56,8 @@ class Node:
         self.token = created.json()["token"]
         self.session.headers["Authorization"] = f"Bearer {self.token}"
         self.restored_at = None
+        self.silent = socket.socket(type=socket.SOCK_DGRAM)
+        self.silent.bind(("127.0.0.1", 0))
         # The document has no real key.
         make = "openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=site -addext subjectAltName=DNS:muster.example.org"
         make += " -addext basicConstraints=CA:false -keyout site.key -out site.pem"
@@ -87,11 +91,24 @@ class Node:
         url = f"http://127.0.0.1:{port}/machines/{uuid}/report"
         self.session.post(url, data="up", headers={"Authorization": None}, timeout=60).raise_for_status()
 
+    def discover(self):
+        """Reports as the agent on a machine that nobody knows would."""
+        self.call("DELETE", f"{API}/machines/{NEW_MAC}?force=true", check=False)
+        self.call("DELETE", f"{API}/discovered/{NEW_MAC}", check=False)
+        self.call("PUT", f"{API}/subnets/lo?force=true", json={"cidr": "127.0.0.0/24", "mode": "proxy", "discovery": True})
+        report = {"mac": NEW_MAC, "secret": "any", "hardware": {"disks": [{"name": "sda"}], "cards": [{"mac": NEW_MAC}]}}
+        self.call("POST", "/agent/v1/report", json=report)
+
+    def name_controller(self):
+        """Gives the example machine a controller that never answers, so that an order stays open for some seconds."""
+        bmc = {"address": f"ipmi://127.0.0.1:{self.silent.getsockname()[1]}", "user": "root", "password": "any"}
+        self.call("PATCH", f"{API}/machines/m1", json={"bmc": bmc})
+
     def restore(self):
         """Undoes what earlier requests did to the example objects."""
         if self.call("GET", "/healthz").headers["Muster-Revision"] == self.restored_at:
             return
-        for path in ["machines/m1/lock", "machines/m1/install"]:
+        for path in ["machines/m1/lock", "machines/m1/install", "machines/m1/power"]:
             self.call("DELETE", f"{API}/{path}", check=False)
         self.call("PUT", f"{API}/settings/cluster", json=SETTINGS)
         self.call("PUT", self.example_path("artifacts"), data=FILE)

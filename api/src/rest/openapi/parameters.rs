@@ -77,7 +77,12 @@ pub fn all(components: &mut Components, route: &Route) -> Value {
         .path
         .split('/')
         .filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
-    let keys = keys.map(|name| (format!("{}_{name}", tag(route)), in_path(name, route)));
+    let owner = if is_of_discovered(route) {
+        "discovered"
+    } else {
+        tag(route)
+    };
+    let keys = keys.map(|name| (format!("{owner}_{name}"), in_path(name, route)));
     let query = route
         .parameters()
         .map(|it| (it.id().to_owned(), in_query(it)));
@@ -107,6 +112,11 @@ pub fn all(components: &mut Components, route: &Route) -> Value {
         .collect()
 }
 
+/// These routes have the tag of machines, but other keys.
+fn is_of_discovered(route: &Route) -> bool {
+    route.path.contains("/discovered/")
+}
+
 fn in_path(name: &str, route: &Route) -> Value {
     let resource = route.resource;
     let about = match resource {
@@ -114,7 +124,7 @@ fn in_path(name: &str, route: &Route) -> Value {
         Some(Resource::Objects(kind)) => format!("The {} of the {kind}", kind.key_field()),
         Some(Resource::Leases) => "The address of the lease".to_owned(),
         Some(Resource::Nodes) => "The name or id of the node".to_owned(),
-        None if route.path.contains("/discovered/") => {
+        None if is_of_discovered(route) => {
             "The MAC, serial, address or suggested name of the machine".to_owned()
         }
         None => format!("The {name} of the {}", tag(route).trim_end_matches('s')),
@@ -123,7 +133,7 @@ fn in_path(name: &str, route: &Route) -> Value {
         (Some(resource), _) => example_key(resource),
         (None, _) if tag(route) == "tokens" => "3fa85f6457174562".into(),
         (None, _) if tag(route) == "content" => "debian-12".into(),
-        (None, _) if tag(route) == "machines" => "52:54:00:00:00:57".into(),
+        (None, _) if is_of_discovered(route) => "52:54:00:00:00:57".into(),
         (None, "id") => "9d3f6b20-51c8-4e7a-b2d4-7a0c8e5f1936".into(),
         (None, _) => "default".into(),
     };
