@@ -67,7 +67,7 @@ deb: build
 	rm -rf target/package
 	deploy/deb/build.sh $(released) target/package
 
-# What is published of a release, at target/release-artifacts: package, binary, SBOM, licences, checksums.
+# What is published of a release, at target/release-artifacts: package, binary, agent, SBOM, licences, checksums.
 release: build
 	rm -rf target/release-artifacts
 	deploy/build/release.sh $(released) target/release-artifacts
