@@ -37,7 +37,8 @@ fn a_site_file_is_applied_beside_other_peoples_changes() {
     let (said, warned) = apply(&[], SITE);
     let expected = "KIND     KEY     RESULT\nbootenv  rescue  created\nmachine  m1      created\n";
     assert_eq!(said, expected);
-    let warning = "muster: machine `m1`: bootenv `rescu` does not exist; did you mean `rescue`?\n";
+    let warning =
+        "muster: warning: machine `m1`: bootenv `rescu` does not exist; did you mean `rescue`?\n";
     assert_eq!(warned, warning);
 
     let label = run(&["machines", "label", "m1", "rack=r9", "owner=ann"]);

@@ -64,7 +64,7 @@ pub fn told_in(answer: &Value) -> Result<Told, Error> {
 /// Prints the warnings of an answer on standard error.
 pub fn tell(told: &Told) {
     for warning in told.warnings.iter().flatten() {
-        eprintln!("muster: {warning}");
+        eprintln!("muster: warning: {warning}");
     }
 }
 
@@ -75,7 +75,7 @@ pub fn tell_of_trial(told: &Told) {
         return;
     };
     for warning in &trial.warnings {
-        eprintln!("muster: {warning}");
+        eprintln!("muster: warning: {warning}");
     }
     for it in &trial.failures {
         eprintln!(

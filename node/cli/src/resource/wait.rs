@@ -73,6 +73,7 @@ pub async fn run(context: &Context, resource: &str, options: WaitOptions) -> Res
     };
     // The first request does not wait. It shows whether any node can do this at all.
     let (mut turn, mut was_answered, mut has_warned) = (Duration::ZERO, false, false);
+    let mut last = None;
     let answer = loop {
         let query = WaitQuery {
             r#for: condition.clone(),
@@ -87,6 +88,11 @@ pub async fn run(context: &Context, resource: &str, options: WaitOptions) -> Res
             Err(ClientError::Problem { code, detail, .. }) if code == "not_met" => {
                 if left().is_zero() {
                     return Err(Error::TimedOut(detail));
+                }
+                // What has changed may never lead to the condition, as when an install is cancelled.
+                if last.replace(detail.clone()).is_some_and(|it| it != detail) {
+                    let now = detail.split_once("; ").map_or(&*detail, |(_, now)| now);
+                    eprintln!("muster: {key} has changed, and {now}; still waiting");
                 }
                 (was_answered, has_warned) = (true, false);
             }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use muster_client::Call;
+use muster_model::Bootenv;
 use muster_types::bulk::{BULK_INSTALL_MACHINES, InstallAll};
 use muster_types::machines::{INSTALL_MACHINE, InstallOrder};
 
@@ -49,6 +50,12 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
         pace,
         many,
     } = options;
+    if Bootenv::is_built_in(&bootenv) {
+        let machine = machine.as_deref().unwrap_or("MACHINE");
+        return Err(Error::NotFound(format!(
+            "`{bootenv}` installs nothing; run `muster machines boot {machine} --bootenv {bootenv}`"
+        )));
+    }
     provide(context, &bootenv, many.mode).await?;
     media::before_install(context, &bootenv, many.mode).await?;
     let waits = power && !pace.no_wait && !many.mode.dry_run;
