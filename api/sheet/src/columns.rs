@@ -5,6 +5,7 @@ use std::fmt;
 
 use crate::Fault;
 use crate::grid::{Row, TITLES_MAX};
+use crate::rows::{address, is_error, is_nothing, macs};
 
 /// What a column has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,12 +51,12 @@ const KNOWN: &[(Meaning, &str, &str)] = &[
     (
         Meaning::Name,
         "name",
-        "name hostname host node nodename machine machinename server servername device devicename computername systemname fqdn rechnername",
+        "name hostname host node nodename machine machinename server servername device devicename computername systemname fqdn rechner rechnername gertename nom",
     ),
     (
         Meaning::Mac,
         "mac",
-        "mac macs macaddress macaddresses macaddr macadresse macadressen adressemac ethernetaddress hardwareaddress hwaddr hwaddress physicaladdress",
+        "mac macs macaddress macaddresses macaddr macadresse macadressen adressemac ethernetaddress hardwareaddress hwaddr hwaddress physicaladdress macid",
     ),
     (
         Meaning::Address,
@@ -65,7 +66,7 @@ const KNOWN: &[(Meaning, &str, &str)] = &[
     (
         Meaning::Serial,
         "serial",
-        "serial serialnumber serialno serialnr sn servicetag serverservicetag systemserial systemserialnumber chassisserial seriennummer numerodeserie",
+        "serial serialnumber serialno serialnr serialnum sn servicetag serverservicetag systemserial systemserialnumber chassisserial seriennummer numerodeserie",
     ),
     (
         Meaning::Description,
@@ -143,6 +144,12 @@ const CONTROLLERS: [&str; 11] = [
 /// Headers whose column may be about the machine or about its controller.
 const EITHER: [&str; 2] = ["management", "mgmt"];
 
+/// What a header calls a network card, or says of it.
+const CARDS: [&str; 14] = [
+    "nic", "eth", "eno", "lan", "lom", "port", "onboard", "pxe", "boot", "admin", "host",
+    "primary", "system", "server",
+];
+
 /// A sheet without its titles.
 pub struct Table {
     pub columns: Vec<(String, Meaning)>,
@@ -177,6 +184,7 @@ fn plain(header: &str) -> String {
         !["bmc"]
             .iter()
             .chain(&CONTROLLERS)
+            .chain(&EITHER)
             .any(|it| rest.contains(it))
     });
     remark
@@ -186,7 +194,7 @@ fn plain(header: &str) -> String {
         .collect()
 }
 
-fn meaning_of(header: &str) -> Option<Meaning> {
+pub fn meaning_of(header: &str) -> Option<Meaning> {
     let start = ["labels.", "label.", "label:"]
         .iter()
         .find(|it| header.to_ascii_lowercase().starts_with(*it));
@@ -204,16 +212,15 @@ fn meaning_of(header: &str) -> Option<Meaning> {
     let names = || ["bmc"].iter().chain(&CONTROLLERS);
     let of_controller = names().find_map(|it| word.strip_prefix(it).or(word.strip_suffix(it)));
     if let Some(rest) = of_controller.filter(|_| word != "power") {
+        // `iDRAC9 IP`, `BMC/IPMI IP`.
+        let rest = rest.trim_start_matches(|c: char| c.is_ascii_digit());
+        let rest = names().find_map(|it| rest.strip_prefix(it)).unwrap_or(rest);
         return known(&format!("bmc{rest}"));
     }
     // `NIC1 MAC`, `mac2`, `eth0_mac`, `PXE MAC Address`.
     let letters = word.replace(|c: char| c.is_ascii_digit(), "");
-    let cards = [
-        "", "nic", "eth", "eno", "lan", "lom", "port", "onboard", "pxe", "boot", "admin", "host",
-        "primary", "system", "server",
-    ];
     let is_mac = |rest: &str| known(rest) == Some(Meaning::Mac);
-    if cards.iter().any(|it| {
+    if CARDS.iter().chain(&[""]).any(|it| {
         letters.strip_prefix(it).is_some_and(is_mac) || letters.strip_suffix(it).is_some_and(is_mac)
     }) {
         return Some(Meaning::Mac);
@@ -222,8 +229,22 @@ fn meaning_of(header: &str) -> Option<Meaning> {
     known(&word).or(label.map(|(name, _)| Meaning::Label((*name).to_owned())))
 }
 
+/// Whether a row has a MAC or an address. It is then no header, although some of its values may be the words of one.
+fn is_data(row: &Row) -> bool {
+    row.cells
+        .iter()
+        .any(|it| is_macs(&it.text) || address(it.text.trim()).is_ok())
+}
+
+fn is_macs(text: &str) -> bool {
+    macs(text).is_ok_and(|it| !it.is_empty())
+}
+
 /// How many cells of a row are known headers.
 pub fn score(row: &Row) -> usize {
+    if is_data(row) {
+        return 0;
+    }
     row.cells
         .iter()
         .filter(|it| it.text.len() < 100 && meaning_of(it.text.trim()).is_some())
@@ -272,14 +293,14 @@ pub fn find(
         return Err(vec![Fault::of_file(problem)]);
     };
     let header = rows.remove(place);
-    rows.drain(..place);
+    let mut faults = Vec::from_iter(against_titles(rows.drain(..place).as_slice(), &header));
     if place > 0 {
         notes.push(format!(
             "row {} names the columns; what is above it was not read",
             header.number
         ));
     }
-    let (mut columns, mut faults) = (Vec::new(), Vec::new());
+    let mut columns = Vec::new();
     for cell in &header.cells {
         let text = String::from_iter(
             cell.text
@@ -313,13 +334,16 @@ pub fn find(
     let texts =
         |row: &Row| Vec::from_iter(row.cells.iter().map(|it| it.text.trim().to_lowercase()));
     let repeated = texts(&header);
-    rows.retain(|row| {
-        texts(row) != repeated
-            && !row.cells.first().is_some_and(|it| {
-                it.text.starts_with('#') && !it.text[1..].starts_with(|c: char| c.is_ascii_digit())
-            })
-    });
+    rows.retain(|row| texts(row) != repeated);
+    let comments = Vec::from_iter(rows.extract_if(.., |it| is_comment(it)).map(|it| it.number));
+    if let Some(first) = comments.first() {
+        notes.push(format!(
+            "rows that begin with # were not read: {}, from row {first} on",
+            comments.len()
+        ));
+    }
     let mut table = Table { columns, rows };
+    table.find_macs(|header| told_for(header).is_some(), notes);
     table.settle(|header| told_for(header).is_some());
     faults.extend(
         table
@@ -334,11 +358,46 @@ pub fn find(
     }
 }
 
+/// What is above the header is not read, so it must not be a machine or a part of the header.
+fn against_titles(titles: &[Row], header: &Row) -> Option<Fault> {
+    let is_machine = |row: &&Row| !is_comment(row) && row.cells.iter().any(|it| is_macs(&it.text));
+    if let Some(row) = titles.iter().find(is_machine) {
+        let problem = format!(
+            "it has a MAC, but the columns are named only in row {}; give each table a file of its own",
+            header.number
+        );
+        return Some(Fault::at(row.number, problem));
+    }
+    let above = titles.last().filter(|it| it.number + 1 == header.number)?;
+    let mut pairs = above.cells.iter().zip(&header.cells).skip(1);
+    pairs
+        .any(|(group, own)| {
+            let is_controller = meaning_of(&group.text) == Some(Meaning::BmcAddress)
+                || EITHER.contains(&plain(&group.text).as_str());
+            is_controller && matches!(meaning_of(&own.text), Some(Meaning::Address | Meaning::Mac))
+        })
+        .then(|| {
+            Fault::at(
+                above.number,
+                "the header has two rows; make one of them, with headers such as `BMC IP`",
+            )
+        })
+}
+
+/// Not `#1`, and not `#REF!` or `#N/A`, which a spreadsheet puts in place of a value.
+fn is_comment(row: &Row) -> bool {
+    let rest = row
+        .cells
+        .first()
+        .and_then(|it| it.text.strip_prefix('#').filter(|_| !is_error(&it.text)));
+    rest.is_some_and(|it| !it.starts_with(|c: char| c.is_ascii_digit()))
+}
+
 fn is_either(header: &str) -> bool {
     let word = plain(header);
     let rest = EITHER
         .iter()
-        .find_map(|it| meaning_of(word.strip_prefix(it)?));
+        .find_map(|it| meaning_of(word.strip_prefix(it).or(word.strip_suffix(it))?));
     matches!(rest, Some(Meaning::Address | Meaning::Mac))
 }
 
@@ -347,6 +406,27 @@ fn advice(header: &str, meaning: &str) -> String {
 }
 
 impl Table {
+    /// Looks at unknown columns that are full of MACs. One that is named after a card has those of the machine. Others
+    /// may have those of a switch.
+    fn find_macs(&mut self, is_told: impl Fn(&str) -> bool, notes: &mut Vec<String>) {
+        for (at, (header, meaning)) in self.columns.iter_mut().enumerate() {
+            let cells = self.rows.iter().filter_map(|it| it.cells.get(at));
+            let mut filled = cells.filter(|it| !is_nothing(&it.text)).peekable();
+            if *meaning != Meaning::Ignored
+                || is_told(header)
+                || filled.peek().is_none()
+                || !filled.all(|it| is_macs(&it.text))
+            {
+                continue;
+            }
+            let letters = plain(header).replace(|c: char| c.is_ascii_digit(), "");
+            match CARDS.contains(&letters.as_str()) {
+                true => *meaning = Meaning::Mac,
+                false => notes.push(format!("column `{header}` has MACs, and was not read; if they are those of the machines, {}", advice(header, "mac"))),
+            }
+        }
+    }
+
     /// Decides what depends on other columns.
     fn settle(&mut self, is_told: impl Fn(&str) -> bool) {
         let has_controller = self.has(&Meaning::BmcAddress) || self.has(&Meaning::BmcMac);

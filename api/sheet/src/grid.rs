@@ -2,7 +2,7 @@
 
 use std::io::{self, Cursor, Read as _};
 
-use calamine::{DataRef, Reader as _, SheetVisible, Xlsx};
+use calamine::{DataRef, Dimensions, Reader as _, SheetVisible, Xlsx};
 
 use crate::columns::score;
 use crate::{Fault, ROWS_MAX};
@@ -42,6 +42,8 @@ pub enum Form {
     Number,
     /// A date, or the error of a formula. What was typed is lost.
     Lost,
+    /// A formula that no spreadsheet has computed.
+    Formula,
 }
 
 pub fn read(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
@@ -80,25 +82,43 @@ fn separated(text: &str) -> Result<Vec<Row>, Fault> {
         .rev()
         .max_by_key(known)
         .unwrap_or(b',');
-    let rows = Vec::from_iter(records(&text, separator).take(ROWS_MAX + 1));
-    check_size(rows.len(), 0)?;
-    // A quote that is never closed takes all further rows into one cell.
-    let swallows = |cell: &Cell| {
-        cell.text
-            .lines()
-            .skip(1)
-            .any(|it| it.contains(char::from(separator)))
+    let (mut rows, mut cells) = (Vec::new(), 0);
+    for row in records(&text, separator) {
+        cells += row.cells.len();
+        rows.push(row);
+        check_size(rows.len(), cells)?;
+    }
+    let is_open = text.matches('"').count() % 2 == 1;
+    let swallows = |row: &&Row| {
+        // A quote that is never closed takes the rest of the file.
+        let is_last = is_open && rows.last().is_some_and(|it| it.number == row.number);
+        let least = if is_last {
+            1
+        } else {
+            row.cells.len().max(2) - 1
+        };
+        row.cells
+            .iter()
+            .any(|it| has_rows(&it.text, separator, least))
     };
-    match rows
-        .last()
-        .filter(|it| it.cells.last().is_some_and(swallows) && text.matches('"').count() % 2 == 1)
-    {
+    match rows.iter().find(swallows) {
         Some(row) => Err(Fault::at(
             row.number,
-            "a quote is not closed; write a quote in a cell twice",
+            "a quote is not closed, or a cell has lines that look like rows; write a quote in a cell twice, or save the \
+             sheet as xlsx",
         )),
         None => Ok(rows),
     }
+}
+
+/// Whether a cell has so many separators for each further line. A stray quote, such as a ditto mark, makes one cell of
+/// all that comes before the next quote.
+fn has_rows(text: &str, separator: u8, least: usize) -> bool {
+    let lines = text.split('\n').skip(1);
+    let all = lines.clone().count();
+    // The last line is empty if the next quote begins a row.
+    let lines = lines.filter(|it| !it.is_empty()).count().max(1);
+    all > 0 && text.matches(char::from(separator)).count() >= lines * least
 }
 
 fn records(text: &str, separator: u8) -> impl Iterator<Item = Row> {
@@ -108,32 +128,35 @@ fn records(text: &str, separator: u8) -> impl Iterator<Item = Row> {
         .flexible(true)
         .delimiter(separator)
         .from_reader(text.as_bytes());
-    let rows = reader.into_records().map_while(Result::ok).map(|record| {
-        // The position of a record is before the empty lines above it.
-        let (line, byte) = record
-            .position()
-            .map_or((1, 0), |it| (it.line() as usize, it.byte() as usize));
-        let empty = text
-            .bytes()
-            .skip(byte)
-            .take_while(|it| *it == b'\n')
-            .count();
-        let cells = record.iter().take(COLUMNS_MAX).map(|text| Cell {
-            text: unguarded(text),
-            form: Form::Text,
+    let mut number = 0;
+    let rows = reader
+        .into_records()
+        .map_while(Result::ok)
+        .map(move |record| {
+            // The position of a record is before the empty lines above it.
+            let start = record.position().map_or(0, |it| it.byte() as usize);
+            let empty = text.bytes().skip(start).take_while(|it| *it == b'\n');
+            number += empty.count() + 1;
+            let cells = record.iter().take(COLUMNS_MAX).map(|text| Cell {
+                text: unguarded(text),
+                form: Form::Text,
+            });
+            Row {
+                number,
+                cells: cells.collect(),
+            }
         });
-        Row {
-            number: line + empty,
-            cells: cells.collect(),
-        }
-    });
     rows.filter(|row| row.cells.iter().any(|it| !it.text.trim().is_empty()))
 }
 
 /// A cell without what keeps a spreadsheet from taking it for a number or a formula.
 fn unguarded(text: &str) -> String {
     let formula = text.strip_prefix("=\"").and_then(|it| it.strip_suffix('"'));
-    formula.unwrap_or(text).to_owned()
+    // The reader leaves the quotes of a cell that begins with a space.
+    let spaced = text
+        .strip_prefix(' ')
+        .and_then(|it| it.trim().strip_prefix('"')?.strip_suffix('"'));
+    formula.or(spaced).unwrap_or(text).to_owned()
 }
 
 fn check_size(rows: usize, cells: usize) -> Result<(), Fault> {
@@ -145,7 +168,7 @@ fn check_size(rows: usize, cells: usize) -> Result<(), Fault> {
     }
 }
 
-/// The rows of the first visible worksheet that has a header.
+/// The rows of the visible worksheet with the most known headers.
 fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
     check_unpacked(bytes)?;
     let mut book = Xlsx::new(Cursor::new(bytes)).map_err(|_| not_xlsx())?;
@@ -162,15 +185,42 @@ fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
             best = Some((known, name, rows));
         }
     }
-    let (_, name, rows) = best.ok_or_else(not_xlsx)?;
+    let (_, name, mut rows) = best.ok_or_else(not_xlsx)?;
+    let merged = book.merge_cells_by_sheet_name(name).unwrap_or_default();
+    fill_down(&mut rows, &merged)?;
     if names.len() > 1 {
         notes.push(format!(
-            "of the {} worksheets, only `{}` was read",
+            "of the {} worksheets, only `{}` was read; save each other one as CSV to import it",
             names.len(),
             name.escape_debug()
         ));
     }
     Ok(rows)
+}
+
+/// A cell that is merged over several rows has its value only in the first of them.
+fn fill_down(rows: &mut [Row], merged: &[Dimensions]) -> Result<(), Fault> {
+    let mut cells = 0;
+    for Dimensions { start, end } in merged {
+        let (top, bottom, column) = (start.0 as usize + 1, end.0 as usize + 1, start.1 as usize);
+        let first = rows.partition_point(|it| it.number < top);
+        let Some([above, below @ ..]) = rows.get_mut(first..) else {
+            continue;
+        };
+        let Some(cell) = above.cells.get(column).filter(|_| above.number == top) else {
+            continue;
+        };
+        for row in below.iter_mut().take_while(|it| it.number <= bottom) {
+            let width = row.cells.len().max(column + 1);
+            cells += width - row.cells.len() + 1 + cell.text.len() / 32;
+            check_size(0, cells)?;
+            row.cells.resize(width, Cell::default());
+            if let Some(place) = row.cells.get_mut(column) {
+                place.clone_from(cell);
+            }
+        }
+    }
+    Ok(())
 }
 
 fn not_xlsx() -> Fault {
@@ -200,8 +250,11 @@ fn worksheet(book: &mut Xlsx<Cursor<&[u8]>>, name: &str) -> Result<Vec<Row>, Fau
         return Ok(Vec::new());
     };
     let (mut rows, mut cells, mut octets) = (Vec::<Row>::new(), 0, 0);
-    while let Some(found) = reader.next_cell().map_err(|_| not_xlsx())? {
-        let (text, form) = match found.get_value() {
+    while let Some(found) = reader
+        .next_cell_with_formula_metadata()
+        .map_err(|_| not_xlsx())?
+    {
+        let (text, form) = match &found.value {
             DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
                 (text.clone(), Form::Text)
             }
@@ -211,12 +264,10 @@ fn worksheet(book: &mut Xlsx<Cursor<&[u8]>>, name: &str) -> Result<Vec<Row>, Fau
             DataRef::Bool(is) => (is.to_string(), Form::Text),
             DataRef::DateTime(_) => ("a date or a time".to_owned(), Form::Lost),
             DataRef::Error(error) => (error.to_string(), Form::Lost),
+            DataRef::Empty if found.formula.is_some() => ("=".to_owned(), Form::Formula),
             DataRef::Empty => continue,
         };
-        let (number, column) = (
-            found.get_position().0 as usize + 1,
-            found.get_position().1 as usize,
-        );
+        let (number, column) = (found.pos.0 as usize + 1, found.pos.1 as usize);
         if text.trim().is_empty() || column >= COLUMNS_MAX {
             continue;
         }

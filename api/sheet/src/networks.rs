@@ -4,8 +4,9 @@ use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
 
+use crate::columns::meaning_of;
 use crate::grid::{Row, TITLES_MAX};
-use crate::rows::{address, is_true};
+use crate::rows::{address, is_nothing, is_true};
 use crate::{Fault, Meaning, Sheet};
 
 /// The headers, with the fields of a subnet that they give. The first three are required.
@@ -46,10 +47,16 @@ pub fn read(rows: &[Row]) -> Option<Result<Sheet, Vec<Fault>>> {
             .position(|it| it.text.trim().eq_ignore_ascii_case(name))
     };
     let is_header = |row: &Row| {
-        HEADERS[..3]
+        HEADERS
             .iter()
+            .take(3)
             .all(|(name, _)| place(row, name).is_some())
-            && place(row, "mac").is_none()
+            && !row.cells.iter().any(|it| {
+                matches!(
+                    meaning_of(&it.text),
+                    Some(Meaning::Name | Meaning::Mac | Meaning::Serial)
+                )
+            })
     };
     let (header, rows) = rows
         .get(rows.iter().take(TITLES_MAX).position(is_header)?..)?
@@ -66,7 +73,7 @@ pub fn read(rows: &[Row]) -> Option<Result<Sheet, Vec<Fault>>> {
     }
     for row in rows {
         let cell = |name| {
-            Some(row.cells.get(place(header, name)?)?.text.trim()).filter(|it| !it.is_empty())
+            Some(row.cells.get(place(header, name)?)?.text.trim()).filter(|it| !is_nothing(it))
         };
         match network(row.number, cell) {
             Ok(network) if sheet.networks.iter().any(|it| it.name == network.name) => {
@@ -78,6 +85,9 @@ pub fn read(rows: &[Row]) -> Option<Result<Sheet, Vec<Fault>>> {
             Ok(network) => sheet.networks.push(network),
             Err(problem) => faults.push(Fault::at(row.number, problem)),
         }
+    }
+    if rows.is_empty() {
+        faults.push(Fault::of_file("the sheet has a header, but no networks"));
     }
     Some(if faults.is_empty() {
         Ok(sheet)
@@ -106,7 +116,7 @@ fn network<'a>(
         mtu: cell("mtu")
             .map(str::parse)
             .transpose()
-            .map_err(|_| "column `mtu` has no number")?,
+            .map_err(|_| "column `mtu` has no plain number; write it as in 9000")?,
         boots: cell("pxe").is_some_and(is_true),
     })
 }

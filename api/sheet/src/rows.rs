@@ -10,7 +10,10 @@ use crate::grid::{Cell, Form, Row};
 use crate::{Controller, Entry, Fault};
 
 /// What people write into a cell that has nothing.
-const NOTHING: [&str; 7] = ["", "-", "–", "n/a", "none", "null", "tbd"];
+const NOTHING: [&str; 6] = ["", "-", "–", "—", "n/a", "n.a."];
+
+/// The same, but these can be passwords.
+const WORDS_FOR_NOTHING: [&str; 3] = ["none", "null", "tbd"];
 
 const AS_TEXT: &str = "format the column as text, and take the values from their source again";
 
@@ -36,6 +39,12 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
         {
             continue;
         }
+        if line.interface.is_some() && line.entry.name.is_none() && table.has(&Meaning::Name) {
+            faults.push(Fault::at(
+                row.number,
+                "a card needs the name of its machine; repeat it in each row",
+            ));
+        }
         let name = line
             .entry
             .name
@@ -51,6 +60,17 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
             });
         }
         if let Some(entry) = entries.get_mut(at) {
+            if entry
+                .serial
+                .as_ref()
+                .zip(line.entry.serial.as_ref())
+                .is_some_and(|(one, other)| one != other)
+            {
+                faults.push(Fault::at(
+                    row.number,
+                    format!("row {} has the same name, and another serial", entry.row),
+                ));
+            }
             join(entry, line, notes);
         }
     }
@@ -77,14 +97,20 @@ fn line(table: &Table, row: &Row, faults: &mut Vec<Fault>) -> Line {
         // The cells may have moved, so any of them may be a password.
         faults.push(Fault::at(
             row.number,
-            "it has more cells than the header; put a cell that has the separator in quotes",
+            "it has more cells than the header; name their columns, or put a cell that has the separator in quotes",
         ));
         return line;
     }
     for ((header, meaning), cell) in table.columns.iter().zip(&row.cells) {
-        let is_empty = cell.text.trim().is_empty()
-            || *meaning != Meaning::BmcPassword
-                && NOTHING.contains(&cell.text.trim().to_lowercase().as_str());
+        let is_empty = match meaning {
+            Meaning::BmcPassword => NOTHING.contains(&cell.text.trim().to_lowercase().as_str()),
+            Meaning::Address | Meaning::BmcAddress
+                if cell.text.trim().eq_ignore_ascii_case("dhcp") =>
+            {
+                true
+            }
+            _ => is_nothing(&cell.text),
+        };
         if !is_empty && let Err(problem) = take(&mut line, meaning, cell) {
             faults.push(Fault::at(
                 row.number,
@@ -103,17 +129,23 @@ fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
     let text = cell
         .text
         .trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}'));
-    // `machines list -o csv` writes this before what a spreadsheet would take for a formula.
-    let text = text
-        .strip_prefix('\'')
-        .filter(|it| !it.ends_with('\''))
-        .unwrap_or(text);
+    let unguarded = unguarded(text);
+    let text = match meaning {
+        // People type this to keep a spreadsheet from making a number.
+        Meaning::Mac | Meaning::BmcMac | Meaning::Serial => text.strip_prefix('\'').unwrap_or(text),
+        _ => &unguarded,
+    };
     let is_exact = matches!(
         meaning,
         Meaning::Mac | Meaning::BmcMac | Meaning::Serial | Meaning::BmcPassword
     );
     match (meaning, cell.form) {
         (Meaning::Ignored, _) => return Ok(()),
+        (_, Form::Formula) => {
+            return Err(
+                "its formula has no result; open the file in a spreadsheet, and save it".to_owned(),
+            );
+        }
         (_, Form::Lost) => return Err(format!("the spreadsheet has made {text} of it; {AS_TEXT}")),
         (_, Form::Number) if is_exact => {
             return Err(format!(
@@ -121,10 +153,7 @@ fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
             ));
         }
         (Meaning::BmcPassword, _) => {}
-        _ if is_exact && is_power_of_ten(text)
-            || text.starts_with('#') && text.ends_with(['!', '?'])
-            || text == "#N/A" =>
-        {
+        _ if is_exact && is_number(text) || is_error(text) => {
             return Err(format!("the spreadsheet has made {text} of it; {AS_TEXT}"));
         }
         _ => {}
@@ -163,16 +192,7 @@ fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
             )
         }
         Meaning::Label(name) => drop(entry.labels.insert(name.clone(), text.to_owned())),
-        Meaning::Labels => {
-            let pairs = text
-                .split([',', ';', '|', '\n'])
-                .map(|it| it.split_once('=').unwrap_or((it, "")));
-            let pairs =
-                pairs.map(|(name, value)| (name.trim().to_owned(), value.trim().to_owned()));
-            entry
-                .labels
-                .extend(pairs.filter(|(name, _)| !name.is_empty()));
-        }
+        Meaning::Labels => entry.labels.extend(labels(text)),
         Meaning::Interface => line.interface = Some(text.to_lowercase()),
         Meaning::Default => line.is_default = is_true(text),
         Meaning::OfSubnet(_) | Meaning::Ignored => {}
@@ -195,20 +215,81 @@ fn shown(text: &str) -> String {
     }
 }
 
-/// As in `5.254E+11` or `1,00E+10`.
-fn is_power_of_ten(text: &str) -> bool {
-    let is_number = |it: &str| {
-        !it.is_empty()
-            && it
-                .chars()
-                .all(|c| c.is_ascii_digit() || c == '.' || c == ',')
-    };
-    text.to_uppercase()
-        .split_once("E+")
-        .is_some_and(|(digits, power)| is_number(digits) && is_number(power))
+pub fn is_nothing(text: &str) -> bool {
+    let word = text.trim().to_lowercase();
+    NOTHING
+        .iter()
+        .chain(&WORDS_FOR_NOTHING)
+        .any(|it| *it == word)
 }
 
-fn macs(text: &str) -> Result<Vec<Mac>, String> {
+/// What a spreadsheet shows in place of a value: `#REF!`, `#N/A`, or `####` in a narrow column.
+pub fn is_error(text: &str) -> bool {
+    text.strip_prefix('#').is_some_and(|rest| {
+        rest.ends_with(['!', '?']) && !rest.contains(|c: char| c == ' ' || c.is_lowercase())
+            || ["N/A", "NV"].contains(&rest)
+            || rest.len() > 3 && rest.chars().all(|c| c == '#')
+    })
+}
+
+/// Without the `'` that `machines list -o csv` writes before what a spreadsheet would take for a formula.
+fn unguarded(text: &str) -> String {
+    let is_formula = |it: &&str| {
+        it.trim_start_matches([' ', '"', '\''])
+            .starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠'])
+    };
+    let parts = text
+        .split(';')
+        .map(|it| it.strip_prefix('\'').filter(is_formula).unwrap_or(it));
+    Vec::from_iter(parts).join(";")
+}
+
+/// As in `a=b|c=d` or `a=b, c=d`. A comma or a semicolon that no further `=` follows is a part of the value.
+fn labels(text: &str) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    for group in text.split(['|', '\n']) {
+        let mut pairs = Vec::<String>::new();
+        for part in group.split_inclusive([',', ';']) {
+            match pairs
+                .last_mut()
+                .filter(|it| it.contains('=') && !part.contains('='))
+            {
+                Some(pair) => pair.push_str(part),
+                None => pairs.push(part.to_owned()),
+            }
+        }
+        for pair in &pairs {
+            let pair = pair.trim_end_matches([',', ';']);
+            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            found.push((name.trim().to_owned(), value.trim().to_owned()));
+        }
+    }
+    found.retain(|(name, _)| !name.is_empty());
+    found
+}
+
+/// As in `5.254E+11`, `5,254E11`, `1234567.0` or `1,234,567`. `1E10` can be a serial, and `5254.0000.0050` is a MAC.
+fn is_number(text: &str) -> bool {
+    let is_digits = |it: &str| !it.is_empty() && it.chars().all(|c| c.is_ascii_digit());
+    let (digits, power) = text
+        .split_once(['E', 'e'])
+        .map_or((text, None), |(digits, power)| (digits, Some(power)));
+    let groups = Vec::from_iter(digits.split(['.', ',']));
+    groups.iter().all(|it| is_digits(it))
+        && match (groups.as_slice(), power) {
+            ([whole, _], Some(power)) if whole.len() == 1 => {
+                is_digits(power.trim_start_matches('+'))
+            }
+            (_, Some(power)) => power.strip_prefix('+').is_some_and(is_digits),
+            ([_, .., "0" | "00"], None) => groups.len() <= 2 || digits.contains(','),
+            ([first, rest @ ..], None) => {
+                first.len() <= 3 && !rest.is_empty() && rest.iter().all(|it| it.len() == 3)
+            }
+            ([], None) => false,
+        }
+}
+
+pub fn macs(text: &str) -> Result<Vec<Mac>, String> {
     let mut found = Vec::new();
     for part in text
         .split([',', ';', '|', '\n', '/'])
@@ -235,7 +316,9 @@ fn macs(text: &str) -> Result<Vec<Mac>, String> {
             }
         }
     }
-    match found.iter().find(|it| it.0 == [0; 6] || it.0[0] & 1 == 1) {
+    let is_impossible =
+        |Mac([first, rest @ ..]): &&Mac| first & 1 == 1 || *first == 0 && *rest == [0; 5];
+    match found.iter().find(is_impossible) {
         Some(mac) => Err(format!("no network card has the MAC {mac}")),
         None => Ok(found),
     }

@@ -18,6 +18,7 @@ mod explain;
 mod files;
 mod folders;
 mod history;
+mod import;
 mod login;
 mod media;
 mod missing;

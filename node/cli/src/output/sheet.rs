@@ -42,7 +42,7 @@ fn text(value: &Value) -> String {
 /// Puts `'` before whatever a spreadsheet would take for a formula. One that expects semicolons begins a cell after each.
 fn guarded(text: String) -> String {
     let is_formula = |it: &str| {
-        it.trim_start_matches([' ', '"'])
+        it.trim_start_matches([' ', '"', '\''])
             .starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠'])
     };
     let parts = text.split(';').map(|it| {

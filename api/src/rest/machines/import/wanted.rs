@@ -9,12 +9,15 @@ use muster_bmc::Session;
 use muster_sheet::{Entry, Fault, Network, Sheet};
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
-use muster_storage::model::{Bmc, DiscoveryRule, Expected, Mac, Machine, ObjectKind, Reservation};
+use muster_storage::model::{
+    Bmc, DiscoveryRule, Expected, Mac, Machine, Object, ObjectKind, Reservation,
+};
 use muster_storage::state::{DISCOVERY, PAUSED};
 use muster_types::discovery::Import;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::prepare::open_secret;
 use crate::{App, controllers};
 
 /// How many controllers are asked at a time, and for how long each.
@@ -49,6 +52,10 @@ struct Row {
     /// The stored machine, or else what the stored expected one becomes.
     known: Option<Machine>,
     bmc: Option<Bmc>,
+    /// The password of the stored expected machine, which goes on to the machine.
+    expected_password: Option<String>,
+    /// Another machine that has its serial.
+    twin: Option<String>,
     /// Why its controller gave no MACs or no certificate.
     problem: Option<String>,
 }
@@ -62,15 +69,22 @@ pub async fn of(
     let entries = std::mem::take(&mut sheet.machines);
     let rows = app.read_for(entries.len(), |state| {
         let known = Known::of(rights, state);
-        Vec::from_iter(
-            entries
-                .into_iter()
-                .map(|it| Row::new(known.find(&it), it, request)),
-        )
+        Vec::from_iter(entries.into_iter().map(|it| Row {
+            twin: known.twin_of(&it),
+            ..Row::new(known.find(&it), it, request)
+        }))
     });
     let asked = futures::stream::iter(rows)
         .map(|row| row.ask_controller(app, rights, request.accept_certificate));
-    let rows: Vec<Row> = asked.buffered(ASKED.0).collect().await;
+    let mut rows: Vec<Row> = asked.buffered(ASKED.0).collect().await;
+    for row in rows.iter_mut().filter(|it| !it.needs_macs()) {
+        let expected = row
+            .known
+            .clone()
+            .filter(|it| it.macs.is_empty() && it.bmc.is_some());
+        row.expected_password =
+            expected.and_then(|it| open_secret(&app.cluster, &Object::Machine(it)).ok());
+    }
     let without_login = rows
         .iter()
         .filter(|it| it.bmc.is_none() && it.entry.bmc.place().is_some())
@@ -92,7 +106,7 @@ pub async fn of(
         for row in rows {
             let number = row.entry.row;
             faults.extend(
-                row.add_to(&mut wanted, state, &mut sheet.notes)
+                row.add_to(&mut wanted, (rights, state), &mut sheet.notes)
                     .err()
                     .map(|why| Fault::at(number, why)),
             );
@@ -171,6 +185,14 @@ impl<'a> Known<'a> {
         }
     }
 
+    /// Discovery would never accept an expected machine with the serial of a known one.
+    fn twin_of(&self, entry: &Entry) -> Option<String> {
+        let (name, serial) = (entry.name.as_ref()?, entry.serial.as_ref()?);
+        let other = self.others.get(&serial.to_uppercase())?;
+        let is_new = self.state.get::<Machine>(name).is_none();
+        (is_new && self.rights.may(Verb::Read, &Target::machine(other))).then(|| other.name.clone())
+    }
+
     fn find(&self, entry: &Entry) -> Option<Machine> {
         let state = self.state;
         let machine = match &entry.name {
@@ -232,6 +254,8 @@ impl Row {
             entry,
             known,
             bmc,
+            expected_password: None,
+            twin: None,
             problem: None,
         }
     }
@@ -306,7 +330,7 @@ impl Row {
     fn add_to(
         self,
         wanted: &mut Vec<Wanted>,
-        state: &State,
+        (rights, state): (&Rights, &State),
         notes: &mut Vec<String>,
     ) -> Result<(), String> {
         let needs_macs = self.needs_macs();
@@ -314,8 +338,15 @@ impl Row {
             mut entry,
             known,
             bmc,
+            expected_password,
+            twin,
             problem,
         } = self;
+        if let Some(twin) = twin {
+            return Err(format!(
+                "its serial belongs to machine `{twin}`; use this name, or leave the serial out"
+            ));
+        }
         let (row, address) = (entry.row, entry.address);
         // MACs from its controller may show only now which machine it is.
         let known = known.or_else(|| {
@@ -324,6 +355,7 @@ impl Row {
                 .iter()
                 .filter(|_| entry.name.is_none())
                 .find_map(|it| state.machine_with_mac(*it))
+                .filter(|it| rights.may(Verb::Read, &Target::machine(it)))
                 .cloned()
         });
         let by_mac = || Some(format!("m-{}", hex::encode(entry.macs.first()?.0)));
@@ -358,10 +390,19 @@ impl Row {
             }
             (Some(name), _) if !needs_macs || entry.serial.is_some() => name,
             _ => return Err(
-                "a new machine needs a MAC, a serial, or a controller with its user and password"
+                "a new machine needs a MAC, a serial, or a controller with its user and password; if this \
+                 row is no machine, begin it with #"
                     .to_owned(),
             ),
         };
+        if entry.name.is_none()
+            && known.is_none()
+            && (state.get::<Machine>(&name).is_some() || state.get::<Expected>(&name).is_some())
+        {
+            return Err(format!(
+                "its name would be `{name}`, which is taken; give it a name"
+            ));
+        }
         notes.extend(problem.map(|why| format!("row {row}: {why}")));
         let known = known.unwrap_or_else(|| Machine {
             uuid: Uuid::nil(),
@@ -370,6 +411,14 @@ impl Row {
         entry
             .labels
             .extend(entry.serial.clone().map(|it| (SERIAL.to_owned(), it)));
+        // An export has each description on one line.
+        let exported = known
+            .description
+            .as_ref()
+            .map(|it| it.replace(char::is_control, " "));
+        entry
+            .description
+            .take_if(|it| Some(it.as_str()) == exported.as_deref().map(str::trim));
         let mut fields = said(
             json!({"description": entry.description, "profiles": entry.profiles, "labels": entry.labels}),
         );
@@ -382,10 +431,7 @@ impl Row {
         );
         if let Some(bmc) = bmc {
             detail.push(format!("controller {}", bmc.address));
-            fields["bmc"] = json!({"address": bmc.address, "user": bmc.user, "protocol": bmc.protocol, "certificate": bmc.certificate});
-            if let Some(password) = bmc.password {
-                fields["bmc"]["password"] = password.into();
-            }
+            fields["bmc"] = bmc_fields(&bmc, bmc.password.as_deref());
         }
         if needs_macs {
             json_patch::merge(
@@ -403,7 +449,9 @@ impl Row {
             );
             return Ok(());
         }
-        if state.get::<Expected>(&name).is_some() {
+        let expected = state.get::<Expected>(&name);
+        let address = address.or(expected.and_then(|it| it.address));
+        if expected.is_some() {
             add(
                 ObjectKind::Expected,
                 &name,
@@ -428,7 +476,12 @@ impl Row {
             .iter()
             .any(|it| state.discovered(*it).is_some_and(|it| !it.ignored));
         fields["macs"] = json!(macs);
-        let if_new = said(json!({"uuid": uuid, "bootenv": waits.then_some(DISCOVERY)}));
+        // A new machine keeps what was expected of it.
+        let kept = known.bmc.as_deref().zip(expected_password.as_deref());
+        let if_new = said(json!({
+            "uuid": uuid, "bootenv": waits.then_some(DISCOVERY), "description": known.description,
+            "profiles": known.profiles, "labels": known.labels, "bmc": kept.map(|(it, password)| said(bmc_fields(it, Some(password)))),
+        }));
         add(
             ObjectKind::Machine,
             &name,
@@ -452,6 +505,13 @@ impl Row {
         }
         Ok(())
     }
+}
+
+/// As a merge patch. Without a password, the stored one stays.
+fn bmc_fields(bmc: &Bmc, password: Option<&str>) -> Value {
+    let mut fields = json!({"address": bmc.address, "user": bmc.user, "protocol": bmc.protocol, "certificate": bmc.certificate});
+    json_patch::merge(&mut fields, &said(json!({"password": password})));
+    fields
 }
 
 /// Gives a machine an address, in place of the one that it has in the same subnet.

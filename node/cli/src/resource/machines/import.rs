@@ -103,7 +103,16 @@ fn for_people(imported: &Imported) -> String {
         )
     };
     let named = imported.columns.iter().filter(|it| !it.header.is_empty());
-    let columns = named.map(|it| vec![it.header.clone(), it.meaning.replace("ignore", "not read")]);
+    let columns = named.map(|it| {
+        vec![
+            it.header.clone(),
+            if it.meaning == "ignore" {
+                "not read".to_owned()
+            } else {
+                it.meaning.clone()
+            },
+        ]
+    });
     let rows = imported
         .items
         .iter()

@@ -1,0 +1,406 @@
+//! Sheets in the forms that people and spreadsheets save. Each is read right, or refused with its row.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
+
+use std::collections::BTreeMap;
+use std::io::{Cursor, Write as _};
+
+use muster_sheet::{Entry, Sheet, read};
+
+const PLAIN: &str = "name,mac,ip,rack,comment\n\
+    m1,52:54:00:00:00:51,10.77.0.51,r1,Gerät\n\
+    m2,52:54:00:00:00:5a,10.77.0.52,r1,\n";
+
+fn sheet(file: impl AsRef<[u8]>) -> Sheet {
+    read(file.as_ref(), &BTreeMap::new()).unwrap()
+}
+
+fn machines(file: impl AsRef<[u8]>) -> Vec<Entry> {
+    let all = sheet(file).machines.into_iter();
+    all.map(|it| Entry { row: 0, ..it }).collect()
+}
+
+fn faults(file: impl AsRef<[u8]>) -> String {
+    match read(file.as_ref(), &BTreeMap::new()) {
+        Ok(sheet) => format!("none: {sheet:?}"),
+        Err(faults) => Vec::from_iter(faults.iter().map(ToString::to_string)).join("\n"),
+    }
+}
+
+/// A worksheet. A cell that begins with `<` is the XML after its position, and any other is a text.
+fn worksheet(rows: &[&[&str]], merged: &[&str]) -> String {
+    let mut xml = "<worksheet><sheetData>".to_owned();
+    for (row, cells) in (1..).zip(rows) {
+        xml += &format!("<row r=\"{row}\">");
+        for (column, cell) in ('A'..).zip(*cells).filter(|(_, it)| !it.is_empty()) {
+            xml += &match cell.strip_prefix('<') {
+                Some(rest) => format!("<c r=\"{column}{row}\" {rest}</c>"),
+                None => {
+                    format!("<c r=\"{column}{row}\" t=\"inlineStr\"><is><t>{cell}</t></is></c>")
+                }
+            };
+        }
+        xml += "</row>";
+    }
+    let merged = Vec::from_iter(merged.iter().map(|it| format!("<mergeCell ref=\"{it}\"/>")));
+    xml + "</sheetData><mergeCells>" + &merged.concat() + "</mergeCells></worksheet>"
+}
+
+fn workbook(worksheets: &[String]) -> Vec<u8> {
+    const TYPES: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+    let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let options =
+        zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
+    let mut add = |name: &str, text: &str| {
+        archive.start_file(name, options).unwrap();
+        archive.write_all(text.as_bytes()).unwrap();
+    };
+    let (mut names, mut links) = (String::new(), String::new());
+    for (at, xml) in (1..).zip(worksheets) {
+        add(&format!("xl/worksheets/sheet{at}.xml"), xml);
+        names += &format!("<sheet name=\"s{at}\" sheetId=\"{at}\" r:id=\"r{at}\"/>");
+        links += &format!(
+            "<Relationship Id=\"r{at}\" Type=\"{TYPES}/worksheet\" Target=\"worksheets/sheet{at}.xml\"/>"
+        );
+    }
+    let root = format!(
+        "<Relationship Id=\"r\" Type=\"{TYPES}/officeDocument\" Target=\"xl/workbook.xml\"/>"
+    );
+    add(
+        "_rels/.rels",
+        &format!("<Relationships>{root}</Relationships>"),
+    );
+    add(
+        "xl/_rels/workbook.xml.rels",
+        &format!("<Relationships>{links}</Relationships>"),
+    );
+    add(
+        "xl/workbook.xml",
+        &format!("<workbook xmlns:r=\"{TYPES}\"><sheets>{names}</sheets></workbook>"),
+    );
+    archive.finish().unwrap().into_inner()
+}
+
+#[test]
+fn every_way_to_save_a_sheet_gives_the_same_machines() {
+    let expected = machines(PLAIN);
+    assert_eq!(expected[1].macs[0].to_string(), "52:54:00:00:00:5a");
+    assert_eq!(expected[0].description.as_deref(), Some("Gerät"));
+    let (header, _) = PLAIN.split_once('\n').unwrap();
+    let quoted = |between| {
+        String::from_iter(
+            PLAIN
+                .lines()
+                .map(|it| ["\"", &it.replace(',', between), "\"\n"].concat()),
+        )
+    };
+    let texts = [
+        PLAIN.replace(',', ";"),
+        PLAIN.replace(',', "\t"),
+        PLAIN.replace(',', " | "),
+        PLAIN.replace('\n', "\r\n"),
+        PLAIN.replace('\n', "\r"),
+        PLAIN.replace('\n', ",,\n\n,,,,\n"),
+        PLAIN.replace(
+            header,
+            " Host Name ,MAC-Adresse,IP Address (fixed),RACK,Notes",
+        ),
+        PLAIN.replace("m2", &format!("{header}\n# later\nm2")),
+        PLAIN.replace("52:54:00:00:00:5a", "5254.0000.005A"),
+        PLAIN.replace("52:54:00:00:00:51", "=\"525400000051\""),
+        PLAIN.replace("52:54:00:00:00:51", "'525400000051"),
+        PLAIN.replace("10.77.0.51", "010.077.000.051/24"),
+        PLAIN.replace("r1,\n", "r1,n/a"),
+        quoted("\",\""),
+        quoted("\", \""),
+        format!("\u{feff}{PLAIN}"),
+        format!("#{PLAIN}"),
+        format!("sep=;\n{}", PLAIN.replace(',', ";")),
+        format!("Delivery of March; hall 2\nRack,r1\n\n{PLAIN}"),
+    ];
+    for text in texts {
+        assert_eq!(machines(&text), expected, "{text}");
+    }
+    let marked = format!("\u{feff}{}", PLAIN.replace(',', "\t"));
+    let rows = Vec::from_iter(PLAIN.lines().map(|it| Vec::from_iter(it.split(','))));
+    let rows = Vec::from_iter(rows.iter().map(Vec::as_slice));
+    let files = [
+        marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        PLAIN.chars().map(|c| c as u8).collect(),
+        workbook(&[worksheet(&[&["Read me"]], &[]), worksheet(&rows, &[])]),
+    ];
+    for (at, file) in files.iter().enumerate() {
+        assert_eq!(machines(file), expected, "file {at}");
+    }
+}
+
+#[test]
+fn headers_are_known_by_their_usual_names() {
+    for (header, cell, meaning) in [
+        ("Service Tag", "7XK2Q53", "serial"),
+        ("S/N", "7XK2Q53", "serial"),
+        ("NIC2 MAC", "525400000052", "mac"),
+        ("eth1", "525400000052", "mac"),
+        ("eth1", "up", "ignore"),
+        ("Port", "Ethernet7", "ignore"),
+        ("iDRAC9 IP", "10.77.1.5", "bmc.address"),
+        ("BMC/IPMI IP", "10.77.1.5", "bmc.address"),
+        ("IP (iLO)", "10.77.1.5", "bmc.address"),
+        ("power_address", "https://bmc1", "bmc.address"),
+        ("IPMI MAC Address", "525400000052", "bmc.mac"),
+        ("power_pass", "x", "bmc.password"),
+        ("Password", "x", "ignore"),
+        ("labels.feed", "a", "labels.feed"),
+    ] {
+        let read = sheet(format!("mac,{header}\n525400000051,{cell}\n"));
+        assert_eq!(read.columns[1].1.to_string(), meaning, "{header}");
+    }
+}
+
+#[test]
+fn a_column_that_can_mean_two_things_needs_to_be_told() {
+    for header in ["Mgmt IP", "IP (management)"] {
+        let text = format!("name,{header}\nm1,10.77.1.5\n");
+        assert!(faults(&text).contains("--column"), "{header}");
+        let told = BTreeMap::from([(header.to_uppercase(), "bmc.address".to_owned())]);
+        let read = read(text.as_bytes(), &told).unwrap();
+        assert_eq!(read.machines[0].bmc.place().unwrap(), "10.77.1.5");
+    }
+}
+
+#[test]
+fn what_is_not_read_is_told() {
+    let notes = sheet("Title\nserial,Uplink\n7XK2Q53,525400000051\n#old,\n")
+        .notes
+        .join("\n");
+    for part in ["row 2 names", "`Uplink` has MACs", "from row 4 on"] {
+        assert!(notes.contains(part), "{part}: {notes}");
+    }
+}
+
+#[test]
+fn numbers_that_a_spreadsheet_has_made_are_refused() {
+    let spoiled = [
+        "5.254E+11",
+        "5,254E+11",
+        "5.254e11",
+        "1E+10",
+        "525400000051.0",
+        "525,400,000,051",
+        "#REF!",
+        "#####",
+    ];
+    for (column, cell) in ["mac", "serial"]
+        .iter()
+        .flat_map(|column| spoiled.map(|it| (column, it)))
+        .chain([(&"mac", "2590123456")])
+    {
+        let said = faults(format!("{column};name\n{cell};m1\n"));
+        assert!(
+            said.starts_with("row 2: ") && said.contains("as text"),
+            "{column} {cell}: {said}"
+        );
+    }
+    for serial in ["00123", "1E10", "12.43.56"] {
+        assert_eq!(
+            machines(format!("serial\n{serial}\n"))[0].serial.as_deref(),
+            Some(serial)
+        );
+    }
+    for mac in ["52540000E002", "5254.0000.0050", "52.54.00.00.01.00"] {
+        assert_eq!(machines(format!("mac\n{mac}\n"))[0].macs.len(), 1, "{mac}");
+    }
+    for column in ["mac", "serial", "bmc password"] {
+        let said = faults(workbook(&[worksheet(
+            &[&["name", column], &[], &["m1", "<><v>525400000051</v>"]],
+            &[],
+        )]));
+        assert!(
+            said.starts_with("row 3: ") && said.contains("a number") && !said.contains("5254"),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn what_could_be_misread_is_refused_with_its_row() {
+    let (a, b, c) = ("525400000051", "525400000052", "525400000053");
+    for (text, expected) in [
+        (String::new(), "the file is empty"),
+        ("name,mac\n".to_owned(), "no machines"),
+        ("network,address,mask\n".to_owned(), "no networks"),
+        (
+            format!("name,mac\nm1,{a}\n\nm2,{a}\n"),
+            "row 4: the MAC 52:54:00:00:00:51 is in row 2 too",
+        ),
+        (format!("name,mac\nm1,{a}\nM1,{b}\n"), "row 3: the name"),
+        (
+            format!("mac,bmc mac\n{a},{a}\n"),
+            "row 2: the machine and its controller",
+        ),
+        (
+            format!("name,host,mac\nm1,m2,{a}\n"),
+            "row 1: columns `name` and `host`",
+        ),
+        (
+            format!("name,mac\nm1,{a},{b}\n"),
+            "row 2: it has more cells",
+        ),
+        (
+            format!("mac,notes\n{a},\"two\nlines\"\n52:54:00:00:00:5O,\n"),
+            "row 3: column `mac`",
+        ),
+        (format!("mac,rack\n{a},\"r1\n{b},r1\n"), "row 2: a quote"),
+        (
+            format!("mac,rack\n{a},r1\n{b},\"\n{c},\"\n"),
+            "row 3: a quote",
+        ),
+        (
+            format!("mac,rack,u\n{a},\"r1,1\n{b},\"r1\",2\n{c},r1,3\n"),
+            "row 2: a quote",
+        ),
+        (
+            format!("name,mac\nm1,{a}\n\nname,mac,rack\nm2,{b},r1\n"),
+            "row 2: it has a MAC",
+        ),
+        (
+            format!("Server,,iDRAC\nname,mac,ip\nm1,{a},10.77.1.5\n"),
+            "row 1: the header has two rows",
+        ),
+        (
+            format!("name,mac,interface\nm1,{a},eth0\n,{b},eth1\n"),
+            "row 3: a card needs the name",
+        ),
+        (
+            "name,serial,interface\nm1,7XK1,eth0\nm1,7XK2,eth1\n".to_owned(),
+            "row 3: row 2 has the same name",
+        ),
+        (
+            "name,serial\nm1,To be filled by O.E.M.\n".to_owned(),
+            "in place of a serial",
+        ),
+        ("mac\nff:ff:ff:ff:ff:ff\n".to_owned(), "no network card"),
+    ] {
+        let said = faults(&text);
+        assert!(said.contains(expected), "{text}: {said}");
+    }
+}
+
+#[test]
+fn no_fault_and_no_header_has_a_password() {
+    for text in [
+        "m1,525400000051,ipmi,root,hunter2\nm2,525400000052,,root,hunter2\n",
+        "name,mac,bmc password\nm1,hunter2\n",
+        "name,ip,bmc password\nm1,hunter2\n",
+        "name,bmc\nm1,https://root:hunter2@bmc1\n",
+        "name,bmc password\nm1,a,hunter2\n",
+        "name,bmc,bmc password\nm1,bmc1,hunter2\n",
+    ] {
+        let said = faults(text);
+        assert!(!said.contains("hunter2"), "{said}");
+    }
+}
+
+#[test]
+fn a_password_is_taken_as_it_is() {
+    for (cell, password) in [
+        ("none", Some("none")),
+        ("'=1E+5", Some("'=1E+5")),
+        ("#REF!", Some("#REF!")),
+        ("-", None),
+        ("<secure>", None),
+    ] {
+        let read = machines(format!("bmc,password\nbmc1,{cell}\n"));
+        assert_eq!(read[0].bmc.password.as_deref(), password);
+    }
+}
+
+#[test]
+fn labels_keep_the_commas_of_their_values() {
+    let read = machines("mac\tlabels\n525400000051\tgpu, a=b, c=Smith, Ann|d=\n");
+    assert_eq!(
+        format!("{:?}", read[0].labels),
+        r#"{"a": "b", "c": "Smith, Ann", "d": "", "gpu": ""}"#
+    );
+}
+
+#[test]
+fn a_merged_cell_counts_for_each_of_its_rows() {
+    let rows: [&[&str]; 4] = [
+        &["serial", "rack"],
+        &["7XK1", "<><v>12</v>"],
+        &["7XK2"],
+        &["7XK3"],
+    ];
+    let read = machines(workbook(&[worksheet(&rows, &["B2:B3"])]));
+    let racks = Vec::from_iter(
+        read.iter()
+            .map(|it| it.labels.get("rack").map(String::as_str)),
+    );
+    assert_eq!(racks, [Some("12"), Some("12"), None]);
+}
+
+#[test]
+fn a_formula_counts_by_its_result() {
+    let with = |cell| workbook(&[worksheet(&[&["serial", "name"], &["7XK1", cell]], &[])]);
+    for (cell, name) in [
+        ("<t=\"str\"><f>C1</f><v>m1</v>", Some("m1")),
+        ("<t=\"str\"><f>C1</f><v></v>", None),
+    ] {
+        assert_eq!(machines(with(cell))[0].name.as_deref(), name);
+    }
+    for cell in ["<><f>C1</f><v></v>", "<t=\"e\"><f>C1</f><v>#REF!</v>"] {
+        assert!(
+            faults(with(cell)).starts_with("row 2: column `name`"),
+            "{cell}"
+        );
+    }
+}
+
+#[test]
+fn a_damaged_workbook_is_refused() {
+    let whole = workbook(&[worksheet(&[&["serial"], &["7XK1"]], &[])]);
+    for length in (4..whole.len()).step_by(37) {
+        assert!(
+            faults(&whole[..length]).contains("save it as xlsx"),
+            "{length}"
+        );
+    }
+}
+
+#[test]
+fn the_rows_of_one_name_are_the_cards_of_a_stacki_host() {
+    let read = machines(
+        "NAME,DEFAULT,RACK,IP,MAC,INTERFACE,NETWORK\n\
+         n1,,4,10.78.0.5,52:54:00:00:00:52,eth1,data\n\
+         n1,True,,10.77.0.5,52:54:00:00:00:51,eth0,private\n\
+         n1,,,10.77.1.5,52:54:00:00:01:51,ipmi,ipmi\n\
+         n1,,,,,bond0,\n",
+    );
+    let [host] = read.as_slice() else {
+        panic!("{read:?}")
+    };
+    assert_eq!(
+        Vec::from_iter(host.macs.iter().map(|it| it.0[5])),
+        [0x51, 0x52]
+    );
+    assert_eq!(host.address.unwrap().to_string(), "10.77.0.5");
+    assert_eq!(host.bmc.place().unwrap(), "10.77.1.5");
+}
+
+#[test]
+fn only_a_sheet_without_machines_is_one_of_networks() {
+    let read = sheet("NETWORK,ADDRESS,MASK,GATEWAY,PXE\nlab,10.77.0.0,255.255.254.0,None,True\n");
+    let network = &read.networks[0];
+    assert_eq!(
+        (
+            network.cidr.to_string().as_str(),
+            network.gateway,
+            network.boots
+        ),
+        ("10.77.0.0/23", None, true)
+    );
+    let read = sheet("Host,MAC Address,Network,Address,Mask\nm1,525400000051,lab,10.77.0.5,24\n");
+    assert_eq!((read.machines.len(), read.networks.len()), (1, 0));
+}
