@@ -5,6 +5,7 @@
 //! what was not synced, [`net`] links that delay, lose and repeat, and clocks that are wrong.
 //! [`faults`] breaks things, [`work`] does what clients do, and the [`oracle`] sees everything and
 //! checks every step. All chance comes from one seed ([`chance`]): a seed that fails does so again.
+//! Every fourth seed also has [`power`] orders.
 //! [`mutant`] lists what is broken on purpose to see that this is noticed.
 //!
 //! `make sim SEEDS=n` runs more seeds than the tests do; `SEED=s` one, with its trace.
@@ -16,6 +17,7 @@ mod host;
 mod mutant;
 mod net;
 mod oracle;
+mod power;
 mod run;
 mod tests;
 mod work;

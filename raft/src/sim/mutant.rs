@@ -44,11 +44,15 @@ pub enum Mutant {
     ProposeTwice,
     /// A leader writes its wall clock into entries.
     TrustWallClock,
+    /// A node sends to a controller when no quorum answers whether it has the turn.
+    SendWithoutQuorum,
+    /// A node that was held up sends although its permit has run out.
+    SendAfterPermit,
 }
 
 impl Mutant {
     /// Every one.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 18] = [
         Self::SkipSync,
         Self::SyncLies,
         Self::LeaderRestore,
@@ -65,6 +69,8 @@ impl Mutant {
         Self::RepeatUnknown,
         Self::ProposeTwice,
         Self::TrustWallClock,
+        Self::SendWithoutQuorum,
+        Self::SendAfterPermit,
     ];
 
     /// By its name in this file.

@@ -10,12 +10,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use muster_storage::event::Subject;
-use muster_storage::model::{ClientKey, Lease, LeaseState};
+use muster_storage::model::{ClientKey, Lease, LeaseState, PowerOrder};
 use muster_storage::{Command, Entry, NodeId, Outcome, RequestId, Revision, State, schema};
 use parking_lot::{Mutex, MutexGuard};
 use prost::Message;
 use tokio::sync::Notify;
 use tokio::time::Instant;
+use uuid::Uuid;
 
 use super::disk::Disk;
 use crate::wire::proto;
@@ -67,6 +68,8 @@ struct Inner {
     memberships: BTreeMap<u64, BTreeSet<Vec<Vec<u64>>>>,
     holders: BTreeMap<Ipv4Addr, Holder>,
     beliefs: BTreeMap<Ipv4Addr, Belief>,
+    /// Each power order as it was last told, with its machine.
+    power_orders: BTreeMap<Revision, (Uuid, PowerOrder)>,
     /// The newest revision that was acknowledged.
     floor: Revision,
     leaders: BTreeSet<Ballot>,
@@ -282,6 +285,13 @@ impl Oracle {
                 self.note_in(inner, format!("the time is corrected by {by} ms"));
             }
             for change in &changes {
+                if let Subject::Power(power) = &change.subject
+                    && let Some(order) = power.order.clone()
+                {
+                    inner
+                        .power_orders
+                        .insert(order.order, (power.machine, order));
+                }
                 if let Subject::Lease(lease) = &change.subject
                     && let Some(problem) =
                         inner.lease_changed(lease, change.revision, at, &proposal.command)
@@ -408,6 +418,11 @@ impl Oracle {
             .last_key_value()
             .map_or(0, |(index, _)| *index);
         (inner.applied.clone(), last)
+    }
+
+    /// All power orders of the history, each with its machine.
+    pub fn power_orders(&self) -> Vec<(Uuid, PowerOrder)> {
+        self.lock().power_orders.values().cloned().collect()
     }
 
     /// The members as of the whole history.

@@ -162,7 +162,10 @@ fn seeds_hold(seeds: Range<u64>) {
     );
 }
 
-/// The 40 seeds of `make test`, in parts that can run side by side.
+/// The last seed that `make test` runs without a mutant.
+const LAST_ORDINARY: u64 = 40;
+
+/// The seeds of `make test`, in parts that can run side by side.
 mod seeds_hold {
     macro_rules! parts {
         ($($name:ident: $seeds:expr,)*) => {$(
@@ -177,7 +180,7 @@ mod seeds_hold {
         from_1: 1..11,
         from_11: 11..21,
         from_21: 21..31,
-        from_31: 31..41,
+        from_31: 31..super::LAST_ORDINARY + 1,
     }
 }
 
@@ -222,6 +225,10 @@ fn catching(mutant: Mutant, seeds: Range<u64>) -> Option<u64> {
 
 /// A change of the code can change what a seed does. Then a long search fails the test, so that it is made only once.
 fn is_caught(mutant: Mutant, kept: u64) {
+    // A seed that fails by itself says nothing about the mutant.
+    if kept > LAST_ORDINARY {
+        seeds_hold(kept..kept + 1);
+    }
     if catching(mutant, kept..kept + 1).is_none() {
         let found = catching(mutant, 1..SEARCH_MAX + 1);
         let found = found.unwrap_or_else(|| panic!("no seed catches {mutant:?}"));
@@ -268,4 +275,6 @@ mutants! {
     repeat_unknown: RepeatUnknown by 1,
     propose_twice: ProposeTwice by 9,
     trust_wall_clock: TrustWallClock by 14,
+    send_without_quorum: SendWithoutQuorum by 3,
+    send_after_permit: SendAfterPermit by 3,
 }
