@@ -11,6 +11,7 @@ import { chromium, type Browser, type BrowserContextOptions, type Page } from 'p
 const { CONSOLE_URL = '', CONSOLE_DATA_DIR = '' } = process.env;
 export const HOME = CONSOLE_URL;
 export const PASSWORD = readFileSync(`${CONSOLE_DATA_DIR}/admin-password`, 'utf8').trim();
+export const MARKUP = '<img src=x onerror=alert(1)>';
 
 /** Long enough for a busy host; never a limit that a story proves. */
 const PATIENCE_MS = 60_000;

@@ -10,11 +10,12 @@ export const ISSUER = 'https://10.77.0.3:9443';
 
 const wishes =
   '-noenc -newkey rsa:2048 -subj /CN=provider -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:10.77.0.3';
-const both = execFileSync('openssl', ['req', '-x509', ...wishes.split(' '), '-keyout', '-'], {
+/** The key of this host, and its certificate. */
+export const KEY_PAIR = execFileSync('openssl', ['req', '-x509', ...wishes.split(' '), '-keyout', '-'], {
   encoding: 'utf8',
   stdio: 'pipe',
 });
-export const CERTIFICATE = both.slice(both.indexOf('-----BEGIN CERTIFICATE'));
+export const CERTIFICATE = KEY_PAIR.slice(KEY_PAIR.indexOf('-----BEGIN CERTIFICATE'));
 
 let asked = new URLSearchParams();
 
@@ -25,10 +26,10 @@ function idToken(): string {
   const signed = [{ alg: 'RS256', kid: '1' }, claims]
     .map((it) => Buffer.from(JSON.stringify(it)).toString('base64url'))
     .join('.');
-  return `${signed}.${sign('sha256', Buffer.from(signed), both).toString('base64url')}`;
+  return `${signed}.${sign('sha256', Buffer.from(signed), KEY_PAIR).toString('base64url')}`;
 }
 
-createServer({ key: both, cert: CERTIFICATE }, async (request, answer) => {
+createServer({ key: KEY_PAIR, cert: CERTIFICATE }, async (request, answer) => {
   const { pathname, searchParams } = new URL(request.url ?? '', ISSUER);
   const send = (body: object) => answer.setHeader('content-type', 'application/json').end(JSON.stringify(body));
   if (pathname === '/authorize') {

@@ -1,16 +1,17 @@
-// An administrator takes an empty site to its first install while nodes fail. Then a viewer and an operator come.
+// An administrator takes an empty site to its first install while nodes fail, and gets a new rack. Then a viewer and an
+// operator come.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Browser } from 'playwright-core';
-import { HOME, PASSWORD, Tab, api, lab, withBrowser } from './lab';
+import { HOME, MARKUP, PASSWORD, Tab, api, lab, withBrowser } from './lab';
 import { CERTIFICATE, ISSUER } from './provider';
+import { acceptsMachines, importsASheet, installsByPower, switchesMachines } from './rack';
 
 /** That of the simulated machine of `lab boot 1`. */
 const MAC = '02:6d:08:00:00:01';
-const MARKUP = '<img src=x onerror=alert(1)>';
 const FIRST_PAGE_BYTES_MAX = 100_000;
 const VIEWER_PASSWORD = 'only looking, thanks';
 const PAGES = [
@@ -18,6 +19,10 @@ const PAGES = [
   'machines',
   'machines/web1',
   'machines/web1?tab=history',
+  'machines/r9-1',
+  'machines/r9-3?tab=hardware',
+  'discovered',
+  'import',
   'boots',
   'addresses',
   'content',
@@ -198,6 +203,7 @@ async function cancelsAndLeaves(tab: Tab) {
   await tab.press('Review…');
   await tab.confirms('Create', 'muster users add vera --roles viewer');
   await tab.press('Audit');
+  await tab.sees('ordered power r9-3');
   await tab.press(/created user vera/);
   await tab.isAccessible();
   // An open page of the record does not add to it.
@@ -253,6 +259,9 @@ async function anOperatorSignsOn(browser: Browser) {
   await tab.press('Review…');
   await tab.confirms('Lock', `'--reason=it'\\''s mine'`);
   await tab.sees('· locked');
+  await tab.go('/console/machines/r9-2');
+  await tab.sees('does not have the right power on machines');
+  assert.equal(await tab.page.getByRole('button', { name: /Power|Ask it/ }).count(), 0);
   await tab.close();
 }
 
@@ -265,6 +274,10 @@ await withBrowser(
       uploadsAnIso,
       ordersAnInstall,
       editsATemplate,
+      importsASheet,
+      switchesMachines,
+      acceptsMachines,
+      installsByPower,
       survivesItsNodes,
       cancelsAndLeaves,
     ]) {

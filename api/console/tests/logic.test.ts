@@ -6,10 +6,14 @@ import { causesOf } from '../src/change/reasons';
 import { changedValues, fieldOf } from '../src/edit/form';
 import { countsOf, rangeOf, usesOf } from '../src/pages/addresses/map';
 import { abandoned } from '../src/pages/content/abandoned';
+import { withKnownDisks } from '../src/pages/install/erased';
+import { columnsOf, commandOf, outcomeOf } from '../src/pages/sheet/sheet';
 import { laneOf } from '../src/pages/lane';
 import { labelsOf } from '../src/change/labels';
 import { filtered } from '../src/site/filter';
+import { factsOf, portsOf, type Hardware } from '../src/site/hardware';
 import { stateOf, type Machine, type Step } from '../src/site/machine';
+import { powerChange, powerOf, type Power } from '../src/site/power';
 import { allows } from '../src/site/rights';
 import { command, withInput } from '../src/site/words';
 
@@ -20,7 +24,7 @@ const step = (fact: Step['fact'], secs: number) => ({ fact, at: at(secs), times:
 
 const SITE = [
   machine('n02', { macs: ['52:54:00:ab:cd:ef'], address: '10.0.0.1', labels: { rack: 'r1', owner: 'Web Team' } }),
-  machine('n10', { address: '10.0.0.17', labels: { rack: 'r12' }, locked: {} }),
+  machine('n10', { address: '10.0.0.17', labels: { rack: 'r12' }, locked: {}, power: { state: 'off' } }),
   machine('n11.example.org', { install: { phase: 'failed' } }),
 ];
 
@@ -38,6 +42,8 @@ test.each([
   ['n[01-10]', 'n02 n10'],
   ['is:failed', 'n11.example.org'],
   ['is:locked, rack=r12', 'n10'],
+  ['is:off', 'n10'],
+  ['is:on', ''],
   ['constructor=*', ''],
   ['(*[', ''],
   ['01-52-54-00-ab-cd-ef', 'n02'],
@@ -157,6 +163,90 @@ test('a rule with a selector allows only its machines', () => {
     allows(rules, 'write', 'machines'),
     allows(rules, 'read', 'leases'),
   ]).toEqual([true, false, false]);
+});
+
+test.each([
+  ['power', 'machines', true],
+  ['admin', '*', true],
+  ['admin', 'machines', false],
+  ['install', '*', false],
+])('the right %s on %s allows to switch machines: %s', (verb, kind, may) => {
+  expect(allows([{ verbs: [verb], kinds: [kind] }], 'power', 'machines')).toBe(may);
+});
+
+test.each([
+  [undefined, 'Unknown'],
+  [{ state: 'on', order: { action: 'on', phase: 'done', ended_at: at(9) } }, 'On'],
+  [{ state: 'on', cause: 'unreachable' }, 'No answer'],
+  [{ state: 'on', cause: 'unreachable', order: { action: 'off', phase: 'waiting' } }, 'Switching off'],
+  [{ state: 'on', seen_at: at(1), order: { action: 'reset', phase: 'unknown', ended_at: at(9) } }, 'Order in doubt'],
+  [{ state: 'off', seen_at: at(9), order: { action: 'on', phase: 'failed', ended_at: at(9) } }, 'Order failed'],
+  [{ state: 'on', seen_at: at(20), order: { action: 'on', phase: 'failed', ended_at: at(9) } }, 'On'],
+])('the power %j reads as %s', (power, word) => {
+  expect(powerOf(power as Power).word).toBe(word);
+});
+
+test('a review tells a new order from a cancelled one, and from one that had ended before', () => {
+  const [open, cancelled] = ['waiting', 'cancelled'].map(
+    (phase) => ({ order: { id: 1, action: 'off', phase } }) as Power,
+  );
+  expect([powerChange(null, open), powerChange(open, cancelled), powerChange(cancelled, cancelled)]).toEqual([
+    'power order to be given: off',
+    'power order to be cancelled: off',
+    'power state to be forgotten',
+  ]);
+});
+
+test('what a machine does not say of itself is left out', () => {
+  const cards = [
+    { switch: '', port: '' },
+    { switch: 'tor', port: '7' },
+  ];
+  const hardware = {
+    vendor: '',
+    model: 'R750',
+    serial: '',
+    sockets: 2,
+    processor: 'Xeon',
+    cores: 0,
+    memory_gb: 0,
+    cards,
+  };
+  expect(Object.fromEntries(factsOf(hardware as Hardware))).toEqual({ Model: 'R750', Processors: '2 × Xeon' });
+  expect(portsOf(hardware as Hardware)).toBe('tor 7');
+});
+
+test('the disks that a node names take the place of what the param says', () => {
+  const changes = [
+    { kind: 'install', key: 'a', after: { erases: ['sda', 'sdb'] } },
+    { kind: 'power', key: 'a', after: {} },
+    { kind: 'install', key: 'b', after: { erases: [] } },
+  ];
+  expect(withKnownDisks([['the only disk', ['a', 'b', 'c']]], changes as never)).toEqual([
+    ['the disk sda and the disk sdb', ['a']],
+    ['the only disk', ['b', 'c']],
+  ]);
+});
+
+test('the meanings of columns are read from lines', () => {
+  expect(columnsOf(' Mgmt IP = bmc.address\r\n\na=b=ignore')).toEqual({ 'Mgmt IP': 'bmc.address', 'a=b': 'ignore' });
+  expect(() => columnsOf('Mgmt IP')).toThrow('HEADER=FIELD');
+});
+
+test('the command of an import has no password', () => {
+  const sheet = { file: '', columns: { 'Mgmt IP': 'ignore' }, bmc_user: 'root', bmc_password: 'herons' };
+  expect(commandOf('-r.csv', sheet)).toBe(
+    "muster machines import ./-r.csv '--column=Mgmt IP=ignore' --bmc-user=root --bmc-password-file FILE",
+  );
+});
+
+test('a row that is skipped is told as refused, and not as done', () => {
+  const rows = ['created', 'unchanged', 'skipped'].map((result, row) => ({ row, result, key: result, detail: 'why' }));
+  expect(outcomeOf(rows as never)).toMatchObject({
+    done: ['created'],
+    unchanged: ['unchanged'],
+    refused: [{ key: 'Row 2', reason: 'why' }],
+  });
 });
 
 test('an upload is offered for deletion only after a day', () => {

@@ -1,6 +1,7 @@
 <!-- What a write would change. Objects with the same difference are shown together. -->
 <script lang="ts">
   import type { Fields, Schema } from '../api/types';
+  import { powerChange, type Power } from '../site/power';
   import { count, groupBy, some } from '../site/words';
   import { linesOf } from './lines';
   import Lines from './Lines.svelte';
@@ -18,11 +19,15 @@
     'served_by',
     'started',
     'attempt',
+    'erases',
   ];
 
   const { changes }: { changes: Schema['Difference'][] } = $props();
 
   function shown({ kind, key, result, fields, before, after }: Schema['Difference']) {
+    if (kind === 'power') return { name: key, what: powerChange(before as Power, after as Power), sides: [] };
+    if (kind === 'discovered')
+      return { name: key, what: after ? 'to be ignored' : 'to leave the discovered machines', sides: [] };
     const isOfMachine = kind === 'install' || kind === 'lock';
     const left = isOfMachine ? UNCHOSEN : result === 'created' ? ['uuid'] : [];
     const chosen = (fields?: Fields | null) =>

@@ -4,25 +4,29 @@
   import Dialog from '../parts/Dialog.svelte';
   import Notice from '../parts/Notice.svelte';
   import { isOpen, type Machine } from '../site/machine';
+  import { isSwitching } from '../site/power';
   import type { Verb } from '../site/rights';
   import { route, to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
   import { labelsOf } from './labels';
   import * as plans from './machines';
   import { propose } from './plan.svelte';
+  import PowerDialog from './PowerDialog.svelte';
 
   const { machines }: { machines: Machine[] } = $props();
   const names = (verb: Verb, fits: (it: Machine) => unknown) =>
     machines.filter((it) => session.offers(verb, 'machines', it) && fits(it)).map((it) => it.name);
-  const [idle, installing, unlocked, locked] = $derived([
+  const [idle, installing, unlocked, locked, switchable, switching] = $derived([
     names('install', (it) => !it.locked && !isOpen(it)),
     names('install', isOpen),
     names('write', (it) => !it.locked),
     names('write', (it) => it.locked),
+    names('power', (it) => it.bmc && !it.locked && !isSwitching(it)),
+    names('power', isSwitching),
   ]);
   // All that are chosen go into a plan, so that its review says which ones are refused, and why.
   const all = $derived(machines.map((it) => it.name));
-  let asked = $state<'Label' | 'Lock'>();
+  let asked = $state<'Label' | 'Lock' | 'Power'>();
   let text = $state('');
   let mistake = $state('');
 
@@ -43,13 +47,17 @@
 
 {#if idle.length}<button onclick={install}>Install…</button>{/if}
 {#if installing.length}<button onclick={() => propose(plans.cancel(installing))}>Cancel install…</button>{/if}
+{#if switchable.length}<button onclick={() => ask('Power')}>Power…</button>{/if}
+{#if switching.length}<button onclick={() => propose(plans.cancelPower(switching))}>Cancel power order…</button>{/if}
 {#if unlocked.length}
   <button onclick={() => ask('Label')}>Label…</button>
   <button onclick={() => ask('Lock')}>Lock…</button>
 {/if}
 {#if locked.length}<button onclick={() => propose(plans.unlock(locked))}>Unlock…</button>{/if}
 
-{#if asked}
+{#if asked === 'Power'}
+  <PowerDialog names={all} onclose={() => (asked = undefined)} />
+{:else if asked}
   <Dialog title={asked} onclose={() => (asked = undefined)} onsubmit={asked === 'Lock' ? lock : label}>
     {#if asked === 'Lock'}
       <label class="field"><span>Reason</span><input bind:value={text} placeholder="Runs the database" /></label>

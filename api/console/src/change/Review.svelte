@@ -34,14 +34,14 @@
 
   async function write() {
     if (phase !== 'shown' || !many) return;
-    const { run, after, title } = plan;
+    const { run, after, title, isOrder } = plan;
     [phase, problem] = ['writing', undefined];
     try {
       const written = await run({ isDry: false, force, only: new Set(outcome?.done) });
       if (written.refused.length) [phase, outcome] = ['ended', written];
       else {
         close();
-        review.done = `Done: ${title}`;
+        review.done = `${isOrder ? 'Ordered' : 'Done'}: ${title}`;
         after?.();
       }
     } catch (error) {

@@ -5,32 +5,60 @@ import type { Fields, Schema } from '../api/types';
 import { command, count, line } from '../site/words';
 import { bulk, each, single, type Plan } from './plan.svelte';
 
+export const SWITCHES = {
+  on: { verb: 'Switch on', about: '' },
+  off: { verb: 'Switch off', about: 'at once, without a shutdown' },
+  cycle: { verb: 'Cycle', about: 'off, and on again' },
+  reset: { verb: 'Reset', about: 'as its reset button does' },
+};
+
+export type Switch = keyof typeof SWITCHES;
+
+const UNSAVED = 'A machine that is running stops at once, without a shutdown.';
+
 const whom = (names: string[]) => (names.length === 1 ? (names[0] ?? '') : count(names.length, 'machine'));
 
 /** A condition has at most 16 KiB, so many machines take several commands. */
 function selecting(verb: string, names: string[], ...words: string[]): string {
-  if (names.length === 1) return command('machines', verb, ...names, ...words);
+  const start = ['machines', ...verb.split(' ')];
+  if (names.length === 1) return command(...start, ...names, ...words);
   const lines = [];
   // A question would take the next line for its answer.
   if (names.length > 200) words.push('--yes');
   for (let at = 0; at < names.length; at += 200) {
-    lines.push(command('machines', verb, '--where', `name in (${names.slice(at, at + 200).join(', ')})`, ...words));
+    lines.push(command(...start, '--where', `name in (${names.slice(at, at + 200).join(', ')})`, ...words));
   }
   return lines.join('\n');
 }
 
 const oneByOne = (verb: string, names: string[], ...words: string[]) =>
-  names.map((it) => command('machines', verb, it, ...words)).join('\n');
+  names.map((it) => command('machines', ...verb.split(' '), it, ...words)).join('\n');
 
-export const ordering = (names: string[], bootenv: string) => bulk('install', names, { bootenv, reinstall: true });
+/** The requests of one plan have the same batch, so that they share its limit. */
+const paced = (atOnce: number) => ({ at_once: atOnce, batch: crypto.randomUUID() });
+
+const pace = (names: string[], atOnce: number) => (names.length > 1 ? ['--at-once', String(atOnce)] : []);
+
+/** With `atOnce`, controllers boot the machines from the network, so many at a time. */
+export const ordering = (names: string[], bootenv: string, atOnce?: number) =>
+  bulk('install', names, { bootenv, reinstall: true, ...(atOnce && { power: true, ...paced(atOnce) }) });
 
 /** `isAgain` says that some of them are installed already. */
-export const install = (names: string[], bootenv: string, isAgain: boolean): Plan => ({
+export const install = (names: string[], bootenv: string, isAgain: boolean, atOnce?: number): Plan => ({
   title: `Install ${bootenv} on ${whom(names)}`,
   verb: 'Install',
-  command: selecting('install', names, '--bootenv', bootenv, ...(names.length > 1 && isAgain ? ['--reinstall'] : [])),
-  run: ordering(names, bootenv),
-  danger: 'The install begins at the next network boot, and erases a disk.',
+  command: selecting(
+    'install',
+    names,
+    '--bootenv',
+    bootenv,
+    ...(names.length > 1 && isAgain ? ['--reinstall'] : []),
+    ...(atOnce ? ['--power', ...pace(names, atOnce)] : []),
+  ),
+  run: ordering(names, bootenv, atOnce),
+  danger: atOnce
+    ? `The install begins now, and erases a disk. ${UNSAVED}`
+    : 'The install begins at the next network boot, and erases a disk.',
 });
 
 export const cancel = (names: string[]): Plan => ({
@@ -40,6 +68,23 @@ export const cancel = (names: string[]): Plan => ({
   run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/install` })),
   danger:
     'An installer that runs already goes on. At its next start the machine boots from its disk, whatever is on it.',
+});
+
+export const power = (names: string[], action: Switch, atOnce: number): Plan => ({
+  title: `${SWITCHES[action].verb} ${whom(names)}`,
+  verb: SWITCHES[action].verb,
+  command: selecting(`power ${action}`, names, ...pace(names, atOnce)),
+  run: bulk('power', names, { action, ...paced(atOnce) }),
+  danger: action === 'on' ? undefined : UNSAVED,
+  isOrder: true,
+});
+
+export const cancelPower = (names: string[]): Plan => ({
+  title: `Cancel the power order of ${whom(names)}`,
+  verb: names.length > 1 ? 'Cancel for' : 'Cancel the order',
+  command: oneByOne('power cancel', names),
+  run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/power` })),
+  doubts: ['What was sent already stays done. A machine that is being cycled may stay off.'],
 });
 
 export const label = (names: string[], labels: Schema['LabelChanges']): Plan => ({

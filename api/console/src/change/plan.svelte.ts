@@ -41,6 +41,8 @@ export interface Plan {
   danger?: string;
   /** Whether its command takes `--force`. */
   takesForce?: boolean;
+  /** Whether the cluster carries it out later. */
+  isOrder?: boolean;
   after?: () => void;
 }
 
@@ -54,7 +56,8 @@ export const propose = (plan: Plan) => void (review.plan = plan);
 
 export const nothing = (): Outcome => ({ changes: [], warnings: [], done: [], unchanged: [], refused: [] });
 
-const as = (request: Request, { isDry, force }: Run): Request => ({
+/** A request as a dry run or a real one, forced or not. */
+export const as = (request: Request, { isDry, force }: Run): Request => ({
   ...request,
   path: (isDry ? '/dry-run' : '') + request.path,
   query: { ...request.query, force: force || undefined },
@@ -65,7 +68,7 @@ interface Told {
   trial?: Schema['Trial'] | null;
 }
 
-const warningsOf = ({ warnings, trial }: Told) => [
+export const warningsOf = ({ warnings, trial }: Told) => [
   ...(warnings ?? []),
   ...(trial?.warnings ?? []),
   ...(trial?.failures ?? []).map((it) => `machine \`${it.machine}\`: ${it.message}`),

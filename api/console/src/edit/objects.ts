@@ -11,7 +11,7 @@ import { yaml } from './yaml';
 
 /** Fields that most objects of their kind have. A form shows them at once, and in this order. */
 export const USUAL =
-  'secret pools routers dns_servers machine mac labels profiles params roles rules kernel initrds kernel_args description'.split(
+  'secret pools routers dns_servers match machine_name machine mac labels profiles params roles rules kernel initrds kernel_args description'.split(
     ' ',
   );
 
@@ -60,7 +60,12 @@ function withoutSecrets(object: Fields, secureParams: string[], isSecureParam: b
       Object.entries(fields).map(([name, value]) => [name, value && names.includes(name) ? SECRET : value]),
     );
   const params = object.params ? { params: hide(object.params as Fields, secureParams) } : {};
-  return { ...hide(object, ['secret', 'private_key', 'password', ...(isSecureParam ? ['default'] : [])]), ...params };
+  const bmc = object.bmc ? { bmc: hide(object.bmc as Fields, ['password']) } : {};
+  return {
+    ...hide(object, ['secret', 'private_key', 'password', ...(isSecureParam ? ['default'] : [])]),
+    ...params,
+    ...bmc,
+  };
 }
 
 export const remove = ({ one, plural }: Kind, key: string): Plan => ({

@@ -78,7 +78,8 @@
     />
   {/each}
   <datalist id="kinds"
-    >{#each [...kinds.map((it) => it.one), 'install', 'lock', 'token', 'node'] as it (it)}<option value={it}
+    >{#each [...kinds.map((it) => it.one), 'install', 'power', 'lock', 'discovered', 'token', 'node'] as it (it)}<option
+        value={it}
       ></option>{/each}</datalist
   >
   <select

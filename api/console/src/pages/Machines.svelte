@@ -14,6 +14,7 @@
   import Lacking from '../parts/Lacking.svelte';
   import MachineFilter from '../parts/MachineFilter.svelte';
   import MachineState from '../parts/MachineState.svelte';
+  import PowerState from '../parts/PowerState.svelte';
   import Rows from '../parts/Rows.svelte';
   import { filtered } from '../site/filter';
   import { live } from '../site/live.svelte';
@@ -24,7 +25,8 @@
   const all = $derived(live.machines ?? []);
   const text = $derived(route.query.q ?? '');
   const matching = $derived(filtered(all, text));
-  const mayChoose = session.may('write', 'machines') || session.may('install', 'machines');
+  const mayChoose = (['write', 'install', 'power'] as const).some((it) => session.may(it, 'machines'));
+  const hasPower = $derived(all.some((it) => it.bmc));
   let showsChosen = $state(false);
   let last: string | undefined;
   const chosen = $derived(all.filter((it) => picked[it.uuid]));
@@ -45,6 +47,7 @@
 </script>
 
 <Heading title="Machines">
+  {#if session.offers('write', 'machines')}<a class="button" href={to(['import'])}>Import a sheet</a>{/if}
   {#if session.offers('write', 'machines') && all.length}<a
       class="button"
       href={to(['objects', 'machines'], { new: 1 })}>Add a machine</a
@@ -66,7 +69,7 @@
 {:else}
   <MachineFilter {all} shown={matching} />
   {#if shown.length}
-    <div class="machines" class:mayChoose>
+    <div class="machines" class:mayChoose class:hasPower>
       <Rows label="Machines" items={shown} key={(it) => it.uuid}>
         {#snippet head()}
           <div role="row">
@@ -85,7 +88,7 @@
             {/if}
             <span role="columnheader">Name</span>
             <span role="columnheader">State</span>
-            {#each ['Since', 'Address', 'MAC', 'Boots', 'Labels'] as column (column)}<span
+            {#each ['Since', ...(hasPower ? ['Power'] : []), 'Address', 'MAC', 'Boots', 'Labels'] as column (column)}<span
                 role="columnheader"
                 class="wide">{column}</span
               >{/each}
@@ -110,6 +113,11 @@
           </span>
           <span role="cell" class="clip"><MachineState {machine} /></span>
           <span role="cell" class="wide muted"><Ago time={detailOf(machine).since} isBare /></span>
+          {#if hasPower}
+            <span role="cell" class="wide clip"
+              >{#if machine.bmc}<PowerState power={machine.power} />{:else}–{/if}</span
+            >
+          {/if}
           <span role="cell" class="mono clip">{machine.address ?? '–'}</span>
           <span role="cell" class="mono clip muted"
             >{machine.macs?.[0]}{machine.macs?.length > 1 ? ` +${machine.macs.length - 1}` : ''}</span
@@ -141,11 +149,14 @@
 
 <style>
   .machines {
-    --columns: var(--pick,) minmax(6rem, 12rem) minmax(7rem, 15rem) 3.5rem minmax(5rem, 7.5rem) minmax(5rem, 10rem)
-      minmax(3rem, 8rem) minmax(3rem, 1fr);
+    --columns: var(--pick,) minmax(6rem, 12rem) minmax(7rem, 15rem) 3.5rem var(--power,) minmax(5rem, 7.5rem)
+      minmax(5rem, 10rem) minmax(3rem, 8rem) minmax(3rem, 1fr);
   }
   .mayChoose {
     --pick: 1.5rem;
+  }
+  .hasPower {
+    --power: minmax(5rem, 11rem);
   }
   .pick {
     display: grid;

@@ -59,12 +59,16 @@
       .filter(isWorthAColumn)
       .slice(0, COLUMNS_MAX),
   );
+  // This kind is named by an adjective.
+  const [one, several] = $derived(
+    kind.one === 'expected' ? ['expected machine', 'expected machines'] : [kind.one, kind.plural],
+  );
   const mayAdd = $derived(kind.isCreated && kind.plural !== 'settings' && session.offers('write', kind.plural));
 </script>
 
 {#snippet add(isFirst: boolean)}
   {#if mayAdd}<a class="button" class:primary={isFirst} href={to(['objects', kind.plural], { new: 1 })}
-      >Add {'aeio'.includes(kind.one.charAt(0)) ? 'an' : 'a'} {kind.one}</a
+      >Add {'aeio'.includes(one.charAt(0)) ? 'an' : 'a'} {one}</a
     >{/if}
 {/snippet}
 
@@ -104,7 +108,7 @@
         {#if !isWhole}<p><button onclick={() => (most += PAGE)}>Show more</button></p>{/if}
       {:else}
         <Empty
-          text="There are no {kind.plural} yet. {schemas[kind.plural]?.description?.split(/(?<=\.)\s/, 1)[0] ?? ''}"
+          text="There are no {several} yet. {schemas[kind.plural]?.description?.split(/(?<=\.)\s/, 1)[0] ?? ''}"
           command="muster explain {kind.one}">{@render add(true)}</Empty
         >
       {/if}

@@ -14,11 +14,13 @@
   import Audit from './Audit.svelte';
   import Boots from './Boots.svelte';
   import Content from './content/Content.svelte';
+  import Discovered from './discovered/Discovered.svelte';
   import Install from './install/Install.svelte';
   import Machine from './machine/Machine.svelte';
   import Machines from './Machines.svelte';
   import ObjectPage from './ObjectPage.svelte';
   import Objects from './Objects.svelte';
+  import Sheet from './sheet/Sheet.svelte';
   import Upgrade from './Upgrade.svelte';
 
   const DONE_MS = 4000;
@@ -47,6 +49,10 @@
     {#if second}<Machine name={second} />{:else}<Machines />{/if}
   {:else if page === 'install'}
     <Install />
+  {:else if page === 'import'}
+    <Sheet />
+  {:else if page === 'discovered'}
+    <Discovered />
   {:else if page === 'boots'}
     <Boots />
   {:else if page === 'addresses'}

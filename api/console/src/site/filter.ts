@@ -55,6 +55,8 @@ function term(typed: string): Term {
     return is(`${label} is${negated ? ' not' : ''} ${value || 'set'}`, holds);
   }
   if (lower === 'is:locked') return is('locked', (it) => Boolean(it.locked));
+  if (lower === 'is:on' || lower === 'is:off')
+    return is(`switched ${lower.slice(3)}`, (it) => it.power?.state === lower.slice(3));
   if (lower.startsWith('is:') && Object.hasOwn(STATES, lower.slice(3))) {
     return is(lower.slice(3), (it) => stateOf(it) === lower.slice(3));
   }

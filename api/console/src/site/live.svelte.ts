@@ -46,7 +46,7 @@ class Live {
 
   /** Follows the site until the returned function is called. */
   follow(): () => void {
-    const others = ['node', 'install', 'lock', 'report', 'alert', 'schema', 'step'];
+    const others = ['node', 'install', 'lock', 'report', 'alert', 'schema', 'step', 'power', 'discovered', 'hardware'];
     const query = { kinds: [...kinds.map((it) => it.one), ...others].join(',') };
     const take = (event: Schema['Event']) => this.#take(event);
     const stops = [watch({ query, load: (signal) => this.#load(signal), take, tell: (it) => (this.trouble = it) })];
@@ -85,13 +85,14 @@ class Live {
       machine && this.#all.set(machine.uuid, { ...machine, ...fields });
     const isGone = action === 'deleted' || action === 'left';
     if (kind === 'machine') {
-      const { name, macs, labels, bootenv } = object as Machine;
+      const { name, macs, labels, bootenv, bmc } = object as Machine;
       this.#needsSorting ||= isGone || known?.name !== name;
       if (isGone) this.#all.delete(uuid);
-      else this.#all.set(uuid, { ...known, uuid, name, macs, labels, bootenv });
+      else this.#all.set(uuid, { ...known, uuid, name, macs, labels, bootenv, bmc, power: bmc && known?.power });
       if (!isGone) this.#doubtful.add(name);
     } else if (kind === 'install') change(known, { install: isGone ? undefined : (object as Schema['Install']) });
     else if (kind === 'lock') change(known, { locked: isGone ? undefined : (object as Schema['Lock']) });
+    else if (kind === 'power') change(known, { power: isGone ? undefined : (object as Schema['Power']) });
     else if (kind === 'step') change(known, { steps: withStep(known?.steps ?? [], object as Step) });
     else if (kind === 'lease' || kind === 'reservation') {
       const holder = this.#named(object.machine);
@@ -154,7 +155,7 @@ class Live {
 }
 
 /** A role that may read only some fields cannot name the others, and gets whole machines without them. */
-async function search(where?: string, fields: readonly string[] = FIELDS) {
+async function search(where?: string, fields: readonly string[] = [...FIELDS, 'power']) {
   const chosen = [...fields, ...(session.may('read', 'leases') ? ['address'] : [])].join(',');
   return readAll<Machine>('/search/machines', { where, fields: chosen }).catch((error: unknown) => {
     if (problemOf(error).status !== 403) throw error;

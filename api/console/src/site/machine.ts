@@ -5,11 +5,12 @@ import type { Schema } from '../api/types';
 export type Step = Schema['BootStep'];
 
 /** The fields that are read of all machines. */
-export const FIELDS = ['name', 'uuid', 'macs', 'labels', 'bootenv', 'install', 'locked', 'available'] as const;
+export const FIELDS = ['name', 'uuid', 'macs', 'labels', 'bootenv', 'install', 'locked', 'available', 'bmc'] as const;
 
 export type Machine = Pick<Schema['Machine'], (typeof FIELDS)[number]> & {
   uuid: string;
   address?: string | null;
+  power?: Schema['Power'] | null;
   steps?: Step[];
 };
 

@@ -5,6 +5,7 @@ import kinds from 'virtual:kinds';
 export const PAGES = [
   { name: 'Site', path: [], key: 's' },
   { name: 'Machines', path: ['machines'], key: 'm', reads: 'machines' },
+  { name: 'Discovered', path: ['discovered'], key: 'd', reads: 'machines' },
   { name: 'Boots', path: ['boots'], key: 'b', reads: 'machines' },
   { name: 'Addresses', path: ['addresses'], key: 'a', reads: 'subnets' },
   { name: 'Content', path: ['content'], key: 'c', reads: 'content' },

@@ -1,6 +1,6 @@
 // Reads the rules of a user, to leave out what would be refused. The nodes decide; this only saves dead buttons.
 
-export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'admin';
+export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'power' | 'admin';
 
 export interface Rule {
   verbs: string[];
@@ -20,9 +20,11 @@ export function allows(rules: Rule[], verb: Verb, kind: string, thing?: Thing): 
     !thing ||
     (Object.entries(selector ?? {}).every(([label, value]) => thing.labels?.[label] === value) &&
       (names?.some(isNamed(thing.name)) ?? true));
+  // `admin` includes `power` only on all kinds.
+  const isAdmin = ({ verbs, kinds }: Rule) => verbs.includes('admin') && (verb !== 'power' || kinds.includes('*'));
   return rules.some(
     (rule) =>
-      (verb === 'read' || rule.verbs.includes(verb) || rule.verbs.includes('admin')) &&
+      (verb === 'read' || rule.verbs.includes(verb) || isAdmin(rule)) &&
       (rule.kinds.includes(kind) || rule.kinds.includes('*')) &&
       covers(rule),
   );

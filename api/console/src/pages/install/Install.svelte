@@ -3,6 +3,7 @@
   import Causes from '../../change/Causes.svelte';
   import { install, ordering } from '../../change/machines';
   import { propose } from '../../change/plan.svelte';
+  import AtOnce from '../../parts/AtOnce.svelte';
   import Empty from '../../parts/Empty.svelte';
   import Heading from '../../parts/Heading.svelte';
   import Lacking from '../../parts/Lacking.svelte';
@@ -10,11 +11,13 @@
   import Notice from '../../parts/Notice.svelte';
   import Said from '../../parts/Said.svelte';
   import { live } from '../../site/live.svelte';
+  import { AT_ONCE } from '../../site/power';
   import { query } from '../../site/query.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import { count, some } from '../../site/words';
   import { erasedDisks } from './disks';
+  import { withKnownDisks } from './erased';
   import ParamForm from './ParamForm.svelte';
 
   const DISKS_SHOWN = 50;
@@ -29,11 +32,17 @@
   );
   const bootenv = $derived(system?.name);
   const isReady = $derived(session.isWritable);
+  const chosen = new Set(names);
+  const controlled = $derived(live.machines?.filter((it) => it.bmc && chosen.has(it.name)) ?? []);
+  const mayPower = $derived(controlled.some((it) => session.may('power', 'machines', it)));
+  let wantsPower = $state(false);
+  let atOnce = $state(AT_ONCE.usual);
+  const isPowered = $derived(mayPower && wantsPower);
   // Each check tries every machine, so many machines are checked less often.
   const restMs = 500 + 20 * names.length;
   const checked = query(
     () => {
-      const run = bootenv && isReady && ordering(names, bootenv);
+      const run = bootenv && isReady && ordering(names, bootenv, isPowered ? AT_ONCE.usual : undefined);
       return run && (() => run({ isDry: true, force: false }));
     },
     { on, restMs },
@@ -50,11 +59,11 @@
   function review() {
     if (!bootenv) return;
     const isAgain = live.machines?.some((it) => it.install?.phase === 'installed' && names.includes(it.name)) ?? true;
-    const plan = install(names, bootenv, isAgain);
+    const plan = install(names, bootenv, isAgain, isPowered ? atOnce : undefined);
     // The list on the page may be a few seconds old, and this must not be.
     const run: typeof plan.run = async (how) => {
       const outcome = await plan.run(how);
-      const groups = how.isDry ? await erasedDisks(outcome.done) : [];
+      const groups = how.isDry ? withKnownDisks(await erasedDisks(outcome.done), outcome.changes) : [];
       const erased = groups.map(([words, machines]) => `on ${some(machines)} the installer erases ${words}`);
       return { ...outcome, warnings: [...outcome.warnings, ...(system?.system ? erased : [])] };
     };
@@ -127,7 +136,8 @@
             This bootenv is the site's own. The list holds only if its installer follows <code>install-disk</code>.
           </p>{/if}
         <Loaded answer={disks}>
-          {#snippet children(groups)}
+          {#snippet children(described)}
+            {@const groups = withKnownDisks(described, checked.value?.changes ?? [])}
             <ul class="list">
               {#each groups.slice(0, DISKS_SHOWN) as [words, machines] (words)}<li>
                   <strong>{some(machines)}:</strong>
@@ -139,13 +149,25 @@
             </ul>
           {/snippet}
         </Loaded>
+      </section>
+      <form class="stack" onsubmit={(event) => (event.preventDefault(), review())}>
+        {#if mayPower}
+          <label class="choice">
+            <input type="checkbox" bind:checked={wantsPower} />
+            {names.length > 1
+              ? 'Boot them from the network by their controllers'
+              : 'Boot it from the network by its controller'}
+          </label>
+          {#if wantsPower && names.length > 1}<AtOnce bind:value={atOnce} />{/if}
+          {#if wantsPower && controlled.length < names.length}
+            <p class="muted">Machines without a controller are then left out.</p>
+          {/if}
+        {/if}
         <div class="row">
-          <button class="primary" disabled={!isReady || hasUnsaved || !checked.value?.done.length} onclick={review}
-            >Install…</button
-          >
+          <button class="primary" disabled={!isReady || hasUnsaved || !checked.value?.done.length}>Install…</button>
           {#if hasUnsaved}<span class="muted">Save or discard the params first.</span>{/if}
         </div>
-      </section>
+      </form>
     {/if}
   </div>
 {/if}
@@ -156,7 +178,7 @@
     grid-template-columns: repeat(auto-fill, minmax(min(100%, 16rem), 1fr));
     gap: 0.5rem;
   }
-  label {
+  .systems label {
     display: flex;
     gap: 0.5rem;
     padding: 0.5rem 0.75rem;
@@ -164,11 +186,11 @@
     border-radius: 4px;
     cursor: pointer;
   }
-  label:has(:checked) {
+  .systems label:has(:checked) {
     border-color: var(--busy);
     background: var(--chosen);
   }
-  input {
+  .systems input {
     flex: none;
     translate: 0 2px;
   }

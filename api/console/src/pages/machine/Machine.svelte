@@ -13,6 +13,7 @@
   import Loaded from '../../parts/Loaded.svelte';
   import MachineState from '../../parts/MachineState.svelte';
   import Notice from '../../parts/Notice.svelte';
+  import PowerState from '../../parts/PowerState.svelte';
   import Tabs from '../../parts/Tabs.svelte';
   import { live } from '../../site/live.svelte';
   import type { Machine } from '../../site/machine';
@@ -20,10 +21,11 @@
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import Files from './Files.svelte';
+  import Inventory from './Inventory.svelte';
   import Overview from './Overview.svelte';
   import Params from './Params.svelte';
 
-  const TABS = ['boot', 'files', 'params', 'history', 'edit'];
+  const TABS = ['boot', 'files', 'params', 'hardware', 'history', 'edit'];
   const { name }: { name: string } = $props();
   const kind = kinds.find((it) => it.plural === 'machines');
   const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'boot');
@@ -33,12 +35,19 @@
   const uuid = $derived(stored.value?.uuid ?? '');
   const timeline = query(() => uuid && (() => read('/machines/{key}/timeline', { $: uuid })), { on });
   const machine = $derived<Machine | undefined>(
-    stored.value && { ...stored.value, uuid, address: listed?.address, steps: timeline.value?.items },
+    stored.value && {
+      ...stored.value,
+      uuid,
+      address: listed?.address,
+      power: listed?.power,
+      steps: timeline.value?.items,
+    },
   );
 </script>
 
 <Heading title={stored.value?.name ?? name} above={['Machines', to(['machines'])]}>
   {#snippet beside()}{#if machine}<span role="status" aria-label="State"><MachineState {machine} /></span
+      >{/if}{#if machine?.bmc}<span role="status" aria-label="Power"><PowerState power={machine.power} /></span
       >{/if}{/snippet}
   {#if machine}<MachineActions machines={[machine]} />{/if}
 </Heading>
@@ -62,6 +71,8 @@
       <Files name={value.name} labels={value.labels} bootenv={value.install?.bootenv} {on} />
     {:else if tab === 'params'}
       <Params name={value.name} {on} {canWrite} />
+    {:else if tab === 'hardware'}
+      <Inventory name={value.name} {on} />
     {:else if tab === 'history' && kind}
       <History {kind} key={value.name} {canWrite} />
     {:else if tab === 'edit' && kind}

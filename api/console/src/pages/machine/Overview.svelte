@@ -10,6 +10,7 @@
   import { query } from '../../site/query.svelte';
   import { to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
+  import Power from './Power.svelte';
   import Timeline from './Timeline.svelte';
 
   const { machine, profiles, on }: { machine: Machine; profiles: string[]; on: () => string[] } = $props();
@@ -42,6 +43,7 @@
 <div class="columns">
   <Timeline {machine} />
   <div class="sections">
+    {#if machine.bmc}<Power {machine} {on} />{/if}
     <section class="stack">
       <h2>If it booted now</h2>
       <Loaded answer={plan}>
@@ -90,6 +92,10 @@
             <Ago time={install.ordered_at} />;
             {isOpen(machine) ? `attempt ${install.attempt} of ${install.attempts}` : install.phase}
           </dd>
+          {#if install.erases?.length}<dt>Erases</dt>
+            <dd>
+              {#each install.erases as disk, at (at)}<p>{disk}</p>{/each}
+            </dd>{/if}
         {/if}
         <dt>Address</dt>
         <dd class="mono">

@@ -1,0 +1,32 @@
+// The smallest Redfish service. Each path below `Systems` is a machine, which is off at first.
+
+import { createServer } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { CERTIFICATE, KEY_PAIR } from './provider';
+
+const [HOST, PORT] = ['10.77.0.3', 9444];
+export const BMC_PASSWORD = 'nine-grey-storks';
+export const controllerOf = (name: string) => `https://${HOST}:${PORT}/redfish/v1/Systems/${name}`;
+
+/** The machines that are on, and those whose controller is too busy to switch them. */
+export const running = new Set<string>();
+export const busy = new Set<string>();
+const boots = new Map<string, object>();
+
+createServer({ key: KEY_PAIR, cert: CERTIFICATE }, async (request, answer) => {
+  const [, name] = /\/Systems\/([\w-]+)/.exec(request.url ?? '') ?? [];
+  const { ResetType, Boot } = JSON.parse((await text(request)) || '{}') as { ResetType?: string; Boot?: object };
+  const send = (body: object, status = 200) =>
+    answer.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
+  if (!name) return send({ RedfishVersion: '1.6.0' });
+  if (request.headers.authorization !== `Basic ${btoa(`root:${BMC_PASSWORD}`)}`) return send({}, 401);
+  if (ResetType && busy.has(name)) return send({}, 503);
+  if (ResetType) running[ResetType === 'ForceOff' ? 'delete' : 'add'](name);
+  if (Boot) boots.set(name, Boot);
+  send({
+    PowerState: running.has(name) ? 'On' : 'Off',
+    SerialNumber: `SN-${name}`,
+    Boot: boots.get(name),
+    Actions: { '#ComputerSystem.Reset': {} },
+  });
+}).listen(PORT, HOST);

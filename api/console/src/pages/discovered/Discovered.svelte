@@ -1,0 +1,100 @@
+<!-- The machines that nobody has accepted. All that they say of themselves is untrusted text. -->
+<script lang="ts">
+  import { readAll } from '../../api/request';
+  import type { Schema } from '../../api/types';
+  import { propose } from '../../change/plan.svelte';
+  import Ago from '../../parts/Ago.svelte';
+  import Dialog from '../../parts/Dialog.svelte';
+  import Empty from '../../parts/Empty.svelte';
+  import Hardware from '../../parts/Hardware.svelte';
+  import Heading from '../../parts/Heading.svelte';
+  import Lacking from '../../parts/Lacking.svelte';
+  import Loaded from '../../parts/Loaded.svelte';
+  import Said from '../../parts/Said.svelte';
+  import Status from '../../parts/Status.svelte';
+  import { joined, modelOf, portsOf, summaryOf } from '../../site/hardware';
+  import { query } from '../../site/query.svelte';
+  import { to } from '../../site/route.svelte';
+  import { session } from '../../site/session.svelte';
+  import Accept from './Accept.svelte';
+  import { forget, ignore } from './plans';
+
+  type Found = Schema['Discovered'];
+
+  const PAGE = 200;
+  let most = $state(PAGE);
+  const list = query(
+    () => {
+      const wanted = most;
+      return () => readAll<Found>('/discovered', { limit: PAGE }, wanted);
+    },
+    // Why a machine waits also depends on the rules, and on the machines that are known.
+    { on: ['discovered', 'rule', 'expected', 'machine'], everyMs: 60_000, restMs: 1000, keeps: true },
+  );
+  let accepting = $state.raw<Found>();
+  let opened = $state.raw<Found>();
+</script>
+
+<Heading title="Discovered">
+  {#if session.may('read', 'rules')}<a class="button" href={to(['objects', 'rules'])}>Rules</a>{/if}
+  {#if session.may('read', 'expected')}<a class="button" href={to(['objects', 'expected'])}>Expected machines</a>{/if}
+</Heading>
+<Lacking verb="write" kind="machines" />
+
+<Loaded answer={list}>
+  {#snippet children({ items, isWhole })}
+    {#if items.length}
+      <ul class="list to-do" aria-label="Discovered machines">
+        {#each items.toSorted((one, other) => Number(one.ignored) - Number(other.ignored)) as it (it.mac)}
+          {@const { mac, hardware, ignored } = it}
+          <li>
+            <Status tone={ignored ? 'off' : 'unknown'} />
+            <div class="row grow">
+              <div class="about">
+                <p>
+                  <strong class="mono">{mac}</strong>
+                  {joined([modelOf(hardware), hardware.serial], ' · ')}
+                </p>
+                <p class="muted">
+                  {joined([it.address, summaryOf(hardware), portsOf(hardware)], ' · ')} · found <Ago
+                    time={it.found_at}
+                  />
+                </p>
+                <p>
+                  {#if ignored}Ignored. It boots its own disk.{:else}<Said text="It waits: {it.why}." />{/if}
+                </p>
+              </div>
+              <button class="quiet" onclick={() => (opened = it)}>Show hardware</button>
+              {#if session.offers('write', 'machines')}
+                <button onclick={() => (accepting = it)}>Accept…</button>
+                <button onclick={() => propose(ignored ? forget(mac) : ignore(mac))}
+                  >{ignored ? 'Forget…' : 'Ignore…'}</button
+                >
+              {/if}
+            </div>
+          </li>
+        {/each}
+      </ul>
+      {#if !isWhole}<p><button onclick={() => (most += PAGE)}>Show more</button></p>{/if}
+    {:else}
+      <Empty
+        text="No machine waits. On a subnet that has discovery switched on, a machine that nobody knows boots a small system and appears here."
+        command="muster media add discovery"
+      />
+    {/if}
+  {/snippet}
+</Loaded>
+
+{#if accepting}<Accept found={accepting} onclose={() => (accepting = undefined)} />{/if}
+{#if opened}
+  <Dialog title="What {opened.mac} says of itself" onclose={() => (opened = undefined)}>
+    <Hardware hardware={opened.hardware} />
+  </Dialog>
+{/if}
+
+<style>
+  .about {
+    flex: 1 1 24rem;
+    min-width: 0;
+  }
+</style>

@@ -1,0 +1,40 @@
+// The plans for a discovered machine. They name it by its MAC, because it can claim anything else.
+
+import { path } from '../../api/request';
+import type { Schema } from '../../api/types';
+import { single, type Plan } from '../../change/plan.svelte';
+import { command } from '../../site/words';
+
+const accepting = (mac: string, body: Schema['Acceptance']) =>
+  single(mac, { method: 'POST', path: path`/discovered/${mac}/accept`, body });
+
+export const accept = (mac: string, name: string): Plan => ({
+  title: `Accept ${mac} as ${name}`,
+  verb: 'Accept',
+  command: command('machines', 'accept', mac, `--name=${name}`),
+  run: accepting(mac, { name }),
+});
+
+export const acceptAsKnown = (mac: string, known: string): Plan => ({
+  title: `Accept ${mac} as the known machine ${known}`,
+  verb: 'Accept',
+  command: command('machines', 'accept', mac, '--same-as', known),
+  run: accepting(mac, { same_as: known }),
+  danger: `Any host can claim a serial. This one gets the params and secrets of \`${known}\`.`,
+});
+
+export const ignore = (mac: string): Plan => ({
+  title: `Ignore ${mac}`,
+  verb: 'Ignore',
+  command: command('machines', 'ignore', mac),
+  run: single(mac, { method: 'POST', path: path`/discovered/${mac}/ignore`, body: {} }),
+  doubts: ['It restarts, and boots its own disk from now on.'],
+});
+
+export const forget = (mac: string): Plan => ({
+  title: `Forget ${mac}`,
+  verb: 'Forget',
+  command: command('machines', 'forget', mac),
+  run: single(mac, { method: 'DELETE', path: path`/discovered/${mac}` }),
+  doubts: ['It is discovered again when it next boots from the network.'],
+});

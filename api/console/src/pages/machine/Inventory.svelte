@@ -1,0 +1,58 @@
+<!-- What a machine was made of when it last booted the discovery system, and what has changed. -->
+<script lang="ts">
+  import { readAll } from '../../api/request';
+  import type { Schema } from '../../api/types';
+  import Ago from '../../parts/Ago.svelte';
+  import Empty from '../../parts/Empty.svelte';
+  import Hardware from '../../parts/Hardware.svelte';
+  import Loaded from '../../parts/Loaded.svelte';
+  import Table from '../../parts/Table.svelte';
+  import { query } from '../../site/query.svelte';
+  import { capital, command, named } from '../../site/words';
+
+  const { name, on }: { name: string; on: () => string[] } = $props();
+  // Unlike the route of the hardware, a search does not fail for a machine that has none.
+  const found = query(
+    () => {
+      const asked = { where: named([name]), fields: 'hardware' };
+      return () => readAll<{ hardware?: Schema['Inventory'] | null }>('/search/machines', asked);
+    },
+    { on: () => on() },
+  );
+</script>
+
+<Loaded answer={found}>
+  {#snippet children({ items })}
+    {@const hardware = items[0]?.hardware}
+    {#if hardware}
+      <div class="sections narrow">
+        <section class="stack">
+          <h2>What it said <Ago time={hardware.seen_at} /></h2>
+          <Hardware {hardware} />
+        </section>
+        <section class="stack">
+          <h2>Changes</h2>
+          {#if hardware.changes.length}
+            <Table label="Changes" columns={['Noticed', 'Change', 'Serial or MAC', 'About']}>
+              {#each hardware.changes.toReversed() as it, at (at)}
+                <tr>
+                  <td class="muted"><Ago time={it.at} /></td>
+                  <td class="nowrap">{capital(it.part)} {it.change}</td>
+                  <td class="mono">{it.id}</td>
+                  <td class="long">{it.about}</td>
+                </tr>
+              {/each}
+            </Table>
+          {:else}
+            <p class="muted">None was noticed.</p>
+          {/if}
+        </section>
+      </div>
+    {:else}
+      <Empty
+        text="This machine has not said what it is made of. It does when it boots the discovery system."
+        command={command('machines', 'boot', name, '--bootenv', 'discovery')}
+      />
+    {/if}
+  {/snippet}
+</Loaded>

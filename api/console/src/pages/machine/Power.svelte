@@ -1,0 +1,72 @@
+<!-- What the controller of a machine said last, and its latest order. -->
+<script lang="ts">
+  import { problemOf, read } from '../../api/request';
+  import Ago from '../../parts/Ago.svelte';
+  import Lacking from '../../parts/Lacking.svelte';
+  import Notice from '../../parts/Notice.svelte';
+  import Said from '../../parts/Said.svelte';
+  import Status from '../../parts/Status.svelte';
+  import type { Machine } from '../../site/machine';
+  import { PHASES } from '../../site/power';
+  import { query } from '../../site/query.svelte';
+  import { session } from '../../site/session.svelte';
+  import { capital } from '../../site/words';
+
+  const { machine, on }: { machine: Machine; on: () => string[] } = $props();
+  const uuid = $derived(machine.uuid);
+  // Whether it has booted since its order changes with a step, and not with an event of its power.
+  const stored = query(() => uuid && (() => read('/machines/{key}/power', { $: uuid })), { on: () => on() });
+  // An answer that is no news makes no event. It holds until the next one.
+  let power = $derived(stored.value ?? machine.power);
+  let isAsking = $state(false);
+  let failure = $state('');
+
+  async function ask() {
+    [isAsking, failure] = [true, ''];
+    try {
+      power = await read('/machines/{key}/power', { $: uuid, fresh: true });
+    } catch (error) {
+      failure = problemOf(error).detail;
+    }
+    isAsking = false;
+  }
+</script>
+
+<section class="stack" aria-labelledby="power">
+  <h2 id="power">Power</h2>
+  {#if failure || power?.problem}<Notice tone="late" text={failure || power?.problem || ''} />{/if}
+  <dl>
+    <dt>State</dt>
+    <dd class="row">
+      <span>
+        {capital(power?.state ?? 'unknown')}
+        {#if power?.seen_at}<span class="muted">as its controller said <Ago time={power.seen_at} /></span>{/if}
+      </span>
+      {#if session.offers('power', 'machines', machine)}
+        <button class="quiet" disabled={isAsking} onclick={ask}>{isAsking ? 'Asking…' : 'Ask it now'}</button>
+      {/if}
+    </dd>
+    {#if power?.order}
+      {@const { action, phase, ordered_by, ordered_at, why, booted } = power.order}
+      <dt>Order</dt>
+      <dd>
+        <Status tone={PHASES[phase].tone}>{PHASES[phase].word}</Status>
+        · {action}, ordered by {ordered_by}
+        <Ago time={ordered_at} />
+        {#if why}<p class="muted"><Said text="{why}." /></p>{/if}
+        {#if booted === false}<p class="muted">It has not yet asked a node what to boot.</p>{/if}
+      </dd>
+    {/if}
+    <dt>Controller</dt>
+    <dd><span class="mono">{machine.bmc?.address}</span> <span class="muted">as {machine.bmc?.user}</span></dd>
+    {#if power?.serial}<dt>Serial</dt>
+      <dd class="mono">{power.serial}</dd>{/if}
+  </dl>
+  <Lacking verb="power" kind="machines" thing={machine} />
+</section>
+
+<style>
+  dl {
+    align-items: baseline;
+  }
+</style>

@@ -1,0 +1,60 @@
+<!-- How a sheet was read, and what comes of each row. Nodes put no password into this. -->
+<script lang="ts">
+  import type { Schema } from '../../api/types';
+  import { warningsOf } from '../../change/plan.svelte';
+  import Notice from '../../parts/Notice.svelte';
+  import Said from '../../parts/Said.svelte';
+  import Status from '../../parts/Status.svelte';
+  import Table from '../../parts/Table.svelte';
+  import { capital, groupBy, number } from '../../site/words';
+
+  const PAGE = 200;
+  /** The results, those first that a person should see. */
+  const TONES = { skipped: 'late', deleted: 'late', changed: 'busy', created: 'good', unchanged: 'off' } as const;
+
+  const { imported, isDone }: { imported: Schema['Imported']; isDone: boolean } = $props();
+  const rank = ({ result }: Schema['ImportedRow']) => Object.keys(TONES).indexOf(result);
+  const rows = $derived(imported.items.toSorted((one, other) => rank(one) - rank(other)));
+  const counts = $derived(groupBy(rows, (it) => it.result).map(([word, same]) => `${number(same.length)} ${word}`));
+  let most = $state(PAGE);
+</script>
+
+<section class="stack">
+  <h2>How its columns were read</h2>
+  <ul class="row" aria-label="Columns">
+    {#each imported.columns as { header, meaning }, at (at)}
+      <li class="chip">
+        <span>
+          {header || '(no header)'} →
+          {#if meaning === 'ignore'}<span class="late">not read</span>{:else}<strong>{meaning}</strong>{/if}
+        </span>
+      </li>
+    {/each}
+  </ul>
+  {#each warningsOf(imported) as text, at (at)}<Notice tone="late" {text} />{/each}
+</section>
+<section class="stack">
+  <h2>{isDone ? 'What has changed' : 'What would change'}</h2>
+  <p role="status">{counts.join(', ') || 'The sheet has no rows.'}</p>
+  <Table label="Rows" columns={['Row', 'Result', 'Kind', 'Name', 'Details']}>
+    {#each rows.slice(0, most) as { row, result, kind, key, fields, detail }, at (at)}
+      <tr>
+        <td class="muted">{row}</td>
+        <td class="nowrap"><Status tone={TONES[result]}>{capital(result)}</Status></td>
+        <td>{kind}</td>
+        <td class="nowrap">{key}</td>
+        <td class="long">
+          {fields.join(', ')}
+          {#if result === 'skipped'}<Said text={detail} />{:else}<span class="muted">{detail}</span>{/if}
+        </td>
+      </tr>
+    {/each}
+  </Table>
+  {#if rows.length > most}<p><button onclick={() => (most += PAGE)}>Show more</button></p>{/if}
+</section>
+
+<style>
+  ul {
+    padding: 0;
+  }
+</style>
