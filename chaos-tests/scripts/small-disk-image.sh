@@ -12,12 +12,9 @@ set -euo pipefail
 begin "${1:-$cache/disk}"
 begin_initramfs linux-image-cloud-amd64
 add_modules virtio_pci virtio_blk virtio_net nvme ext4
-unpack "$work/ssh" dropbear-bin libtomcrypt1 libtommath1 libgmp10
-install -m 755 "$work/ssh/usr/sbin/dropbear" "$root/bin"
-libraries=usr/lib/x86_64-linux-gnu
-for library in $(LD_LIBRARY_PATH=$work/ssh/$libraries ldd "$root/bin/dropbear" | grep -o '/[^ ]*'); do
-    install -D -m 755 "$library" "$root${library#"$work/ssh"}"
-done
+. "$(dirname "$0")/../../deploy/media/netboot.sh"
+unpack "$work/tools" dropbear-bin libtomcrypt1 libtommath1 libgmp10
+add_programs "$work/tools/usr/sbin/dropbear"
 echo root:x:0:0::/root:/bin/sh >"$root/etc/passwd"
 
 cat >"$root/init" <<'INIT'
@@ -30,8 +27,8 @@ mount -t ext4 -o ro LABEL=root /mnt && echo "MUSTER-DISK $(cat /mnt/etc/hostname
 if [ -e /mnt/etc/authorized_keys ] && network_up; then
     hostname "$(cat /mnt/etc/hostname)"
     mkdir -p -m 700 /root/.ssh /etc/dropbear
-    install -m 600 /mnt/etc/authorized_keys /root/.ssh
-    dropbear -R -E && echo MUSTER-SSH && sleep 3600
+    cp /mnt/etc/authorized_keys /root/.ssh
+    /sbin/dropbear -R -E && echo MUSTER-SSH && sleep 3600
 fi
 poweroff -f
 INIT

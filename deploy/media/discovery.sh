@@ -34,8 +34,8 @@ again() {
 }
 
 network_up || again "the network does not work"
-# The machine may wait for longer than its lease lasts.
-udhcpc -i "$card" -s /etc/udhcpc -f >/dev/null 2>&1 &
+# The machine may wait for longer than its lease lasts. The subshell keeps `fetch` from waiting for this.
+(udhcpc -i "$card" -s /etc/udhcpc -f >/dev/null 2>&1 &)
 own=$card
 
 # All cards listen for their switches, but only one answers for the address.
@@ -45,9 +45,9 @@ for card in $(ls /sys/class/net | grep ^eth); do ifconfig "$card" up allmulti; d
 mount -t debugfs debug /sys/kernel/debug 2>/dev/null
 for command in /sys/kernel/debug/i40e/*/command; do [ ! -e "$command" ] || echo lldp stop >"$command"; done
 
-modprobe -qa ipmi_devintf efivarfs
+modprobe -qa ipmi_devintf efivarfs 2>/dev/null
 mount -t efivarfs efivars /sys/firmware/efi/efivars 2>/dev/null
-fetch dd of=/bin/muster-agent 2>/dev/null && [ "$sum" = "$expected" ] || again "cannot fetch the agent"
+fetch cat >/bin/muster-agent && [ "$sum" = "$expected" ] || again "cannot fetch the agent"
 chmod 755 /bin/muster-agent
 
 # A disk that came after the first report might have data.
@@ -58,6 +58,8 @@ for _ in 1 2 3 4 5 6 7 8 9 10; do
     [ "$there" != "$(ls /sys/block)" ] || break
 done
 
+# The agent only waits for random numbers. On a processor without a source of them, it takes a read to make some.
+head -c 1 /dev/random >/dev/null
 MUSTER_NODES=$(argument muster.nodes) MUSTER_CA_SHA256=$(argument muster.ca) MUSTER_TOKEN=$(argument muster.token) \
     muster-agent discover "$own" || again "the agent has failed"
 reboot -f

@@ -183,6 +183,9 @@ fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
         Meaning::BmcMac => entry.bmc.mac = macs(text)?.first().copied(),
         Meaning::BmcUser => entry.bmc.user = Some(text.to_owned()),
         Meaning::BmcPassword if text == muster_model::HIDDEN => {}
+        Meaning::BmcPassword if cell.text.ends_with(char::is_whitespace) => {
+            return Err("it has a space at its end; remove it, or give such a password by --bmc-password-file".to_owned());
+        }
         Meaning::BmcPassword => entry.bmc.password = Some(cell.text.trim().to_owned()),
         Meaning::BmcProtocol if text.eq_ignore_ascii_case("manual") => line.is_manual = true,
         Meaning::BmcProtocol => {

@@ -6,8 +6,8 @@ use crate::common::Api;
 
 const PASSWORD: &str = "seven-green-herons";
 
-fn bmc() -> Value {
-    json!({"address": "ipmi://127.0.0.1:9", "user": "root", "password": PASSWORD})
+fn bmc(number: u8) -> Value {
+    json!({"address": format!("ipmi://127.0.0.{number}:9"), "user": "root", "password": PASSWORD})
 }
 
 /// The machines `m1` and `m2`, in racks of their own, with controllers.
@@ -18,7 +18,7 @@ async fn site() -> Api {
         .expect(201);
     let machine = |n: u8| {
         json!({"kind": "machine", "name": format!("m{n}"), "macs": [format!("52:54:00:00:00:0{n}")],
-               "labels": {"rack": format!("r{n}")}, "bmc": bmc()})
+               "labels": {"rack": format!("r{n}")}, "bmc": bmc(n)})
     };
     let bootenv = json!({"kind": "bootenv", "name": "it", "kernel": "kernel", "installs": true});
     api.apply(&json!([machine(1), machine(2), bootenv]))
@@ -47,12 +47,12 @@ async fn no_right_of_an_earlier_version_switches_a_machine() {
             "POST /machines/m1/install",
             json!({"bootenv": "it", "power": true}),
         ),
-        ("PUT /machines/m1/bmc", bmc()),
+        ("PUT /machines/m1/bmc", bmc(1)),
         ("PATCH /machines/m1", json!({"bmc": {"user": "other"}})),
         ("PATCH /machines/m1", json!({"bmc": null})),
         (
             "PUT /machines/m3",
-            json!({"macs": ["52:54:00:00:00:03"], "bmc": bmc()}),
+            json!({"macs": ["52:54:00:00:00:03"], "bmc": bmc(3)}),
         ),
         ("POST /cluster/resume", json!({})),
     ] {
@@ -132,4 +132,21 @@ async fn only_administrators_write_rules() {
         .await
         .expect(403);
     api.put("/api/v1/rules/all", &json!({})).await.expect(201);
+}
+
+#[tokio::test]
+async fn machines_with_the_same_controller_are_not_switched() {
+    let api = site().await;
+    let same = json!({"bmc": {"address": "127.0.0.1:9", "password": PASSWORD}});
+    api.patch("/api/v1/machines/m2", &same).await.expect(200);
+    let off = json!({"action": "off"});
+    let (_, why) = api
+        .post("/api/v1/machines/m1/power", &off)
+        .await
+        .problem(409);
+    assert!(why.contains("the same controller"), "{why}");
+    api.delete("/api/v1/machines/m2").await.expect(204);
+    api.post("/api/v1/machines/m1/power", &off)
+        .await
+        .expect(201);
 }

@@ -46,7 +46,12 @@ impl Ipmi {
             Err(problem)
                 if problem.cause == BmcCause::Unreachable && self.target.protocol.is_none() =>
             {
-                let offered = redfish::probe(&self.target).await.map_err(|_| problem)?;
+                let offered = redfish::probe(&self.target)
+                    .await
+                    .map_err(|other| BmcProblem {
+                        detail: format!("{problem}; by Redfish: {other}"),
+                        ..problem
+                    })?;
                 return Err(redfish::unaccepted(
                     "does not answer IPMI, and has Redfish with a certificate that nobody has accepted",
                     offered,

@@ -110,10 +110,10 @@ impl Session {
         }
     }
 
-    /// The MACs of the machine's network cards.
-    pub async fn macs(&mut self) -> Result<Vec<Mac>, BmcProblem> {
+    /// The MACs of the machine's network cards. It is an error if the controller says another serial than this one.
+    pub async fn macs(&mut self, serial: Option<&str>) -> Result<Vec<Mac>, BmcProblem> {
         match &mut self.0 {
-            Driver::Redfish(it) => it.macs().await,
+            Driver::Redfish(it) => it.macs(serial).await,
             Driver::Ipmi(it) => {
                 it.status().await?;
                 Err(problem(

@@ -175,6 +175,7 @@ impl Redfish {
                 answer.header("location").and_then(path_of),
             ) {
                 (200, _) if answer.body.is_object() => return Ok((path, answer)),
+                (200, _) => return Err(nonsense(format!("{} is no JSON", printable(&path)))),
                 (401 | 403, _) => return Err(self.refusal(&answer)),
                 _ if attempt >= 4 => {
                     return Err(nonsense(format!(
@@ -275,8 +276,18 @@ impl Redfish {
             .find(|word| allowed.is_none_or(|all| all.contains(&json!(word))))
     }
 
-    pub async fn macs(&mut self) -> Result<Vec<Mac>, BmcProblem> {
-        self.status().await?;
+    pub async fn macs(&mut self, serial: Option<&str>) -> Result<Vec<Mac>, BmcProblem> {
+        let said = self.status().await?.identity.serial;
+        if let Some((said, serial)) = said
+            .zip(serial)
+            .filter(|(said, it)| !said.eq_ignore_ascii_case(it))
+        {
+            let why = format!(
+                "the controller says the serial {said}, and not {}",
+                printable(serial)
+            );
+            return Err(problem(BmcCause::Identity, why));
+        }
         let list = linked(&self.system["EthernetInterfaces"])
             .ok_or_else(|| nonsense("it lists no network cards"))?;
         let mut macs = Vec::new();
@@ -298,6 +309,11 @@ impl Redfish {
             // This is the USB link to the controller, which has the same MAC in many machines.
             let is_internal = path.contains("ToManager") || path.to_lowercase().contains("usb");
             macs.extend(mac.filter(|it| !is_internal && !macs.contains(it)));
+        }
+        // That link may have any name, but it has a made-up MAC.
+        let is_from_maker = |mac: &Mac| matches!(mac.0, [first, ..] if first & 2 == 0);
+        if macs.iter().any(is_from_maker) {
+            macs.retain(is_from_maker);
         }
         match macs.is_empty() {
             true => Err(nonsense(
@@ -413,9 +429,12 @@ impl Controller for Redfish {
             .and_then(path_of)
             .or(usual);
         let Some((path, word)) = path.zip(self.reset_type(step)) else {
-            return Err(Unsent::Refused(nonsense(
-                "it does not offer this kind of switching",
-            )));
+            let offered = &self.system["Actions"][RESET]["ResetType@Redfish.AllowableValues"];
+            let why = format!(
+                "Muster needs On, ForceOff and ForceRestart, and it offers {}",
+                printable(&offered.to_string())
+            );
+            return Err(Unsent::Refused(nonsense(why)));
         };
         if !permit.holds() || self.link.is_none() {
             return Err(Unsent::Late);

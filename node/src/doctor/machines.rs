@@ -26,7 +26,10 @@ pub struct Machines {
 impl Machines {
     /// Reads them.
     pub fn of(state: &State) -> Self {
-        let (mut facts, mut by_address) = (Self::default(), BTreeMap::<&str, Vec<String>>::new());
+        let (mut facts, mut by_address) = (
+            Self::default(),
+            BTreeMap::<Option<String>, Vec<String>>::new(),
+        );
         for power in state.powers() {
             let Some(Machine {
                 name,
@@ -36,10 +39,7 @@ impl Machines {
             else {
                 continue;
             };
-            by_address
-                .entry(&bmc.address)
-                .or_default()
-                .push(name.clone());
+            by_address.entry(bmc.key()).or_default().push(name.clone());
             if let Some(problem) = &power.problem {
                 let known = facts
                     .problems

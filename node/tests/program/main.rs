@@ -12,6 +12,7 @@ mod completion;
 mod content;
 mod contexts;
 mod diff;
+mod discovery;
 mod doctor;
 mod examples;
 mod explain;

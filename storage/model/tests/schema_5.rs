@@ -1,4 +1,4 @@
-//! The rules for leases that begin with schema 5.
+//! The rules for leases and roles that begin with schema 5.
 
 use muster_model::command::{Bind, DhcpClient, Sent};
 use muster_model::{
@@ -123,4 +123,15 @@ fn a_lease_keeps_its_real_time_when_the_time_is_set_back() {
     world.apply(Command::Expire);
     let lease = world.bind(&other, ip(100)).unwrap();
     assert_eq!(lease.bound_at, to.plus_secs(COMMITTED + MARGIN));
+}
+
+#[test]
+fn a_role_names_the_kinds_of_discovery_only_when_all_nodes_know_them() {
+    let role = serde_json::json!({"name": "r", "rules": [{"verbs": ["read"], "kinds": ["rules"]}]});
+    for (schema, is_stored) in [(4, false), (5, true)] {
+        let object = Object::Role(serde_json::from_value(role.clone()).unwrap());
+        let mode = muster_model::command::PutMode::Create;
+        let result = world(schema).apply(Command::Put { object, mode }).result;
+        assert_eq!(result.is_ok(), is_stored, "{result:?}");
+    }
 }

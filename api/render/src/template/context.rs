@@ -288,8 +288,22 @@ impl RenderContext<'_> {
             "https_urls": Vec::from_iter(https_urls),
             "address": address,
             "token": self.token,
-            "hardware": state.inventory(machine.uuid).map(|it| &it.sighting.hardware),
+            "hardware": state.inventory(machine.uuid).map(|it| harmless(json!(it.sighting.hardware))),
         }))
+    }
+}
+
+/// What a machine says of itself, without the characters that mean something to a shell, a boot loader or a kernel.
+fn harmless(said: Value) -> Value {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || " .,:/@+_-".contains(c);
+    match said {
+        Value::String(text) => text.replace(|c| !is_plain(c), "_").into(),
+        Value::Array(items) => items.into_iter().map(harmless).collect(),
+        Value::Object(fields) => fields
+            .into_iter()
+            .map(|(name, it)| (name, harmless(it)))
+            .collect(),
+        other => other,
     }
 }
 

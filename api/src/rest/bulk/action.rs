@@ -5,7 +5,7 @@ use muster_input::read::Node;
 use muster_storage::access::Rights;
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{
-    Batch, InstallPhase, LeaseState, Machine, Object, PowerAction, Record,
+    Batch, InstallPhase, LeaseState, Machine, Object, PowerAction, PowerPhase, Record,
 };
 use muster_storage::{Command, Revision};
 use muster_types::Problem;
@@ -210,7 +210,13 @@ impl Action {
                     commands.push(allowed(netboot.into())?);
                 }
                 if !is_needed(order, app, machine) {
-                    return Ok(None);
+                    if !batch
+                        .as_ref()
+                        .is_some_and(|it| awaits_netboot(it, app, machine))
+                    {
+                        return Ok(None);
+                    }
+                    commands.retain(|it| !matches!(it, Command::OrderInstall { .. }));
                 }
                 report =
                     trial::before_install(app, rights, machine.uuid, &order.bootenv, force).await?;
@@ -247,5 +253,22 @@ fn is_needed(order: &InstallAll, app: &App, machine: &Machine) -> bool {
             InstallPhase::Installed => order.reinstall,
             InstallPhase::Failed | InstallPhase::Cancelled => true,
         })
+    })
+}
+
+/// Whether its install was ordered before, and nothing boots it yet.
+fn awaits_netboot(batch: &Batch, app: &App, machine: &Machine) -> bool {
+    app.cluster.read(|state| {
+        let power = state.power_or_blank(machine.uuid);
+        let is_armed = state
+            .install(machine.uuid)
+            .is_some_and(|it| it.phase == InstallPhase::Armed);
+        let is_under_way = power.order.as_ref().is_some_and(|it| {
+            it.ended.is_none()
+                || it.phase == PowerPhase::Done
+                    && it.install.map(|(order, _)| order)
+                        == state.install(machine.uuid).map(|it| it.order)
+        });
+        is_armed && !is_under_way && !power.had(batch)
     })
 }

@@ -219,6 +219,15 @@ async fn set_bmc(
         Some(_) => Power::default(),
         None => read_now(&app, &machine(&app, rights, &known.name)?).await,
     };
+    let shared = app
+        .cluster
+        .read(|state| state.foreign_controller(state.machine_with_uuid(known.uuid)?));
+    let power = Power {
+        problem: shared
+            .filter(|_| caller.dry_run.is_none())
+            .or(power.problem),
+        ..power
+    };
     let offered = offered
         .ok()
         .flatten()

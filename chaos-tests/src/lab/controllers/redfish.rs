@@ -57,9 +57,10 @@ impl Controller {
             ("GET", "/1", _) | ("GET", "/1/SD", Make::Ami) => (200, self.system()),
             ("GET", "/1/Cards", _) => (
                 200,
-                json!({"Members": [link("/1/Cards/ToManager"), link("/1/Cards/1")]}),
+                json!({"Members": [link("/1/Cards/0"), link("/1/Cards/1")]}),
             ),
-            ("GET", "/1/Cards/ToManager", _) => (200, json!({"MACAddress": "B8:3A:F2:B6:05:9F"})),
+            // The USB link to the controller.
+            ("GET", "/1/Cards/0", _) => (200, json!({"MACAddress": "BE:3A:F2:B6:05:9F"})),
             ("GET", "/1/Cards/1", _) => (200, json!({"MACAddress": self.mac.to_uppercase()})),
             ("PATCH", "/1", Make::Ami) => error(400, "OperationSupportedInFutureStateURI"),
             ("PATCH", "/1", _) | ("PATCH", "/1/SD", Make::Ami) => {

@@ -55,7 +55,7 @@ fn a_password_is_sent_only_to_an_accepted_certificate() -> Result<()> {
 
 #[test]
 fn a_row_with_only_a_controller_gets_its_macs_from_there() -> Result<()> {
-    with_controllers(1, 2, |cluster, controllers| {
+    with_controllers(1, 3, |cluster, controllers| {
         let sheet = cluster.lab().dir().join("rack.csv");
         let row = |number| {
             format!(
@@ -79,6 +79,16 @@ fn a_row_with_only_a_controller_gets_its_macs_from_there() -> Result<()> {
             ensure!(imported["items"][1]["result"] == result, "{imported:#}");
             ensure!(!imported.to_string().contains(PASSWORD), "{imported:#}");
         }
+        let shifted = format!(
+            "Host;Serial;BMC IP;BMC user;BMC password\nweb2;WRONG123;{};{USER};{PASSWORD}\n",
+            controllers.url(2)
+        );
+        fs::write(&sheet, shifted)?;
+        let warned = machines(cluster, &format!("{import} --accept-certificate"))?.stderr;
+        ensure!(
+            warned.contains("and not WRONG123") && machines(cluster, "get web2")?.code == 3,
+            "{warned}"
+        );
         let machine: Value = machines(cluster, "get web1")?.json()?;
         ensure!(
             machine["macs"] == serde_json::json!([controllers.get(1).mac]),

@@ -23,11 +23,11 @@ fn each_make_boots_its_machine_from_the_network() -> Result<()> {
             (controller.make, controller.is_on) = (make, true);
         }
         cluster.apply(&controllers.machines())?;
-        machines(
-            cluster,
-            "install -l rack=power --bootenv installer --power --yes",
-        )?
-        .ok()?;
+        // The first call orders the install of one, and the third finds nothing to do.
+        let all = "install -l rack=power --bootenv installer --power --yes";
+        for line in ["install p0 --bootenv installer", all, all] {
+            machines(cluster, line)?.ok()?;
+        }
         for number in 0..MAKES.len() {
             has_done(controllers, number, &["off", "pxe", "on"])?;
             let power: Value = machines(cluster, &format!("power status p{number}"))?.json()?;

@@ -95,7 +95,10 @@ impl Link {
             self.sender.ready().await?;
             let (head, body) = self.sender.send_request(request).await?.into_parts();
             let body = Limited::new(body, ANSWER_MAX).collect().await?.to_bytes();
-            let body = serde_json::from_slice(&body).unwrap_or_default();
+            let body = String::from_utf8_lossy(&body);
+            // Some controllers send Latin-1, or a byte-order mark.
+            let body =
+                serde_json::from_str(body.trim_start_matches('\u{feff}')).unwrap_or_default();
             Ok::<_, Box<dyn std::error::Error + Send + Sync>>(Answer {
                 status: head.status,
                 headers: head.headers,

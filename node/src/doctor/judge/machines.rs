@@ -45,7 +45,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         warning(
             "power",
             finding,
-            "an order for one of them may switch another",
+            "none of them can be switched",
             "correct the address with `muster machines bmc set`",
         )
     });

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::target::{Labels, Part, Scope, Target};
+use crate::ObjectKind;
 use crate::Rejection;
 use crate::rules::{against_labels, invalid};
 
@@ -168,8 +169,8 @@ impl Rule {
             })
     }
 
-    /// The reasons not to write this rule. `at` is its place in the role.
-    pub(crate) fn against(&self, at: &str) -> Vec<Rejection> {
+    /// The reasons not to write this rule. `at` is its place in the role, and `schema` that of the cluster.
+    pub(crate) fn against(&self, at: &str, schema: u16) -> Vec<Rejection> {
         let mut found = Vec::new();
         let mut refuse =
             |field: &str, problem: &str| found.push(invalid(&format!("{at}.{field}"), problem));
@@ -185,11 +186,12 @@ impl Rule {
                 refuse(field, &format!("must have 1 to {ITEMS_MAX} items"));
             }
         }
-        for word in self
-            .kinds
-            .iter()
-            .filter(|word| *word != "*" && Scope::named(word).is_none())
-        {
+        // Nodes of 0.3.0 do not know these kinds, and all nodes must decide the same.
+        let is_known = |word: &str| match Scope::named(word) {
+            Some(Scope::Objects(ObjectKind::DiscoveryRule | ObjectKind::Expected)) => schema >= 5,
+            other => other.is_some() || word == "*",
+        };
+        for word in self.kinds.iter().filter(|word| !is_known(word)) {
             refuse(
                 "kinds",
                 &format!(

@@ -250,9 +250,14 @@ impl Kind for DiscoveryRule {
             .all::<Self>()
             .filter(|it| it.name != self.name)
             .count();
+        let is_empty = |least: Option<u32>, most: Option<u32>| most.is_some() && least > most;
         let found = [
             check_name("name", &self.name).err(),
             name,
+            is_empty(self.condition.min_memory_gb, self.condition.max_memory_gb)
+                .then(|| invalid("match.max_memory_gb", "is less than `min_memory_gb`")),
+            is_empty(self.condition.min_disk_gb, self.condition.max_disk_gb)
+                .then(|| invalid("match.max_disk_gb", "is less than `min_disk_gb`")),
             (self.installs_per_hour == Some(0))
                 .then(|| invalid("installs_per_hour", "must be at least 1")),
             (others >= RULES_MAX).then(|| {

@@ -101,7 +101,7 @@ impl Kind for Role {
         self.name.clone()
     }
 
-    fn against(&self, _: &State) -> Vec<Rejection> {
+    fn against(&self, state: &State) -> Vec<Rejection> {
         // So no name looks like that of another role.
         let is_word = |word: &str| {
             !word.is_empty() && word.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9'))
@@ -119,7 +119,7 @@ impl Kind for Role {
         self.rules
             .iter()
             .enumerate()
-            .flat_map(|(at, rule)| rule.against(&format!("rules[{at}]")))
+            .flat_map(|(at, rule)| rule.against(&format!("rules[{at}]"), state.schema()))
             .collect()
     }
 }

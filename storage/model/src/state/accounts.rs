@@ -181,8 +181,8 @@ impl State {
                 let new = self.object(kind, key).cloned();
                 let new = new.as_ref().and_then(|it| Machine::of(&it.object));
                 let old = old.and_then(Machine::of);
-                self.follow_bmc(context, old, new);
                 self.follow_macs(context, old, new);
+                self.follow_bmc(context, old, new);
             }
             (_, Some(Object::User(old))) => return self.follow_user(context, old),
             (_, Some(Object::Provider(old))) if self.provider_of(&old.issuer).is_none() => {

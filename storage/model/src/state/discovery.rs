@@ -243,10 +243,9 @@ impl State {
                 .get(&machine)
                 .cloned()
                 .unwrap_or_default();
-            self.remember_marks(
-                &name,
-                old.marks().filter(|mark| new.marks().all(|it| it != *mark)),
-            );
+            // An agent that makes up parts without end must not fill the state.
+            let lost = old.marks().filter(|mark| new.marks().all(|it| it != *mark));
+            self.remember_marks(&name, lost.filter(|_| changes.len() < CHANGES_MAX));
         }
         let inventory = Inventory {
             machine,
@@ -277,6 +276,14 @@ impl State {
                 .iter()
                 .filter(|mac| new.is_none_or(|it| !it.macs.contains(mac)));
             self.remember_marks(&old.name, lost.map(|mac| Mark::of_mac(*mac)));
+            let serials = [
+                Mark::of_label(old),
+                self.power(old.uuid).and_then(Mark::of_controller),
+            ];
+            self.remember_marks(
+                &old.name,
+                serials.into_iter().flatten().filter(|_| new.is_none()),
+            );
             if let Some(inventory) = self.inventory(old.uuid).filter(|_| new.is_none()).cloned() {
                 self.remember_marks(&old.name, inventory.sighting.hardware.marks());
                 self.put(RowKey::Inventory(old.uuid), None);

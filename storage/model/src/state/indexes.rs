@@ -35,6 +35,12 @@ impl State {
                 self.machines_by_mac.insert(*mac, key.to_owned());
             }
         }
+        for (object, comes) in [(before, false), (after, true)] {
+            if let Some(Object::Machine(machine)) = object {
+                self.discovery.index_machine(machine, comes);
+                self.power.index_machine(machine, comes);
+            }
+        }
         let serial = |object| Mark::of_serial(&Expected::of(object)?.serial);
         if let Some(serial) = before.and_then(serial) {
             self.discovery.expected.remove(&serial);
@@ -108,5 +114,19 @@ impl State {
         self.pools.set_leased(address, !free);
         self.count_bound(old.as_deref(), new.as_deref());
         old
+    }
+}
+
+/// Adds items to an index, or takes them out.
+pub(super) fn update<T: Ord>(
+    index: &mut std::collections::BTreeSet<T>,
+    items: impl IntoIterator<Item = T>,
+    comes: bool,
+) {
+    for item in items {
+        match comes {
+            true => index.insert(item),
+            false => index.remove(&item),
+        };
     }
 }

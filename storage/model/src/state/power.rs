@@ -18,8 +18,8 @@ use crate::command::{Claimant, Effect, PowerCommand, Rejection};
 use crate::event::{Action, Subject};
 use crate::rules::{check_name, invalid};
 use crate::{
-    Alert, Batch, BmcIdentity, Ended, Machine, NodeId, Power, PowerAction, PowerOrder, PowerPhase,
-    PowerStep, Reading, Trouble, Turn,
+    Alert, Batch, BmcIdentity, Ended, Machine, Mark, NodeId, Power, PowerAction, PowerOrder,
+    PowerPhase, PowerStep, Reading, Trouble, Turn,
 };
 
 /// Why a cluster that was restored does not act.
@@ -57,6 +57,34 @@ impl State {
     /// Whether the cluster was restored, and nobody has said yet that it may act on machines.
     pub fn is_paused(&self) -> bool {
         self.meta.paused
+    }
+
+    /// Why the controller of a machine may be that of another one, which an order would then switch.
+    pub fn foreign_controller(&self, machine: &Machine) -> Option<String> {
+        let place = machine.bmc.as_ref()?.key()?;
+        let mut all = self
+            .power
+            .places
+            .range((place.clone(), Uuid::nil())..=(place, Uuid::max()));
+        if all.any(|(_, other)| *other != machine.uuid) {
+            return Some("another machine has the same controller, so neither is switched; `muster doctor` names them".to_owned());
+        }
+        let serial = Mark::of_controller(self.power(machine.uuid)?)?;
+        let tables = [&self.discovery.marks, &self.discovery.labelled];
+        let is_own = tables
+            .iter()
+            .any(|it| it.contains(&(serial.clone(), machine.uuid)));
+        let is_anothers = tables.iter().any(|it| {
+            it.range(serial.all(Uuid::nil(), Uuid::max()))
+                .next()
+                .is_some()
+        });
+        (is_anothers && !is_own).then(|| {
+            format!(
+                "its controller says the {} of another machine; correct `bmc.address`",
+                serial.0
+            )
+        })
     }
 
     /// Whether a reading says something new. Only then is it written.
@@ -139,6 +167,9 @@ impl State {
             }
         }
         self.check_unlocked(machine)?;
+        if let Some(shared) = self.foreign_controller(machine) {
+            return Err(Rejection::Conflict(format!("machine `{name}`: {shared}")));
+        }
         let refusal = match known.open_order() {
             _ if machine.bmc.is_none() => machine.lacks_bmc(),
             _ if self.is_paused() => PAUSED.to_owned(),
@@ -316,7 +347,7 @@ impl State {
         }
     }
 
-    /// Cycles a machine again whose install has stalled, if it was ordered with power and has attempts left. After any
+    /// Cycles a machine again whose boot has stalled before its kernel, if it was ordered with power and has attempts left. After any
     /// other order, a person has taken over.
     pub(super) fn netboot_again(&mut self, context: Context<'_>, machine: Uuid) {
         let again = self.power(machine).and_then(|power| {
@@ -329,7 +360,8 @@ impl State {
                 ordered_by: last.ordered_by.clone(),
                 ..new_order(context, PowerAction::Netboot)
             };
-            (has_attempts && last.phase == PowerPhase::Done).then(|| Power {
+            // An installer may work for long without a word, and must not lose power while it writes.
+            (has_attempts && !install.started && last.phase == PowerPhase::Done).then(|| Power {
                 order: Some(order),
                 ..power.clone()
             })

@@ -173,6 +173,23 @@ impl Bmc {
         }
     }
 
+    /// The same text for all spellings of its address.
+    pub fn key(&self) -> Option<String> {
+        let place = self.place().ok()?;
+        let host = match place.host {
+            BmcHost::Name(name) => name,
+            BmcHost::Leased(mac) => mac.to_string(),
+        };
+        let port = place
+            .port
+            .filter(|it| ![443, 623].contains(it))
+            .unwrap_or(0);
+        Some(format!(
+            "{host} {port} {}",
+            place.system.unwrap_or_default()
+        ))
+    }
+
     /// The reasons not to write it.
     pub fn against(&self) -> Vec<Rejection> {
         let texts = [

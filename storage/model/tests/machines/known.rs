@@ -160,3 +160,44 @@ fn machines_that_share_only_junk_are_not_the_same() {
     }
     assert!(world.state.machine_with_mac(mac(9)).is_none());
 }
+
+#[test]
+fn a_serial_from_a_sheet_makes_a_machine_known() {
+    let mut world = eager();
+    world.put(
+        "machine",
+        json!({"name": "m1", "macs": [mac(9)], "labels": {"serial": "tag1"}}),
+    );
+    world.reload();
+    world.waits(&server(1), "it may be machine `m1`");
+    world.delete_machine("m1");
+    world.waits(&server(1), "has known it as `m1`");
+}
+
+#[test]
+fn no_rule_takes_the_parts_of_an_ignored_machine() {
+    let mut world = eager();
+    world.run(DiscoveryCommand::Found(server_with(1, |it| {
+        it.cards.push(super::card(2))
+    })));
+    world.run(DiscoveryCommand::Ignore { mac: mac(1) });
+    let other_card = server_with(3, |it| it.serial = "TAG1".into());
+    let claims_its_card = server_with(4, |it| it.cards.push(super::card(2)));
+    for sighting in [other_card, claims_its_card.clone()] {
+        world.waits(&sighting, "the ignored machine");
+    }
+    assert_eq!(world.state.free_macs(&claims_its_card, None), [mac(4)]);
+}
+
+#[test]
+fn an_agent_that_makes_up_disks_does_not_fill_the_state() {
+    let mut world = World::new();
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    let machine = world.uuid("m1");
+    for number in 2..400 {
+        let sighting = server_with(1, |it| it.disks = server(number).hardware.disks);
+        world.run(DiscoveryCommand::Inventory { machine, sighting });
+    }
+    let is_remembered = |number| world.state.likeness(&server(number)).is_some();
+    assert!(is_remembered(100) && !is_remembered(300));
+}

@@ -362,3 +362,20 @@ fn an_order_and_its_end_are_in_the_audit_record() {
     world.run(report(by, Failed));
     has(newest(&world), "failed off: said");
 }
+
+#[test]
+fn a_controller_with_the_serial_of_another_machine_gets_no_order() {
+    let (mut world, m1) = world();
+    world.put(
+        "machine",
+        json!({"name": "m2", "macs": [mac(2)], "labels": {"serial": "tag2"}}),
+    );
+    world.run(PowerCommand::Saw(vec![muster_model::Reading {
+        machine: m1,
+        address: "10.0.1.1".into(),
+        state: Some((muster_model::PowerState::On, muster_model::Timestamp(1))),
+        identity: identity("TAG2"),
+        problem: None,
+    }]));
+    world.refuses(order(m1, Netboot), "the serial TAG2 of another machine");
+}

@@ -10,7 +10,7 @@ use muster_sheet::{Entry, Fault, Network, Sheet};
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
-    Bmc, DiscoveryRule, Expected, Mac, Machine, Object, ObjectKind, Reservation,
+    Bmc, DiscoveryRule, Expected, Mac, Machine, Mark, Object, ObjectKind, Reservation,
 };
 use muster_storage::state::{DISCOVERY, PAUSED};
 use muster_types::discovery::Import;
@@ -22,9 +22,6 @@ use crate::{App, controllers};
 
 /// How many controllers are asked at a time, and for how long each.
 const ASKED: (usize, Duration) = (128, Duration::from_secs(90));
-
-/// The label that keeps the serial of a row.
-const SERIAL: &str = "serial";
 
 /// What should become of one object.
 pub struct Wanted {
@@ -172,7 +169,7 @@ impl<'a> Known<'a> {
                 .map(|it| &it.sighting.hardware.serial);
             let serials = serial
                 .into_iter()
-                .chain(it.labels.get(SERIAL))
+                .chain(it.labels.get(Mark::SERIAL_LABEL))
                 .map(|it| it.to_uppercase());
             serials
                 .chain(it.bmc.iter().map(|it| it.address.clone()))
@@ -312,7 +309,7 @@ impl Row {
             }
             if needs_macs {
                 let mut session = Session::new(target(bmc)?);
-                let macs = session.macs().await;
+                let macs = session.macs(self.entry.serial.as_deref()).await;
                 session.close().await;
                 self.entry.macs = macs
                     .map_err(|it| it.detail.replace("`muster machines bmc set`", "the import"))?;
@@ -408,9 +405,12 @@ impl Row {
             uuid: Uuid::nil(),
             ..Machine::default()
         });
-        entry
-            .labels
-            .extend(entry.serial.clone().map(|it| (SERIAL.to_owned(), it)));
+        entry.labels.extend(
+            entry
+                .serial
+                .clone()
+                .map(|it| (Mark::SERIAL_LABEL.to_owned(), it)),
+        );
         // An export has each description on one line.
         let exported = known
             .description

@@ -1,10 +1,12 @@
 //! What a machine is recognised by, and the values that mean nothing.
 
+use std::ops::RangeInclusive;
+
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{Hardware, NetworkCard, printable};
-use crate::Mac;
+use crate::{Mac, Machine, Power};
 
 /// What makers leave in place of a serial, in lower case and with only letters and digits.
 const JUNK_SERIALS: &str = "na none null nullstring unknow unknown invalid empty eval notspecified notsettable \
@@ -28,6 +30,9 @@ const JUNK_DRIVERS: [&str; 4] = ["cdc_ether", "rndis_host", "cdc_subset", "cdc_n
 pub struct Mark(pub String);
 
 impl Mark {
+    /// The label in which a machine has the serial that a sheet or a person said.
+    pub const SERIAL_LABEL: &str = "serial";
+
     /// That of a network card.
     pub fn of_mac(mac: Mac) -> Self {
         Self(format!("MAC {mac}"))
@@ -36,6 +41,21 @@ impl Mark {
     /// That of a machine's serial.
     pub fn of_serial(serial: &str) -> Option<Self> {
         Self::named("serial", real_serial(serial))
+    }
+
+    /// That of the serial in the labels of a machine.
+    pub fn of_label(machine: &Machine) -> Option<Self> {
+        Self::of_serial(machine.labels.get(Self::SERIAL_LABEL)?)
+    }
+
+    /// That of the serial that a controller says.
+    pub fn of_controller(power: &Power) -> Option<Self> {
+        Self::of_serial(power.identity.serial.as_ref()?)
+    }
+
+    /// All entries with this mark in an index whose owners go from `first` to `last`.
+    pub(crate) fn all<T>(&self, first: T, last: T) -> RangeInclusive<(Self, T)> {
+        (self.clone(), first)..=(self.clone(), last)
     }
 
     fn named(what: &str, value: Option<String>) -> Option<Self> {

@@ -63,14 +63,16 @@ impl State {
             .marks()
             .chain([Mark::of_mac(sighting.mac)])
         {
-            let owners = self
-                .discovery
-                .marks
-                .range((mark.clone(), Uuid::nil())..=(mark.clone(), Uuid::max()));
+            let range = mark.all(Uuid::nil(), Uuid::max());
             // Two are enough for a tie.
-            let owners = owners
-                .take(2)
-                .filter_map(|(_, uuid)| Some((true, self.machines_by_uuid.get(uuid)?)));
+            let owners = [
+                &self.discovery.marks,
+                &self.discovery.labelled,
+                &self.power.serials,
+            ]
+            .into_iter()
+            .flat_map(|index| index.range(range.clone()).take(2))
+            .filter_map(|(_, uuid)| Some((true, self.machines_by_uuid.get(uuid)?)));
             for (exists, name) in
                 owners.chain(self.discovery.former.get(&mark).map(|it| (false, it)))
             {
@@ -100,6 +102,13 @@ impl State {
                 .get(mac)
                 .is_none_or(|it| Some(it.as_str()) == owner)
                 && (*mac == sighting.mac || !self.discovery.discovered.contains_key(mac))
+        };
+        let is_free = |mac: &Mac| {
+            is_free(mac)
+                && (*mac == sighting.mac
+                    || self
+                        .ignored_with(&Mark::of_mac(*mac))
+                        .is_none_or(|it| it == sighting.mac))
         };
         let mut seen = BTreeSet::new();
         sighting
@@ -173,6 +182,13 @@ impl State {
         if found.ignored {
             return Err("it is ignored, and boots its disk".to_owned());
         }
+        if let Some(other) = sighting
+            .hardware
+            .marks()
+            .find_map(|it| self.ignored_with(&it))
+        {
+            return Err(format!("it has a part of the ignored machine {other}"));
+        }
         if let Some(like) = self.likeness(sighting) {
             return Err(like.to_string());
         }
@@ -225,6 +241,14 @@ impl State {
             machine: Box::new(machine),
             rule,
         })
+    }
+
+    fn ignored_with(&self, mark: &Mark) -> Option<Mac> {
+        let mut all = self
+            .discovery
+            .ignored
+            .range(mark.all(Mac([0; 6]), Mac([0xff; 6])));
+        all.next().map(|(_, mac)| *mac)
     }
 
     fn revision_of_rule(&self, rule: &DiscoveryRule) -> Revision {

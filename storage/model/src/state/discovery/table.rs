@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use crate::state::indexes::update;
 use crate::state::{Row, RowKey};
-use crate::{Discovered, FormerMark, Inventory, Mac, Mark, Tally, Timestamp};
+use crate::{Discovered, FormerMark, Inventory, Mac, Machine, Mark, Tally, Timestamp};
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::state) struct DiscoveryTables {
@@ -18,8 +19,12 @@ pub(in crate::state) struct DiscoveryTables {
     pub claims: BTreeSet<(Mac, Mac)>,
     /// The discovered machines that are not ignored, by when they were last seen.
     pub unseen: BTreeSet<(Timestamp, Mac)>,
+    /// The marks of the machines that are ignored.
+    pub ignored: BTreeSet<(Mark, Mac)>,
     /// The marks in the hardware of known machines.
     pub marks: BTreeSet<(Mark, Uuid)>,
+    /// The serials that known machines have as labels.
+    pub labelled: BTreeSet<(Mark, Uuid)>,
     /// The names of expected machines, by their serials.
     pub expected: BTreeMap<Mark, String>,
 }
@@ -48,6 +53,8 @@ impl DiscoveryTables {
             discovered: self.discovered.clone(),
             inventories: self.inventories.clone(),
             expected: self.expected.clone(),
+            marks: self.marks.clone(),
+            labelled: self.labelled.clone(),
             ..Self::default()
         }
     }
@@ -76,10 +83,21 @@ impl DiscoveryTables {
         old
     }
 
+    /// Follows a machine that comes or goes.
+    pub fn index_machine(&mut self, machine: &Machine, comes: bool) {
+        update(
+            &mut self.labelled,
+            Mark::of_label(machine).map(|it| (it, machine.uuid)),
+            comes,
+        );
+    }
+
     fn derive(&mut self, row: Option<&Row>, comes: bool) {
         match row {
             Some(Row::Discovered(it)) => {
                 let key = it.sighting.mac;
+                let marks = it.sighting.hardware.marks().filter(|_| it.ignored);
+                update(&mut self.ignored, marks.map(|mark| (mark, key)), comes);
                 update(
                     &mut self.claims,
                     it.sighting.macs().map(|mac| (mac, key)),
@@ -97,14 +115,5 @@ impl DiscoveryTables {
             }
             _ => {}
         }
-    }
-}
-
-fn update<T: Ord>(index: &mut BTreeSet<T>, items: impl IntoIterator<Item = T>, comes: bool) {
-    for item in items {
-        match comes {
-            true => index.insert(item),
-            false => index.remove(&item),
-        };
     }
 }

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::state::Row;
-use crate::{Power, PowerPhase, Revision};
+use crate::state::indexes::update;
+use crate::{Machine, Mark, Power, PowerPhase, Revision};
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::state) struct PowerTable {
@@ -15,6 +16,10 @@ pub(in crate::state) struct PowerTable {
     pub open: BTreeSet<(Revision, Uuid)>,
     /// How many orders of each batch are running.
     pub running: BTreeMap<String, u32>,
+    /// The serials that controllers say.
+    pub serials: BTreeSet<(Mark, Uuid)>,
+    /// The machines by where their controllers are.
+    pub places: BTreeSet<(String, Uuid)>,
 }
 
 impl PowerTable {
@@ -31,14 +36,22 @@ impl PowerTable {
         old.map(Row::Power)
     }
 
+    /// Follows a machine that comes or goes.
+    pub fn index_machine(&mut self, machine: &Machine, comes: bool) {
+        let place = machine.bmc.as_ref().and_then(|it| it.key());
+        update(&mut self.places, place.map(|it| (it, machine.uuid)), comes);
+    }
+
     fn count(&mut self, power: &Power, comes: bool) {
+        update(
+            &mut self.serials,
+            Mark::of_controller(power).map(|it| (it, power.machine)),
+            comes,
+        );
         let Some(order) = power.open_order() else {
             return;
         };
-        match comes {
-            true => self.open.insert((order.order, power.machine)),
-            false => self.open.remove(&(order.order, power.machine)),
-        };
+        update(&mut self.open, [(order.order, power.machine)], comes);
         if let Some(batch) = order
             .batch
             .as_ref()
