@@ -19,6 +19,7 @@ fn small(kind: ObjectKind) -> Value {
             json!({"url": "http://localhost:9/", "secret": "a long random text"})
         }
         ObjectKind::Certificate => crate::common::certificate(),
+        ObjectKind::Expected => json!({"serial": "7XK2Q53"}),
         _ => json!({}),
     }
 }

@@ -102,7 +102,7 @@ async fn answers_have_the_fields_of_their_schemas_and_searches_know_them() {
         if kind == ObjectKind::Certificate {
             json_patch::merge(&mut example, &crate::common::certificate());
         }
-        example["kind"] = json!(kind);
+        example["kind"] = kind.singular().into();
         api.apply(&json!([example])).await.expect(200);
     }
     let bind = Bind {

@@ -99,7 +99,7 @@ async fn a_program_that_knows_no_controllers_keeps_them() {
 #[tokio::test]
 async fn the_password_shows_nowhere() {
     let api = site().await;
-    let template = json!({"contents": "{{ machine | json_encode }} {{ params | json_encode }}"});
+    let template = json!({"contents": "{{ machine | json }} {{ params | json }}"});
     api.put("/api/v1/templates/all", &template)
         .await
         .expect(201);

@@ -83,6 +83,8 @@ impl Renderer {
         site.replace(machine(&VALUES.base));
         let changing = [
             ("{{ machine.https_urls[0] }}", "https://NODE/machines/UUID"),
+            ("{{ node.https_url }}", "https://NODE"),
+            ("{{ ca_sha256 }}", "DIGEST"),
             ("{{ node.url }}", "http://NODE"),
             ("{{ machine.uuid }}", "UUID"),
         ];

@@ -103,7 +103,7 @@ fn a_machine_is_accepted_and_its_order_names_the_disk() {
 #[test]
 fn a_stranger_gets_no_secure_param() {
     let (desk, site) = site();
-    let arguments = "all={{ params | json_encode }}";
+    let arguments = "all={{ params | json }}";
     Operator::of(&site.dir).apply(&format!(
         "{{kind: bootenv, name: discovery, kernel: kernel, kernel_args: '{arguments}'}}"
     ));

@@ -72,6 +72,10 @@ struct Sample<'a> {
 }
 
 impl Sample<'_> {
+    fn is_secret(&self, name: &str) -> bool {
+        SECRETS.contains(&name) || (self.pointer.as_str(), name) == ("/bmc", "password")
+    }
+
     /// The object with another value for a field. Null leaves the field out.
     fn with(&self, name: &str, value: &Value) -> Value {
         let mut object = self.object.clone();
@@ -188,7 +192,7 @@ impl Sample<'_> {
                 ..*self
             }
             .check_fields(path, inner);
-        } else if SECRETS.contains(&name) {
+        } else if self.is_secret(name) {
             assert_eq!(stored, "<secure>", "{path}");
         } else if schema["writeOnly"] != true {
             assert_eq!(stored, example, "{path}");
@@ -224,7 +228,7 @@ impl Sample<'_> {
             "{text}"
         );
         let stored = self.stored(name, &Value::Null);
-        if is_required || SECRETS.contains(&name) {
+        if is_required || self.is_secret(name) {
             let is_in_path = (self.kind, name) == (ObjectKind::Artifact, "path");
             assert!(stored.is_err() || is_in_path, "{text}");
             return;

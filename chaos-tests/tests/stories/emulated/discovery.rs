@@ -4,6 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
+use muster_chaos::checks::proof::{self, Arch, Degree};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::controllers::Controllers;
 use muster_chaos::lab::controllers::emulators::Emulator;
@@ -156,7 +157,12 @@ fn one_rule_installs_an_unknown_machine() -> Result<()> {
         let found: Vec<Value> =
             machines(&site.cluster, "list --where hardware.disks.serial=S4EVNX0N")?.json()?;
         ensure!(found.len() == 1, "{hardware:#}");
-        Ok(())
+        proof::record(
+            "discovery",
+            Arch::X86_64,
+            proof::Firmware::Bios,
+            Degree::Started,
+        )
     })
 }
 
@@ -166,8 +172,8 @@ mod long {
     cases! {
         ipmi_sim_installs_it_again: again_through(Emulator::ipmi_sim);
         sushy_installs_it_again: again_through(Emulator::sushy);
-        it_waits_under_uefi_while_a_node_dies: waits(Firmware::Uefi);
-        it_waits_under_secure_boot_while_a_node_dies: waits(Firmware::SecureBoot);
+        it_waits_under_uefi_while_a_node_dies: waits(Firmware::Uefi, proof::Firmware::Uefi);
+        it_waits_under_secure_boot_while_a_node_dies: waits(Firmware::SecureBoot, proof::Firmware::SecureBoot);
     }
 
     fn again_through(start: fn(&Lab) -> Result<Emulator>) -> Result<()> {
@@ -199,7 +205,7 @@ mod long {
     }
 
     /// Without a rule it waits for a person, and needs no controller to begin its install.
-    fn waits(firmware: Firmware) -> Result<()> {
+    fn waits(firmware: Firmware, proved: proof::Firmware) -> Result<()> {
         Site::run(|site| {
             let cluster = &site.cluster;
             if firmware == Firmware::SecureBoot {
@@ -225,7 +231,8 @@ mod long {
             );
             machines(cluster, &format!("install {NAME} --bootenv install"))?.ok()?;
             machine.wait_for("it boots install", BOOT)?;
-            machine.wait_off(BOOT).map(drop)
+            machine.wait_off(BOOT)?;
+            proof::record("discovery", Arch::X86_64, proved, Degree::Started)
         })
     }
 }
