@@ -28,6 +28,7 @@ fn key(kind: ObjectKind) -> &'static str {
     match kind {
         ObjectKind::Settings => "cluster",
         ObjectKind::Reservation => "10.9.0.9",
+        ObjectKind::Expected => "coming",
         _ => "it",
     }
 }

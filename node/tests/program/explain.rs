@@ -263,9 +263,10 @@ fn every_field_is_explained_as_the_node_takes_it() {
             object,
             pointer: String::new(),
         };
+        let (first, rest) = kind.singular().split_at(1);
         sample.check_fields(
             kind.singular(),
-            &document["components"]["schemas"][format!("{kind:?}Write")],
+            &document["components"]["schemas"][format!("{}{rest}Write", first.to_uppercase())],
         );
         if matches!(kind, ObjectKind::Provider | ObjectKind::Webhook) {
             // The node would call their URLs.

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::controllers::Health;
 use muster_chaos::lab::wait_until;
+use muster_model::Revision;
 use serde_json::Value;
 
 use super::{has_done, machines, with_controllers};
@@ -41,7 +42,7 @@ fn hall(count: usize, at_once: usize, watches_polls: bool) -> Result<()> {
                 .map(|it| it.processor_time())
                 .sum::<Result<Duration>>()
         };
-        let revision = || anyhow::Ok(cluster.node(0).status()?.revision);
+        let revision = || anyhow::Ok(Revision(cluster.node(0).status()?.revision).log_index());
         let measure = |what: &str, work: &dyn Fn() -> Result<()>| {
             let (began, time, before) = (Instant::now(), processor_time()?, revision()?);
             work()?;
