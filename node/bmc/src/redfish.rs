@@ -170,6 +170,7 @@ impl Redfish {
                 Err(_) if was_connected && attempt < 4 => continue,
                 answer => answer?,
             };
+            let unusable = || nonsense(format!("{} for {}", answer.told(), printable(&path)));
             match (
                 answer.status.as_u16(),
                 answer.header("location").and_then(path_of),
@@ -177,13 +178,7 @@ impl Redfish {
                 (200, _) if answer.body.is_object() => return Ok((path, answer)),
                 (200, _) => return Err(nonsense(format!("{} is no JSON", printable(&path)))),
                 (401 | 403, _) => return Err(self.refusal(&answer)),
-                _ if attempt >= 4 => {
-                    return Err(nonsense(format!(
-                        "{} for {}",
-                        answer.told(),
-                        printable(&path)
-                    )));
-                }
+                _ if attempt >= 4 => return Err(unusable()),
                 (301..=308, Some(other)) => path = other,
                 (404, _) if !std::mem::replace(&mut is_respelled, true) => {
                     path = path
@@ -191,13 +186,7 @@ impl Redfish {
                         .map_or(format!("{path}/"), str::to_owned);
                 }
                 (429 | 500..600, _) => tokio::time::sleep(Duration::from_secs(attempt)).await,
-                _ => {
-                    return Err(nonsense(format!(
-                        "{} for {}",
-                        answer.told(),
-                        printable(&path)
-                    )));
-                }
+                _ => return Err(unusable()),
             }
         }
     }

@@ -144,6 +144,12 @@ pub fn table(items: &[impl Serialize], columns: &[&str]) -> String {
     aligned(std::iter::once(header).chain(rows).collect())
 }
 
+/// Rows below a header, with aligned columns.
+pub fn with_header(header: &[&str], rows: impl IntoIterator<Item = Vec<String>>) -> String {
+    let header = header.iter().map(|it| (*it).to_owned()).collect();
+    aligned(std::iter::once(header).chain(rows).collect())
+}
+
 /// Rows with aligned columns.
 pub fn aligned(rows: Vec<Vec<String>>) -> String {
     let width = |column: usize| {

@@ -47,7 +47,11 @@ fn uuid(rights: &Rights, app: &App, key: &str, part: &str) -> Result<Uuid, Probl
 }
 
 /// The UUID of a machine that is written, with the object that conditions refer to.
-fn object(rights: &Rights, app: &App, key: &str) -> Result<(Uuid, (ObjectKind, String)), Problem> {
+pub(super) fn object(
+    rights: &Rights,
+    app: &App,
+    key: &str,
+) -> Result<(Uuid, (ObjectKind, String)), Problem> {
     app.cluster.read(|state| {
         let machine = lookup::machine(rights, state, key)?;
         Ok((machine.uuid, (ObjectKind::Machine, machine.name.clone())))

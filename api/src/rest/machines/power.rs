@@ -13,7 +13,9 @@ use muster_types::cluster::Nothing;
 use muster_types::power::{self as api, NewBmc, NewPowerOrder, Power, PowerQuery, TriedBmc};
 use muster_types::{Problem, fields};
 use serde_json::json;
+use uuid::Uuid;
 
+use super::installs::object;
 use crate::access::Access;
 use crate::rest::handlers::{Encoded, Handlers};
 use crate::rest::objects::patch::Patch;
@@ -37,9 +39,9 @@ fn machine(app: &App, rights: &Rights, key: &str) -> Result<Machine, Problem> {
         .read(|state| lookup::machine(rights, state, key).cloned())
 }
 
-fn stored(app: &App, machine: &Machine) -> Power {
+fn stored(app: &App, machine: Uuid) -> Power {
     app.cluster
-        .read(|state| view::power(state, &state.power_or_blank(machine.uuid)))
+        .read(|state| view::power(state, &state.power_or_blank(machine)))
 }
 
 async fn show(
@@ -60,7 +62,7 @@ async fn show(
     let is_refused = power.problem.is_some_and(|it| it.cause == BmcCause::Login);
     match fresh && (!is_refused || access.rights.may(Verb::Power, &Target::machine(&machine))) {
         true => Ok(Json(read_now(&app, &machine).await)),
-        false => Ok(Json(stored(&app, &machine))),
+        false => Ok(Json(stored(&app, machine.uuid))),
     }
 }
 
@@ -69,7 +71,7 @@ async fn read_now(app: &App, machine: &Machine) -> Power {
     if app.cluster.read(muster_storage::State::is_paused) {
         return Power {
             problem: Some(PAUSED.to_owned()),
-            ..stored(app, machine)
+            ..stored(app, machine.uuid)
         };
     }
     let reading = app.controllers.read(&app.cluster, machine, &mut None).await;
@@ -90,24 +92,17 @@ async fn order(
     body: Document<NewPowerOrder>,
 ) -> Result<Encoded<Power>, Problem> {
     let NewPowerOrder { action } = body.read()?;
-    let machine = machine(&app, caller.rights(), &key)?;
+    let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = PowerCommand::Order {
-        machine: machine.uuid,
+        machine,
         action,
         batch: None,
     };
+    let location = location(&["machines", &object.1, "power"]);
     conditions
-        .write(
-            &app,
-            caller,
-            (ObjectKind::Machine, machine.name.clone()),
-            command.into(),
-        )
+        .write(&app, caller, object, command.into())
         .await?;
-    Ok(Encoded::created(
-        location(&["machines", &machine.name, "power"]),
-        stored(&app, &machine),
-    ))
+    Ok(Encoded::created(location, stored(&app, machine)))
 }
 
 async fn cancel(
@@ -116,17 +111,10 @@ async fn cancel(
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let machine = machine(&app, caller.rights(), &key)?;
-    let command = PowerCommand::Cancel {
-        machine: machine.uuid,
-    };
+    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let command = PowerCommand::Cancel { machine };
     conditions
-        .write(
-            &app,
-            caller,
-            (ObjectKind::Machine, machine.name),
-            command.into(),
-        )
+        .write(&app, caller, object, command.into())
         .await?;
     Ok(DONE)
 }

@@ -2,7 +2,7 @@
 
 use muster_types::audit::{AuditEntry, FieldChange};
 
-use crate::output::{aligned, plain, shown};
+use crate::output::{plain, shown, with_header};
 
 /// The most characters of a changed value. `-o yaml` has all of them.
 const VALUE_MAX: usize = 40;
@@ -15,12 +15,7 @@ pub fn table(entries: &[AuditEntry]) -> String {
     let header = [
         "AT", "ACTOR", "FROM", "ACTION", "KIND", "KEY", "RESULT", "DETAIL",
     ];
-    let header = header.map(str::to_owned).to_vec();
-    aligned(
-        std::iter::once(header)
-            .chain(entries.iter().map(row))
-            .collect(),
-    )
+    with_header(&header, entries.iter().map(row))
 }
 
 fn row(entry: &AuditEntry) -> Vec<String> {

@@ -4,7 +4,7 @@ use muster_model::Content;
 use serde_json::json;
 
 use super::{Catalogs, Context, Error, Source};
-use crate::output::aligned;
+use crate::output::{aligned, with_header};
 use muster_content::Names;
 use muster_content::age;
 
@@ -83,11 +83,8 @@ pub async fn one(context: &Context, name: &str, source: &Source) -> Result<(), E
             sentence.trim_end_matches('.').to_owned(),
         ]
     });
-    let header = vec![
-        "PARAM".to_owned(),
-        "MEANING (more: muster params get PARAM)".to_owned(),
-    ];
-    parts.push(aligned(std::iter::once(header).chain(rows).collect()));
+    let header = ["PARAM", "MEANING (more: muster params get PARAM)"];
+    parts.push(with_header(&header, rows));
     let parts: Vec<_> = parts.iter().map(|part| part.trim_end()).collect();
     context.printer.text(&(parts.join("\n\n") + "\n"))
 }

@@ -5,7 +5,7 @@ use muster_types::apply::{AppliedObject, Became};
 
 use super::Sent;
 use crate::Error;
-use crate::output::{Printer, aligned};
+use crate::output::{Printer, with_header};
 
 /// Objects for which changes by others are printed; the rest is only counted.
 const OTHERS_MAX: usize = 50;
@@ -15,11 +15,10 @@ pub fn print(printer: Printer, items: Vec<Sent<AppliedObject>>) -> Result<(), Er
     if printer.for_programs() {
         return printer.list(Sent::json_of(items), &[]);
     }
-    let header = ["KIND", "KEY", "RESULT"].map(str::to_owned).to_vec();
     let rows = items
         .iter()
         .map(|item| vec![item.kind.clone(), item.key.clone(), result(item)]);
-    printer.text(&aligned(std::iter::once(header).chain(rows).collect()))
+    printer.text(&with_header(&["KIND", "KEY", "RESULT"], rows))
 }
 
 /// The result for one object, in words.

@@ -16,7 +16,7 @@ use super::list::search;
 use super::requests::{Sent, items, pages, singular, tell, tell_of_trial};
 use super::select::Selector;
 use super::write::Mode;
-use crate::output::aligned;
+use crate::output::with_header;
 use crate::{Context, Error, confirm};
 
 /// How long a node may take for one piece: the time in which it plans writes, and the time for the last ones.
@@ -168,10 +168,9 @@ impl Many {
                     item.outcome.to_string() + &reason.unwrap_or_default(),
                 ]
             });
-            let header = vec!["KEY".to_owned(), "RESULT".to_owned()];
             context
                 .printer
-                .text(&aligned(std::iter::once(header).chain(rows).collect()))?;
+                .text(&with_header(&["KEY", "RESULT"], rows))?;
         }
         self.mode.remind();
         let mut summary =

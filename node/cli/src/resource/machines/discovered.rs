@@ -10,7 +10,7 @@ use muster_types::discovery::{
 };
 use muster_types::values::to_json;
 
-use crate::output::{aligned, shown, table};
+use crate::output::{aligned, shown, table, with_header};
 use crate::resource::Mode;
 use crate::resource::requests::{Sent, pages, read};
 use crate::{Context, Error};
@@ -138,12 +138,8 @@ async fn list(context: &Context) -> Result<(), Error> {
             it.why.clone(),
         ]
     });
-    let header = ["MAC", "NAME", "ADDRESS", "MODEL", "SIZE", "WHY IT WAITS"]
-        .map(str::to_owned)
-        .to_vec();
-    context
-        .printer
-        .text(&aligned(std::iter::once(header).chain(rows).collect()))
+    let header = ["MAC", "NAME", "ADDRESS", "MODEL", "SIZE", "WHY IT WAITS"];
+    context.printer.text(&with_header(&header, rows))
 }
 
 async fn hardware(context: &Context, machine: &str, since: Option<&str>) -> Result<(), Error> {

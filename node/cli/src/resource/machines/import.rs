@@ -10,7 +10,7 @@ use muster_client::Call;
 use muster_types::discovery::{IMPORT_MACHINES, Import, Imported, RowResult};
 use muster_types::limits::BODY_MAX;
 
-use crate::output::aligned;
+use crate::output::with_header;
 use crate::resource::{Mode, forced, tell, tell_of_trial};
 use crate::{Context, Error, files};
 
@@ -95,13 +95,6 @@ pub async fn run(context: &Context, options: ImportOptions) -> Result<(), Error>
 }
 
 fn for_people(imported: &Imported) -> String {
-    let with_header = |header: &[&str], rows: Vec<Vec<String>>| {
-        aligned(
-            std::iter::once(header.iter().map(|it| (*it).to_owned()).collect())
-                .chain(rows)
-                .collect(),
-        )
-    };
     let named = imported.columns.iter().filter(|it| !it.header.is_empty());
     let columns = named.map(|it| {
         vec![
@@ -147,7 +140,7 @@ fn for_people(imported: &Imported) -> String {
     });
     format!(
         "{}\n{rows}{}\n",
-        with_header(&["COLUMN", "READ AS"], columns.collect()),
+        with_header(&["COLUMN", "READ AS"], columns),
         counts.join(", ")
     )
 }

@@ -14,7 +14,7 @@ use muster_types::selector::quoted;
 use muster_types::values::to_json;
 use serde_json::json;
 
-use crate::output::{aligned, shown};
+use crate::output::{shown, with_header};
 use crate::resource::bulk::{Many, Sending};
 use crate::resource::list::search;
 use crate::resource::requests::{pages, read};
@@ -355,10 +355,8 @@ fn table(all: &[Power]) -> String {
             it.problem.clone().unwrap_or("-".to_owned()),
         ]
     });
-    let header = ["MACHINE", "POWER", "SEEN AT", "LAST ORDER", "PROBLEM"]
-        .map(str::to_owned)
-        .to_vec();
-    aligned(std::iter::once(header).chain(rows).collect())
+    let header = ["MACHINE", "POWER", "SEEN AT", "LAST ORDER", "PROBLEM"];
+    with_header(&header, rows)
 }
 
 async fn cancel(
