@@ -13,6 +13,7 @@ pub mod mirror;
 pub mod node;
 pub mod payload;
 pub mod prometheus;
+pub mod server;
 pub mod socket;
 
 use std::ffi::OsStr;

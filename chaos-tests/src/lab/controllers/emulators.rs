@@ -13,9 +13,14 @@ use super::{PASSWORD, USER};
 use crate::lab::{Host, Lab, payload, run, wait_until};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 8);
+/// Where `ipmi_sim` speaks with the inside of its machine.
+const INSIDE_PORT: u16 = 9002;
 const START: Duration = Duration::from_secs(120);
 
-/// The machine of `ipmi_sim`, which calls it with `get NAME…` or `set NAME VALUE…`.
+/// The MAC that `ipmi_sim` says it has.
+pub const MAC: &str = "52:54:00:00:01:08";
+
+/// The machine and the network settings of `ipmi_sim`, which calls it with `get NAME…` or `set NAME VALUE…`.
 const CHASSIS: &str = r#"cd "$(dirname "$0")"
 verb=$1
 shift
@@ -36,6 +41,8 @@ done
 pub struct Emulator {
     /// What `machines bmc set --address` takes.
     pub address: String,
+    /// The arguments with which QEMU lets the machine ask it, if it can be asked from inside.
+    pub inside: Vec<String>,
     /// Words in its log for `on`, `off`, `reset` and `pxe`.
     words: [&'static str; 4],
     dir: PathBuf,
@@ -46,11 +53,12 @@ impl Emulator {
     /// A controller that speaks IPMI, with cipher suite 3 only.
     pub fn ipmi_sim(lab: &Lab) -> Result<Self> {
         let (host, dir) = place(lab)?;
+        let chassis = format!("\"/bin/sh {}/chassis\"", dir.display());
         let lan = format!(
             "name \"m\"\nset_working_mc 0x20\nstartlan 1\naddr {ADDRESS} 623\npriv_limit admin\n\
-             allowed_auths_admin md5\nguid 3f1c9a52b7d04e6a8c215d9e07a4b6f3\nendlan\n\
-             chassis_control \"/bin/sh {}/chassis\"\nuser 2 true \"{USER}\" \"{PASSWORD}\" admin 10 md5\n",
-            dir.display()
+             allowed_auths_admin md5\nguid 3f1c9a52b7d04e6a8c215d9e07a4b6f3\nlan_config_program {chassis}\nendlan\n\
+             chassis_control {chassis}\nserial 15 {ADDRESS} {INSIDE_PORT} codec VM\n\
+             user 2 true \"{USER}\" \"{PASSWORD}\" admin 10 md5\n"
         );
         let board = "mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n";
         for (name, text) in [
@@ -59,13 +67,21 @@ impl Emulator {
             ("chassis", CHASSIS),
             ("power", "0"),
             ("boot", "default"),
+            ("ip_addr", &ADDRESS.to_string()),
+            ("mac_addr", MAC),
         ] {
             fs::write(dir.join(name), text)?;
         }
         let mut command = host.command("ipmi_sim");
         command.args(["-n", "-c", "lan", "-f", "board", "-s", "state"]);
         let words = ["set power 1", "set power 0", "set reset", "set boot pxe"];
-        Self::start(&host, command, dir, ADDRESS.to_string(), words)
+        let mut emulator = Self::start(&host, command, dir, ADDRESS.to_string(), words)?;
+        let arguments = format!(
+            "-chardev socket,id=bmc,host={ADDRESS},port={INSIDE_PORT},reconnect=1 \
+             -device ipmi-bmc-extern,id=bmc,chardev=bmc -device isa-ipmi-kcs,bmc=bmc"
+        );
+        emulator.inside = arguments.split(' ').map(str::to_owned).collect();
+        Ok(emulator)
     }
 
     /// A controller that speaks Redfish. It reaches a state up to 11 s after the order.
@@ -120,6 +136,7 @@ impl Emulator {
             .spawn();
         let emulator = Self {
             address,
+            inside: Vec::new(),
             words,
             dir,
             child: child.context("starting an emulator")?,

@@ -2,40 +2,65 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::checks::proof::{self, Arch, Degree};
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::controllers::Controllers;
-use muster_chaos::lab::controllers::emulators::Emulator;
+use muster_chaos::lab::controllers::emulators::{self, Emulator};
+use muster_chaos::lab::controllers::{Controllers, Make, PASSWORD, USER};
 use muster_chaos::lab::machine::{Firmware, Machine};
-use muster_chaos::lab::{self, Host, Lab, content, machine_disk, payload, wait_until};
+use muster_chaos::lab::server::{self, Server};
+use muster_chaos::lab::{self, Host, content, machine_disk, payload, wait_until};
 use serde_json::Value;
 
 use crate::power::{bmc_set, machines};
 use crate::{BOOT, MAC, TIMEOUT, with_logs};
 
 const NAME: &str = "web-7xk2q53";
-const SMBIOS: &str = "type=1,manufacturer=Contoso,product=R100,serial=7XK2Q53";
-const RULE: &str = "kind: rule\nname: web\nmatch: {vendor: 'contoso', model: 'R1*'}\nmachine_name: 'web-{serial}'\nbootenv: install\n";
+const SERIAL: &str = "7XK2Q53";
 
-/// Three nodes with the discovery system and an image, an operator, and the empty disk of a machine.
+/// What a machine is installed with.
+#[derive(Clone, Copy)]
+struct Image {
+    bootenv: &'static str,
+    disk_mebibytes: u64,
+    memory_mebibytes: u64,
+    /// What it writes to the serial port when it takes logins.
+    ready: &'static str,
+    /// How long it may take from the power until then.
+    patience: Duration,
+}
+
+const SMALL: Image = Image {
+    bootenv: "install",
+    disk_mebibytes: 64,
+    memory_mebibytes: 512,
+    ready: "MUSTER-SSH",
+    patience: BOOT.saturating_mul(3),
+};
+
+/// Three nodes with the discovery system and a small image, an operator, and the empty disk of a machine.
 struct Site {
     cluster: Cluster,
     operator: Host,
-    disk: Vec<String>,
+    image: Image,
+    /// The machine, for QEMU.
+    arguments: Vec<String>,
 }
 
 impl Site {
-    fn run(story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
+    fn run(image: Image, story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
         let cluster = Cluster::found(3)?;
         let operator = cluster.lab().host("admin", Some([10, 77, 0, 3].into()))?;
-        let disk = machine_disk::empty(cluster.lab(), 64, "nvme,serial=S4EVNX0N")?;
-        let site = Self {
-            cluster,
-            operator,
-            disk,
-        };
+        let mut arguments = machine_disk::empty(cluster.lab(), image.disk_mebibytes, "nvme,serial=S4EVNX0N")?;
+        arguments.extend([
+            "-m".to_owned(),
+            image.memory_mebibytes.to_string(),
+            "-smbios".to_owned(),
+            format!("type=1,manufacturer=Contoso,product=R100,serial={SERIAL}"),
+        ]);
+        let site = Self { cluster, operator, image, arguments };
         site.shell("ssh-keygen -q -t ed25519 -N '' -f key")?;
         let key = fs::read_to_string(site.cluster.lab().dir().join("key.pub"))?;
         let files = [
@@ -43,187 +68,193 @@ impl Site {
             ("etc/authorized_keys", &key),
         ];
         content::installer(&site.cluster, &payload::small_image()?, &files)?;
-        site.cluster
-            .apply(&format!("{}discovery: true\n", content::SUBNET))?;
+        site.cluster.apply(&format!("{}discovery: true\n", content::SUBNET))?;
         let agent = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../target/bin/muster-agent");
         ensure!(
             fs::metadata(&agent).context("run `make agent`")?.len() <= 5_000_000,
             "the agent is too large"
         );
-        site.cluster
-            .cli(&[
-                "media",
-                "add",
-                "discovery",
-                "--agent",
-                &agent.display().to_string(),
-            ])?
-            .ok()?;
-        site.cluster
-            .cli(&["params", "set", "console", "ttyS0,115200n8"])?
-            .ok()?;
+        site.muster(&["media", "add", "discovery", "--agent", &agent.display().to_string()])?;
+        site.muster(&["params", "set", "console", "ttyS0,115200n8"])?;
         with_logs(&site.cluster, || story(&site))
     }
 
+    fn muster(&self, words: &[&str]) -> Result<()> {
+        self.cluster.cli(words)?.ok().map(drop)
+    }
+
     fn shell(&self, script: &str) -> Result<String> {
-        lab::run(
-            self.operator
-                .command("sh")
-                .current_dir(self.cluster.lab().dir())
-                .args(["-ec", script]),
+        let mut shell = self.operator.command("sh");
+        lab::run(shell.current_dir(self.cluster.lab().dir()).args(["-ec", script]))
+    }
+
+    fn rule(&self) -> String {
+        format!(
+            "kind: rule\nname: web\nmatch: {{vendor: contoso, model: 'R1*', switch: {}, port: {}}}\n\
+             machine_name: 'web-{{serial}}'\nbootenv: {}\n",
+            server::SWITCH, server::PORT, self.image.bootenv
         )
     }
 
-    /// Switches the machine on. When it restarts by itself, QEMU ends, and the story starts it again.
-    fn start(&self, firmware: Firmware) -> Result<Machine> {
-        let arguments = Vec::from_iter(
-            self.disk
-                .iter()
-                .map(String::as_str)
-                .chain(["-smbios", SMBIOS]),
-        );
-        Machine::start(self.cluster.lab(), firmware, MAC, &arguments)
+    fn hardware(&self) -> Result<Value> {
+        machines(&self.cluster, &format!("hardware {NAME}"))?.json()
     }
 
-    /// Lets the machine run until it has said this, and has restarted.
-    fn runs_until(&self, words: &str) -> Result<()> {
-        let mut machine = self.start(Firmware::Bios)?;
-        println!("{words} after {:?}", machine.wait_for(words, BOOT)?);
-        machine.wait_off(BOOT).map(drop)
+    /// Switches the machine on without Muster, which knows neither it nor its controller.
+    fn switch_on(&self, address: &str) -> Result<()> {
+        if !address.starts_with("https://") {
+            let login = format!("-I lanplus -C 3 -H {address} -U {USER} -P {PASSWORD}");
+            return self.shell(&format!("ipmitool {login} chassis power on")).map(drop);
+        }
+        let curl = format!("curl --noproxy '*' -fsSk -u {USER}:{PASSWORD}");
+        let follow = |path: &str, link: &str| -> Result<String> {
+            let found: Value = serde_json::from_str(&self.shell(&format!("{curl} {address}{path}"))?)?;
+            Ok(found.pointer(link).and_then(Value::as_str).with_context(|| found.to_string())?.to_owned())
+        };
+        let system = follow("/redfish/v1/Systems", "/Members/0/@odata.id")?;
+        let reset = follow(&system, "/Actions/#ComputerSystem.Reset/target")?;
+        self.shell(&format!(r#"{curl} --json '{{"ResetType": "On"}}' {address}{reset}"#)).map(drop)
     }
 
-    fn is_installed_and_reached(&self) -> Result<()> {
-        self.runs_until("MUSTER-REPORTED")?;
-        let mut machine = self.start(Firmware::Bios)?;
-        machine.wait_for("MUSTER-SSH", BOOT)?;
+    fn is_reached(&self, server: &mut Server<'_>) -> Result<()> {
+        server.wait_for(self.image.ready, self.image.patience)?;
+        let machine: Value = machines(&self.cluster, &format!("get {NAME}"))?.json()?;
+        ensure!(machine["install"]["phase"] == "installed", "{machine:#}");
         let leases: Vec<Value> = self.cluster.cli(&["leases", "list"])?.json()?;
-        let lease = leases
-            .iter()
-            .find(|it| it["mac"] == MAC)
-            .context("no lease")?;
+        let own = leases.iter().filter(|it| it["mac"] == MAC);
+        let lease = own.max_by_key(|it| it["expires_at"].as_str()).context("no lease")?;
         let options = "-F none -i key -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null";
-        let name = self.shell(&format!(
-            "timeout 200 ssh {options} root@{} /bin/hostname",
-            lease["address"]
-        ));
-        ensure!(
-            name.with_context(|| machine.tail())?.trim() == NAME,
-            "it has another name"
-        );
+        let name = self.shell(&format!("timeout 200 ssh {options} root@{} /bin/hostname", lease["address"]))?;
+        ensure!(name.trim() == NAME, "its name is {name}");
         Ok(())
     }
 
-    /// The controller is named, and the machine is installed again with no hand on it.
-    fn is_installed_through(
-        &self,
-        address: &str,
-        done: impl Fn() -> Vec<&'static str>,
-    ) -> Result<()> {
-        machines(
-            &self.cluster,
-            &format!("{} --accept-certificate", bmc_set(NAME, address)),
-        )?
-        .ok()?;
-        machines(
-            &self.cluster,
-            &format!("install {NAME} --bootenv install --power"),
-        )?
-        .ok()?;
-        ensure!(done() == ["pxe", "on"], "{:?}", done());
-        self.is_installed_and_reached()?;
-        let power: Value = machines(&self.cluster, &format!("power status {NAME}"))?.json()?;
-        ensure!(power["order"]["booted"] == true, "{power}");
-        Ok(())
+    /// The controller at this address switches the unknown machine on. Muster gets one rule, and no other command.
+    fn provisions<'a>(&'a self, address: &str, inside: &[String], done: impl Fn() -> Vec<&'static str> + 'a) -> Result<Server<'a>> {
+        let mut server = Server::new(self.cluster.lab(), MAC, [&self.arguments, inside].concat(), done);
+        self.cluster.apply(&self.rule())?;
+        self.switch_on(address)?;
+        self.is_reached(&mut server)?;
+        Ok(server)
     }
 
-    fn is_provisioned_by_one_rule(&self) -> Result<()> {
-        self.cluster.apply(RULE)?;
-        self.runs_until("MUSTER-RESTART")?;
-        self.is_installed_and_reached()
+    fn provisions_by_redfish<'a>(&'a self, controllers: &'a Controllers) -> Result<Server<'a>> {
+        controllers.get(0).serial = SERIAL.to_owned();
+        self.provisions(&controllers.url(0), &[], || controllers.get(0).done.clone())
     }
 }
 
 #[test]
 fn one_rule_installs_an_unknown_machine() -> Result<()> {
-    Site::run(|site| {
-        site.is_provisioned_by_one_rule()?;
-        let hardware: Value = machines(&site.cluster, &format!("hardware {NAME}"))?.json()?;
+    Site::run(SMALL, |site| {
+        let controllers = Controllers::start(site.cluster.lab(), 1)?;
+        site.provisions_by_redfish(&controllers)?;
+        let hardware = site.hardware()?;
         ensure!(
             hardware["model"] == "R100"
                 && hardware["firmware"] == "bios"
-                && hardware["cards"][0]["mac"] == MAC,
+                && hardware["cards"][0]["mac"] == MAC
+                && hardware["cards"][0]["port"] == server::PORT,
             "{hardware:#}"
         );
         let found: Vec<Value> =
             machines(&site.cluster, "list --where hardware.disks.serial=S4EVNX0N")?.json()?;
         ensure!(found.len() == 1, "{hardware:#}");
-        proof::record(
-            "discovery",
-            Arch::X86_64,
-            proof::Firmware::Bios,
-            Degree::Started,
-        )
+        proof::record("discovery", Arch::X86_64, proof::Firmware::Bios, Degree::Started)
     })
 }
 
 mod long {
     use super::*;
 
+    const DEBIAN: Image = Image {
+        bootenv: "image",
+        disk_mebibytes: 4096,
+        memory_mebibytes: 1024,
+        ready: "Datasource DataSourceNoCloud",
+        patience: BOOT.saturating_mul(12),
+    };
+
     cases! {
-        ipmi_sim_installs_it_again: again_through(Emulator::ipmi_sim);
-        sushy_installs_it_again: again_through(Emulator::sushy);
         it_waits_under_uefi_while_a_node_dies: waits(Firmware::Uefi, proof::Firmware::Uefi);
         it_waits_under_secure_boot_while_a_node_dies: waits(Firmware::SecureBoot, proof::Firmware::SecureBoot);
     }
 
-    fn again_through(start: fn(&Lab) -> Result<Emulator>) -> Result<()> {
-        Site::run(|site| {
-            let emulator = start(site.cluster.lab())?;
-            site.is_provisioned_by_one_rule()?;
-            site.is_installed_through(&emulator.address, || emulator.done())
+    /// Muster is told the controller of the running machine, cycles it, and installs it again.
+    fn installs_again(site: &Site, server: &mut Server<'_>, address: &str) -> Result<()> {
+        let cluster = &site.cluster;
+        machines(cluster, &format!("{} --accept-certificate", bmc_set(NAME, address)))?.ok()?;
+        machines(cluster, &format!("install {NAME} --bootenv install --power --yes"))?.ok()?;
+        server.wait_for_controller(&["on", "off", "pxe", "on"], BOOT)?;
+        site.is_reached(server)?;
+        let power: Value = machines(cluster, &format!("power status {NAME}"))?.json()?;
+        ensure!(power["order"]["booted"] == true, "{power}");
+        Ok(())
+    }
+
+    #[test]
+    fn through_ipmi_sim_whose_address_the_agent_finds() -> Result<()> {
+        Site::run(SMALL, |site| {
+            let emulator = Emulator::ipmi_sim(site.cluster.lab())?;
+            let mut server = site.provisions(&emulator.address, &emulator.inside, || emulator.done())?;
+            let hardware = site.hardware()?;
+            ensure!(hardware["bmc_address"] == emulator.address && hardware["bmc_mac"] == emulators::MAC, "{hardware:#}");
+            installs_again(site, &mut server, &emulator.address)
         })
     }
 
     #[test]
-    fn redfish_installs_it_again_and_no_rule_does() -> Result<()> {
-        Site::run(|site| {
+    fn through_sushy() -> Result<()> {
+        Site::run(SMALL, |site| {
+            let emulator = Emulator::sushy(site.cluster.lab())?;
+            let mut server = site.provisions(&emulator.address, &[], || emulator.done())?;
+            installs_again(site, &mut server, &emulator.address)
+        })
+    }
+
+    #[test]
+    fn through_redfish_with_quirks_and_never_again_by_a_rule() -> Result<()> {
+        Site::run(SMALL, |site| {
             let controllers = Controllers::start(site.cluster.lab(), 1)?;
-            site.is_provisioned_by_one_rule()?;
-            site.is_installed_through(&controllers.url(0), || controllers.get(0).done.clone())?;
-            site.cluster.apply(&format!("{RULE}overwrite: true\n"))?;
+            let mut server = site.provisions_by_redfish(&controllers)?;
+            controllers.get(0).make = Make::Dell;
+            installs_again(site, &mut server, &controllers.url(0))?;
+            site.cluster.apply(&format!("{}overwrite: true\n", site.rule()))?;
             machines(&site.cluster, &format!("delete {NAME} --yes"))?.ok()?;
-            site.start(Firmware::Bios)?
-                .wait_for("muster machines accept", BOOT)?;
+            controllers.get(0).done.push("reset");
+            server.wait_for("muster machines accept", BOOT)?;
             let found: Vec<Value> = machines(&site.cluster, "discovered")?.json()?;
             let why = found.first().and_then(|it| it["why"].as_str());
-            ensure!(
-                why.is_some_and(|it| it.contains("this site has known it")),
-                "{found:#?}"
-            );
+            ensure!(why.is_some_and(|it| it.contains("this site has known it")), "{found:#?}");
             Ok(())
+        })
+    }
+
+    #[test]
+    fn one_rule_installs_the_debian_image() -> Result<()> {
+        Site::run(DEBIAN, |site| {
+            let key = site.cluster.lab().dir().join("key.pub");
+            site.muster(&["media", "add", "image"])?;
+            site.muster(&["params", "set", "ssh_authorized_keys", "-f", &key.display().to_string()])?;
+            site.provisions_by_redfish(&Controllers::start(site.cluster.lab(), 1)?).map(drop)
         })
     }
 
     /// Without a rule it waits for a person, and needs no controller to begin its install.
     fn waits(firmware: Firmware, proved: proof::Firmware) -> Result<()> {
-        Site::run(|site| {
+        Site::run(SMALL, |site| {
             let cluster = &site.cluster;
             if firmware == Firmware::SecureBoot {
-                cluster
-                    .cli(&["params", "set", "secure-boot", "true"])?
-                    .ok()?;
+site.muster(&["params", "set", "secure-boot", "true"])?;
             }
-            let mut machine = site.start(firmware)?;
+            let arguments = Vec::from_iter(site.arguments.iter().map(String::as_str));
+let mut machine = Machine::start(cluster.lab(), firmware, MAC, &arguments)?;
             machine.wait_for("muster machines accept", 2 * BOOT)?;
             cluster.node(0).kill()?;
             cluster.wait_leader(TIMEOUT)?;
-            machines(cluster, &format!("accept 7XK2Q53 --name {NAME}"))?.ok()?;
+            machines(cluster, &format!("accept {SERIAL} --name {NAME}"))?.ok()?;
             machine.wait_for("it waits for an install", BOOT)?;
-            let hardware = wait_until("its hardware", TIMEOUT, || {
-                machines(cluster, &format!("hardware {NAME}"))?
-                    .json::<Value>()
-                    .map(Some)
-            })?;
+let hardware = wait_until("its hardware", TIMEOUT, || site.hardware().map(Some))?;
             ensure!(
                 hardware["firmware"] == "uefi"
                     && hardware["secure_boot"] == (firmware == Firmware::SecureBoot),
