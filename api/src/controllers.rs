@@ -13,6 +13,7 @@ use muster_storage::model::{
     Bmc, BmcCause, BmcProblem, ClientKey, LeaseState, Mac, Machine, Object, Reading,
 };
 use parking_lot::Mutex;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::prepare::open_secret;
@@ -44,6 +45,15 @@ pub fn target_with(cluster: &Cluster, bmc: &Bmc, password: String) -> Result<Tar
     Target::new(bmc, password, |mac| {
         cluster.read(|state| leased(state, mac))
     })
+}
+
+/// A controller as a merge patch. Without a password, the stored one stays.
+pub fn patch(bmc: &Bmc, password: Option<&str>) -> Value {
+    let mut fields = json!({"address": bmc.address, "user": bmc.user, "protocol": bmc.protocol, "certificate": bmc.certificate});
+    if let Some(password) = password {
+        json_patch::merge(&mut fields, &json!({"password": password}));
+    }
+    fields
 }
 
 /// Most controllers send a client identifier, which is their MAC after the type of Ethernet (RFC 2132 §9.14).

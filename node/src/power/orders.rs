@@ -138,13 +138,19 @@ async fn work(
     let mut fence = Quorum {
         cluster: &cluster,
         by,
+        foreign: None,
     };
     let ending = match controllers::target(&cluster, &machine) {
         Ok(target) => {
             let mut session = Session::new(target);
             let ending = carry_out(&mut session, &mut fence, (&power, &order), is_uefi).await;
             session.close().await;
-            ending
+            ending.or(fence.foreign.take().map(|why| Ending {
+                phase: PowerPhase::Failed,
+                why,
+                status: None,
+                problem: None,
+            }))
         }
         Err(problem) => Some(Ending {
             phase: PowerPhase::Failed,
@@ -201,10 +207,15 @@ async fn work(
 struct Quorum<'a> {
     cluster: &'a Cluster,
     by: Claimant,
+    /// Why the order never gets its first turn: the controller is that of another machine.
+    foreign: Option<String>,
 }
 
 impl Fence for Quorum<'_> {
     async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> bool {
+        if self.by.turn.is_none() {
+            self.foreign = self.cluster.read(|state| state.foreign_controller_as(self.by.machine, identity));
+        }
         let take = PowerCommand::Take {
             by: self.by,
             step,

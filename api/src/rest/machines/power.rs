@@ -177,9 +177,7 @@ async fn set_bmc(
         };
         bmc.certificate = offered.clone().map_err(failed)?.or(bmc.certificate);
     }
-    let changes = json!({"bmc": {
-        "address": bmc.address, "user": bmc.user, "password": bmc.password, "protocol": bmc.protocol, "certificate": bmc.certificate,
-    }});
+    let changes = json!({"bmc": controllers::patch(&bmc, bmc.password.as_deref())});
     let patch = Patch::Merge(Draft::of_fields(
         ObjectKind::Machine,
         muster_input::parse(changes)?,

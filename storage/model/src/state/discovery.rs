@@ -270,31 +270,29 @@ impl State {
         if self.schema() < 5 {
             return;
         }
+        let Some(new) = new else {
+            return old.into_iter().for_each(|it| self.remember_deleted(it));
+        };
         if let Some(old) = old {
-            let lost = old
-                .macs
-                .iter()
-                .filter(|mac| new.is_none_or(|it| !it.macs.contains(mac)));
+            let lost = old.macs.iter().filter(|mac| !new.macs.contains(mac));
             self.remember_marks(&old.name, lost.map(|mac| Mark::of_mac(*mac)));
-            let serials = [
-                Mark::of_label(old),
-                self.power(old.uuid).and_then(Mark::of_controller),
-            ];
-            self.remember_marks(
-                &old.name,
-                serials.into_iter().flatten().filter(|_| new.is_none()),
-            );
-            if let Some(inventory) = self.inventory(old.uuid).filter(|_| new.is_none()).cloned() {
-                self.remember_marks(&old.name, inventory.sighting.hardware.marks());
-                self.put(RowKey::Inventory(old.uuid), None);
-            }
         }
-        let Some(new) = new else { return };
         for mac in &new.macs {
             if let Ok(found) = self.listed(*mac) {
                 self.unlist(context, *mac);
                 self.take_inventory(context, new.uuid, found.sighting, found.seen_at);
             }
+        }
+    }
+
+    /// Keeps all marks of a deleted machine, and drops its hardware.
+    fn remember_deleted(&mut self, machine: &Machine) {
+        let macs = machine.macs.iter().map(|mac| Mark::of_mac(*mac));
+        let serials = [Mark::of_label(machine), self.power(machine.uuid).and_then(Mark::of_controller)];
+        self.remember_marks(&machine.name, macs.chain(serials.into_iter().flatten()));
+        if let Some(inventory) = self.inventory(machine.uuid).cloned() {
+            self.remember_marks(&machine.name, inventory.sighting.hardware.marks());
+            self.put(RowKey::Inventory(machine.uuid), None);
         }
     }
 

@@ -61,6 +61,12 @@ impl State {
 
     /// Why the controller of a machine may be that of another one, which an order would then switch.
     pub fn foreign_controller(&self, machine: &Machine) -> Option<String> {
+        self.foreign_controller_as(machine.uuid, &self.power(machine.uuid)?.identity)
+    }
+
+    /// As [`State::foreign_controller`], for a controller that has just said who it is.
+    pub fn foreign_controller_as(&self, machine: Uuid, identity: &BmcIdentity) -> Option<String> {
+        let machine = self.machine_with_uuid(machine)?;
         let place = machine.bmc.as_ref()?.key()?;
         let mut all = self
             .power
@@ -69,7 +75,7 @@ impl State {
         if all.any(|(_, other)| *other != machine.uuid) {
             return Some("another machine has the same controller, so neither is switched; `muster doctor` names them".to_owned());
         }
-        let serial = Mark::of_controller(self.power(machine.uuid)?)?;
+        let serial = Mark::of_serial(identity.serial.as_ref()?)?;
         let tables = [&self.discovery.marks, &self.discovery.labelled];
         let is_own = tables
             .iter()
@@ -239,6 +245,11 @@ impl State {
         if order.step.is_none() && order.batch.as_ref().is_some_and(|it| self.room_in(it) == 0) {
             return refuse("as many orders of the batch are running as its limit allows");
         }
+        if order.step.is_none()
+            && let Some(why) = self.foreign_controller_as(by.machine, identity)
+        {
+            return refuse(&why);
+        }
         power
             .check_identity(identity)
             .or_else(|problem| refuse(&problem.detail))?;
@@ -347,10 +358,11 @@ impl State {
         }
     }
 
-    /// Cycles a machine again whose boot has stalled before its kernel, if it was ordered with power and has attempts left. After any
-    /// other order, a person has taken over.
+    /// Cycles a machine again whose boot has stalled before its kernel, if it was ordered with power and has attempts
+    /// left. After any other order, a person has taken over.
     pub(super) fn netboot_again(&mut self, context: Context<'_>, machine: Uuid) {
         let again = self.power(machine).and_then(|power| {
+            self.machine_with_uuid(machine)?.bmc.as_ref()?;
             let (last, install) = (power.order.as_ref()?, self.active_install(machine)?);
             let (_, cycles) = last.install.filter(|(order, _)| *order == install.order)?;
             let has_attempts = cycles.max(install.attempt) < install.attempts;

@@ -6,7 +6,7 @@ use muster_model::command::{Claimant, PowerCommand};
 use muster_model::event::Subject;
 use muster_model::journal::Body;
 use muster_model::{
-    Batch, BmcIdentity, Command, NodeId, PowerAction, PowerOrder, PowerPhase, PowerStep,
+    Batch, BmcIdentity, Command, NodeId, PowerAction, PowerOrder, PowerPhase, PowerStep, Seen, Step,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -341,6 +341,36 @@ fn a_stall_cycles_nothing_after_another_order_or_a_restore() {
 }
 
 #[test]
+fn a_stall_cycles_nothing_after_the_kernel() {
+    for has_kernel in [false, true] {
+        let (mut world, machine) = world();
+        let node = NodeId(1);
+        world.install(machine, 3);
+        world.run(order(machine, Netboot));
+        world.run(report(world.node(1, machine), Done));
+        let read = world.state.install(machine).unwrap().present();
+        world.run(Command::OpenAttempt { machine, read, started: false, node });
+        if has_kernel {
+            let (at, step) = (world.now, Step::Kernel { path: "k".into() });
+            world.run(Command::Saw { node, seen: vec![Seen { machine, at, step }] });
+        }
+        assert_eq!(world.stall(machine), !has_kernel);
+    }
+}
+
+#[test]
+fn a_stall_cycles_nothing_after_the_controller_was_removed() {
+    let (mut world, m1) = world();
+    world.install(m1, 3);
+    world.run(order(m1, Netboot));
+    world.run(report(world.node(1, m1), Done));
+    let mut machine = world.state.machine_with_uuid(m1).unwrap().clone();
+    machine.bmc = None;
+    world.put("machine", serde_json::to_value(machine).unwrap());
+    assert!(!world.stall(m1));
+}
+
+#[test]
 fn a_netboot_ends_with_its_install() {
     let (mut world, m1) = world();
     world.install(m1, 3);
@@ -370,6 +400,11 @@ fn a_controller_with_the_serial_of_another_machine_gets_no_order() {
         "machine",
         json!({"name": "m2", "macs": [mac(2)], "labels": {"serial": "tag2"}}),
     );
+    // Before the first poll, only the node that has the order hears the serial.
+    world.run(order(m1, Off));
+    let (by, step) = (world.node(1, m1), PowerStep::Off);
+    world.refuses(PowerCommand::Take { by, step, identity: identity("TAG2") }, "the serial TAG2 of another machine");
+    world.run(report(by, Failed));
     world.run(PowerCommand::Saw(vec![muster_model::Reading {
         machine: m1,
         address: "10.0.1.1".into(),

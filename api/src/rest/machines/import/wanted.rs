@@ -431,7 +431,7 @@ impl Row {
         );
         if let Some(bmc) = bmc {
             detail.push(format!("controller {}", bmc.address));
-            fields["bmc"] = bmc_fields(&bmc, bmc.password.as_deref());
+            fields["bmc"] = controllers::patch(&bmc, bmc.password.as_deref());
         }
         if needs_macs {
             json_patch::merge(
@@ -480,7 +480,7 @@ impl Row {
         let kept = known.bmc.as_deref().zip(expected_password.as_deref());
         let if_new = said(json!({
             "uuid": uuid, "bootenv": waits.then_some(DISCOVERY), "description": known.description,
-            "profiles": known.profiles, "labels": known.labels, "bmc": kept.map(|(it, password)| said(bmc_fields(it, Some(password)))),
+            "profiles": known.profiles, "labels": known.labels, "bmc": kept.map(|(it, password)| said(controllers::patch(it, Some(password)))),
         }));
         add(
             ObjectKind::Machine,
@@ -505,13 +505,6 @@ impl Row {
         }
         Ok(())
     }
-}
-
-/// As a merge patch. Without a password, the stored one stays.
-fn bmc_fields(bmc: &Bmc, password: Option<&str>) -> Value {
-    let mut fields = json!({"address": bmc.address, "user": bmc.user, "protocol": bmc.protocol, "certificate": bmc.certificate});
-    json_patch::merge(&mut fields, &said(json!({"password": password})));
-    fields
 }
 
 /// Gives a machine an address, in place of the one that it has in the same subnet.

@@ -97,18 +97,13 @@ impl State {
 
     /// The MACs that a discovered machine gets: those of its cards that belong to nobody else.
     pub fn free_macs(&self, sighting: &Sighting, owner: Option<&str>) -> Vec<Mac> {
-        let is_free = |mac: &Mac| {
-            self.machines_by_mac
-                .get(mac)
-                .is_none_or(|it| Some(it.as_str()) == owner)
-                && (*mac == sighting.mac || !self.discovery.discovered.contains_key(mac))
+        let is_anothers = |mac: &Mac| {
+            self.discovery.discovered.contains_key(mac)
+                || self.ignored_with(&Mark::of_mac(*mac)).is_some_and(|it| it != sighting.mac)
         };
         let is_free = |mac: &Mac| {
-            is_free(mac)
-                && (*mac == sighting.mac
-                    || self
-                        .ignored_with(&Mark::of_mac(*mac))
-                        .is_none_or(|it| it == sighting.mac))
+            let known = self.machines_by_mac.get(mac);
+            known.is_none_or(|it| Some(it.as_str()) == owner) && (*mac == sighting.mac || !is_anothers(mac))
         };
         let mut seen = BTreeSet::new();
         sighting
