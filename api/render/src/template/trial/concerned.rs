@@ -107,9 +107,13 @@ impl<'a> Overlay<'a> {
             let mut values = params.values().filter_map(Value::as_str);
             values.any(|name| templates.contains(name))
         };
-        let profiles = self.those(ObjectKind::Profile, |it| {
-            it.params().is_some_and(|it| has_hook(it.plain))
-        });
+        // A site may have thousands of profiles, and most writes change no template.
+        let profiles = match templates.is_empty() {
+            true => BTreeSet::new(),
+            false => self.those(ObjectKind::Profile, |it| {
+                it.params().is_some_and(|it| has_hook(it.plain))
+            }),
+        };
         whose.all |= profiles.contains(GLOBAL);
         whose
             .names
