@@ -12,7 +12,7 @@ use muster_render::machine_token;
 use muster_render::template::trial::Overlay;
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{HIDDEN, Machine, Object, ObjectKind, Template};
+use muster_storage::model::{Bootenv, HIDDEN, Machine, Object, ObjectKind, Template};
 use muster_storage::state::Kept;
 use muster_types::Problem;
 use muster_types::machines::{self as api, DraftContents, EffectiveParam, RenderQuery};
@@ -108,7 +108,7 @@ async fn render(
         };
         Ok(Job::named(state, &context, &template))
     };
-    rendered(&app, &access, machine, job).await
+    rendered(&app, &access, machine, &template, job).await
 }
 
 /// The text that a machine would get if the template had other contents.
@@ -141,7 +141,7 @@ async fn render_draft(
     let job = |state: &muster_storage::State| {
         Ok(Overlay::new(state, &draft, &[]).template(machine, node, nodes, &template))
     };
-    rendered(&app, &access, machine, job).await
+    rendered(&app, &access, machine, &template, job).await
 }
 
 /// Renders a text with what the user may read. If the template gets secrets, that is recorded first.
@@ -149,6 +149,7 @@ async fn rendered(
     app: &App,
     access: &Access,
     machine: &Machine,
+    name: &str,
     job: impl FnOnce(&muster_storage::State) -> Result<Job, Problem>,
 ) -> Result<Response, Problem> {
     let rights = &access.rights;
@@ -166,6 +167,18 @@ async fn rendered(
             if !visible::booted(rights) {
                 problem.message +=
                     "; params, templates and media that you may not read are left out";
+                return Problem::from(problem);
+            }
+            let is_of_medium = problem.message.contains("medium");
+            let mut problem = Problem::from(problem);
+            match app.cluster.read(|state| lacks_medium(state, machine, name)) {
+                Some(why) if is_of_medium => {
+                    problem.detail = format!("template `{name}` needs a medium: {why}");
+                }
+                Some(why) => {
+                    problem.detail = format!("{why}; the error without it: {}", problem.detail)
+                }
+                None => {}
             }
             problem
         })?;
@@ -175,6 +188,26 @@ async fn rendered(
         text,
     )
         .into_response())
+}
+
+/// Why a template gets no medium, if its bootenv needs one. That is the bootenv of the machine, or else any that has the
+/// template.
+fn lacks_medium(
+    state: &muster_storage::State,
+    machine: &Machine,
+    template: &str,
+) -> Option<String> {
+    let own = state.bootenv(&machine.bootenv);
+    let others = state
+        .all::<Bootenv>()
+        .filter(|it| own.is_none() && it.templates().any(|name| name == template));
+    let systems = own
+        .into_iter()
+        .chain(others)
+        .filter_map(|it| it.system.as_ref());
+    let reasons = systems.map(|system| state.medium_for(system, Some(machine)).err());
+    // One medium is enough.
+    reasons.collect::<Option<Vec<_>>>()?.into_iter().next()
 }
 
 /// The params of a machine, each with the place where its value is set.
