@@ -31,7 +31,19 @@ pub(super) fn warnings(_: &State, object: &Object) -> Vec<String> {
                 machine.name
             ));
         }
-        Object::Subnet(subnet) => warnings.extend(said_twice(subnet)),
+        Object::Subnet(subnet) => {
+            warnings.extend(said_twice(subnet));
+            let outside = subnet
+                .routers
+                .iter()
+                .filter(|it| !subnet.cidr.contains(*it));
+            warnings.extend(outside.map(|router| {
+                format!(
+                    "routers: {router} is not inside {}, so clients may not reach it",
+                    subnet.cidr
+                )
+            }));
+        }
         _ => {}
     }
     warnings

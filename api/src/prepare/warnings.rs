@@ -15,6 +15,9 @@ use crate::access::visible;
 /// How many warnings one answer includes.
 const TOLD_MAX: usize = 100;
 
+/// How many spellings of a name are followed at a time. So many similar names cannot make a write slow.
+const SPELLINGS_MAX: usize = 8;
+
 /// A warning about an object that was written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
@@ -71,6 +74,7 @@ pub fn warnings_for<'a>(
     let of_one = |object: &Object| {
         let mut texts = names_nothing(rights, state, object, &mut meant);
         texts.extend(stops_webhooks(rights, state, object));
+        texts.extend(differs_in_case(rights, state, object));
         texts.extend(
             RULES
                 .iter()
@@ -109,6 +113,55 @@ fn stops_webhooks(rights: &Rights, state: &State, object: &Object) -> Option<Str
     Some(format!(
         "while it is disabled, its webhooks send nothing: {names}; to let one go on, run `muster webhooks patch NAME -p 'owner: USER'`"
     ))
+}
+
+/// Of two objects whose names differ only in letter case, the newer one gets the warning.
+fn differs_in_case(rights: &Rights, state: &State, object: &Object) -> Option<String> {
+    let (kind, name) = (object.kind(), object.key());
+    if kind.key_field() != "name" {
+        return None;
+    }
+    let spellings = other_spellings(state, kind, &name);
+    let mut others = spellings.iter().filter_map(|it| state.object(kind, it));
+    let older = others.find(|other| {
+        let own = state.object(kind, &name);
+        own.is_none_or(|own| (other.created_at, other.revision) <= (own.created_at, own.revision))
+            && rights.sees(&Target::object(state, &other.object))
+    })?;
+    Some(format!(
+        "name: it differs from {kind} `{}` only in letter case; if you meant that one, delete this one",
+        older.object.key()
+    ))
+}
+
+/// The other spellings of `name` with which keys of a kind begin. Keys are sorted, so this takes a few lookups for each
+/// letter, and does not read all objects.
+fn other_spellings(state: &State, kind: ObjectKind, name: &str) -> Vec<String> {
+    let begins_a_key = |start: &String| {
+        let next = state.objects_after(kind, Some(start)).next();
+        next.is_some_and(|it| it.object.key().starts_with(start.as_str()))
+            || state.object(kind, start).is_some()
+    };
+    let (mut own, mut others) = (String::new(), Vec::<String>::new());
+    for letter in name.chars() {
+        let mut longer = Vec::from_iter(others.iter().map(|start| format!("{start}{letter}")));
+        let cases = [letter.to_ascii_lowercase(), letter.to_ascii_uppercase()];
+        if let Some(other) = cases.into_iter().find(|it| *it != letter) {
+            longer.extend(
+                others
+                    .iter()
+                    .chain([&own])
+                    .map(|start| format!("{start}{other}")),
+            );
+        }
+        others = longer
+            .into_iter()
+            .filter(begins_a_key)
+            .take(SPELLINGS_MAX)
+            .collect();
+        own.push(letter);
+    }
+    others
 }
 
 fn is_outdated(_: &State, object: &Object) -> Vec<String> {

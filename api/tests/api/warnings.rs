@@ -109,3 +109,55 @@ async fn an_apply_says_once_who_does_not_get_a_boot_file() {
         json!([])
     );
 }
+
+#[tokio::test]
+async fn a_router_outside_its_subnet_is_written_with_a_warning() {
+    let api = Api::new().await;
+    let site = json!([{"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24",
+        "routers": ["10.77.0.1", "10.78.0.1"]}]);
+    assert_eq!(
+        warnings(&api.apply(&site).await.expect(200).json()),
+        [
+            "subnet `lab`: routers: 10.78.0.1 is not inside 10.77.0.0/24, so clients may not reach it"
+        ]
+    );
+}
+
+#[tokio::test]
+async fn the_newer_of_two_names_that_differ_in_letter_case_gets_a_warning() {
+    let api = Api::new().await;
+    for (kind, name, older) in [
+        ("profile", "web-Eu1", None),
+        ("profile", "WEB-eu10", None),
+        ("profile", "WEB", None),
+        ("bootenv", "Web-eu1", None),
+        ("profile", "Web-eu1", Some("web-Eu1")),
+        ("profile", "web", Some("WEB")),
+        ("profile", "web-Eu1", None),
+    ] {
+        let answer = api
+            .apply(&json!([{"kind": kind, "name": name}]))
+            .await
+            .expect(200)
+            .json();
+        let expected = older.map(|older| {
+            format!(
+                "profile `{name}`: name: it differs from profile `{older}` only in letter case; if you meant that \
+                 one, delete this one"
+            )
+        });
+        assert_eq!(warnings(&answer), Vec::from_iter(expected), "{kind} {name}");
+    }
+}
+
+#[tokio::test]
+async fn a_pool_in_the_wrong_order_is_refused_with_the_right_one() {
+    let api = Api::new().await;
+    for pool in ["10.77.0.99-10.77.0.10", "10.77.0.99 - 10"] {
+        let site =
+            json!([{"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24", "pools": [pool]}]);
+        let refusal = api.apply(&site).await.expect(422).json().to_string();
+        let advice = "its first address is above its last; write 10.77.0.10-10.77.0.99";
+        assert!(refusal.contains(advice), "{pool}: {refusal}");
+    }
+}
