@@ -14,8 +14,8 @@ use muster_types::objects::{DELETE_OBJECT, LIST_OBJECTS};
 
 use super::resource::{Mode, forced, stored};
 use super::{Context, Error};
-pub use install::ensure;
 use install::{InstallOptions, UpgradeOptions};
+pub use install::{ensure, ensure_in};
 use muster_content::{Catalog, Catalogs, Refusal};
 
 /// What can be done with content.

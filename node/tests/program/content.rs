@@ -139,6 +139,78 @@ fn an_order_says_all_that_is_missing_and_warns_without_secrets() {
 }
 
 #[test]
+fn a_template_that_lacks_its_medium_says_how_to_add_it() {
+    let (user, _site) = logged_in();
+    user.done("content install debian-12");
+    let render = "render a-1 debian/preseed.cfg";
+    user.check(render, 1, "muster media add debian-12");
+    write(&user, "draft", "{{ medium.name }}");
+    user.check(
+        &format!("{render} -f draft"),
+        1,
+        "needs a medium: there is no medium for `debian-12`",
+    );
+    write(&user, "draft", "{{ machine.name }}");
+    user.check(&format!("{render} -f draft"), 0, "a-1");
+}
+
+#[test]
+fn a_dry_run_foresees_the_content_that_an_order_would_install() {
+    let (user, _site) = logged_in();
+    let order = "machines install a-1 --bootenv debian-12 --dry-run";
+    user.check(order, 1, "muster media add debian-12");
+    user.check(
+        &format!("{order} --force"),
+        0,
+        "this would install the content",
+    );
+    user.check(&order.replace("a-1", "none"), 3, "`none`");
+    user.check(
+        "machines boot a-1 --bootenv memtest --dry-run",
+        1,
+        "muster media add memtest",
+    );
+
+    apply(&user, &MEDIUM.replace("ours", "debian-12"), 0, "");
+    for order in ["a-1", "--where name=a-1"].map(|it| order.replace("a-1", it)) {
+        user.check(&order, 0, "a-1 would be installed with debian-12");
+    }
+    user.done("machines lock a-1");
+    user.check(order, 4, "locked");
+    user.check("bootenvs get debian-12", 3, "");
+}
+
+#[test]
+fn an_order_and_a_lock_are_sentences_on_a_terminal_and_records_elsewhere() {
+    let (user, _site) = logged_in();
+    for (line, sentence, field, undo) in [
+        (
+            "machines install a-1 --bootenv deb",
+            "a-1 will be installed with deb",
+            "attempts",
+            "machines cancel a-1",
+        ),
+        (
+            "machines lock a-1",
+            "a-1 is locked",
+            "uuid",
+            "machines unlock a-1",
+        ),
+    ] {
+        let json = format!("\"{field}\":");
+        for (flag, shown) in [("", sentence), ("-o json", json.as_str())] {
+            let terminal = user.terminal(&format!("muster {line} {flag}"));
+            terminal.shows(shown);
+            assert_eq!(terminal.exit_code(), 0, "{line} {flag}");
+            user.done(undo);
+        }
+        let piped = user.check(line, 0, &format!("{field}: "));
+        assert!(!piped.contains(sentence), "{piped}");
+        user.done(undo);
+    }
+}
+
+#[test]
 fn an_upgrade_shows_what_machines_would_get_and_spares_running_installs() {
     let (user, site) = ready();
     user.done("params set pin sesame");

@@ -154,3 +154,24 @@ fn kernel_arguments_that_would_hold_a_machine_are_refused_at_the_write() {
             .contains("\"available\": false")
     );
 }
+
+#[test]
+fn who_gets_a_param_is_told_where_its_values_are() {
+    let (user, _site) = logged_in();
+    let hint = "muster machines params MACHINE";
+    user.check("params get color", 3, hint);
+    apply(&user, "{kind: param, name: color}", 0, "");
+    user.check("params get color", 0, hint);
+    assert!(!user.done("params get color -o json").contains(hint));
+}
+
+#[test]
+fn a_patch_with_an_equals_sign_is_shown_as_yaml() {
+    let (user, _site) = logged_in();
+    for (typed, meant) in [
+        ("bootenv=local", "-p 'bootenv: local'"),
+        ("params.color=red", "-p 'params: {color: red}'"),
+    ] {
+        user.check(&format!("machines patch a-1 -p {typed}"), 1, meant);
+    }
+}

@@ -101,7 +101,12 @@ impl InstallOptions {
 
 /// Installs the built-in content of this name, if there is such content and the cluster lacks it.
 pub async fn ensure(context: &Context, name: &str) -> Result<(), Error> {
-    let mut done = add_built_in(context, name).await;
+    ensure_in(context, name, Mode::default()).await.map(drop)
+}
+
+/// As [`ensure`], or its dry run. Returns the content that was missing.
+pub async fn ensure_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<Content>, Error> {
+    let mut done = add_built_in(context, name, mode).await;
     if let Err(Error::Api(ClientError::Problem {
         status: 403,
         detail,
@@ -115,21 +120,28 @@ pub async fn ensure(context: &Context, name: &str) -> Result<(), Error> {
     done
 }
 
-async fn add_built_in(context: &Context, name: &str) -> Result<(), Error> {
+async fn add_built_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<Content>, Error> {
     let options = InstallOptions {
         names: vec![name.to_owned()],
+        mode,
         ..InstallOptions::default()
     };
     let catalogs = super::catalogs(context, &options.source).await?;
-    if catalogs.installed.get(name).is_none() && catalogs.offered(name).is_some() {
-        let added = options.add(context, &catalogs, &options.names).await?;
-        let added: Vec<_> = added
-            .iter()
-            .map(|it| format!("{} {}", it.name, it.version))
-            .collect();
-        eprintln!("muster: installed the content {}", added.join(", "));
+    if catalogs.installed.get(name).is_some() || catalogs.offered(name).is_none() {
+        return Ok(Vec::new());
     }
-    Ok(())
+    let added = options.add(context, &catalogs, &options.names).await?;
+    let names: Vec<_> = added
+        .iter()
+        .map(|it| format!("{} {}", it.name, it.version))
+        .collect();
+    let verb = if mode.dry_run {
+        "this would install"
+    } else {
+        "installed"
+    };
+    eprintln!("muster: {verb} the content {}", names.join(", "));
+    Ok(added)
 }
 
 pub async fn install(context: &Context, options: &InstallOptions) -> Result<(), Error> {

@@ -1,24 +1,29 @@
 //! Gives a machine a bootenv, which may be one of the built-in content.
 
 use muster_client::{Call, Error as ClientError};
-use muster_model::{Bootenv, ObjectKind};
+use muster_model::state::no_medium;
+use muster_model::{Bootenv, Content, Medium, ObjectKind};
 use muster_types::machines::Phase;
 use muster_types::objects::{GET_OBJECT, PATCH_OBJECT, PatchBody};
 use serde_json::json;
 
-use super::requests::{forced, matching};
+use super::requests::{forced, list_of, matching};
 use super::{Mode, stored};
 use crate::{Context, Error, content};
 use muster_content::Catalog;
 
 /// Installs the built-in content that has this bootenv, if the cluster lacks the bootenv. Only then can the cluster say
-/// all that a machine still needs.
-pub async fn provide(context: &Context, bootenv: &str, mode: Mode) -> Result<(), Error> {
+/// all that a machine still needs. A dry run returns what it would install.
+pub async fn provide(
+    context: &Context,
+    bootenv: &str,
+    mode: Mode,
+) -> Result<Option<Foreseen>, Error> {
     if stored::find(context, &["bootenvs", bootenv])
         .await?
         .is_some()
     {
-        return Ok(());
+        return Ok(None);
     }
     let catalog = Catalog::built_in()?;
     let Some(name) = catalog
@@ -26,16 +31,70 @@ pub async fn provide(context: &Context, bootenv: &str, mode: Mode) -> Result<(),
         .find(|it| it.has(ObjectKind::Bootenv, bootenv))
         .map(|it| &it.name)
     else {
-        return Ok(());
+        return Ok(None);
     };
-    if mode.dry_run {
-        return Err(Error::NotFound(format!(
-            "bootenv `{bootenv}` is not installed yet; run `muster content install {name}`"
-        )));
+    let content = match content::ensure_in(context, name, mode).await {
+        Err(Error::Api(ClientError::OlderNode(_))) => return Ok(None),
+        done => done?,
+    };
+    let mut bootenvs = content.iter().flat_map(|it| &it.bootenvs);
+    let found = bootenvs
+        .find(|it| mode.dry_run && it.name == bootenv)
+        .cloned();
+    Ok(found.map(|bootenv| Foreseen { bootenv, content }))
+}
+
+/// A bootenv that a real run would install first. The cluster cannot try out a write that needs it.
+pub struct Foreseen {
+    pub bootenv: Bootenv,
+    content: Vec<Content>,
+}
+
+impl Foreseen {
+    /// Fails as the real run would, if the system of the bootenv has no medium.
+    pub async fn check_medium(&self, context: &Context) -> Result<(), Error> {
+        let Some(system) = &self.bootenv.system else {
+            return Ok(());
+        };
+        let media: Vec<Medium> = match stored::all(context, list_of(ObjectKind::Medium)).await {
+            Err(Error::Api(ClientError::Problem { status: 403, .. })) => return Ok(()),
+            media => media?,
+        };
+        match media.iter().any(|it| it.system.as_ref() == Some(system)) {
+            true => Ok(()),
+            false => Err(Error::Failed(no_medium(system, None))),
+        }
     }
-    match content::ensure(context, name).await {
-        Err(Error::Api(ClientError::OlderNode(_))) => Ok(()),
-        done => done,
+
+    /// Ends the dry run: the content would be installed, and these machines would get the bootenv.
+    pub fn print(&self, context: &Context, machines: &[String], mode: Mode) -> Result<(), Error> {
+        let name = &self.bootenv.name;
+        if context.printer.for_programs() {
+            let content = self.content.iter().map(
+                |it| json!({"kind": "content", "key": it.name, "result": "created", "fields": []}),
+            );
+            let machines = machines.iter().map(
+                |it| json!({"kind": "machine", "key": it, "result": "changed", "fields": ["bootenv"]}),
+            );
+            context
+                .printer
+                .list(content.chain(machines).collect(), &[])?;
+        } else {
+            let verb = if self.bootenv.installs {
+                "be installed with"
+            } else {
+                "boot"
+            };
+            let lines = machines
+                .iter()
+                .map(|it| format!("{it} would {verb} {name}\n"));
+            context.printer.text(&lines.collect::<String>())?;
+        }
+        eprintln!(
+            "muster: the params and templates of `{name}` can be checked only when its content is installed"
+        );
+        mode.remind();
+        Ok(())
     }
 }
 
@@ -59,12 +118,21 @@ pub async fn boot(
         )));
     }
     if !Bootenv::is_built_in(bootenv) {
-        provide(context, bootenv, mode).await?;
+        let overwrites = || {
+            Error::Usage(format!(
+                "bootenv `{bootenv}` overwrites disks; run `muster machines install {machine} --bootenv {bootenv}`"
+            ))
+        };
+        if let Some(foreseen) = provide(context, bootenv, mode).await? {
+            if foreseen.bootenv.installs {
+                return Err(overwrites());
+            }
+            foreseen.check_medium(context).await?;
+            return foreseen.print(context, &[machine.to_owned()], mode);
+        }
         let wanted = get("bootenvs", bootenv).await?;
         if wanted.fields.get("installs") == Some(&true.into()) {
-            return Err(Error::Usage(format!(
-                "bootenv `{bootenv}` overwrites disks; run `muster machines install {machine} --bootenv {bootenv}`"
-            )));
+            return Err(overwrites());
         }
         if let Some(problem) = wanted.usable.problems.into_iter().flatten().next() {
             return Err(Error::Failed(problem));

@@ -49,6 +49,24 @@ impl Many {
         !self.selector.is_empty()
     }
 
+    /// The keys of the selected objects.
+    pub async fn keys(&self, context: &Context, resource: &str) -> Result<Vec<String>, Error> {
+        let condition = self.selector.condition()?;
+        let key = Resource::all()
+            .find(|it| it.plural() == resource)
+            .map_or("name", Resource::key_field);
+        let found = pages(
+            context,
+            search(resource, condition.as_deref()).query("fields", key),
+            None,
+        )
+        .await?;
+        Ok(found
+            .iter()
+            .map(|item| item[key].as_str().unwrap_or_default().to_owned())
+            .collect())
+    }
+
     /// Does `verb` to each selected object. Objects that begin to match after the question are left alone.
     pub async fn run<T: Clone + Serialize>(
         &self,
@@ -71,19 +89,7 @@ impl Many {
         change: T,
     ) -> Result<Sending, Error> {
         let condition = self.selector.condition()?;
-        let key = Resource::all()
-            .find(|it| it.plural() == resource)
-            .map_or("name", Resource::key_field);
-        let found = pages(
-            context,
-            search(resource, condition.as_deref()).query("fields", key),
-            None,
-        )
-        .await?;
-        let keys: Vec<String> = found
-            .iter()
-            .map(|item| item[key].as_str().unwrap_or_default().to_owned())
-            .collect();
+        let keys = self.keys(context, resource).await?;
         if keys.is_empty() {
             eprintln!(
                 "muster: no {} matches; nothing was done",

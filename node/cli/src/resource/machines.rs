@@ -163,7 +163,10 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             mode,
         } => {
             let call = Call::to(&LOCK_MACHINE, &[&machine]).body(&NewLock { reason });
-            mode.write(context, call, "").await
+            let done = format!(
+                "{machine} is locked; `muster machines unlock {machine}` allows changes again"
+            );
+            mode.write_briefly_on_terminal(context, call, &done).await
         }
         MachineVerb::Unlock { machine, mode } => {
             let done = format!("{machine} is unlocked");

@@ -12,7 +12,7 @@ use muster_types::nearest::nearest;
 use muster_types::objects::{CREATE_OBJECT, Item, ObjectBody, PATCH_OBJECT, PatchBody};
 use serde_json::{Value, json};
 
-use super::{Mode, Verb, forced, stored};
+use super::{Look, Mode, Verb, forced, requests, stored};
 use crate::{Context, Error, content};
 use given::Given;
 use muster_content::Catalog;
@@ -56,6 +56,7 @@ pub struct Place {
 /// A verb on params.
 pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
     match verb {
+        ParamVerb::Declaration(Verb::Look(Look::Get { key })) => get(context, &key).await,
         ParamVerb::Declaration(verb) => super::run(context, ObjectKind::Param, verb).await,
         ParamVerb::Set { place, given } => {
             let declaration = place.declaration(context).await?;
@@ -75,6 +76,26 @@ pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
             place.tell_of_inherited(context).await
         }
     }
+}
+
+/// Prints the declaration of a param. People often expect its value, so this says where to find that.
+async fn get(context: &Context, name: &str) -> Result<(), Error> {
+    const VALUES: &str = "`muster machines params MACHINE` shows the values for a machine, and `muster profiles get global` those for all";
+    let mut done = requests::get(context, "params", name).await;
+    match &mut done {
+        Ok(()) if !context.printer.for_programs() => {
+            eprintln!("muster: this is the declaration of the param; {VALUES}");
+        }
+        Err(Error::Api(ClientError::Problem {
+            status: 404,
+            detail,
+            ..
+        })) => {
+            *detail += &format!("\nmuster: this command shows only declarations; {VALUES}");
+        }
+        _ => {}
+    }
+    done
 }
 
 impl Place {

@@ -1,5 +1,6 @@
 //! `create`, `patch` and `delete`, and the dry runs of all commands that write one thing.
 
+use std::io::{IsTerminal as _, stdout};
 use std::path::PathBuf;
 
 use clap::Args;
@@ -72,6 +73,19 @@ impl Mode {
         tell(&told);
         tell_of_trial(&told);
         context.printer.done(done)
+    }
+
+    /// As [`Mode::write_briefly`] on a terminal. A pipe gets the whole object, because scripts read it.
+    pub async fn write_briefly_on_terminal<A, B, Q>(
+        self,
+        context: &Context,
+        call: Call<A, B, Q>,
+        done: &str,
+    ) -> Result<(), Error> {
+        match stdout().is_terminal() {
+            true => self.write_briefly(context, call, done).await,
+            false => self.write(context, call, "").await,
+        }
     }
 
     /// Prints the answers of dry runs.
@@ -207,6 +221,7 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
         file,
         patch,
     } = options;
+    let meant = patch.as_deref().and_then(as_yaml);
     let contents = match file {
         Some(file) => files::contents(&file)?,
         None => vec![("--patch".to_owned(), patch.unwrap_or_default().into_bytes())],
@@ -224,7 +239,13 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
             )
             .await;
     }
-    let written = files::object(context, contents, resource.parse().ok()).await?;
+    let written = files::object(context, contents, resource.parse().ok()).await;
+    let written = written.map_err(|error| match (error, meant) {
+        (Error::Failed(_), Some(meant)) => Error::Failed(format!(
+            "--patch takes YAML, not NAME=VALUE; write -p '{meant}'"
+        )),
+        (error, _) => error,
+    })?;
     let changes = written.objects.first().cloned().unwrap_or_default();
     let Some(call) = call else {
         let call = forced(Call::to(&BULK_PATCH, &[resource]), target.force);
@@ -241,6 +262,17 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
         Err(Error::Api(error)) => Err(written.explain(Some(0), error)),
         done => done,
     }
+}
+
+/// The YAML for a text such as `bootenv=local` or `labels.rack=r1`.
+fn as_yaml(text: &str) -> Option<String> {
+    let (path, value) = text.split_once('=')?;
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    let path = Some(path.trim()).filter(|it| !it.is_empty() && it.chars().all(is_plain))?;
+    Some(match path.split_once('.') {
+        Some((field, name)) => format!("{field}: {{{name}: {}}}", value.trim()),
+        None => format!("{path}: {}", value.trim()),
+    })
 }
 
 /// The patch, if it is a list of operations (RFC 6902).

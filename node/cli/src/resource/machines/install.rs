@@ -1,13 +1,14 @@
 //! `muster machines install`.
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::{Call, Error as ClientError};
 use muster_model::Bootenv;
 use muster_types::bulk::{BULK_INSTALL_MACHINES, InstallAll};
 use muster_types::machines::{INSTALL_MACHINE, InstallOrder};
+use muster_types::objects::GET_OBJECT;
 
 use super::power::{self, Pace};
-use crate::resource::boot::provide;
+use crate::resource::boot::{Foreseen, provide};
 use crate::resource::bulk::Many;
 use crate::resource::requests::forced;
 use crate::{Context, Error, media};
@@ -50,13 +51,21 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
         pace,
         many,
     } = options;
-    if Bootenv::is_built_in(&bootenv) {
+    let installs_nothing = || {
         let machine = machine.as_deref().unwrap_or("MACHINE");
-        return Err(Error::NotFound(format!(
+        format!(
             "`{bootenv}` installs nothing; run `muster machines boot {machine} --bootenv {bootenv}`"
-        )));
+        )
+    };
+    if Bootenv::is_built_in(&bootenv) {
+        return Err(Error::NotFound(installs_nothing()));
     }
-    provide(context, &bootenv, many.mode).await?;
+    if let Some(foreseen) = provide(context, &bootenv, many.mode).await? {
+        if !foreseen.bootenv.installs {
+            return Err(Error::Failed(installs_nothing()));
+        }
+        return foresee(context, &foreseen, machine, force, &many).await;
+    }
     media::before_install(context, &bootenv, many.mode).await?;
     let waits = power && !pace.no_wait && !many.mode.dry_run;
     let Some(machine) = machine else {
@@ -84,12 +93,21 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
     if power {
         power::confirm_off(context, &machine, &many).await?;
     }
+    let when = match power {
+        true => "now",
+        false => "when it next boots from the network",
+    };
+    let done = format!(
+        "{machine} will be installed with {bootenv} {when}\n`muster machines timeline {machine}` shows how far it is"
+    );
     let call = Call::to(&INSTALL_MACHINE, &[&machine]).body(&InstallOrder {
         bootenv,
         attempts,
         power,
     });
-    many.mode.write(context, forced(call, force), "").await?;
+    many.mode
+        .write_briefly_on_terminal(context, forced(call, force), &done)
+        .await?;
     if waits {
         let ending = power::ending(&power::wait_for(context, &machine).await?).map_err(|error| {
             Error::PartlyDone(format!("{error}\nmuster: the install stays ordered, and begins when the machine next boots from the network"))
@@ -97,4 +115,37 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
         eprintln!("muster: {ending}");
     }
     Ok(())
+}
+
+/// The dry run of an order whose bootenv the cluster does not have yet.
+async fn foresee(
+    context: &Context,
+    foreseen: &Foreseen,
+    machine: Option<String>,
+    force: bool,
+    many: &Many,
+) -> Result<(), Error> {
+    let machines = match machine {
+        None => many.keys(context, "machines").await?,
+        Some(machine) => {
+            context
+                .client
+                .json(Call::to(&GET_OBJECT, &["machines", &machine]))
+                .await?;
+            let order = Call::to(&INSTALL_MACHINE, &[&machine]).body(&InstallOrder {
+                bootenv: foreseen.bootenv.name.clone(),
+                attempts: None,
+                power: false,
+            });
+            // A node checks rights, locks and running installs before it misses the bootenv.
+            match context.client.json(order.dry_run()).await {
+                Ok(_) | Err(ClientError::Problem { status: 404, .. }) => vec![machine],
+                Err(error) => return Err(error.into()),
+            }
+        }
+    };
+    if !force && !machines.is_empty() {
+        foreseen.check_medium(context).await?;
+    }
+    foreseen.print(context, &machines, many.mode)
 }
