@@ -29,24 +29,54 @@ pub struct Server<'a> {
 
 impl<'a> Server<'a> {
     /// `arguments` are for QEMU. `done` says what the controller has done so far: `on`, `off`, `reset` and `pxe`.
-    pub fn new(lab: &'a Lab, mac: &'a str, arguments: Vec<String>, done: impl Fn() -> Vec<&'static str> + 'a) -> Self {
-        Self { lab, mac, arguments, done: Box::new(done), followed: 0, machine: None, announced: Instant::now() }
+    pub fn new(
+        lab: &'a Lab,
+        mac: &'a str,
+        arguments: Vec<String>,
+        done: impl Fn() -> Vec<&'static str> + 'a,
+    ) -> Self {
+        Self {
+            lab,
+            mac,
+            arguments,
+            done: Box::new(done),
+            followed: 0,
+            machine: None,
+            announced: Instant::now(),
+        }
     }
 
     /// Runs until its controller has done just this, since the beginning.
     pub fn wait_for_controller(&mut self, done: &[&str], timeout: Duration) -> Result<()> {
-        let waited = self.run_until(&format!("{done:?}"), timeout, |it| it.followed == done.len() && (it.done)() == done);
+        let waited = self.run_until(&format!("{done:?}"), timeout, |it| {
+            it.followed == done.len() && (it.done)() == done
+        });
         waited.with_context(|| format!("the controller has done {:?}", (self.done)()))
     }
 
     /// Runs until it has written this to its serial port, since it last started.
     pub fn wait_for(&mut self, text: &str, timeout: Duration) -> Result<()> {
-        self.run_until(&format!("{text:?}"), timeout, |it| it.machine.as_ref().is_some_and(|it| it.seen(text).is_some()))
+        self.run_until(&format!("{text:?}"), timeout, |it| {
+            it.machine
+                .as_ref()
+                .is_some_and(|it| it.seen(text).is_some())
+        })
     }
 
-    fn run_until(&mut self, what: &str, timeout: Duration, is_there: impl Fn(&Self) -> bool) -> Result<()> {
-        let waited = wait_until(what, timeout, || self.follow().map(|()| is_there(self).then_some(())));
-        waited.with_context(|| self.machine.as_ref().map_or("the machine is off".to_owned(), Machine::tail))
+    fn run_until(
+        &mut self,
+        what: &str,
+        timeout: Duration,
+        is_there: impl Fn(&Self) -> bool,
+    ) -> Result<()> {
+        let waited = wait_until(what, timeout, || {
+            self.follow().map(|()| is_there(self).then_some(()))
+        });
+        waited.with_context(|| {
+            self.machine
+                .as_ref()
+                .map_or("the machine is off".to_owned(), Machine::tail)
+        })
     }
 
     fn follow(&mut self) -> Result<()> {
@@ -62,7 +92,11 @@ impl<'a> Server<'a> {
         if self.machine.as_mut().is_some_and(|it| !it.is_on()) {
             self.start()?;
         }
-        if let Some(machine) = self.machine.as_ref().filter(|_| self.announced.elapsed() >= LLDP_EVERY) {
+        if let Some(machine) = self
+            .machine
+            .as_ref()
+            .filter(|_| self.announced.elapsed() >= LLDP_EVERY)
+        {
             self.announced = Instant::now();
             // A bridge would drop the frame, so it is sent on the port itself.
             machine.listen()?.send_frame(&lldp())?;
@@ -74,7 +108,12 @@ impl<'a> Server<'a> {
         // The one before must let go of the disk first.
         self.machine = None;
         let arguments = Vec::from_iter(self.arguments.iter().map(String::as_str));
-        self.machine = Some(Machine::start(self.lab, Firmware::Bios, self.mac, &arguments)?);
+        self.machine = Some(Machine::start(
+            self.lab,
+            Firmware::Bios,
+            self.mac,
+            &arguments,
+        )?);
         Ok(())
     }
 }

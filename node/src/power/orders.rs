@@ -214,7 +214,9 @@ struct Quorum<'a> {
 impl Fence for Quorum<'_> {
     async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> bool {
         if self.by.turn.is_none() {
-            self.foreign = self.cluster.read(|state| state.foreign_controller_as(self.by.machine, identity));
+            self.foreign = self
+                .cluster
+                .read(|state| state.foreign_controller_as(self.by.machine, identity));
         }
         let take = PowerCommand::Take {
             by: self.by,

@@ -53,14 +53,20 @@ impl Site {
     fn run(image: Image, story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
         let cluster = Cluster::found(3)?;
         let operator = cluster.lab().host("admin", Some([10, 77, 0, 3].into()))?;
-        let mut arguments = machine_disk::empty(cluster.lab(), image.disk_mebibytes, "nvme,serial=S4EVNX0N")?;
+        let mut arguments =
+            machine_disk::empty(cluster.lab(), image.disk_mebibytes, "nvme,serial=S4EVNX0N")?;
         arguments.extend([
             "-m".to_owned(),
             image.memory_mebibytes.to_string(),
             "-smbios".to_owned(),
             format!("type=1,manufacturer=Contoso,product=R100,serial={SERIAL}"),
         ]);
-        let site = Self { cluster, operator, image, arguments };
+        let site = Self {
+            cluster,
+            operator,
+            image,
+            arguments,
+        };
         site.shell("ssh-keygen -q -t ed25519 -N '' -f key")?;
         let key = fs::read_to_string(site.cluster.lab().dir().join("key.pub"))?;
         let files = [
@@ -68,13 +74,20 @@ impl Site {
             ("etc/authorized_keys", &key),
         ];
         content::installer(&site.cluster, &payload::small_image()?, &files)?;
-        site.cluster.apply(&format!("{}discovery: true\n", content::SUBNET))?;
+        site.cluster
+            .apply(&format!("{}discovery: true\n", content::SUBNET))?;
         let agent = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../target/bin/muster-agent");
         ensure!(
             fs::metadata(&agent).context("run `make agent`")?.len() <= 5_000_000,
             "the agent is too large"
         );
-        site.muster(&["media", "add", "discovery", "--agent", &agent.display().to_string()])?;
+        site.muster(&[
+            "media",
+            "add",
+            "discovery",
+            "--agent",
+            &agent.display().to_string(),
+        ])?;
         site.muster(&["params", "set", "console", "ttyS0,115200n8"])?;
         with_logs(&site.cluster, || story(&site))
     }
@@ -85,14 +98,20 @@ impl Site {
 
     fn shell(&self, script: &str) -> Result<String> {
         let mut shell = self.operator.command("sh");
-        lab::run(shell.current_dir(self.cluster.lab().dir()).args(["-ec", script]))
+        lab::run(
+            shell
+                .current_dir(self.cluster.lab().dir())
+                .args(["-ec", script]),
+        )
     }
 
     fn rule(&self) -> String {
         format!(
             "kind: rule\nname: web\nmatch: {{vendor: contoso, model: 'R1*', switch: {}, port: {}}}\n\
              machine_name: 'web-{{serial}}'\nbootenv: {}\n",
-            server::SWITCH, server::PORT, self.image.bootenv
+            server::SWITCH,
+            server::PORT,
+            self.image.bootenv
         )
     }
 
@@ -104,16 +123,26 @@ impl Site {
     fn switch_on(&self, address: &str) -> Result<()> {
         if !address.starts_with("https://") {
             let login = format!("-I lanplus -C 3 -H {address} -U {USER} -P {PASSWORD}");
-            return self.shell(&format!("ipmitool {login} chassis power on")).map(drop);
+            return self
+                .shell(&format!("ipmitool {login} chassis power on"))
+                .map(drop);
         }
         let curl = format!("curl --noproxy '*' -fsSk -u {USER}:{PASSWORD}");
         let follow = |path: &str, link: &str| -> Result<String> {
-            let found: Value = serde_json::from_str(&self.shell(&format!("{curl} {address}{path}"))?)?;
-            Ok(found.pointer(link).and_then(Value::as_str).with_context(|| found.to_string())?.to_owned())
+            let found: Value =
+                serde_json::from_str(&self.shell(&format!("{curl} {address}{path}"))?)?;
+            Ok(found
+                .pointer(link)
+                .and_then(Value::as_str)
+                .with_context(|| found.to_string())?
+                .to_owned())
         };
         let system = follow("/redfish/v1/Systems", "/Members/0/@odata.id")?;
         let reset = follow(&system, "/Actions/#ComputerSystem.Reset/target")?;
-        self.shell(&format!(r#"{curl} --json '{{"ResetType": "On"}}' {address}{reset}"#)).map(drop)
+        self.shell(&format!(
+            r#"{curl} --json '{{"ResetType": "On"}}' {address}{reset}"#
+        ))
+        .map(drop)
     }
 
     fn is_reached(&self, server: &mut Server<'_>) -> Result<()> {
@@ -122,16 +151,31 @@ impl Site {
         ensure!(machine["install"]["phase"] == "installed", "{machine:#}");
         let leases: Vec<Value> = self.cluster.cli(&["leases", "list"])?.json()?;
         let own = leases.iter().filter(|it| it["mac"] == MAC);
-        let lease = own.max_by_key(|it| it["expires_at"].as_str()).context("no lease")?;
+        let lease = own
+            .max_by_key(|it| it["expires_at"].as_str())
+            .context("no lease")?;
         let options = "-F none -i key -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null";
-        let name = self.shell(&format!("timeout 200 ssh {options} root@{} /bin/hostname", lease["address"]))?;
+        let name = self.shell(&format!(
+            "timeout 200 ssh {options} root@{} /bin/hostname",
+            lease["address"]
+        ))?;
         ensure!(name.trim() == NAME, "its name is {name}");
         Ok(())
     }
 
     /// The controller at this address switches the unknown machine on. Muster gets one rule, and no other command.
-    fn provisions<'a>(&'a self, address: &str, inside: &[String], done: impl Fn() -> Vec<&'static str> + 'a) -> Result<Server<'a>> {
-        let mut server = Server::new(self.cluster.lab(), MAC, [&self.arguments, inside].concat(), done);
+    fn provisions<'a>(
+        &'a self,
+        address: &str,
+        inside: &[String],
+        done: impl Fn() -> Vec<&'static str> + 'a,
+    ) -> Result<Server<'a>> {
+        let mut server = Server::new(
+            self.cluster.lab(),
+            MAC,
+            [&self.arguments, inside].concat(),
+            done,
+        );
         self.cluster.apply(&self.rule())?;
         self.switch_on(address)?;
         self.is_reached(&mut server)?;
@@ -160,7 +204,12 @@ fn one_rule_installs_an_unknown_machine() -> Result<()> {
         let found: Vec<Value> =
             machines(&site.cluster, "list --where hardware.disks.serial=S4EVNX0N")?.json()?;
         ensure!(found.len() == 1, "{hardware:#}");
-        proof::record("discovery", Arch::X86_64, proof::Firmware::Bios, Degree::Started)
+        proof::record(
+            "discovery",
+            Arch::X86_64,
+            proof::Firmware::Bios,
+            Degree::Started,
+        )
     })
 }
 
@@ -183,8 +232,16 @@ mod long {
     /// Muster is told the controller of the running machine, cycles it, and installs it again.
     fn installs_again(site: &Site, server: &mut Server<'_>, address: &str) -> Result<()> {
         let cluster = &site.cluster;
-        machines(cluster, &format!("{} --accept-certificate", bmc_set(NAME, address)))?.ok()?;
-        machines(cluster, &format!("install {NAME} --bootenv install --power --yes"))?.ok()?;
+        machines(
+            cluster,
+            &format!("{} --accept-certificate", bmc_set(NAME, address)),
+        )?
+        .ok()?;
+        machines(
+            cluster,
+            &format!("install {NAME} --bootenv install --power --yes"),
+        )?
+        .ok()?;
         server.wait_for_controller(&["on", "off", "pxe", "on"], BOOT)?;
         site.is_reached(server)?;
         let power: Value = machines(cluster, &format!("power status {NAME}"))?.json()?;
@@ -196,9 +253,14 @@ mod long {
     fn through_ipmi_sim_whose_address_the_agent_finds() -> Result<()> {
         Site::run(SMALL, |site| {
             let emulator = Emulator::ipmi_sim(site.cluster.lab())?;
-            let mut server = site.provisions(&emulator.address, &emulator.inside, || emulator.done())?;
+            let mut server =
+                site.provisions(&emulator.address, &emulator.inside, || emulator.done())?;
             let hardware = site.hardware()?;
-            ensure!(hardware["bmc_address"] == emulator.address && hardware["bmc_mac"] == emulators::MAC, "{hardware:#}");
+            ensure!(
+                hardware["bmc_address"] == emulator.address
+                    && hardware["bmc_mac"] == emulators::MAC,
+                "{hardware:#}"
+            );
             installs_again(site, &mut server, &emulator.address)
         })
     }
@@ -219,13 +281,17 @@ mod long {
             let mut server = site.provisions_by_redfish(&controllers)?;
             controllers.get(0).make = Make::Dell;
             installs_again(site, &mut server, &controllers.url(0))?;
-            site.cluster.apply(&format!("{}overwrite: true\n", site.rule()))?;
+            site.cluster
+                .apply(&format!("{}overwrite: true\n", site.rule()))?;
             machines(&site.cluster, &format!("delete {NAME} --yes"))?.ok()?;
             controllers.get(0).done.push("reset");
             server.wait_for("muster machines accept", BOOT)?;
             let found: Vec<Value> = machines(&site.cluster, "discovered")?.json()?;
             let why = found.first().and_then(|it| it["why"].as_str());
-            ensure!(why.is_some_and(|it| it.contains("this site has known it")), "{found:#?}");
+            ensure!(
+                why.is_some_and(|it| it.contains("this site has known it")),
+                "{found:#?}"
+            );
             Ok(())
         })
     }
@@ -235,8 +301,15 @@ mod long {
         Site::run(DEBIAN, |site| {
             let key = site.cluster.lab().dir().join("key.pub");
             site.muster(&["media", "add", "image"])?;
-            site.muster(&["params", "set", "ssh_authorized_keys", "-f", &key.display().to_string()])?;
-            site.provisions_by_redfish(&Controllers::start(site.cluster.lab(), 1)?).map(drop)
+            site.muster(&[
+                "params",
+                "set",
+                "ssh_authorized_keys",
+                "-f",
+                &key.display().to_string(),
+            ])?;
+            site.provisions_by_redfish(&Controllers::start(site.cluster.lab(), 1)?)
+                .map(drop)
         })
     }
 
@@ -245,16 +318,16 @@ mod long {
         Site::run(SMALL, |site| {
             let cluster = &site.cluster;
             if firmware == Firmware::SecureBoot {
-site.muster(&["params", "set", "secure-boot", "true"])?;
+                site.muster(&["params", "set", "secure-boot", "true"])?;
             }
             let arguments = Vec::from_iter(site.arguments.iter().map(String::as_str));
-let mut machine = Machine::start(cluster.lab(), firmware, MAC, &arguments)?;
+            let mut machine = Machine::start(cluster.lab(), firmware, MAC, &arguments)?;
             machine.wait_for("muster machines accept", 2 * BOOT)?;
             cluster.node(0).kill()?;
             cluster.wait_leader(TIMEOUT)?;
             machines(cluster, &format!("accept {SERIAL} --name {NAME}"))?.ok()?;
             machine.wait_for("it waits for an install", BOOT)?;
-let hardware = wait_until("its hardware", TIMEOUT, || site.hardware().map(Some))?;
+            let hardware = wait_until("its hardware", TIMEOUT, || site.hardware().map(Some))?;
             ensure!(
                 hardware["firmware"] == "uefi"
                     && hardware["secure_boot"] == (firmware == Firmware::SecureBoot),

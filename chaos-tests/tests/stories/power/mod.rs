@@ -86,7 +86,9 @@ fn an_order_before_the_first_poll_does_not_switch_another_machine() -> Result<()
         cluster.apply(&format!("kind: machine\nname: owner\nmacs: ['52:54:00:00:00:01']\nlabels: {{serial: {serial}}}\n"))?;
         controllers.get(0).hangs_at = Some("read");
         cluster.apply(&controllers.machines())?;
-        wait_until("the first poll to hang", BOOT, || Ok(controllers.get(0).hangs_at.is_none().then_some(())))?;
+        wait_until("the first poll to hang", BOOT, || {
+            Ok(controllers.get(0).hangs_at.is_none().then_some(()))
+        })?;
         fails_with(&machines(cluster, "power on p0")?, "of another machine")?;
         has_done(controllers, 0, &[])
     })

@@ -288,7 +288,10 @@ impl State {
     /// Keeps all marks of a deleted machine, and drops its hardware.
     fn remember_deleted(&mut self, machine: &Machine) {
         let macs = machine.macs.iter().map(|mac| Mark::of_mac(*mac));
-        let serials = [Mark::of_label(machine), self.power(machine.uuid).and_then(Mark::of_controller)];
+        let serials = [
+            Mark::of_label(machine),
+            self.power(machine.uuid).and_then(Mark::of_controller),
+        ];
         self.remember_marks(&machine.name, macs.chain(serials.into_iter().flatten()));
         if let Some(inventory) = self.inventory(machine.uuid).cloned() {
             self.remember_marks(&machine.name, inventory.sighting.hardware.marks());

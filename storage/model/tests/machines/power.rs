@@ -349,10 +349,18 @@ fn a_stall_cycles_nothing_after_the_kernel() {
         world.run(order(machine, Netboot));
         world.run(report(world.node(1, machine), Done));
         let read = world.state.install(machine).unwrap().present();
-        world.run(Command::OpenAttempt { machine, read, started: false, node });
+        world.run(Command::OpenAttempt {
+            machine,
+            read,
+            started: false,
+            node,
+        });
         if has_kernel {
             let (at, step) = (world.now, Step::Kernel { path: "k".into() });
-            world.run(Command::Saw { node, seen: vec![Seen { machine, at, step }] });
+            world.run(Command::Saw {
+                node,
+                seen: vec![Seen { machine, at, step }],
+            });
         }
         assert_eq!(world.stall(machine), !has_kernel);
     }
@@ -403,7 +411,14 @@ fn a_controller_with_the_serial_of_another_machine_gets_no_order() {
     // Before the first poll, only the node that has the order hears the serial.
     world.run(order(m1, Off));
     let (by, step) = (world.node(1, m1), PowerStep::Off);
-    world.refuses(PowerCommand::Take { by, step, identity: identity("TAG2") }, "the serial TAG2 of another machine");
+    world.refuses(
+        PowerCommand::Take {
+            by,
+            step,
+            identity: identity("TAG2"),
+        },
+        "the serial TAG2 of another machine",
+    );
     world.run(report(by, Failed));
     world.run(PowerCommand::Saw(vec![muster_model::Reading {
         machine: m1,

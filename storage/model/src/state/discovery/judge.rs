@@ -99,11 +99,14 @@ impl State {
     pub fn free_macs(&self, sighting: &Sighting, owner: Option<&str>) -> Vec<Mac> {
         let is_anothers = |mac: &Mac| {
             self.discovery.discovered.contains_key(mac)
-                || self.ignored_with(&Mark::of_mac(*mac)).is_some_and(|it| it != sighting.mac)
+                || self
+                    .ignored_with(&Mark::of_mac(*mac))
+                    .is_some_and(|it| it != sighting.mac)
         };
         let is_free = |mac: &Mac| {
             let known = self.machines_by_mac.get(mac);
-            known.is_none_or(|it| Some(it.as_str()) == owner) && (*mac == sighting.mac || !is_anothers(mac))
+            known.is_none_or(|it| Some(it.as_str()) == owner)
+                && (*mac == sighting.mac || !is_anothers(mac))
         };
         let mut seen = BTreeSet::new();
         sighting
