@@ -22,10 +22,10 @@ echo "muster: $net_default_server sent no boot script; restarting the machine"
 reboot
 GRUB
 
-# `linked` are the modules that load the script, `words` those that its commands need. All other modules are
-# left out, to keep the loaders small.
-linked="normal configfile tftp echo reboot minicmd"
-words="linux chain boot test true sleep search search_fs_file part_gpt part_msdos fat ext2 all_video halt net"
+# `linked` are the modules that load the script, and those for partition tables, which GRUB does not load by itself.
+# `words` are those that the commands of a script need. All other modules are left out, to keep the loaders small.
+linked="normal configfile tftp echo reboot minicmd part_gpt part_msdos"
+words="linux chain boot test true sleep search search_fs_file fat ext2 all_video halt net"
 
 # make FORMAT FILE DRIVERS: makes a loader with the drivers of its platform.
 make() {
