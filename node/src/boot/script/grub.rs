@@ -228,6 +228,8 @@ fn local(script: &mut String, heading: &Heading, how: LocalBoot) {
             script,
             "    if search --no-floppy --file --set=disk /EFI/$file; then",
         );
+        // An unpatched `chainloader` tells the loader that it came from `root`, and fails if that is no disk or card.
+        line(script, "      set root=$disk");
         line(script, "      chainloader ($disk)/EFI/$file");
         line(script, "      boot");
         line(script, "    fi");

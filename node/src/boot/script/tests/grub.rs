@@ -79,6 +79,7 @@ if [ "$grub_platform" = efi ]; then
   if [ "$grub_cpu" = i386 ]; then set cpu=ia32; fi
   for file in debian/shim$cpu.efi ubuntu/shim$cpu.efi redhat/shim$cpu.efi fedora/shim$cpu.efi centos/shim$cpu.efi rocky/shim$cpu.efi almalinux/shim$cpu.efi sles/shim.efi opensuse/shim.efi debian/grub$cpu.efi Microsoft/Boot/bootmgfw.efi BOOT/BOOT$cpu.EFI; do
     if search --no-floppy --file --set=disk /EFI/$file; then
+      set root=$disk
       chainloader ($disk)/EFI/$file
       boot
     fi
