@@ -1,7 +1,6 @@
 //! An object as it was sent, on its way to a checked object.
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 
 use muster_model::{HIDDEN, Object, ObjectKind, Revision, Sealed};
 use muster_types::Problem;
@@ -422,9 +421,6 @@ pub(crate) const MISSING: &str = "is missing";
 
 /// Rewrites a message of the parser in plain words.
 fn plainly(message: &str) -> String {
-    if let Some(advice) = reversed_pool(message) {
-        return advice;
-    }
     let found = ["invalid type: ", "invalid value: "];
     let found = found.iter().find_map(|start| message.strip_prefix(start));
     let Some((found, expected)) = found.and_then(|rest| rest.rsplit_once(", expected ")) else {
@@ -440,21 +436,6 @@ fn plainly(message: &str) -> String {
     };
     let found = found.strip_prefix("string ").unwrap_or(found);
     format!("found {found}, but expected {expected}")
-}
-
-/// A better message for a pool whose addresses are in the wrong order.
-fn reversed_pool(message: &str) -> Option<String> {
-    let (text, _) = message.strip_prefix('`')?.split_once("` is not a pool")?;
-    let (first, last) = text.split_once(['-', '\u{2013}'])?;
-    let first: Ipv4Addr = first.trim().parse().ok()?;
-    let [a, b, c, _] = first.octets();
-    let last = match last.trim().parse() {
-        Ok(octet) => Ipv4Addr::new(a, b, c, octet),
-        Err(_) => last.trim().parse().ok()?,
-    };
-    (first > last).then(|| {
-        format!("`{text}` is not a pool, because its first address is above its last; write {last}-{first}")
-    })
 }
 
 fn unknown_field(field: &str, advice: &str) -> Problem {

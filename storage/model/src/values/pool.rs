@@ -39,15 +39,21 @@ impl Pool {
 
 /// The error for a text that is not a pool.
 #[derive(Debug, thiserror::Error)]
-#[error("`{0}` is not a pool; write FIRST-LAST, as in 10.77.0.100-10.77.0.199")]
-pub struct BadPool(String);
+pub enum BadPool {
+    /// It has none of the forms.
+    #[error("`{0}` is not a pool; write FIRST-LAST, as in 10.77.0.100-10.77.0.199")]
+    Form(String),
+    /// Its addresses are in the wrong order. The pool has them in the right one.
+    #[error("`{0}` is not a pool, because its first address is above its last; write {1}")]
+    Reversed(String, Pool),
+}
 
 impl FromStr for Pool {
     type Err = BadPool;
 
     /// Also accepts `10.77.0.100-199`, and part of a network such as `10.77.0.128/26`.
     fn from_str(text: &str) -> Result<Self, BadPool> {
-        let bad = || BadPool(text.to_owned());
+        let bad = || BadPool::Form(text.to_owned());
         let plain = plain_dashes(text);
         if plain.contains('/') {
             let part = parse_network(&plain).map_err(|_| bad())?;
@@ -67,7 +73,8 @@ impl FromStr for Pool {
             Err(_) => last.parse().map_err(|_| bad())?,
         };
         if first > last {
-            return Err(bad());
+            let (first, last) = (last, first);
+            return Err(BadPool::Reversed(text.to_owned(), Self { first, last }));
         }
         Ok(Self { first, last })
     }

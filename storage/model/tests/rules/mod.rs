@@ -6,7 +6,7 @@
 //! of it, and run its test there with `RECORD=VERSION`.
 
 mod cases;
-mod chance;
+pub mod chance;
 mod schema_4;
 
 use std::fmt::Write as _;
