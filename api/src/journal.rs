@@ -9,6 +9,7 @@ mod search;
 mod show;
 mod verify;
 
+pub use files::store as store_blob;
 pub use reader::{Found, Reader};
 pub use seal::{describe_metrics, keep};
 pub use search::{Filter, Search};

@@ -34,6 +34,13 @@ pub enum Question {
     Metrics,
     /// The last lines of its log.
     Log,
+    /// A piece of the log of a running script, if its agent calls this node.
+    StepLog {
+        /// The revision of its start.
+        start: u64,
+        /// From where.
+        offset: u64,
+    },
     /// Tells the node to fail now, if the others can go on without it.
     Fail {
         /// How.

@@ -119,6 +119,22 @@ impl Schemas {
         (Self(schemas), invalid)
     }
 
+    /// A value that fits its param. Command lines and scripts have only texts, so a text that does not fit is read as
+    /// a number, a list and so on.
+    pub fn typed(&self, param: &str, value: Value) -> Result<Value, (String, String)> {
+        let check = |value: &Value| self.check(&format!("params.{param}"), param, value);
+        let read = |text: &str| {
+            let [only] =
+                <[_; 1]>::try_from(muster_input::read::documents(text.as_bytes()).ok()?).ok()?;
+            Some(Value::from(only))
+        };
+        match (check(&value), value.as_str().and_then(read)) {
+            (Ok(()), _) => Ok(value),
+            (Err(_), Some(typed)) if !typed.is_string() => check(&typed).map(|()| typed),
+            (Err(unfit), _) => Err(unfit),
+        }
+    }
+
     /// Checks a value of a param. `field` is where it stands.
     pub fn check(&self, field: &str, param: &str, value: &Value) -> Result<(), (String, String)> {
         let Some(check) = self.0.get(param) else {

@@ -7,10 +7,12 @@ mod balancers;
 mod certificate;
 mod client_limit;
 mod header_timeout;
+mod linger;
 
 pub use balancers::client_address;
 pub(crate) use client_limit::REFUSED;
 pub use client_limit::{ClientLimit, ClientPermit};
+pub use linger::Linger;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -40,6 +42,7 @@ use tower::ServiceExt as _;
 use crate::auth::Peer;
 use balancers::{Announced, NoClientNamed};
 use header_timeout::{HeaderTimeout, Requests};
+use linger::Socket;
 
 /// Most open connections on each of the two listeners.
 pub const CONNECTIONS_MAX: usize = 8192;
@@ -145,7 +148,7 @@ pub async fn serve_tls(listener: TcpListener, serving: Serving, stop: Cancellati
 
 /// A connection after its handshake.
 struct Accepted {
-    stream: TlsStream<TcpStream>,
+    stream: TlsStream<Socket>,
     known: Extensions,
     /// A balancer has none, because it connects for many clients.
     client_permit: Option<ClientPermit>,
@@ -179,7 +182,11 @@ async fn handshake(
             return Ok(None);
         }
     }
-    let stream = TlsAcceptor::from(serving.tls()).accept(stream).await?;
+    let linger = Linger::default();
+    known.insert(linger.clone());
+    let stream = TlsAcceptor::from(serving.tls())
+        .accept(Socket { stream, linger })
+        .await?;
     Ok(Some(Accepted {
         stream,
         known,

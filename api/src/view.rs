@@ -5,10 +5,12 @@
 
 mod certificate;
 mod hardware;
+mod jobs;
 mod nodes;
 mod placed;
 
 pub use hardware::{discovered, inventory, power};
+pub use jobs::{job, job_machine};
 pub use nodes::{node_status, nodes};
 pub use placed::{placed, placement};
 
@@ -399,6 +401,12 @@ pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timesta
         Subject::Install(it) => to_json(&install(state, it)),
         Subject::Lock(it) => to_json(&lock(state, it)),
         Subject::Power(it) => to_json(&power(state, it)),
+        Subject::Job(it) => {
+            json!({"id": it.job, "name": it.name, "phase": it.phase, "why": it.why})
+        }
+        Subject::Run(it) => {
+            json!({"job": it.job, "machine": machine_name(state, it.machine), "uuid": it.machine, "step": it.step, "phase": it.phase})
+        }
         Subject::Discovered(mac) => json!({"mac": mac}),
         Subject::Hardware(machine) => {
             json!({"machine": machine_name(state, *machine), "uuid": machine})
@@ -477,6 +485,9 @@ fn alert(state: &State, alert: &Alert) -> Value {
             why,
         } => {
             json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine, "action": action, "why": why})
+        }
+        Trouble::JobPaused { job, machine, why } => {
+            json!({"node": node, "job": job, "machine": machine_name(state, *machine), "uuid": machine, "why": why})
         }
         Trouble::NodeCopied {
             member,

@@ -417,6 +417,16 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterPowerFailed", alertstate="firing", severity="warning", cluster="s"}', value: 1}
+  - name: MusterJobPaused
+    interval: 1m
+    input_series:
+      - {series: 'muster_jobs_open{cluster="s", instance="n1", job="muster", phase="paused"}', values: '0+0x10 1+0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterJobPaused", alertstate="firing"}', eval_time: 20m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterJobPaused", alertstate="firing"}'
+        eval_time: 30m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterJobPaused", alertstate="firing", severity="warning", cluster="s"}', value: 1}
   - name: MusterControllersUnusable
     interval: 1m
     input_series:

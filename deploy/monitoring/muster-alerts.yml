@@ -438,6 +438,16 @@ groups:
             Run `muster events list`. The event `alert` has the machine and the reason. Check `muster machines power
             status NAME` before you order it again.
 
+      - alert: MusterJobPaused
+        expr: max by (cluster) (muster_jobs_open{phase="paused"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} jobs in cluster {{ $labels.cluster }} are paused."
+          description: A step has failed or was interrupted, or somebody has paused the job. Its machines wait.
+          action: >-
+            Run `muster jobs list --open` and `muster jobs get JOB`. Then retry, skip, resume or cancel the job.
+
       - alert: MusterControllersUnusable
         expr: max by (cluster, cause) (muster_bmc_problems) > 0
         for: 1h

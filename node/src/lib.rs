@@ -1,5 +1,6 @@
 //! One node: the services that provision machines, and what wires them together. The program is in `bin/muster`.
 
+pub mod agents;
 pub mod alert;
 pub mod boot;
 pub mod dhcp;

@@ -7,7 +7,7 @@ use metrics::{Unit, describe_gauge};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Stream;
-use muster_storage::model::BmcCause;
+use muster_storage::model::{BmcCause, JobPhase};
 
 /// Most series of one metric. The fullest are shown, and the rest are counted.
 const SERIES_MAX: usize = 2000;
@@ -73,8 +73,14 @@ const DISCOVERED: Family = (
     "Discovered machines that wait to be accepted; the same on every node",
 );
 
+const JOBS: Family = (
+    "muster_jobs_open",
+    "Jobs that have not ended, by phase: running, paused; the same on every node",
+);
+
 /// All of them.
-const FAMILIES: [Family; 14] = [
+const FAMILIES: [Family; 15] = [
+    JOBS,
     POWER_ORDERS,
     BMC_PROBLEMS,
     DISCOVERED,
@@ -128,6 +134,15 @@ pub fn read(cluster: &Cluster) -> String {
 }
 
 fn of_machines(text: &mut String, state: &State) {
+    let jobs = |phase| state.all_jobs().filter(|(_, it)| it.phase == phase).count() as u64;
+    family(
+        text,
+        JOBS,
+        [
+            ([("phase", "running")], jobs(JobPhase::Running)),
+            ([("phase", "paused")], jobs(JobPhase::Paused)),
+        ],
+    );
     family(
         text,
         POWER_ORDERS,

@@ -25,6 +25,7 @@ use node_api::NodeApi;
 pub use services::interfaces;
 use settings::Settings;
 
+use crate::agents::Agents;
 use crate::boot::{Recorder, Tree, https};
 use crate::doctor::site::Inspector;
 use crate::minority::Minority;
@@ -179,7 +180,9 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     let recorder = Recorder::start(cluster.clone(), spans, stopping.clone());
     let dhcp = services::dhcp(&cluster, options, &settings, recorder.clone())?;
     let minority = Minority::default();
+    let agents = Agents::new(cluster.clone(), stopping.clone());
     let node_api = NodeApi {
+        step_logs: agents.logs.clone(),
         cluster: cluster.clone(),
         metrics,
         minority: minority.clone(),
@@ -197,7 +200,9 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     let tree = Tree::new(cluster.clone(), &options.loader_dir, recorder.clone());
     let router = rest::router(app.clone())
         .merge(https::router(tree))
+        .merge(agents.router())
         .merge(api::console(&cluster));
+    tokio::spawn(agents.run());
     api.serving.set_for(router, &cluster);
     let mut services = services::start(
         &app, options, &settings, dhcp, minority, recorder, &stopping,

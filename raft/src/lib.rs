@@ -66,6 +66,7 @@ mod refound;
 
 // The parts put together.
 mod cluster;
+mod errands;
 mod peer_server;
 mod start;
 

@@ -14,12 +14,15 @@ mod context;
 mod engine;
 mod limits;
 mod reader;
+mod step;
 pub mod trial;
 mod worker;
 
 pub use compile::{Compiled, Problem, Sources, compile};
+pub(crate) use context::reached_at;
 pub use context::{NodeView, RenderContext, nodes_for};
 pub use reader::{may_open, readable_params};
+pub use step::{StepScript, script_as_template};
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 
 use context::{PARAMS, Seen};

@@ -25,7 +25,7 @@ pub fn check_all(
     let origins = origins(objects);
     let objects = &*unpacked(objects);
     let has_templates = objects.iter().any(|object| match object {
-        Object::Template(_) | Object::Bootenv(_) | Object::Subnet(_) => true,
+        Object::Template(_) | Object::Bootenv(_) | Object::Subnet(_) | Object::Task(_) => true,
         Object::Machine(machine) => !machine.options.is_empty(),
         _ => false,
     });
@@ -119,6 +119,17 @@ fn check_templates(sources: &Sources, objects: &[Object]) -> Vec<Found> {
                 Err(Problem::invalid(&format!("files[{index}].path"), advice))
             });
             [args].into_iter().chain(taken).collect()
+        }
+        Object::Task(task) => {
+            let checked = text(
+                "script",
+                &task.name,
+                &muster_render::template::script_as_template(&task.script),
+            );
+            vec![checked.map_err(|mut problem| {
+                problem.detail = format!("{}; a script is a template, so put braces that are meant as text between {{% raw %}} and {{% endraw %}}", problem.detail.trim_end_matches('.'));
+                problem
+            })]
         }
         Object::Subnet(_) | Object::Machine(_) => options(object),
         _ => Vec::new(),

@@ -9,6 +9,7 @@ mod events;
 mod files;
 mod handlers;
 mod history;
+mod jobs;
 mod layers;
 mod leases;
 mod lookup;
@@ -65,6 +66,10 @@ fn handlers() -> Handlers {
         files::isos::bind,
         files::uploads::bind,
         history::bind,
+        jobs::bind,
+        jobs::agents::bind,
+        jobs::logs::bind,
+        jobs::order::bind,
         leases::bind,
         machines::boot::bind,
         machines::boots::bind,

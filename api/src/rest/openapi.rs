@@ -33,6 +33,7 @@ const TAGS: &[(&str, &str)] = &[
     ("tokens", "how people and programs show who they are"),
     ("cluster", "status, membership, upgrades and backups"),
     ("events", "changes, as streams or as history"),
+    ("jobs", "tasks and workflows that run on machines"),
     ("leases", "addresses that DHCP has given to clients"),
     ("nodes", "the members of the cluster"),
     (

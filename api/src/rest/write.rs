@@ -90,6 +90,12 @@ impl Caller {
         RequestId(Builder::from_custom_bytes(half).into_uuid())
     }
 
+    /// Reads the state with the writes of this request, which for a dry run is a copy.
+    pub fn read_written<T>(&self, app: &App, read: impl Fn(&muster_storage::State) -> T) -> T {
+        let rehearsed = self.dry_run.as_ref().and_then(|it| it.read(&read));
+        rehearsed.unwrap_or_else(|| app.cluster.read(read))
+    }
+
     /// Keeps the result of the trial renders for the answer of a dry run.
     pub fn tried(&self, report: Option<&Report>) {
         if let Some((dry_run, report)) = self.dry_run.as_ref().zip(report) {

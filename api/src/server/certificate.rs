@@ -8,6 +8,7 @@ use muster_raft::{Cluster, site_names};
 use muster_storage::model::{Object, ObjectKind, Record};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
+use rustls::crypto::ring::Ticketer;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
@@ -22,6 +23,11 @@ pub fn tls(cluster: &Cluster) -> Arc<ServerConfig> {
         of_cluster: config.cert_resolver,
         known: Mutex::default(),
     });
+    // Each agent connects for each call. A session cache would be too small for a site, and a signature costs a
+    // millisecond.
+    if let Ok(ticketer) = Ticketer::new() {
+        config.ticketer = ticketer;
+    }
     Arc::new(config)
 }
 

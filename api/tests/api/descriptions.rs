@@ -20,6 +20,8 @@ fn small(kind: ObjectKind) -> Value {
         }
         ObjectKind::Certificate => crate::common::certificate(),
         ObjectKind::Expected => json!({"serial": "7XK2Q53"}),
+        ObjectKind::Task => json!({"script": "true"}),
+        ObjectKind::Workflow => json!({"steps": [{"reboot": true}]}),
         _ => json!({}),
     }
 }
@@ -29,6 +31,7 @@ fn key(kind: ObjectKind) -> &'static str {
         ObjectKind::Settings => "cluster",
         ObjectKind::Reservation => "10.9.0.9",
         ObjectKind::Expected => "coming",
+        ObjectKind::Workflow => "restart",
         _ => "it",
     }
 }

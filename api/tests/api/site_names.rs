@@ -12,6 +12,7 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -57,7 +58,7 @@ impl Site {
     }
 }
 
-async fn handshake(stream: TcpStream, name: &str, ca: &str) -> io::Result<TlsStream<TcpStream>> {
+fn client(ca: &str) -> TlsConnector {
     let mut roots = RootCertStore::empty();
     roots
         .add(CertificateDer::from_pem_slice(ca.as_bytes()).unwrap())
@@ -67,10 +68,37 @@ async fn handshake(stream: TcpStream, name: &str, ca: &str) -> io::Result<TlsStr
         .unwrap()
         .with_root_certificates(roots)
         .with_no_client_auth();
-    let name = ServerName::try_from(name.to_owned()).unwrap();
     TlsConnector::from(Arc::new(config))
-        .connect(name, stream)
-        .await
+}
+
+async fn handshake(stream: TcpStream, name: &str, ca: &str) -> io::Result<TlsStream<TcpStream>> {
+    let name = ServerName::try_from(name.to_owned()).unwrap();
+    client(ca).connect(name, stream).await
+}
+
+#[tokio::test]
+async fn a_client_resumes_its_session_however_many_came_after_it() {
+    let site = Site::new(json!({})).await;
+    let visit = async |client: &TlsConnector| {
+        let stream = TcpStream::connect(site.address).await.unwrap();
+        let mut stream = client
+            .connect(site.address.ip().into(), stream)
+            .await
+            .unwrap();
+        stream
+            .write_all(b"GET /ca.pem HTTP/1.0\r\n\r\n")
+            .await
+            .unwrap();
+        stream.read_to_end(&mut Vec::new()).await.unwrap();
+        stream.get_ref().1.handshake_kind()
+    };
+    let first = client(&site.ca);
+    assert_eq!(visit(&first).await, Some(rustls::HandshakeKind::Full));
+    // More than the session cache of rustls holds.
+    for _ in 0..300 {
+        visit(&client(&site.ca)).await;
+    }
+    assert_eq!(visit(&first).await, Some(rustls::HandshakeKind::Resumed));
 }
 
 #[tokio::test]

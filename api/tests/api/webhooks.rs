@@ -332,3 +332,30 @@ async fn an_idle_cluster_writes_nothing() {
     assert_eq!(revision(), before);
     assert!(receiver.is_quiet());
 }
+
+#[tokio::test]
+async fn orders_and_results_of_jobs_arrive() {
+    let api = isolated().await.working();
+    machine(&api, 1, "r1").await;
+    api.post(
+        "/api/v1/workflows",
+        &json!({"name": "ask", "steps": [{"approve": "Sure?"}]}),
+    )
+    .await
+    .expect(201);
+    let mut receiver = subscribe(
+        &api,
+        "hook",
+        json!({"events": ["job.ordered", "run.done", "job.done"]}),
+    )
+    .await;
+    api.post("/api/v1/jobs", &json!({"run": "ask", "machines": ["m1"]}))
+        .await
+        .expect(200);
+    api.post("/api/v1/jobs/1/steer", &json!({"action": "approve"}))
+        .await
+        .expect(200);
+    for kind in ["job.ordered", "run.done", "job.done"] {
+        assert_eq!(receiver.call().await.answer(204)["type"], kind);
+    }
+}

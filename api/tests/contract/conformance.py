@@ -45,6 +45,7 @@ BEFORE = {
     "delete_machine": [UNRESERVE],
     "delete_profile": [("PATCH", "machines/m1", {"profiles": []})],
     "delete_param": [("PATCH", "machines/m1", {"params": None})],
+    "delete_task": [("DELETE", "workflows/twice", None)],
     "delete_template": [UNUSE],
     "delete_artifact": [UNUSE],
     # The node would ask the example provider, which is no host of this test.
@@ -116,6 +117,8 @@ class Tester:
             node.discover()
         if "power" in name:
             node.name_controller()
+        if name.endswith(("order_job", "_agent")):
+            node.enroll()
         for method, path, body in BEFORE.get(re.sub("^(create|undelete)_", "delete_", name), []):
             node.call(method, f"{API}/{path}", json=body)
         if name == "get_report":
@@ -124,7 +127,9 @@ class Tester:
         if name.startswith("undelete_") or name.startswith("create_") and operation.path.endswith(kinds):
             node.call("DELETE", node.example_path(kinds))
         parameters = self.example_parameters(operation)
-        if name == "revoke_token":
+        if "/jobs/" in operation.path:
+            parameters["path_parameters"]["key"] = node.begin_job()
+        elif name == "revoke_token":
             token = node.call("POST", f"{API}/users/deploy/tokens", json={"ttl_secs": 60})
             parameters["path_parameters"]["id"] = token.json()["id"]
         elif "id" in parameters["path_parameters"]:

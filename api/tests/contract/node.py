@@ -104,10 +104,28 @@ class Node:
         bmc = {"address": f"ipmi://127.0.0.1:{self.silent.getsockname()[1]}", "user": "root", "password": "any"}
         self.call("PATCH", f"{API}/machines/m1", json={"bmc": bmc})
 
+    def enroll(self):
+        """Enrolls as the agent on the example machine would. Returns the headers with its login."""
+        self.call("PUT", f"{API}/artifacts/muster/agent-x86_64", data=FILE)
+        command = self.call("POST", f"{API}/machines/m1/agent", json={}).json()["command"]
+        uuid = self.call("GET", f"{API}/machines/m1").json()["uuid"]
+        login = {"Authorization": f"Bearer {uuid}:any"}
+        self.call("POST", "/agent/v1/enroll", headers=login, json={"token": command.split()[1].split("=")[1]})
+        return login
+
+    def begin_job(self):
+        """Orders the example job, and takes its script. Returns its number."""
+        login = self.enroll()
+        job = self.call("POST", f"{API}/jobs", json={"run": "hello", "machines": ["m1"]}).json()
+        self.call("POST", "/agent/v1/call", headers=login, json={"boot": "0" * 32, "process": "0" * 32})
+        return str(job["id"])
+
     def restore(self):
         """Undoes what earlier requests did to the example objects."""
         if self.call("GET", "/healthz").headers["Muster-Revision"] == self.restored_at:
             return
+        for job in self.call("GET", f"{API}/jobs?open=true").json()["items"]:
+            self.call("POST", f"{API}/jobs/{job['id']}/steer", json={"action": "cancel"})
         for path in ["machines/m1/lock", "machines/m1/install", "machines/m1/power"]:
             self.call("DELETE", f"{API}/{path}", check=False)
         self.call("PUT", f"{API}/settings/cluster", json=SETTINGS)

@@ -2,6 +2,8 @@
 //!
 //! Both sides ignore fields that they do not know, because an agent may be of another version than its node.
 
+use std::collections::BTreeMap;
+
 use muster_model::Hardware;
 use serde::{Deserialize, Serialize};
 
@@ -35,4 +37,148 @@ pub struct Reply {
     pub again_secs: u64,
     /// A line for the screen of the machine.
     pub say: String,
+}
+
+/// Where an agent posts an [`Enrollment`], a [`Call`] and an [`Ending`].
+pub const ENROLL_PATH: &str = "/agent/v1/enroll";
+/// See [`ENROLL_PATH`].
+pub const CALL_PATH: &str = "/agent/v1/call";
+/// See [`ENROLL_PATH`].
+pub const ENDING_PATH: &str = "/agent/v1/ending";
+
+/// Marks the tokens of `machines enroll`, so that scanners find leaked ones.
+pub const INVITATION: &str = "men_";
+
+/// For how long a node holds the call of an agent that has nothing to do, in seconds. It answers at once and ends TLS, but
+/// closes the connection only when the agent is to call again.
+pub const HOLD_SECS: u64 = 50;
+
+/// The most bytes of a log in one [`Progress`].
+pub const PIECE_MAX: u64 = 256 << 10;
+
+/// The longest [`Ending`], and the longest [`Answer`], in bytes.
+pub const MESSAGE_MAX: usize = 8 << 20;
+
+/// Who an agent is. It sends this as `Authorization: Bearer MACHINE:SECRET`, so that a node reads no body of a stranger.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Login {
+    /// The UUID of its machine.
+    pub machine: String,
+    /// A random text that it has chosen.
+    pub secret: String,
+}
+
+/// Trades a token for the acceptance of the secret in the [`Login`].
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Enrollment {
+    /// The token of `machines enroll`, of an install, or of a boot.
+    pub token: String,
+}
+
+/// An agent asks what to do.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Call {
+    /// The id of this boot of its machine, as a UUID.
+    pub boot: String,
+    /// A random UUID that it chose at its start.
+    pub process: String,
+    /// The architecture of its program.
+    pub arch: String,
+    /// The digests of its program, and of one that it could not become.
+    pub builds: Vec<String>,
+    /// The script that it is running.
+    pub running: Option<Progress>,
+}
+
+/// Names one attempt of a step.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Ticket {
+    /// The job.
+    pub job: u64,
+    /// The revision of the start.
+    pub start: u64,
+}
+
+/// A script that is running, with a piece of its log.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Progress {
+    /// The script.
+    pub ticket: Ticket,
+    /// How many bytes it had printed before the piece.
+    pub offset: u64,
+    /// The piece, in base64.
+    pub log: String,
+}
+
+/// What a node says to any request of an enrolled agent.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Answer {
+    /// The script to run.
+    pub script: Option<Script>,
+    /// Whether to reboot the machine.
+    pub reboot: bool,
+    /// Whether to stop the script that is running.
+    pub stop: bool,
+    /// Up to which offset the node has the log of that script.
+    pub logged: u64,
+    /// The TLS ports of all nodes, as URLs.
+    pub nodes: Vec<String>,
+    /// The program that the agent is to become, if the machine is in no job.
+    pub program: Option<Program>,
+}
+
+/// A script, rendered for one machine.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Script {
+    /// Its attempt.
+    pub ticket: Ticket,
+    /// Its text.
+    pub text: String,
+    /// The texts that must not get into its log.
+    pub secrets: Vec<String>,
+    /// After how many seconds it is stopped.
+    pub timeout_secs: u64,
+    /// Whether it is never stopped.
+    pub unstoppable: bool,
+}
+
+/// A build of the agent.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Program {
+    /// Where it is, by plain HTTP.
+    pub url: String,
+    /// Its digest.
+    pub sha256: String,
+}
+
+/// How a script has ended. The agent repeats this until a node has committed it.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Ending {
+    /// The script.
+    pub ticket: Ticket,
+    /// Whether it has succeeded.
+    pub done: bool,
+    /// Whether it asks for a reboot.
+    pub reboot: bool,
+    /// Whether it asks to run again.
+    pub again: bool,
+    /// What it has said, or why it has failed.
+    pub message: String,
+    /// The beginning and the end of what it has printed, in base64.
+    pub log: String,
+    /// How many bytes are missing between them.
+    pub left_out: u64,
+    /// What it leaves for later steps.
+    pub outputs: BTreeMap<String, String>,
+    /// As `outputs`, but secret.
+    pub secrets: BTreeMap<String, String>,
 }

@@ -21,6 +21,7 @@ pub mod discovery;
 pub mod events;
 pub mod fields;
 pub mod headers;
+pub mod jobs;
 pub mod leases;
 pub mod limits;
 pub mod machines;

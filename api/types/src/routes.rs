@@ -8,7 +8,7 @@ use crate::endpoint::{Declaration, Described, Dry, Needs};
 use crate::query::{Force, Freshness, Parameter, Query as _};
 use crate::resource::Resource;
 use crate::{
-    access, apply, audit, bulk, cluster, discovery, events, leases, machines, objects, power,
+    access, apply, audit, bulk, cluster, discovery, events, jobs, leases, machines, objects, power,
     service, uploads,
 };
 
@@ -40,6 +40,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         cluster::ENDPOINTS,
         discovery::ENDPOINTS,
         events::ENDPOINTS,
+        jobs::ENDPOINTS,
         leases::ENDPOINTS,
         machines::ENDPOINTS,
         objects::ENDPOINTS,

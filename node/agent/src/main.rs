@@ -1,39 +1,58 @@
 //! The program that Muster runs on machines. In the discovery system it says what the machine is made of, and waits
-//! until the machine is to boot something else. It writes to no disk.
+//! until the machine is to boot something else. As a service it does the steps of jobs.
 
 mod hardware;
+mod home;
+mod install;
 mod lldp;
 mod nodes;
+mod script;
+mod service;
 
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use muster_types::agent::Report;
+use muster_types::agent::{REPORT_PATH, Reply, Report};
 
+use install::When;
 use nodes::Nodes;
 
-const USAGE: &str = "usage: muster-agent hardware        prints what this machine is made of
-       muster-agent discover CARD   reports it, and ends when the machine is to restart
+const USAGE: &str = "usage: muster-agent hardware           prints what this machine is made of
+       muster-agent discover CARD      reports it, and ends when the machine is to restart
+       muster-agent install [--later]  enrolls, and makes the agent a service
+       muster-agent start              enrolls and serves in the background, without systemd
+       muster-agent serve              does the steps of jobs
+       muster-agent check              prints its version, if a node accepts its login
 
-`discover` reads MUSTER_NODES (URLs with commas between them), MUSTER_CA_SHA256 and MUSTER_TOKEN.";
+`discover`, `install` and `start` read MUSTER_NODES (URLs with commas between them), MUSTER_CA_SHA256 and MUSTER_TOKEN;
+the last two also MUSTER_MACHINE. `muster machines enroll` prints a command that sets them.";
+
+type Error = Box<dyn std::error::Error>;
 
 /// The pause after no node has answered, and the longest that a node can ask for.
 const PAUSE_SECS: (u64, u64) = (3, 600);
 
 fn main() -> ExitCode {
     let arguments = Vec::from_iter(std::env::args().skip(1));
-    let done = match Vec::from_iter(arguments.iter().map(String::as_str)).as_slice() {
-        ["hardware"] => serde_json::to_string_pretty(&hardware::read(Path::new("/")))
-            .map(|it| println!("{it}"))
-            .map_err(|it| it.to_string()),
-        ["discover", card] => discover(card),
-        ["--version"] => {
-            println!("muster-agent {}", env!("CARGO_PKG_VERSION"));
-            Ok(())
-        }
-        _ => Err(USAGE.to_owned()),
-    };
+    let done: Result<(), Error> =
+        match Vec::from_iter(arguments.iter().map(String::as_str)).as_slice() {
+            ["hardware"] => serde_json::to_string_pretty(&hardware::read(Path::new("/")))
+                .map(|it| println!("{it}"))
+                .map_err(Error::from),
+            ["discover", card] => discover(card),
+            ["install"] => install::run(When::Now),
+            ["install", "--later"] => install::run(When::Later),
+            ["start"] => install::run(When::InBackground),
+            ["serve"] => service::run(),
+            ["step"] => script::runner::run(),
+            ["check"] => service::check().map(|()| version()),
+            ["--version"] => {
+                version();
+                Ok(())
+            }
+            _ => Err(USAGE.into()),
+        };
     done.map_or_else(
         |why| {
             eprintln!("{why}");
@@ -43,8 +62,24 @@ fn main() -> ExitCode {
     )
 }
 
-fn discover(card: &str) -> Result<(), String> {
-    let variable = |name| std::env::var(name).unwrap_or_default();
+fn version() {
+    println!("muster-agent {}", env!("CARGO_PKG_VERSION"));
+}
+
+fn variable(name: &str) -> String {
+    std::env::var(name).unwrap_or_default()
+}
+
+/// Waits for about this long. The machines of a rack start together, and must not stay in step.
+fn pause(about: Duration) {
+    std::thread::sleep(roughly(about));
+}
+
+fn roughly(time: Duration) -> Duration {
+    time.mul_f32(rand::random_range(0.75..1.25))
+}
+
+fn discover(card: &str) -> Result<(), Error> {
     let mut nodes = Nodes::new(&variable("MUSTER_NODES"), &variable("MUSTER_CA_SHA256"))?;
     let (root, switches) = (Path::new("/"), lldp::Listener::start());
     let mut report = Report {
@@ -57,7 +92,7 @@ fn discover(card: &str) -> Result<(), String> {
     loop {
         hardware::refresh(root, &mut report.hardware);
         switches.fill_in(root, &mut report.hardware);
-        let (line, secs) = match nodes.report(&report) {
+        let (line, secs) = match nodes.post::<Reply>(REPORT_PATH, &report) {
             Ok(reply) if reply.restart => {
                 println!("MUSTER-RESTART {}", reply.say);
                 return Ok(());
@@ -72,9 +107,19 @@ fn discover(card: &str) -> Result<(), String> {
             println!("{line}");
             said = line;
         }
-        // The machines of a rack start together, and must not stay in step.
-        std::thread::sleep(Duration::from_millis(rand::random_range(
-            secs * 750..=secs * 1250,
-        )));
+        pause(Duration::from_secs(secs));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Seen with other tools: agents retry all at once.
+    #[test]
+    fn the_machines_of_a_rack_do_not_pause_equally_long() {
+        let pauses = (0..1000).map(|_| roughly(Duration::from_secs(4)).as_millis() / 500);
+        let halves = std::collections::BTreeSet::from_iter(pauses.filter(|it| *it != 10));
+        assert_eq!(Vec::from_iter(halves), [6, 7, 8, 9]);
     }
 }

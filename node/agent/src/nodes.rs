@@ -1,11 +1,11 @@
 //! HTTPS to whichever node answers. The kernel's command line has the digest of the cluster's authority.
 
-use std::io::{Read as _, Write as _};
+use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_types::agent::{REPORT_PATH, Reply, Report};
+use muster_types::agent::{HOLD_SECS, Login, MESSAGE_MAX};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::crypto::{
@@ -18,22 +18,30 @@ use rustls::{
     CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore,
     SignatureScheme, StreamOwned,
 };
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use socket2::{SockRef, TcpKeepalive};
+
+use crate::Error;
 
 /// How long a connection, and each part of an answer, may take.
 const CONNECT: Duration = Duration::from_secs(3);
 const ANSWER: Duration = Duration::from_secs(15);
 
-/// The longest answer, in bytes.
-const ANSWER_MAX: u64 = 64 << 10;
+/// After so long a silence the kernel asks whether the node is still there, each second and three times.
+const KEEPALIVE: Duration = Duration::from_secs(7);
 
-type Error = Box<dyn std::error::Error>;
+/// The longest program, in bytes.
+const PROGRAM_MAX: usize = 64 << 20;
 
 /// The nodes of a cluster.
 pub struct Nodes {
     /// The one that answered last is first.
     addresses: Vec<SocketAddr>,
     ca_sha256: String,
-    authority: Option<RootCertStore>,
+    tls: Option<Arc<ClientConfig>>,
+    /// Further lines for the head of each request.
+    headers: String,
 }
 
 impl Nodes {
@@ -47,78 +55,181 @@ impl Nodes {
         Ok(Self {
             addresses,
             ca_sha256: ca_sha256.to_owned(),
-            authority: None,
+            tls: None,
+            headers: String::new(),
         })
     }
 
-    /// Sends a report to the first node that takes it. The error is that of the last one.
-    pub fn report(&mut self, report: &Report) -> Result<Reply, String> {
-        let mut last = String::new();
+    pub fn logged_in(self, Login { machine, secret }: &Login) -> Self {
+        Self {
+            headers: format!("Authorization: Bearer {machine}:{secret}\r\n"),
+            ..self
+        }
+    }
+
+    /// Sends a request to the first node that takes it.
+    pub fn post<A: DeserializeOwned>(
+        &mut self,
+        path: &str,
+        request: &impl Serialize,
+    ) -> Result<A, String> {
+        self.ask_any(path, request, false)
+    }
+
+    /// As [`Nodes::post`], for a request that a node may hold.
+    pub fn wait_for<A: DeserializeOwned>(
+        &mut self,
+        path: &str,
+        request: &impl Serialize,
+    ) -> Result<A, String> {
+        self.ask_any(path, request, true)
+    }
+
+    /// The error is the refusal of a node, if there is one, because a dead node says less.
+    fn ask_any<A: DeserializeOwned>(
+        &mut self,
+        path: &str,
+        request: &impl Serialize,
+        may_be_held: bool,
+    ) -> Result<A, String> {
+        let (body, mut worst) = (
+            serde_json::to_vec(request).map_err(|it| it.to_string())?,
+            None,
+        );
         for address in self.addresses.clone() {
-            match self.report_to(address, report) {
-                Ok(reply) => return Ok(reply),
-                Err(error) => last = format!("{address}: {error}"),
+            let answer = self.tls(address).and_then(|tls| {
+                let mut stream = secured(address, tls)?;
+                let answer = exchange(
+                    &mut stream,
+                    &format!("POST {path}"),
+                    (address, &self.headers),
+                    &body,
+                    MESSAGE_MAX,
+                )?;
+                if may_be_held {
+                    stream
+                        .sock
+                        .set_read_timeout(Some(ANSWER + Duration::from_secs(HOLD_SECS)))?;
+                    // However the wait ends, the next call follows.
+                    let _ = stream.sock.read(&mut [0]);
+                }
+                Ok(answer)
+            });
+            match answer.and_then(|it| Ok(serde_json::from_slice(&it)?)) {
+                Ok(answer) => return Ok(answer),
+                Err(error) if error.is::<std::io::Error>() => {
+                    worst = worst.or(Some(format!("{address}: {error}")))
+                }
+                Err(error) => worst = Some(format!("{address}: {error}")),
             }
             self.addresses.rotate_left(1);
         }
-        Err(last)
+        Err(worst.unwrap_or_default())
     }
 
-    fn report_to(&mut self, address: SocketAddr, report: &Report) -> Result<Reply, Error> {
-        if self.authority.is_none() {
-            let pem = ask(address, None, "GET /ca.pem", &[])?;
-            if hex::encode(::ring::digest::digest(&::ring::digest::SHA256, &pem)) != self.ca_sha256
-            {
-                return Err("this node belongs to another cluster".into());
-            }
-            let mut authority = RootCertStore::empty();
-            authority.add(CertificateDer::from_pem_slice(&pem)?)?;
-            self.authority = Some(authority);
+    /// The first time, this fetches the authority from whoever is there, and checks its digest.
+    fn tls(&mut self, address: SocketAddr) -> Result<Arc<ClientConfig>, Error> {
+        if let Some(tls) = &self.tls {
+            return Ok(Arc::clone(tls));
         }
-        let answer = ask(
-            address,
-            self.authority.clone(),
-            &format!("POST {REPORT_PATH}"),
-            &serde_json::to_vec(report)?,
+        let pem = exchange(
+            secured(address, trusting(None)?)?,
+            "GET /ca.pem",
+            (address, ""),
+            &[],
+            64 << 10,
         )?;
-        Ok(serde_json::from_slice(&answer)?)
+        if sha256(&pem) != self.ca_sha256 {
+            return Err("this node belongs to another cluster".into());
+        }
+        let mut authority = RootCertStore::empty();
+        authority.add(CertificateDer::from_pem_slice(&pem)?)?;
+        Ok(Arc::clone(self.tls.insert(trusting(Some(authority))?)))
     }
 }
 
-/// One request. Without an authority it goes to whoever is there.
-fn ask(
-    address: SocketAddr,
-    authority: Option<RootCertStore>,
-    line: &str,
-    body: &[u8],
-) -> Result<Vec<u8>, Error> {
+pub fn sha256(bytes: &[u8]) -> String {
+    hex::encode(::ring::digest::digest(&::ring::digest::SHA256, bytes))
+}
+
+/// Fetches a program from the boot service of a node.
+pub fn download(url: &str) -> Result<Vec<u8>, Error> {
+    let (address, path) = url
+        .trim_start_matches("http://")
+        .split_once('/')
+        .ok_or("the URL has no path")?;
+    let address = address.parse()?;
+    exchange(
+        connect(address, ANSWER)?,
+        &format!("GET /{path}"),
+        (address, ""),
+        &[],
+        PROGRAM_MAX,
+    )
+}
+
+fn trusting(authority: Option<RootCertStore>) -> Result<Arc<ClientConfig>, Error> {
     #[allow(deprecated)] // Upstream prefers post-quantum algorithms, which need another C library.
-    let provider = ring::default_provider();
+    let mut provider = ring::default_provider();
+    // A node would choose P-384, which costs it ten times as much for each call.
+    provider.kx_groups = vec![ring::kx_group::X25519];
     let verifier = OfCluster {
         authority,
         algorithms: provider.signature_verification_algorithms,
     };
     let config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()?;
-    let config = config
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier))
-        .with_no_client_auth();
+    Ok(Arc::new(
+        config
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier))
+            .with_no_client_auth(),
+    ))
+}
+
+fn connect(address: SocketAddr, patience: Duration) -> Result<TcpStream, Error> {
     let socket = TcpStream::connect_timeout(&address, CONNECT)?;
-    socket.set_read_timeout(Some(ANSWER))?;
+    let keepalive = TcpKeepalive::new()
+        .with_time(KEEPALIVE)
+        .with_interval(Duration::from_secs(1))
+        .with_retries(3);
+    SockRef::from(&socket).set_tcp_keepalive(&keepalive)?;
+    socket.set_nodelay(true)?;
+    socket.set_read_timeout(Some(patience))?;
     socket.set_write_timeout(Some(ANSWER))?;
-    let mut stream = StreamOwned::new(
-        ClientConnection::new(Arc::new(config), ServerName::from(address.ip()))?,
-        socket,
+    Ok(socket)
+}
+
+fn secured(
+    address: SocketAddr,
+    tls: Arc<ClientConfig>,
+) -> Result<StreamOwned<ClientConnection, TcpStream>, Error> {
+    // A node that is stopped still takes connections, and must not cost the patience for an answer.
+    let (mut connection, mut socket) = (
+        ClientConnection::new(tls, ServerName::from(address.ip()))?,
+        connect(address, CONNECT)?,
     );
+    connection.complete_io(&mut socket)?;
+    socket.set_read_timeout(Some(ANSWER))?;
+    Ok(StreamOwned::new(connection, socket))
+}
+
+/// One request, and an answer of at most so many bytes.
+fn exchange(
+    mut stream: impl Read + Write,
+    line: &str,
+    (host, headers): (SocketAddr, &str),
+    body: &[u8],
+    most: usize,
+) -> Result<Vec<u8>, Error> {
     // An answer to HTTP/1.0 has no chunks, and ends with its connection.
     let head = format!(
-        "{line} HTTP/1.0\r\nHost: {address}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n",
+        "{line} HTTP/1.0\r\nHost: {host}\r\n{headers}Content-Type: application/json\r\nContent-Length: {}\r\n\r\n",
         body.len()
     );
     stream.write_all(&[head.as_bytes(), body].concat())?;
     let mut answer = Vec::new();
-    let read = stream.take(ANSWER_MAX).read_to_end(&mut answer);
+    let read = stream.take(most as u64).read_to_end(&mut answer);
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut response = httparse::Response::new(&mut headers);
     let httparse::Status::Complete(length) = response.parse(&answer)? else {
@@ -191,5 +302,49 @@ impl ServerCertVerifier for OfCluster {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.algorithms.supported_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{CertificateParams, CertifiedIssuer, KeyPair, date_time_ymd};
+
+    use super::*;
+
+    fn authority() -> Result<CertifiedIssuer<'static, KeyPair>, Error> {
+        Ok(CertifiedIssuer::self_signed(
+            CertificateParams::default(),
+            KeyPair::generate()?,
+        )?)
+    }
+
+    #[test]
+    fn a_wrong_clock_does_not_matter_but_a_wrong_authority_does() -> Result<(), Error> {
+        let (own, foreign, mut roots) = (authority()?, authority()?, RootCertStore::empty());
+        roots.add(own.der().clone())?;
+        #[allow(deprecated)] // As in `trusting`.
+        let algorithms = ring::default_provider().signature_verification_algorithms;
+        let verifier = OfCluster {
+            authority: Some(roots),
+            algorithms,
+        };
+        let mut node = CertificateParams::default();
+        (node.not_before, node.not_after) = (date_time_ymd(2020, 1, 1), date_time_ymd(2030, 1, 1));
+        for (issuer, is_trusted) in [(&own, true), (&foreign, false)] {
+            let certificate = node.signed_by(&KeyPair::generate()?, issuer)?;
+            for year in [1970, 2025, 2099] {
+                let now =
+                    UnixTime::since_unix_epoch(Duration::from_secs((year - 1970) * 365 * 86_400));
+                let verdict = verifier.verify_server_cert(
+                    certificate.der(),
+                    &[],
+                    &"node".try_into()?,
+                    &[],
+                    now,
+                );
+                assert_eq!(verdict.is_ok(), is_trusted, "in {year}: {verdict:?}");
+            }
+        }
+        Ok(())
     }
 }

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use muster_model::command::Rejection;
 use muster_model::{
     BmcCause, BmcIdentity, BmcProblem, Power, PowerAction, PowerOrder, PowerPhase, PowerState,
     PowerStep, Turn,
@@ -86,12 +87,30 @@ pub trait Controller: Send {
 
 /// Gives a node the turn to send.
 pub trait Fence: Send {
-    /// Whether a quorum has committed that this node may send this step.
+    /// Succeeds when a quorum has committed that this node may send this step.
     fn take(
         &mut self,
         step: PowerStep,
         identity: &BmcIdentity,
-    ) -> impl Future<Output = bool> + Send;
+    ) -> impl Future<Output = Result<(), NoTurn>> + Send;
+}
+
+/// Why a node has not got the turn.
+#[derive(Debug)]
+pub enum NoTurn {
+    /// The order is still open, for this node or another.
+    NotNow,
+    /// No node gets it, because the controller is that of another machine.
+    Never(String),
+}
+
+impl From<Rejection> for NoTurn {
+    fn from(rejection: Rejection) -> Self {
+        match rejection {
+            Rejection::Invalid { problem, .. } => Self::Never(problem),
+            _ => Self::NotNow,
+        }
+    }
 }
 
 /// How an order has ended.
@@ -216,8 +235,13 @@ impl<C: Controller, F: Fence> Work<'_, C, F> {
         // The turn was given at some moment after this one.
         let permit = Permit(Instant::now() + Duration::from_secs(Turn::SEND_SECS));
         match self.fence.take(step, &self.power.identity).await {
-            true => Ok(permit),
-            false => Err(Stop::Lost),
+            Ok(()) => Ok(permit),
+            Err(NoTurn::NotNow) => Err(Stop::Lost),
+            Err(NoTurn::Never(why)) => {
+                // What it said is about another machine.
+                self.status = None;
+                Err(Stop::Ended(PowerPhase::Failed, why))
+            }
         }
     }
 

@@ -19,6 +19,9 @@ use super::help;
 use super::hints::Hints;
 use super::history::{HistoryOptions, RevertOptions, UndeleteOptions};
 use super::host::HostCommand;
+use super::jobs::JobVerb;
+use super::jobs::agent::AgentVerb;
+use super::jobs::run::RunOptions;
 use super::login::LoginOptions;
 use super::media::MediaVerb;
 use super::resource::kinds::ObjectCommand;
@@ -175,6 +178,17 @@ pub enum Command {
     /// The key of a machine is its name, UUID, MAC or IP address.
     #[command(subcommand)]
     Machines(MachineVerb),
+    /// Run a task or a workflow on machines, as a job.
+    ///
+    /// The machines need the agent. The order says at once all that is missing, and the dry run shows each script as
+    /// each machine would get it.
+    Run(RunOptions),
+    /// Show jobs and their logs, and say how they go on.
+    #[command(subcommand)]
+    Jobs(JobVerb),
+    /// Manage the agent: the program that does the steps of jobs on machines.
+    #[command(subcommand)]
+    Agent(AgentVerb),
     /// Manage media: the ISOs and boot files of operating systems.
     #[command(subcommand)]
     Media(MediaVerb),

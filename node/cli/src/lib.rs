@@ -22,6 +22,7 @@ mod help;
 mod hints;
 mod history;
 pub mod host;
+mod jobs;
 mod login;
 mod manual;
 mod media;
@@ -277,6 +278,9 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         }
         Command::Machines(verb) => resource::machines::run(context, verb).await,
         Command::Object(ObjectCommand { kind, verb }) => resource::run(context, kind, verb).await,
+        Command::Run(options) => jobs::run::run(context, options).await,
+        Command::Jobs(verb) => jobs::run(context, verb).await,
+        Command::Agent(verb) => jobs::agent::run(context, verb).await,
         Command::Media(verb) => media::run(context, verb).await,
         Command::Content(verb) => content::run(context, verb).await,
         Command::Params(verb) => resource::params::run(context, verb).await,

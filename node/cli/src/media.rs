@@ -27,6 +27,7 @@ use muster_types::objects::GET_OBJECT;
 use super::resource::{ListOptions, Mode};
 use super::{Context, Error};
 
+pub use build::agent;
 pub use check::before_install;
 pub use rules::built_in_systems;
 

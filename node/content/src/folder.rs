@@ -28,8 +28,10 @@ fn add(content: &mut Content, path: &str, bytes: &[u8]) -> Result<(), String> {
         ("", "media.yaml") => content.media = Some(only_document(bytes)?.into()),
         ("", "params.yaml") => add_objects(content, ObjectKind::Param, bytes)?,
         ("", "bootenvs.yaml") => add_objects(content, ObjectKind::Bootenv, bytes)?,
+        ("", "tasks.yaml") => add_objects(content, ObjectKind::Task, bytes)?,
+        ("", "workflows.yaml") => add_objects(content, ObjectKind::Workflow, bytes)?,
         ("", other) if other.ends_with(".yaml") || other.ends_with(".yml") => {
-            return Err("content has no such file; use params.yaml, bootenvs.yaml, media.yaml or templates/".to_owned());
+            return Err("content has no such file; use params.yaml, bootenvs.yaml, tasks.yaml, workflows.yaml, media.yaml or templates/".to_owned());
         }
         ("templates", name) => content.templates.push(Template {
             name: format!("{}/{name}", content.name),
@@ -64,6 +66,8 @@ fn add_objects(content: &mut Content, kind: ObjectKind, bytes: &[u8]) -> Result<
         match object(kind, item)? {
             Object::Param(param) => content.declares.push(param),
             Object::Bootenv(bootenv) => content.bootenvs.push(bootenv),
+            Object::Task(task) => content.tasks.push(*task),
+            Object::Workflow(workflow) => content.workflows.push(workflow),
             _ => {}
         }
     }

@@ -55,6 +55,27 @@ impl Names {
                 self.rename(ObjectKind::Template, name);
             }
         }
+        for task in &mut content.tasks {
+            self.rename(ObjectKind::Task, &mut task.name);
+            self.rewrite(&mut task.script);
+            task.needs
+                .iter_mut()
+                .for_each(|it| self.rename(ObjectKind::Param, it));
+        }
+        for workflow in &mut content.workflows {
+            self.rename(ObjectKind::Workflow, &mut workflow.name);
+            for step in &mut workflow.steps {
+                let names = [
+                    (ObjectKind::Task, &mut step.task),
+                    (ObjectKind::Workflow, &mut step.workflow),
+                    (ObjectKind::Bootenv, &mut step.install),
+                    (ObjectKind::Bootenv, &mut step.boot),
+                ];
+                for (kind, name) in names {
+                    name.iter_mut().for_each(|it| self.rename(kind, it));
+                }
+            }
+        }
         content
     }
 

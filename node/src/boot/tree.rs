@@ -280,10 +280,11 @@ impl Tree {
             }
             // Replaced since the script was written, but still here.
             (None, Some(sha256)) => {
-                // The journal's files are blobs too, and alerts name their digests.
-                let is_journal =
-                    |state: &State| state.all_journal_files().any(|it| it.sha256 == sha256);
-                if self.cluster.read(is_journal) {
+                // Logs and the journal's files are blobs too, and alerts name their digests.
+                let is_private = |state: &State| {
+                    state.is_log(&sha256) || state.all_journal_files().any(|it| it.sha256 == sha256)
+                };
+                if self.cluster.read(is_private) {
                     return None;
                 }
                 let length = blobs.size(&sha256)?;

@@ -1,15 +1,15 @@
-//! The facts about controllers and discovery.
+//! The facts about controllers, discovery and jobs.
 
 use std::collections::BTreeMap;
 
 use muster_storage::State;
-use muster_storage::model::{BmcCause, DiscoveryRule, Machine, Subnet};
+use muster_storage::model::{BmcCause, DiscoveryRule, JobPhase, Machine, Subnet};
 use muster_storage::state::DISCOVERY;
 
-/// What the state says about controllers and discovery.
+/// What the state says about controllers, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Machines {
-    /// Whether the cluster is paused, and has controllers or rules.
+    /// Whether the cluster is paused, and has controllers, rules or jobs.
     pub is_paused: bool,
     /// For each kind of problem: the machines whose controllers have it, and what the first one says.
     pub problems: BTreeMap<BmcCause, (Vec<String>, String)>,
@@ -21,6 +21,8 @@ pub struct Machines {
     pub has_idle_rules: bool,
     /// How many machines are on the list of discovered ones.
     pub discovered: usize,
+    /// The jobs that are paused, each with the reason.
+    pub paused_jobs: Vec<(u64, String)>,
 }
 
 impl Machines {
@@ -57,7 +59,10 @@ impl Machines {
         let has_rules = state.all::<DiscoveryRule>().next().is_some();
         Self {
             is_paused: state.is_paused()
-                && (has_rules || !by_address.is_empty() || !discovering.is_empty()),
+                && (has_rules
+                    || !by_address.is_empty()
+                    || !discovering.is_empty()
+                    || state.all_jobs().next().is_some()),
             sharing: by_address.into_values().filter(|it| it.len() > 1).collect(),
             has_idle_rules: has_rules && discovering.is_empty(),
             without_medium: if state
@@ -68,6 +73,11 @@ impl Machines {
             } else {
                 discovering
             },
+            paused_jobs: state
+                .all_jobs()
+                .filter(|(_, it)| it.phase == JobPhase::Paused)
+                .map(|(job, it)| (job.id, it.why.clone()))
+                .collect(),
             discovered: state.all_discovered().len(),
             ..facts
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use metrics::counter;
 use muster_api::controllers;
 use muster_bmc::Session;
-use muster_bmc::order::{Ending, Fence, carry_out};
+use muster_bmc::order::{Ending, Fence, NoTurn, carry_out};
 use muster_raft::Cluster;
 use muster_storage::command::{Claimant, PowerCommand};
 use muster_storage::model::{
@@ -138,19 +138,13 @@ async fn work(
     let mut fence = Quorum {
         cluster: &cluster,
         by,
-        foreign: None,
     };
     let ending = match controllers::target(&cluster, &machine) {
         Ok(target) => {
             let mut session = Session::new(target);
             let ending = carry_out(&mut session, &mut fence, (&power, &order), is_uefi).await;
             session.close().await;
-            ending.or(fence.foreign.take().map(|why| Ending {
-                phase: PowerPhase::Failed,
-                why,
-                status: None,
-                problem: None,
-            }))
+            ending
         }
         Err(problem) => Some(Ending {
             phase: PowerPhase::Failed,
@@ -207,27 +201,21 @@ async fn work(
 struct Quorum<'a> {
     cluster: &'a Cluster,
     by: Claimant,
-    /// Why the order never gets its first turn: the controller is that of another machine.
-    foreign: Option<String>,
 }
 
 impl Fence for Quorum<'_> {
-    async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> bool {
-        if self.by.turn.is_none() {
-            self.foreign = self
-                .cluster
-                .read(|state| state.foreign_controller_as(self.by.machine, identity));
-        }
+    async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> Result<(), NoTurn> {
         let take = PowerCommand::Take {
             by: self.by,
             step,
             identity: identity.clone(),
         };
         let proposed = self.cluster.propose(self.cluster.own_proposal(take.into()));
-        match timeout(Duration::from_secs(Turn::SEND_SECS), proposed).await {
-            Ok(Ok(outcome)) if outcome.result.is_ok() => self.by.turn.replace(outcome.revision),
-            _ => return false,
+        let Ok(Ok(outcome)) = timeout(Duration::from_secs(Turn::SEND_SECS), proposed).await else {
+            return Err(NoTurn::NotNow);
         };
-        true
+        outcome.result?;
+        self.by.turn = Some(outcome.revision);
+        Ok(())
     }
 }

@@ -4,12 +4,15 @@
 use std::time::Duration;
 
 use muster_raft::{Cluster, VouchedByAll};
-use muster_storage::command::DiscoveryCommand;
+use muster_storage::command::{DiscoveryCommand, JobCommand};
 use muster_storage::{Command, NodeId, State, Timestamp};
 use tokio_util::sync::CancellationToken;
 
 /// Time between two checks.
 const TICK: Duration = Duration::from_secs(1);
+
+/// After an outage, no step times out for so long. Agents pause for up to 25 s between their calls.
+const STEADY: Duration = Duration::from_secs(45);
 
 /// Stalled boots that are reported at a time: an outage may have stalled a whole hall.
 const STALLED_MAX: usize = 64;
@@ -25,6 +28,8 @@ pub struct LeaderView {
     pub vouched_by_all: VouchedByAll,
     /// Whether the versions of all members are known for certain.
     pub binaries_sure: bool,
+    /// Whether this node has led a quorum for long enough that all agents have got through.
+    pub is_steady: bool,
 }
 
 impl LeaderView {
@@ -35,6 +40,7 @@ impl LeaderView {
             behind: None,
             vouched_by_all: VouchedByAll::default(),
             binaries_sure: false,
+            is_steady: false,
         }
     }
 }
@@ -60,19 +66,27 @@ pub fn plan(state: &State, leader: NodeId, view: LeaderView) -> Vec<Command> {
     let unseen = state
         .has_unseen(now)
         .then(|| DiscoveryCommand::Expire.into());
-    leases.chain(stalled).chain(unseen).chain(raise).collect()
+    let jobs = (view.is_steady && state.has_jobs_to_tidy(now)).then(|| JobCommand::Tidy.into());
+    leases
+        .chain(stalled)
+        .chain(unseen)
+        .chain(jobs)
+        .chain(raise)
+        .collect()
 }
 
 /// Proposes the commands of [`plan`] every second, while this node leads.
 pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut led_since = tokio::time::Instant::now();
     loop {
         tokio::select! {
             () = shutdown.cancelled() => return,
             _ = ticks.tick() => {}
         }
         if !(cluster.is_leader() && cluster.has_quorum()) {
+            led_since = tokio::time::Instant::now();
             continue;
         }
         let view = LeaderView {
@@ -80,6 +94,7 @@ pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
             behind: cluster.time_behind(),
             vouched_by_all: cluster.vouched_by_all(),
             binaries_sure: cluster.binaries_unsure().is_none(),
+            is_steady: led_since.elapsed() >= STEADY,
         };
         let commands = cluster.read(|state| plan(state, cluster.node_id(), view));
         for command in commands {

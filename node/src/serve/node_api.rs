@@ -12,6 +12,7 @@ use muster_types::leases::DhcpStory;
 use muster_types::values::Fields;
 use serde_json::Value;
 
+use crate::agents::LiveLogs;
 use crate::doctor::site::Inspector;
 use crate::minority::Minority;
 use crate::recent_log::RecentLog;
@@ -28,6 +29,8 @@ pub struct NodeApi {
     pub minority: Minority,
     /// The last lines of the log.
     pub log: RecentLog,
+    /// The logs of running scripts.
+    pub step_logs: LiveLogs,
     /// Gathers what the doctor needs.
     pub inspector: Inspector,
 }
@@ -50,6 +53,9 @@ impl NodeApi {
             }
             Question::Metrics => Ok(self.metrics().into()),
             Question::Log => Ok(self.log.lines().into()),
+            Question::StepLog { start, offset } => Ok(muster_types::values::to_json(
+                &self.step_logs.piece(start, offset),
+            )),
             Question::Fail { how } => {
                 fault_injection::carry_out(&self.cluster, how).await?;
                 Ok(Value::Null)

@@ -65,13 +65,14 @@ pub(super) async fn run(cluster: Cluster) {
     }
 }
 
-/// The digests of the artifacts and of the files of the journal.
+/// The digests of the artifacts, of the files of the journal, and of the logs of jobs.
 fn referenced(state: &State) -> BTreeSet<Sha256> {
     let artifacts = state.all::<Artifact>();
     let journal = state.all_journal_files().map(|file| file.sha256);
     artifacts
         .map(|artifact| artifact.sha256)
         .chain(journal)
+        .chain(state.logs())
         .collect()
 }
 

@@ -79,6 +79,10 @@ impl Sample<'_> {
     /// The object with another value for a field. Null leaves the field out.
     fn with(&self, name: &str, value: &Value) -> Value {
         let mut object = self.object.clone();
+        if self.pointer.ends_with("/steps/0") {
+            // The step may name the workflow of the example, which cannot run itself.
+            object["name"] = "outer".into();
+        }
         let fields = object
             .pointer_mut(&self.pointer)
             .unwrap()
@@ -96,6 +100,19 @@ impl Sample<'_> {
                     }
                     .to_owned(),
                     "x".into(),
+                );
+            }
+        }
+        if self.pointer.ends_with("/steps/0") {
+            // A step does exactly one thing, and only some have a time-out.
+            let things = [
+                "task", "workflow", "install", "boot", "reboot", "power", "approve",
+            ];
+            fields.retain(|name, _| !things.contains(&name.as_str()));
+            if !things.contains(&name) || value.is_null() || *value == false {
+                fields.insert(
+                    if name == "boot" { "install" } else { "boot" }.to_owned(),
+                    "rescue".into(),
                 );
             }
         }

@@ -19,3 +19,6 @@ pub const ADMIN: &str = "admin";
 
 /// The first schema with roles and the journal.
 pub const SCHEMA: u16 = 4;
+
+/// The field in rules that stands for the jobs and the agents of a machine.
+pub const JOBS: &str = "job";

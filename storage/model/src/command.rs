@@ -1,8 +1,10 @@
 //! Writes: the commands that can be proposed, and the entries of the log.
 
+mod jobs;
 mod machines;
 mod outcome;
 
+pub use jobs::{Admission, JobCommand, JobOrder, Steering, StepReport};
 pub use machines::{Claimant, DiscoveryCommand, PowerCommand};
 pub use outcome::{Effect, Outcome, Rejection, TokenUse};
 
@@ -406,6 +408,14 @@ pub enum Command {
     Power(Box<PowerCommand>),
     /// Stores what agents say, and what becomes of machines that nobody knows.
     Discovery(Box<DiscoveryCommand>),
+    /// A write about a job or an agent.
+    Job(Box<JobCommand>),
+}
+
+impl From<JobCommand> for Command {
+    fn from(command: JobCommand) -> Self {
+        Self::Job(Box::new(command))
+    }
 }
 
 impl From<PowerCommand> for Command {

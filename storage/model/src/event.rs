@@ -5,8 +5,8 @@ use uuid::Uuid;
 
 use crate::command::Actor;
 use crate::{
-    Alert, BootReport, BootStep, Install, Lease, LeaseState, Lock, Mac, Member, Object, Power,
-    Revision, Timestamp,
+    Alert, BootReport, BootStep, Install, JobStatus, Lease, LeaseState, Lock, Mac, Member, Object,
+    Power, Revision, RunChange, Timestamp,
 };
 
 /// One change in the state, with the revision that made it.
@@ -80,11 +80,15 @@ pub enum Subject {
     Discovered(Mac),
     /// The hardware of the machine with this UUID.
     Hardware(Uuid),
+    /// A job.
+    Job(JobStatus),
+    /// One machine in a job.
+    Run(RunChange),
 }
 
 impl Subject {
     /// The words of [`Subject::kind`] for subjects that are not objects.
-    pub const OTHER_KINDS: [&str; 11] = [
+    pub const OTHER_KINDS: [&str; 13] = [
         "lease",
         "node",
         "report",
@@ -96,6 +100,8 @@ impl Subject {
         "power",
         "discovered",
         "hardware",
+        "job",
+        "run",
     ];
 
     /// The word for its kind, as in the API.
@@ -113,6 +119,8 @@ impl Subject {
             Self::Power(_) => "power",
             Self::Discovered(_) => "discovered",
             Self::Hardware(_) => "hardware",
+            Self::Job(_) => "job",
+            Self::Run(_) => "run",
         }
     }
 
@@ -131,6 +139,8 @@ impl Subject {
             Self::Power(power) => power.machine.to_string(),
             Self::Discovered(mac) => mac.to_string(),
             Self::Hardware(machine) => machine.to_string(),
+            Self::Job(status) => status.job.to_string(),
+            Self::Run(run) => run.machine.to_string(),
         }
     }
 }

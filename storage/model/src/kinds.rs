@@ -24,9 +24,11 @@ mod secrets;
 mod settings;
 mod size;
 mod subnet;
+mod task;
 mod template;
 mod user;
 mod webhook;
+mod workflow;
 
 pub use artifact::Artifact;
 pub use bootenv::{Bootenv, LOCAL, RenderedFile};
@@ -45,9 +47,11 @@ pub use role::Role;
 pub use secrets::{HIDDEN, Params, ParamsMut, SecretField};
 pub use settings::{ArtifactSettings, JournalSettings, Settings, Syslog};
 pub use subnet::{ConflictDetection, Match, Subnet, SubnetMode};
+pub use task::{Environment, Task};
 pub use template::Template;
 pub use user::{Identity, User};
 pub use webhook::{Webhook, WebhookFormat};
+pub use workflow::{Workflow, WorkflowStep};
 
 use std::fmt;
 use std::str::FromStr;
@@ -355,6 +359,8 @@ kinds! {
     Provider(Box<Provider>),
     Webhook(Webhook),
     Certificate(Certificate),
+    Task(Box<Task>),
+    Workflow(Workflow),
     DiscoveryRule(Box<DiscoveryRule>),
     Expected(Expected),
 }

@@ -21,20 +21,22 @@ pub use command::{
 pub use event::Change;
 pub use kinds::{
     Artifact, ArtifactSettings, BootFiles, Bootenv, Certificate, ConflictDetection, Content,
-    DiscoveryRule, Expected, HIDDEN, HardwareMatch, Identity, JournalSettings, Kind, LOCAL, Listed,
-    Machine, Match, Medium, Object, ObjectKind, Param, Params, ParamsMut, Profile, Provider,
-    Reference, RenderedFile, Reservation, Role, SecretField, Settings, Subnet, SubnetMode, Syslog,
-    Template, UnknownKind, User, Webhook, WebhookFormat, schema_of,
+    DiscoveryRule, Environment, Expected, HIDDEN, HardwareMatch, Identity, JournalSettings, Kind,
+    LOCAL, Listed, Machine, Match, Medium, Object, ObjectKind, Param, Params, ParamsMut, Profile,
+    Provider, Reference, RenderedFile, Reservation, Role, SecretField, Settings, Subnet,
+    SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook, WebhookFormat, Workflow,
+    WorkflowStep, schema_of,
 };
 pub use records::{
-    Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt, Batch, BmcCause,
-    BmcIdentity, BmcProblem, BootReport, BootStep, ClientKey, Discovered, Disk, DiskChoice, Ended,
-    FACTS_MAX, Fact, FormerMark, Hardware, HardwareChange, INSTALL_DISK, Identifier, Install,
-    InstallPhase, Inventory, JoinToken, Lease, LeaseRule, LeaseState, Lock, Mark, Member,
-    MemoryModule, NetworkCard, Part, Power, PowerAction, PowerOrder, PowerPhase, PowerState,
-    PowerStep, ProviderKeys, Reading, Record, Sealed, SealedKey, Seen, Served, Session, SetName,
-    Sighting, Status, Step, Tally, Timeline, Token, Trouble, Turn, UnderWay, Verdict, printable,
-    real_serial, real_uuid,
+    AgentProcess, Agents, Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt,
+    Batch, BmcCause, BmcIdentity, BmcProblem, BootReport, BootStep, ClientKey, Credential,
+    Discovered, Disk, DiskChoice, Ended, FACTS_MAX, Fact, FormerMark, Hardware, HardwareChange,
+    INSTALL_DISK, Identifier, Install, InstallPhase, Inventory, Job, JobPhase, JobStatus, JobStep,
+    JoinToken, Lease, LeaseRule, LeaseState, Lock, Log, Mark, Member, MemoryModule, NetworkCard,
+    Output, OutputValue, Part, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep,
+    ProviderKeys, Reading, Record, Run, RunChange, RunPhase, Sealed, SealedKey, Seen, Sequel,
+    Served, Session, SetName, Sighting, Start, Status, Step, StepOutcome, StepResult, Tally,
+    Timeline, Token, Trouble, Turn, UnderWay, Verdict, Work, printable, real_serial, real_uuid,
 };
 pub use state::State;
 pub use values::{

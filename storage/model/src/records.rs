@@ -1,4 +1,4 @@
-//! What the cluster stores besides objects: nodes, leases, installs, power, hardware, timelines, tokens and keys.
+//! What the cluster stores besides objects: nodes, leases, installs, jobs, power, hardware, timelines, tokens and keys.
 
 /// Gives the variants of an enum the words that people read.
 macro_rules! words {
@@ -11,11 +11,13 @@ macro_rules! words {
     };
 }
 
+mod agent;
 mod alert;
 mod applied;
 mod discovery;
 mod hardware;
 mod install;
+mod job;
 mod lease;
 mod member;
 mod power;
@@ -23,6 +25,7 @@ mod sealed;
 mod timeline;
 mod token;
 
+pub use agent::{AgentProcess, Agents, Credential};
 pub use alert::{Alert, Trouble};
 pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
 pub use discovery::{Discovered, FormerMark, HardwareChange, Inventory, Sighting, Tally};
@@ -32,6 +35,10 @@ pub use hardware::{
 };
 pub use install::{
     Attempt, BootReport, Ended, Install, InstallPhase, Lock, Served, Status, Verdict,
+};
+pub use job::{
+    Job, JobPhase, JobStatus, JobStep, Log, Output, OutputValue, Run, RunChange, RunPhase, Sequel,
+    Start, StepOutcome, StepResult, Work,
 };
 pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
 pub use member::{Identifier, JoinToken, Member};

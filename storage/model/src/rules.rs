@@ -107,3 +107,15 @@ pub fn is_host(text: &str) -> bool {
     };
     text.parse::<std::net::IpAddr>().is_ok() || text.len() <= 253 && text.split('.').all(is_label)
 }
+
+/// Checks a time-out. A burn-in takes days.
+pub fn check_timeout(field: &str, secs: Option<u32>) -> Result<(), Rejection> {
+    const SECS_MAX: u32 = 30 * 24 * 3600;
+    match secs.is_none_or(|it| (1..=SECS_MAX).contains(&it)) {
+        true => Ok(()),
+        false => Err(invalid(
+            field,
+            &format!("must be 1 to {SECS_MAX} (30 days)"),
+        )),
+    }
+}

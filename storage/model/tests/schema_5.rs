@@ -135,3 +135,22 @@ fn a_role_names_the_kinds_of_discovery_only_when_all_nodes_know_them() {
         assert_eq!(result.is_ok(), is_stored, "{result:?}");
     }
 }
+
+#[test]
+fn tasks_and_the_role_that_runs_them_come_with_schema_5() {
+    use serde_json::json;
+    for (kind, fields) in [
+        (
+            "role",
+            json!({"name": "r", "rules": [{"verbs": ["read"], "kinds": ["tasks", "workflows"]}]}),
+        ),
+        ("user", json!({"name": "eve", "roles": ["operator:jobs"]})),
+        ("task", json!({"name": "t", "script": "true"})),
+    ] {
+        for schema in [4, 5] {
+            let kind: muster_model::ObjectKind = kind.parse().unwrap();
+            let result = world(schema).put(kind.read(fields.clone()).unwrap()).result;
+            assert_eq!(result.is_ok(), schema == 5, "{kind}: {result:?}");
+        }
+    }
+}

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tera::{Context, ErrorKind, Tera};
 
 use super::context::PARAMS;
-use super::engine::engine;
+use super::engine::{NOT_DEFINED, engine};
 use super::{SharedSet, limits};
 
 /// An error in a template, and its place.
@@ -30,6 +30,9 @@ pub struct Problem {
     pub message: String,
     /// The param that has no value.
     pub param: Option<String>,
+    /// Whether it is `medium`, or a part of it, that has no value.
+    #[serde(default)]
+    pub lacks_medium: bool,
     /// Whether this text was not rendered at all, because others used up the time.
     #[serde(default)]
     pub unreached: bool,
@@ -124,7 +127,13 @@ impl Problem {
         text: Option<&str>,
         lacking: &BTreeMap<String, &'static str>,
     ) -> Self {
-        let range = self.range.take();
+        let mut range = self.range.take().map(|it| *it);
+        if self.message == NOT_DEFINED {
+            range = text
+                .zip(range.as_ref())
+                .and_then(|(text, it)| input_of_filter(text, it.start))
+                .or(range);
+        }
         let Some(expression) = text
             .zip(range)
             .and_then(|(text, range)| path_at(text, &range))
@@ -135,9 +144,11 @@ impl Problem {
             return self;
         }
         self.message = format!("`{expression}`: {}", self.message);
-        if self.message.contains("defined")
-            && let Some(name) = param_in(expression)
-        {
+        if !self.message.contains("defined") {
+            return self;
+        }
+        self.lacks_medium = expression.split(['.', '[']).next() == Some("medium");
+        if let Some(name) = param_in(expression) {
             if let Some(why) = lacking.get(name) {
                 let _ = write!(self.message, "; param `{name}` {why}");
             }
@@ -174,6 +185,15 @@ fn path_at<'a>(text: &'a str, range: &Range<usize>) -> Option<&'a str> {
     let path = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
     let start = before.trim_end_matches(path).len();
     Some(text.get(start..range.end)?.trim())
+}
+
+/// The path before the `|` of the filter that begins at this place.
+fn input_of_filter(text: &str, filter: usize) -> Option<Range<usize>> {
+    let before = text.get(..filter)?.trim_end().strip_suffix('|')?.trim_end();
+    let start = before
+        .trim_end_matches(|c: char| c.is_alphanumeric() || "_-.[]\"'".contains(c))
+        .len();
+    (start < before.len()).then_some(start..before.len())
 }
 
 /// The name of the param in `params.NAME…` or `params["NAME"]…`.

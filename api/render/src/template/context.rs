@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use muster_input::params::netplan;
-use muster_raft::{Cluster, Keyring, Peer, Purpose};
+use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::model::{Bootenv, HIDDEN, Machine, Medium, Member, Sealed};
 use muster_storage::state::{Kept, ParamValue};
@@ -43,7 +43,7 @@ impl NodeView {
     }
 
     /// Base URL of the TLS port, without a slash at the end.
-    fn https_url(&self, state: &State) -> Option<String> {
+    pub(crate) fn https_url(&self, state: &State) -> Option<String> {
         let port = state.member_named(&self.name)?.api_port;
         Some(format!("https://{}", SocketAddr::new(self.address, port)))
     }
@@ -142,16 +142,10 @@ pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<No
     peers.retain(|peer| peer.live || peer.own);
     peers.sort_by_key(|peer| (peer.draining, !peer.own, peer.id));
     let views: Vec<NodeView> = cluster.read(|state| {
-        let network = client.and_then(|client| match client.to_canonical() {
-            IpAddr::V4(client) => Some(&state.subnet_with(&[client], client)?.cidr),
-            IpAddr::V6(_) => None,
-        });
-        let reached_at = |peer: &Peer| {
-            let there = state.member(peer.id)?.address_in(network?)?;
-            Some(IpAddr::V4(there))
-        };
         let views = peers.into_iter().map(|peer| NodeView {
-            address: reached_at(&peer).unwrap_or(peer.address),
+            address: state
+                .member(peer.id)
+                .map_or(peer.address, |it| reached_at(state, it, client)),
             name: peer.name,
             boot_port: peer.boot_port,
         });
@@ -165,6 +159,15 @@ pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<No
         boot_port: 0,
     });
     (this, views)
+}
+
+/// The address of a member in the network of a client, or else the one that it advertises.
+pub(crate) fn reached_at(state: &State, member: &Member, client: Option<IpAddr>) -> IpAddr {
+    let there = client.and_then(|client| match client.to_canonical() {
+        IpAddr::V4(client) => member.address_in(&state.subnet_with(&[client], client)?.cidr),
+        IpAddr::V6(_) => None,
+    });
+    there.map_or(member.address, IpAddr::V4)
 }
 
 /// For whom, and from which node, a template is rendered.
@@ -223,6 +226,17 @@ impl RenderContext<'_> {
                 .or_else(|| state.arch_of(self.machine));
             value["arch"] = json!(arch.unwrap_or_default());
             variables.insert("machine".to_owned(), value);
+            let token = self
+                .token
+                .as_deref()
+                .unwrap_or(crate::machine_token::HIDDEN);
+            let command = |verb| crate::agent::command(state, machine, &self.nodes, token, verb);
+            if let Some((install, start)) = command("install --later").zip(command("start")) {
+                variables.insert(
+                    "agent".to_owned(),
+                    json!({"install": install, "start": start}),
+                );
+            }
         }
         if let Some(cluster) = state.cluster() {
             variables.insert("ca".to_owned(), cluster.ca_pem.as_str().into());

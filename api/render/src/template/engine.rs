@@ -147,10 +147,13 @@ fn json(value: tera::Value, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
         .map_err(|error| tera::Error::chain("the value cannot be written as JSON", error))
 }
 
+/// What a filter says of an input that does not exist.
+pub(super) const NOT_DEFINED: &str = "the value is not defined";
+
 /// The value as one word of a POSIX shell.
 fn shell(value: tera::Value, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
     if value.is_undefined() {
-        return Err(tera::Error::message("the value is not defined"));
+        return Err(tera::Error::message(NOT_DEFINED));
     }
     Ok(format!("'{}'", value.to_string().replace('\'', r"'\''")))
 }

@@ -1,6 +1,6 @@
 //! Who may read an event or an act: whoever may read the thing that it is about.
 
-use muster_storage::access::{Rights, Scope, Target};
+use muster_storage::access::{JOBS, Rights, Scope, Target};
 use muster_storage::event::Subject;
 use muster_storage::journal::Act;
 use muster_storage::model::{Object, ObjectKind, Trouble};
@@ -52,12 +52,15 @@ pub fn subject(
         Subject::Lock(it) => part(it.machine, LOCKED),
         Subject::Power(it) => part(it.machine, POWER),
         Subject::Hardware(machine) => part(*machine, HARDWARE),
+        Subject::Job(it) => rights.sees_job(state, it.job),
+        Subject::Run(it) => part(it.machine, JOBS),
         Subject::Discovered(_) => all(rights, Scope::MACHINES),
         Subject::Report(it) => part(it.machine, "report"),
         Subject::Step(it) => part(it.machine, TIMELINE),
         Subject::Alert(alert) => match &alert.trouble {
             Trouble::InstallFailed { machine, .. } => part(*machine, INSTALL),
             Trouble::PowerFailed { machine, .. } => part(*machine, POWER),
+            Trouble::JobPaused { machine, .. } => part(*machine, JOBS),
             Trouble::BootStalled { machine, .. } => part(*machine, TIMELINE),
             // They name clients.
             Trouble::ForeignServer { .. } | Trouble::AddressInUse { .. } => {
@@ -91,6 +94,7 @@ pub fn act(rights: &Rights, state: &State, act: &Act) -> bool {
         // The act has the name and the labels of the machine, even if that was deleted since.
         ("install", _) => field(rights, &target(Scope::MACHINES), INSTALL),
         ("power", _) => field(rights, &target(Scope::MACHINES), POWER),
+        ("run" | "agent", _) => field(rights, &target(Scope::MACHINES), JOBS),
         ("lock", _) => field(rights, &target(Scope::MACHINES), LOCKED),
         (_, Some(about)) => subject(rights, state, about, Value::Null).is_some(),
         ("secret", None) => all(rights, Scope::Audit) && rights.sees(&target(Scope::MACHINES)),
@@ -104,7 +108,8 @@ pub fn act(rights: &Rights, state: &State, act: &Act) -> bool {
 /// What events of a kind can be about.
 pub fn scopes_of(kind: &str) -> Vec<Scope> {
     match kind {
-        "install" | "lock" | "report" | "step" | "power" | "discovered" | "hardware" => {
+        "install" | "lock" | "report" | "step" | "power" | "discovered" | "hardware" | "job"
+        | "run" | "agent" => {
             vec![Scope::MACHINES]
         }
         "alert" => vec![

@@ -42,7 +42,7 @@ const IDLE_PAUSE: std::time::Duration = std::time::Duration::from_millis(100);
 const STEPS_SINCE: u16 = 3;
 
 /// The kinds of events that can be about a machine.
-const OF_MACHINES: [&str; 10] = [
+const OF_MACHINES: [&str; 11] = [
     "machine",
     "reservation",
     "lease",
@@ -53,6 +53,7 @@ const OF_MACHINES: [&str; 10] = [
     "step",
     "power",
     "hardware",
+    "run",
 ];
 
 pub fn bind(handlers: &mut Handlers) {
@@ -394,13 +395,15 @@ fn machine_of(subject: &Subject) -> Option<Uuid> {
         Subject::Lock(it) => Some(it.machine),
         Subject::Step(it) => Some(it.machine),
         Subject::Power(it) => Some(it.machine),
+        Subject::Run(it) => Some(it.machine),
         Subject::Hardware(machine) => Some(*machine),
         Subject::Alert(alert) => match alert.trouble {
             Trouble::InstallFailed { machine, .. }
             | Trouble::BootStalled { machine, .. }
+            | Trouble::JobPaused { machine, .. }
             | Trouble::PowerFailed { machine, .. } => Some(machine),
             _ => None,
         },
-        Subject::Member(_) | Subject::Schema(_) | Subject::Discovered(_) => None,
+        Subject::Member(_) | Subject::Schema(_) | Subject::Discovered(_) | Subject::Job(_) => None,
     }
 }

@@ -169,7 +169,7 @@ async fn rendered(
                     "; params, templates and media that you may not read are left out";
                 return Problem::from(problem);
             }
-            let is_of_medium = problem.message.contains("medium");
+            let is_of_medium = problem.lacks_medium;
             let mut problem = Problem::from(problem);
             match app.cluster.read(|state| lacks_medium(state, machine, name)) {
                 Some(why) if is_of_medium => {

@@ -127,11 +127,13 @@ fn in_path(name: &str, route: &Route) -> Value {
         None if is_of_discovered(route) => {
             "The MAC, serial, address or suggested name of the machine".to_owned()
         }
+        None if tag(route) == "jobs" => "The number of the job".to_owned(),
         None => format!("The {name} of the {}", tag(route).trim_end_matches('s')),
     };
     let example = match (resource, name) {
         (Some(resource), _) => example_key(resource),
         (None, _) if tag(route) == "tokens" => "3fa85f6457174562".into(),
+        (None, _) if tag(route) == "jobs" => "7".into(),
         (None, _) if tag(route) == "content" => "debian-12".into(),
         (None, _) if is_of_discovered(route) => "52:54:00:00:00:57".into(),
         (None, "id") => "9d3f6b20-51c8-4e7a-b2d4-7a0c8e5f1936".into(),

@@ -117,6 +117,11 @@ impl DryRun {
         self.0.lock().copy = Some(copy);
     }
 
+    /// Reads the copy, if something was written.
+    pub fn read<T>(&self, read: impl FnOnce(&State) -> T) -> Option<T> {
+        self.0.lock().copy.as_ref().map(|it| read(it.state()))
+    }
+
     /// Adds warnings to the answer.
     pub fn warn(&self, texts: Vec<String>) {
         self.0.lock().warnings.extend(texts);

@@ -165,14 +165,46 @@ pub async fn before_install(
     bootenv: &str,
     Force { force }: Force,
 ) -> Result<Option<Report>, Problem> {
+    // The order itself is refused if the bootenv does not exist or does not install anything.
+    if force
+        || !app
+            .cluster
+            .read(|state| state.bootenv(bootenv).is_some_and(|it| it.installs))
+    {
+        return Ok(None);
+    }
+    let Some((machine, problems, tried)) = try_bootenv(app, rights, machine, bootenv).await? else {
+        return Ok(None);
+    };
+    let told = problems.get(..TOLD_MAX).unwrap_or(&problems);
+    let reasons = match told {
+        [] => {
+            let concerned = tried.machines;
+            return Ok(Some(Report { tried, concerned }));
+        }
+        [only] => format!(" {only}; fix this"),
+        several => format!("\n  - {}\nfix these", several.join("\n  - ")),
+    };
+    let detail = format!(
+        "machine `{machine}` could not boot bootenv `{bootenv}`:{reasons}, or repeat the order with force"
+    );
+    Err(Problem::new("unrenderable", detail).with("problems", json!(told)))
+}
+
+/// The name of a machine, why it could not boot a bootenv, and what was tried. `None` if either does not exist.
+pub async fn try_bootenv(
+    app: &App,
+    rights: &Rights,
+    machine: Uuid,
+    bootenv: &str,
+) -> Result<Option<(String, Vec<String>, Tried)>, Problem> {
     let cases = Cases::new(app);
     let prepared = app.cluster.read(|state| {
         let machine = Machine {
             bootenv: bootenv.to_owned(),
             ..state.machine_with_uuid(machine)?.clone()
         };
-        // The order itself is refused if the bootenv does not exist or does not install anything.
-        let bootenv = state.bootenv(bootenv).filter(|bootenv| bootenv.installs)?;
+        let bootenv = state.bootenv(bootenv)?;
         let mut missing = state.lacking(bootenv, Some(&machine));
         let medium = state.medium_of(&bootenv.name, Some(&machine));
         missing.extend(medium.and_then(outdated));
@@ -181,6 +213,7 @@ pub async fn before_install(
         }
         let choice = state
             .inventory(machine.uuid)
+            .filter(|_| bootenv.installs)
             .map(|it| state.disk_choice(&machine, &bootenv.name, &it.sighting));
         if let Some(DiskChoice::Stops(why)) = choice {
             let sees = visible::site(rights) || insight::sees_texts(rights, state, &machine);
@@ -207,7 +240,7 @@ pub async fn before_install(
         let texts = cases.of(&Overlay::none(state), vec![&machine]);
         Some((machine.name, missing, texts, explains))
     });
-    let Some((machine, missing, texts, explains)) = prepared.filter(|_| !force) else {
+    let Some((machine, missing, texts, explains)) = prepared else {
         return Ok(None);
     };
     let mut tried = try_out(texts).await;
@@ -223,19 +256,7 @@ pub async fn before_install(
     }
     let failures = tried.failures.iter().map(Failure::for_machine);
     let problems: Vec<String> = missing.into_iter().chain(failures).collect();
-    let told = problems.get(..TOLD_MAX).unwrap_or(&problems);
-    let reasons = match told {
-        [] => {
-            let concerned = tried.machines;
-            return Ok(Some(Report { tried, concerned }));
-        }
-        [only] => format!(" {only}; fix this"),
-        several => format!("\n  - {}\nfix these", several.join("\n  - ")),
-    };
-    let detail = format!(
-        "machine `{machine}` could not boot bootenv `{bootenv}`:{reasons}, or repeat the order with force"
-    );
-    Err(Problem::new("unrenderable", detail).with("problems", json!(told)))
+    Ok(Some((machine, problems, tried)))
 }
 
 /// Why an installer would not work with its mirror, and the command that fetches a newer one.

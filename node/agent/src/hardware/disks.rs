@@ -14,6 +14,19 @@ const ENDS: u64 = 4 << 20;
 /// At how many places between the ends a disk is read, and how many bytes at each. Somebody may have erased only the ends.
 const SAMPLES: (u64, u64) = (128, 64 << 10);
 
+/// Fibre Channel and iSCSI show in the path of a disk. NVMe names the transport of each of its controllers.
+fn is_remote(disk: &Path) -> bool {
+    let path = fs::canonicalize(disk).unwrap_or_default();
+    let controllers = entries(disk.join("device"))
+        .into_iter()
+        .chain([disk.join("device")]);
+    let mut transports = controllers.map(|it| text(it.join("transport")));
+    ["/rport-", "/session"]
+        .iter()
+        .any(|it| path.to_string_lossy().contains(it))
+        || transports.any(|it| ["tcp", "rdma", "fc"].contains(&&*it))
+}
+
 /// The disks. Those that are `known` are not read again.
 pub fn read(root: &Path, known: &[Disk]) -> Vec<Disk> {
     let disk = |path: &Path| {
@@ -50,6 +63,7 @@ pub fn read(root: &Path, known: &[Disk]) -> Vec<Disk> {
             rotational: fact("queue/rotational") == "1",
             removable: fact("removable") == "1"
                 || fs::canonicalize(path).is_ok_and(|it| it.to_string_lossy().contains("/usb")),
+            remote: is_remote(path),
             blank: false,
             name,
         };

@@ -118,3 +118,35 @@ fn memory_is_the_sum_of_its_modules() {
         ("A1", "4A1F")
     );
 }
+
+#[test]
+fn disks_behind_a_network_or_usb_are_known() {
+    let root = tempfile::tempdir().unwrap();
+    let root = root.path();
+    fs::create_dir_all(root.join("sys/block")).unwrap();
+    for (name, bus) in [
+        ("sda", "ata1/host0"),
+        ("sdb", "host1/rport-1:0-0"),
+        ("sdc", "host2/session1"),
+        ("sdd", "usb1/1-1"),
+    ] {
+        let device = root.join("sys/devices").join(bus).join(name);
+        fs::create_dir_all(&device).unwrap();
+        std::os::unix::fs::symlink(device, root.join("sys/block").join(name)).unwrap();
+        disk(root, name, &[]);
+    }
+    for (name, transport) in [("nvme0n1", "pcie\n"), ("nvme1n1", "tcp\n")] {
+        disk(root, name, &[]);
+        put(
+            root,
+            &format!("sys/block/{name}/device/transport"),
+            transport,
+        );
+    }
+    let disks = super::read(root).disks;
+    let own = disks.iter().filter(|it| !it.remote && !it.removable);
+    assert_eq!(
+        (disks.len(), Vec::from_iter(own.map(|it| it.name.as_str()))),
+        (6, vec!["nvme0n1", "sda"])
+    );
+}

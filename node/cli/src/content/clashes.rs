@@ -28,7 +28,9 @@ fn renaming(text: &str) -> Result<(String, String), String> {
         let kind: ObjectKind = kind.parse().ok()?;
         Some((format!("{kind}/{old}"), new.to_owned()))
     });
-    parts.ok_or_else(|| "write KIND/NAME=NEW, where KIND is bootenv, template or param".to_owned())
+    parts.ok_or_else(|| {
+        "write KIND/NAME=NEW, where KIND is bootenv, template, param, task or workflow".to_owned()
+    })
 }
 
 impl Choices {
@@ -54,7 +56,7 @@ impl Choices {
     }
 }
 
-/// The params, templates and bootenvs of the cluster.
+/// The objects of the cluster that are of kinds that content has.
 struct Taken(BTreeMap<(ObjectKind, String), Value>);
 
 impl Taken {
@@ -64,15 +66,16 @@ impl Taken {
             (ObjectKind::Param, "name,secure"),
             (ObjectKind::Template, "name,contents"),
             (ObjectKind::Bootenv, "name"),
+            (ObjectKind::Task, "name"),
+            (ObjectKind::Workflow, "name"),
         ] {
-            let call = search(kind.plural(), None);
-            for item in pages(
-                context,
-                call.query("fields", format!("{fields},owned_by")),
-                None,
-            )
-            .await?
-            {
+            let call = search(kind.plural(), None).query("fields", format!("{fields},owned_by"));
+            let items = match pages(context, call, None).await {
+                // Older nodes have no tasks, and not everybody may read them. A clash is refused all the same.
+                Err(_) if matches!(kind, ObjectKind::Task | ObjectKind::Workflow) => Vec::new(),
+                items => items?,
+            };
+            for item in items {
                 let name = item["name"].as_str().unwrap_or_default().to_owned();
                 taken.insert((kind, name), item);
             }

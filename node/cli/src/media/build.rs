@@ -89,7 +89,10 @@ pub fn make(
         Recipe::Discovery => "discovery",
     });
     match (recipe, &options.agent) {
-        (Recipe::Discovery, given) => drop(command.env("AGENT", agent(given.as_deref())?)),
+        (Recipe::Discovery, given) => drop(command.env(
+            "AGENT",
+            agent(given.as_deref()).ok_or_else(|| Error::Usage(NO_AGENT.to_owned()))?,
+        )),
         (_, Some(_)) => {
             return Err(Error::Usage(
                 "only the discovery system has an agent; leave out --agent".to_owned(),
@@ -111,8 +114,10 @@ pub fn make(
     }
 }
 
+const NO_AGENT: &str = "the agent is not there; run `make agent` in a clone of Muster, then add --agent target/bin/muster-agent";
+
 /// The absolute path of the agent.
-fn agent(given: Option<&Path>) -> Result<PathBuf, Error> {
+pub fn agent(given: Option<&Path>) -> Option<PathBuf> {
     let beside = std::env::current_exe()
         .ok()
         .map(|it| it.with_file_name("muster-agent"));
@@ -120,13 +125,7 @@ fn agent(given: Option<&Path>) -> Result<PathBuf, Error> {
         .into_iter()
         .chain([PACKAGED_AGENT.into()])
         .find(|it| it.is_file());
-    let found = given
-        .map(Path::to_owned)
-        .or(usual)
-        .and_then(|it| it.canonicalize().ok());
-    found.ok_or_else(|| {
-        Error::Usage("the agent is not there; run `make agent` in a clone of Muster, then add --agent target/bin/muster-agent".to_owned())
-    })
+    given.map(Path::to_owned).or(usual)?.canonicalize().ok()
 }
 
 /// The absolute path of the user's image, which no tool takes for a flag or a URL.

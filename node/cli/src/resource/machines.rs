@@ -48,6 +48,10 @@ pub enum MachineVerb {
     /// The command says how it has read each column. An empty cell changes nothing. If a row is wrong, nothing is
     /// written.
     Import(import::ImportOptions),
+    /// Print the shell command that installs the agent on a running machine.
+    ///
+    /// Its token works once, for a day. The machine can be a virtual one.
+    Enroll(crate::jobs::agent::EnrollOptions),
     /// What can be done with machines that nobody knows.
     #[command(flatten)]
     Discovery(discovered::DiscoveryVerb),
@@ -143,6 +147,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Object(verb) => super::run(context, ObjectKind::Machine, verb).await,
         MachineVerb::Install(options) => install::run(context, options).await,
         MachineVerb::Power(verb) => power::run(context, verb).await,
+        MachineVerb::Enroll(options) => crate::jobs::agent::enroll(context, options).await,
         MachineVerb::Bmc(verb) => bmc::run(context, verb).await,
         MachineVerb::Import(options) => import::run(context, options).await,
         MachineVerb::Discovery(verb) => discovered::run(context, verb).await,

@@ -198,6 +198,24 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
     let whole = state.revision();
     Some(match row {
         Row::Event(_) | Row::Tail(_) => return None,
+        Row::Job(job) => (
+            whole,
+            "job".into(),
+            to_json(&view::job(state, &job, state.job(job.id)?.1)),
+        ),
+        // The row of the job shows it.
+        Row::JobStatus(_) => return None,
+        Row::Run(run) => (whole, "run".into(), json!(run)),
+        Row::Output(it) => (
+            whole,
+            "output".into(),
+            json!({"job": it.job, "machine": it.machine, "name": it.name, "value": SEALED}),
+        ),
+        Row::Agents(it) => (
+            whole,
+            "agents".into(),
+            json!({"machine": it.machine, "system": it.system.map(|_| SEALED), "memory": it.memory.map(|_| SEALED)}),
+        ),
         Row::JournalFile(file) => (whole, "journal_file".into(), json!(file)),
         Row::Delivery(delivery) => (whole, "delivery".into(), json!(delivery)),
         Row::ProviderKeys(keys) => (whole, "provider_keys".into(), json!(keys)),

@@ -1,4 +1,4 @@
-//! What keeps machines from being switched or discovered.
+//! What keeps machines from being switched or discovered, and jobs from going on.
 
 use muster_storage::state::DISCOVERED_MAX;
 
@@ -15,7 +15,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         warning(
             "power",
             finding,
-            "it switches no machine, and applies no rule",
+            "it switches no machine, runs no job, and applies no rule",
             "make sure that the old cluster is gone, then run `muster cluster resume`",
         )
     });
@@ -76,6 +76,15 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
             "see `muster machines discovered`, and accept or forget some",
         )
     });
+    let jobs = facts.paused_jobs.iter().take(MANY).map(|(job, why)| {
+        let next = format!("see `muster jobs get {job}`, then retry, skip, resume or cancel it");
+        warning(
+            "jobs",
+            format!("job {job} is paused: {why}"),
+            "its machines take no other job and no install",
+            &next,
+        )
+    });
     paused
         .into_iter()
         .chain(problems)
@@ -83,5 +92,6 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(without_medium)
         .chain(idle)
         .chain(full)
+        .chain(jobs)
         .collect()
 }

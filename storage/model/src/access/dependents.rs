@@ -82,6 +82,34 @@ impl<'a> Dependents<'a> {
         }
         Some(machines)
     }
+
+    /// The tasks whose scripts may include a template, however indirectly.
+    pub fn tasks(&self, template: &str) -> Vec<&'a Object> {
+        let users = |name: &str| {
+            self.users
+                .get(&(ObjectKind::Template, name.to_owned()))
+                .into_iter()
+                .flatten()
+        };
+        let (mut open, mut seen, mut tasks) = (
+            Vec::from_iter(users(template).chain(&self.computing)),
+            BTreeSet::new(),
+            Vec::new(),
+        );
+        let all = self
+            .state
+            .objects_after(ObjectKind::Task, None)
+            .map(|it| &it.object);
+        tasks.extend(all.filter(|it| computed_names(it).next().is_some()));
+        while let Some(object) = open.pop() {
+            match object {
+                Object::Task(_) => tasks.push(*object),
+                Object::Template(it) if seen.insert(&it.name) => open.extend(users(&it.name)),
+                _ => {}
+            }
+        }
+        tasks
+    }
 }
 
 fn objects(state: &State) -> impl Iterator<Item = &Object> {

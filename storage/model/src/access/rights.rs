@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use super::rule::{Rule, Verb};
 use super::target::{Scope, Target};
-use super::{ADMIN, SCHEMA};
+use super::{ADMIN, JOBS, SCHEMA};
 use crate::{Listed as _, Object, ObjectKind, Provider, Record, Role, Sha256, State, Token, User};
 
 /// What users other than `admin` may do until an upgrade is finalized.
@@ -136,10 +136,24 @@ impl Rights {
         self.may(Verb::Read, &target.any_field())
     }
 
+    /// Whether a job may be read. It belongs to its machines, and its texts may name any of them.
+    pub fn sees_job(&self, state: &State, job: u64) -> bool {
+        let reads = |target: Target<'_>| self.may(Verb::Read, &target.field(JOBS));
+        reads(Target::all(Scope::MACHINES))
+            || state.job(job).is_some()
+                && state.runs(job).all(|it| {
+                    state
+                        .machine_with_uuid(it.machine)
+                        .is_some_and(|it| reads(Target::machine(it)))
+                })
+    }
+
     /// Whether everything is allowed.
     pub fn is_administrator(&self) -> bool {
         Scope::all().all(|scope| self.may(Verb::Admin, &Target::all(scope)))
-            && self.may(Verb::Power, &Target::all(Scope::MACHINES))
+            && [Verb::Power, Verb::Run]
+                .into_iter()
+                .all(|verb| self.may(verb, &Target::all(Scope::MACHINES)))
     }
 
     /// Whether these are the rights of a token with roles of its own.

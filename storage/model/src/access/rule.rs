@@ -31,15 +31,17 @@ pub enum Verb {
     Render,
     /// Read its secrets.
     Secrets,
-    /// Everything, also orders to nodes, and the tokens of other users. It includes `power` only on the kind `*`.
+    /// Everything, also orders to nodes, and the tokens of other users. It includes `power` and `run` only on the kind `*`.
     Admin,
     /// Switch it on and off, and name its controller.
     Power,
+    /// Run tasks on it, as root, and enroll its agent.
+    Run,
 }
 
 impl Verb {
     /// Every verb.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Read,
         Self::Use,
         Self::Write,
@@ -49,6 +51,7 @@ impl Verb {
         Self::Secrets,
         Self::Admin,
         Self::Power,
+        Self::Run,
     ];
 
     /// Its word in rules.
@@ -63,6 +66,7 @@ impl Verb {
             Self::Secrets => "secrets",
             Self::Admin => "admin",
             Self::Power => "power",
+            Self::Run => "run",
         }
     }
 
@@ -116,17 +120,26 @@ impl Rule {
     }
 
     pub(super) fn allows(&self, verb: Verb, target: &Target<'_>) -> bool {
-        self.grants(verb)
+        self.grants(verb, target.scope)
             && self.is_about(target.scope)
             && (target.key == Part::Any || self.selects(target.labels))
             && admits(self.names.as_deref(), &target.key, matches)
             && admits(self.fields.as_deref(), &target.field, has_field)
     }
 
-    /// Rules that were written before there was `power` must not gain it, unless they allow everything.
-    fn grants(&self, verb: Verb) -> bool {
-        let is_meant =
-            |own: Verb| verb != Verb::Power || own == verb || self.kinds.iter().any(|it| it == "*");
+    /// Rules that were written before there were power and tasks must not gain them, unless they allow everything.
+    fn grants(&self, verb: Verb, scope: Scope) -> bool {
+        let is_script = matches!(
+            scope,
+            Scope::Objects(ObjectKind::Task | ObjectKind::Workflow)
+        );
+        let is_meant = |own: Verb| match verb {
+            Verb::Power | Verb::Run => own == verb || self.kinds.iter().any(|it| it == "*"),
+            Verb::Write | Verb::Delete if is_script => {
+                own == Verb::Admin || self.kinds.iter().any(|it| scope.is_called(it))
+            }
+            _ => true,
+        };
         self.verbs
             .iter()
             .any(|own| own.includes(verb) && is_meant(*own))
@@ -159,11 +172,10 @@ impl Rule {
                             labels,
                             field: field.clone(),
                         };
-                        let power = self.grants(Verb::Power).then_some(&Verb::Power);
-                        self.verbs
-                            .iter()
-                            .chain(power)
-                            .all(|verb| may(*verb, &target))
+                        let mut granted = Verb::ALL
+                            .into_iter()
+                            .filter(|verb| self.grants(*verb, scope));
+                        granted.all(|verb| may(verb, &target))
                     })
                 })
             })
@@ -188,7 +200,12 @@ impl Rule {
         }
         // Nodes of 0.3.0 do not know these kinds, and all nodes must decide the same.
         let is_known = |word: &str| match Scope::named(word) {
-            Some(Scope::Objects(ObjectKind::DiscoveryRule | ObjectKind::Expected)) => schema >= 5,
+            Some(Scope::Objects(
+                ObjectKind::DiscoveryRule
+                | ObjectKind::Expected
+                | ObjectKind::Task
+                | ObjectKind::Workflow,
+            )) => schema >= 5,
             other => other.is_some() || word == "*",
         };
         for word in self.kinds.iter().filter(|word| !is_known(word)) {

@@ -9,6 +9,7 @@ pub(super) fn rendered(object: &Object) -> Vec<&str> {
     match object {
         Object::Template(it) => vec![&it.contents],
         Object::Bootenv(it) => vec![&it.kernel_args],
+        Object::Task(it) => vec![&it.script],
         Object::Machine(it) => it.options.values().map(String::as_str).collect(),
         Object::Subnet(it) => it.options.values().map(String::as_str).collect(),
         _ => Vec::new(),

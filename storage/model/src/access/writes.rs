@@ -1,6 +1,7 @@
 //! Which rights a write needs. Every way in ends in a command, so every way gets the same answer here.
 
 mod accounts;
+mod jobs;
 mod objects;
 
 use std::cell::OnceCell;
@@ -211,6 +212,7 @@ impl<'a> Check<'a> {
             {
                 rights.require(Verb::Write, &Target::all(Scope::MACHINES))
             }
+            Command::Job(command) => self.job(command),
             Command::AddToken(token) => self.add_token(token),
             Command::RevokeTokens { user } => self.manage_tokens(user),
             Command::RevokeToken { hash } if rights.token == Some(*hash) => Ok(()),

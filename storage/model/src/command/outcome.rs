@@ -43,6 +43,8 @@ pub enum Effect {
     Install(Box<Install>),
     /// A callback with a token was stored.
     Reported(TokenUse),
+    /// The job with this number was ordered. Since schema 5.
+    Job(u64),
 }
 
 /// What the token of a callback did.

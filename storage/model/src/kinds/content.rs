@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Bootenv, Kind, Object, ObjectKind, Param, Reference, Template};
+use super::{Bootenv, Kind, Object, ObjectKind, Param, Reference, Task, Template, Workflow};
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
@@ -44,6 +44,14 @@ pub struct Content {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [[{"name": "debian-12", "system": "debian-12"}]]))]
     pub bootenvs: Vec<Bootenv>,
+    /// Its tasks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [[{"name": "uptime", "script": "uptime"}]]))]
+    pub tasks: Vec<Task>,
+    /// Its workflows, each after those that it names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [[{"name": "restart", "steps": [{"reboot": true}]}]]))]
+    pub workflows: Vec<Workflow>,
     /// How `muster media` recognises and fetches the media of this system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [{}]))]
@@ -69,6 +77,8 @@ impl Content {
         params
             .chain(self.templates.iter().cloned().map(Object::Template))
             .chain(self.bootenvs.iter().cloned().map(Object::Bootenv))
+            .chain(self.tasks.iter().map(|it| Object::Task(it.clone().into())))
+            .chain(self.workflows.iter().cloned().map(Object::Workflow))
     }
 
     /// The kinds and names of its objects, in the same order.
@@ -80,6 +90,16 @@ impl Content {
             .map(|it| (ObjectKind::Param, it.name.as_str()))
             .chain(templates.map(|it| (ObjectKind::Template, it.name.as_str())))
             .chain(bootenvs.map(|it| (ObjectKind::Bootenv, it.name.as_str())))
+            .chain(
+                self.tasks
+                    .iter()
+                    .map(|it| (ObjectKind::Task, it.name.as_str())),
+            )
+            .chain(
+                self.workflows
+                    .iter()
+                    .map(|it| (ObjectKind::Workflow, it.name.as_str())),
+            )
     }
 
     /// Whether it has this object.

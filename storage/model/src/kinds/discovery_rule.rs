@@ -53,6 +53,10 @@ pub struct DiscoveryRule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["debian"]))]
     pub bootenv: Option<String>,
+    /// The workflow that runs on the machine, in place of `bootenv`. All that guards an install guards it too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["commission"]))]
+    pub workflow: Option<String>,
     /// Whether it also installs machines that have data on their disks. It never installs one that this site has known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
@@ -152,7 +156,7 @@ impl DiscoveryRule {
 
     /// The most machines that it accepts in an hour.
     pub fn limit(&self) -> u32 {
-        match self.bootenv {
+        match self.bootenv.as_ref().or(self.workflow.as_ref()) {
             Some(_) => self.installs_per_hour.unwrap_or(10),
             None => 1000,
         }
@@ -215,7 +219,11 @@ impl Kind for DiscoveryRule {
             .bootenv
             .iter()
             .filter_map(|it| Reference::to_bootenv(it, true));
-        bootenv.chain(
+        let workflow = self
+            .workflow
+            .iter()
+            .map(|it| Reference::needed(ObjectKind::Workflow, it));
+        bootenv.chain(workflow).chain(
             self.profiles
                 .iter()
                 .map(|it| Reference::needed(ObjectKind::Profile, it)),
@@ -254,6 +262,12 @@ impl Kind for DiscoveryRule {
         let found = [
             check_name("name", &self.name).err(),
             name,
+            (self.bootenv.is_some() && self.workflow.is_some()).then(|| {
+                invalid(
+                    "workflow",
+                    "cannot stand beside `bootenv`; make the install a step of the workflow",
+                )
+            }),
             is_empty(self.condition.min_memory_gb, self.condition.max_memory_gb)
                 .then(|| invalid("match.max_memory_gb", "is less than `min_memory_gb`")),
             is_empty(self.condition.min_disk_gb, self.condition.max_disk_gb)

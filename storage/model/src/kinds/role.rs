@@ -10,11 +10,13 @@ use crate::state::State;
 /// The most rules of a role, and the most roles of a user or a token. Each decision goes through them.
 const COUNT_MAX: usize = 256;
 
+const JOB_OPERATOR: &str = "operator:jobs";
+
 /// What its users may do.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Role {
-    /// Unique name, in lower case. `viewer`, `operator`, `admin` and `monitoring` are built in.
+    /// Unique name, in lower case. `viewer`, `operator`, `operator:jobs`, `admin` and `monitoring` are built in.
     #[schemars(extend("examples" = ["rack-1"]))]
     pub name: String,
     /// A note for people.
@@ -63,9 +65,27 @@ impl Role {
         ]
     }
 
+    /// The role that is stored with schema 5. No role that people wrote can have its name.
+    pub fn job_operator() -> Self {
+        let [_, _, mut role, _] = Self::built_in();
+        role.rules.push(Rule::new(&[Verb::Use], "tasks workflows"));
+        role.rules
+            .push(Rule::new(&[Verb::Power, Verb::Run], "machines"));
+        let description =
+            "As `operator`; also switches machines, and runs tasks that others have written";
+        Self {
+            name: JOB_OPERATOR.to_owned(),
+            description: Some(description.to_owned()),
+            ..role
+        }
+    }
+
     /// Whether every cluster has a role with this name. Nobody can change it.
     pub fn is_built_in(name: &str) -> bool {
-        matches!(name, ADMIN | "monitoring" | "operator" | "viewer")
+        matches!(
+            name,
+            ADMIN | "monitoring" | "operator" | "viewer" | JOB_OPERATOR
+        )
     }
 
     /// The reasons not to give these roles. They must exist, or whoever creates them later would decide what they mean.
@@ -76,9 +96,10 @@ impl Role {
                 &format!("can have at most {COUNT_MAX} roles"),
             )];
         }
+        let is_certain = |name: &str| Self::is_built_in(name) && name != JOB_OPERATOR;
         let unknown = names
             .iter()
-            .filter(|name| !Self::is_built_in(name) && state.get::<Self>(name).is_none());
+            .filter(|name| !is_certain(name) && state.get::<Self>(name).is_none());
         unknown
             .map(|name| {
                 invalid(

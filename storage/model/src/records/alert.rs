@@ -93,11 +93,20 @@ pub enum Trouble {
         /// Why, for people.
         why: String,
     },
+    /// A job has paused, because a step has failed or was interrupted. Since schema 5.
+    JobPaused {
+        /// The job.
+        job: u64,
+        /// The machine of that step.
+        machine: Uuid,
+        /// Why, for people.
+        why: String,
+    },
 }
 
 impl Trouble {
     /// All words that [`Trouble::label`] returns.
-    pub const LABELS: [&str; 8] = [
+    pub const LABELS: [&str; 9] = [
         "foreign_server",
         "address_in_use",
         "minority",
@@ -106,6 +115,7 @@ impl Trouble {
         "artifact_damaged",
         "node_copied",
         "power_failed",
+        "job_paused",
     ];
 
     /// The word for this problem. It is also the key of the event.
@@ -119,6 +129,7 @@ impl Trouble {
             Self::ArtifactDamaged { .. } => "artifact_damaged",
             Self::NodeCopied { .. } => "node_copied",
             Self::PowerFailed { .. } => "power_failed",
+            Self::JobPaused { .. } => "job_paused",
         }
     }
 }

@@ -107,6 +107,8 @@ reported! {
         pub rotational: bool = false,
         /// Whether it is a USB stick, a card or the virtual drive of a controller.
         pub removable: bool = false,
+        /// Whether it is on a storage network, so that other machines may use it too.
+        pub remote: bool = false,
         /// Whether it could be read, and had only zeros wherever the agent looked.
         pub blank: bool = true,
     }

@@ -77,9 +77,12 @@ impl State {
         self.completed(&object, actor)
     }
 
-    /// Stores the built-in roles. They are no events, because nobody wrote them.
+    /// Stores the built-in roles that the schema has and the state lacks. They are no events, because nobody wrote them.
     pub(super) fn store_built_in_roles(&mut self, context: Context<'_>) {
-        for role in Role::built_in() {
+        let all = Role::built_in()
+            .into_iter()
+            .chain((self.schema() >= 5).then(Role::job_operator));
+        for role in Vec::from_iter(all.filter(|it| self.get::<Role>(&it.name).is_none())) {
             let key = RowKey::Object(ObjectKind::Role, role.name.clone());
             let (revision, at) = (context.revision, context.at);
             let record = Record {
@@ -94,7 +97,6 @@ impl State {
 
     /// Gives an upgraded cluster roles, so that everything still works that its users and programs did.
     pub(super) fn introduce_roles(&mut self, context: Context<'_>) {
-        self.store_built_in_roles(context);
         let roles = Some(vec![ADMIN.to_owned()]);
         for user in self.all::<User>().cloned().collect::<Vec<_>>() {
             self.write_object(

@@ -206,6 +206,7 @@ impl State {
             } => self.label_machine(context, *machine, set, remove),
             Command::Power(command) => self.execute_power(context, command),
             Command::Discovery(command) => self.execute_discovery(context, command),
+            Command::Job(command) => self.execute_job(context, command),
             Command::Saw { node, seen } => self.saw(context, *node, seen),
             Command::SawArch { machine, arch } => Ok(self.saw_arch(*machine, *arch)),
             Command::BootStalled { machine, node } => self.boot_stalled(context, *machine, *node),

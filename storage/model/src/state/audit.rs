@@ -8,12 +8,12 @@ use uuid::Uuid;
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::access::Target;
-use crate::command::{DiscoveryCommand, PowerCommand, PutMode};
+use crate::command::{DiscoveryCommand, JobCommand, PowerCommand, PutMode};
 use crate::event::Subject;
 use crate::journal::{Act, Body, Ending, Stream, Tenure};
 use crate::{
-    Command, Effect, Install, InstallPhase, Lease, LeaseState, Object, ObjectKind, Record,
-    Revision, Token, Trouble,
+    Command, Effect, Install, InstallPhase, JobPhase, Lease, LeaseState, Object, ObjectKind,
+    Record, Revision, RunPhase, Token, Trouble,
 };
 
 impl Context<'_> {
@@ -120,6 +120,7 @@ impl State {
                 ),
                 _ => return None,
             },
+            Command::Job(it) => return self.act_of_job_command(context, it),
             Command::EndLease { address } => {
                 let labels = self
                     .lease(*address)
@@ -133,15 +134,70 @@ impl State {
         })
     }
 
+    fn act_of_job_command(&self, context: Context<'_>, command: &JobCommand) -> Option<Act> {
+        let (action, machine) = match command {
+            JobCommand::Steer { job, how, machines } => {
+                let names = machines
+                    .iter()
+                    .filter_map(|it| Some(self.run_of(*job, *it)?.name.as_str()));
+                let subject = Subject::Job(self.job(*job)?.1.clone());
+                return Some(Act {
+                    detail: Vec::from_iter(names).join(", "),
+                    ..about(context, how.done(), &job.to_string(), subject)
+                });
+            }
+            JobCommand::Invite { machine, .. } => ("invited", machine),
+            JobCommand::Enroll { machine, .. } => ("enrolled", machine),
+            JobCommand::Dismiss { machine } => ("dismissed", machine),
+            _ => return None,
+        };
+        let machine = self.machine_with_uuid(*machine)?;
+        Some(Act {
+            labels: machine.labels.clone(),
+            ..context.act(action, "agent", &machine.name)
+        })
+    }
+
     fn act_of_event(&self, context: Context<'_>, subject: &Subject) -> Option<Act> {
         match subject {
             Subject::Schema(to) => Some(Act {
                 detail: format!("schema {to}"),
                 ..context.act("finalized", "cluster", "")
             }),
+            // Pauses are recorded with their commands or alerts.
+            Subject::Job(status) if matches!(status.phase, JobPhase::Done | JobPhase::Failed) => {
+                Some(Act {
+                    detail: format!("{} {}", status.name, status.why)
+                        .trim_end()
+                        .to_owned(),
+                    ..about(
+                        context,
+                        &status.phase.to_string(),
+                        &status.job.to_string(),
+                        subject.clone(),
+                    )
+                })
+            }
+            Subject::Run(it)
+                if it.phase.is_stuck()
+                    || matches!(it.phase, RunPhase::Done | RunPhase::Dropped) =>
+            {
+                let ((job, _), run) = self.job(it.job).zip(self.run_of(it.job, it.machine))?;
+                let detail = format!("job {}, {}: {}", job.id, job.work(it.step)?, run.message());
+                Some(Act {
+                    detail: detail.trim_end_matches(": ").to_owned(),
+                    ..self.act_on_machine(
+                        context,
+                        &it.phase.to_string(),
+                        it.machine,
+                        subject.clone(),
+                    )?
+                })
+            }
             Subject::Alert(alert) => match alert.trouble {
                 Trouble::InstallFailed { machine, .. }
                 | Trouble::BootStalled { machine, .. }
+                | Trouble::JobPaused { machine, .. }
                 | Trouble::PowerFailed { machine, .. } => {
                     self.act_on_machine(context, alert.trouble.label(), machine, subject.clone())
                 }
@@ -201,6 +257,20 @@ impl State {
                 Some(Act {
                     detail: format!("bootenv {}", new.bootenv),
                     ..act
+                })
+            }
+            (RowKey::Job(id), None) => {
+                let (job, status) = self.job(*id)?;
+                let names = Vec::from_iter(self.runs(*id).map(|it| it.name.as_str()));
+                let detail = format!("{} on {}", job.name, names.join(", "));
+                Some(Act {
+                    detail,
+                    ..about(
+                        context,
+                        "ordered",
+                        &id.to_string(),
+                        Subject::Job(status.clone()),
+                    )
                 })
             }
             (RowKey::Power(machine), before) => self.act_on_power(context, *machine, before),

@@ -15,7 +15,11 @@ impl State {
     pub fn content_with(&self, kind: ObjectKind, key: &str) -> Option<&Content> {
         if !matches!(
             kind,
-            ObjectKind::Param | ObjectKind::Template | ObjectKind::Bootenv
+            ObjectKind::Param
+                | ObjectKind::Template
+                | ObjectKind::Bootenv
+                | ObjectKind::Task
+                | ObjectKind::Workflow
         ) {
             return None;
         }

@@ -81,6 +81,18 @@ impl State {
         bootenv: &str,
         attempts: Option<u32>,
     ) -> Result<Effect, Rejection> {
+        self.check_in_no_job(self.named_machine(uuid)?)?;
+        self.arm_install(context, uuid, bootenv, attempts)
+    }
+
+    /// Orders an install, also as a step of a job.
+    pub(super) fn arm_install(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        bootenv: &str,
+        attempts: Option<u32>,
+    ) -> Result<Effect, Rejection> {
         let machine = self.named_machine(uuid)?;
         self.check_unlocked(machine)?;
         if self.active_install(uuid).is_some() {
@@ -166,6 +178,7 @@ impl State {
             install.attempt += 1;
             install.started = false;
             install.phase = InstallPhase::Open;
+            self.dismiss(uuid);
             Some(Action::Updated)
         };
         install.medium = self
@@ -278,6 +291,7 @@ impl State {
                 machine.name
             )));
         }
+        self.check_in_no_job(machine)?;
         let known = self.lock(uuid);
         if known.is_some_and(|lock| lock.reason == reason) {
             return Ok(Effect::Done);
@@ -392,10 +406,11 @@ impl State {
             };
             self.changed(context, Action::Created, Subject::Alert(alert));
         }
+        self.follow_order(context, install.machine);
         install
     }
 
-    fn set_bootenv(&mut self, context: Context<'_>, uuid: Uuid, bootenv: &str) {
+    pub(super) fn set_bootenv(&mut self, context: Context<'_>, uuid: Uuid, bootenv: &str) {
         let machine = self.machine_with_uuid(uuid);
         if let Some(machine) = machine.filter(|machine| machine.bootenv != bootenv) {
             let machine = Machine {

@@ -37,6 +37,11 @@ impl State {
                 record.object.key()
             )));
         }
+        if let Some(job) = self.job_sealed_below(below) {
+            return Err(Rejection::Conflict(format!(
+                "job {job} has secrets with an older key; try again when it has ended"
+            )));
+        }
         self.set_keyring(cluster, keyring)
     }
 

@@ -214,7 +214,9 @@ impl State {
         }
         if let Object::Machine(machine) = &record.object {
             self.check_unlocked(machine)?;
+            self.check_in_no_job(machine)?;
             self.forget_boots(machine.uuid);
+            self.forget_agents(machine.uuid);
         }
         if kind == ObjectKind::Content {
             self.unpack(context, key, None)?;

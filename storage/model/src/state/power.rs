@@ -65,7 +65,7 @@ impl State {
     }
 
     /// As [`State::foreign_controller`], for a controller that has just said who it is.
-    pub fn foreign_controller_as(&self, machine: Uuid, identity: &BmcIdentity) -> Option<String> {
+    fn foreign_controller_as(&self, machine: Uuid, identity: &BmcIdentity) -> Option<String> {
         let machine = self.machine_with_uuid(machine)?;
         let place = machine.bmc.as_ref()?.key()?;
         let mut all = self
@@ -151,7 +151,7 @@ impl State {
         Ok(Effect::Done)
     }
 
-    fn order_power(
+    pub(super) fn order_power(
         &mut self,
         context: Context<'_>,
         uuid: Uuid,
@@ -246,9 +246,11 @@ impl State {
             return refuse("as many orders of the batch are running as its limit allows");
         }
         if order.step.is_none()
-            && let Some(why) = self.foreign_controller_as(by.machine, identity)
+            && let Some(problem) = self.foreign_controller_as(by.machine, identity)
         {
-            return refuse(&why);
+            // Unlike a conflict, this does not pass.
+            let field = "bmc".to_owned();
+            return Err(Rejection::Invalid { field, problem });
         }
         power
             .check_identity(identity)
@@ -332,6 +334,7 @@ impl State {
             PowerPhase::Done if action == PowerAction::Netboot => self.await_boot(context, machine),
             _ => {}
         }
+        self.follow_order(context, machine);
     }
 
     /// Cancels the order of a machine, if it has an open one.
@@ -438,6 +441,7 @@ impl State {
             return;
         }
         self.set_paused(true);
+        self.pause_jobs(context);
         for mut power in Vec::from_iter(self.powers().cloned()) {
             let machine = power.machine;
             power.order.iter_mut().for_each(|it| it.install = None);

@@ -25,6 +25,7 @@ impl State {
         copy.installs.clone_from(&self.installs);
         copy.locks.clone_from(&self.locks);
         copy.power.clone_from(&self.power);
+        copy.jobs.clone_from(&self.jobs);
         copy.discovery = self.discovery.rehearsed();
         copy.machines_by_mac.clone_from(&self.machines_by_mac);
         copy.machines_by_uuid.clone_from(&self.machines_by_uuid);

@@ -15,9 +15,9 @@ use crate::event::Change;
 use crate::journal::{Delivery, JournalFile, Receiver, Stream, TailEntry};
 use crate::schema::{self, Corrupt};
 use crate::{
-    Applied, BootReport, Discovered, FormerMark, Identifier, Install, Inventory, JoinToken, Lease,
-    Lock, Mac, Mark, Member, NodeId, Object, ObjectKind, Power, ProviderKeys, Record, Revision,
-    Sha256, Tally, Timeline, Token,
+    Agents, Applied, BootReport, Discovered, FormerMark, Identifier, Install, Inventory, Job,
+    JobStatus, JoinToken, Lease, Lock, Mac, Mark, Member, NodeId, Object, ObjectKind, Output,
+    Power, ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline, Token,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.
@@ -73,6 +73,16 @@ pub enum RowKey {
     FormerMark(Mark),
     /// How many machines a rule has accepted lately, by its name.
     Tally(String),
+    /// A job as it was ordered, by its number.
+    Job(u64),
+    /// How far a job has come, by its number.
+    JobStatus(u64),
+    /// One machine in a job, by the number of the job and the UUID of the machine.
+    Run(u64, Uuid),
+    /// An output, by its job, its machine and its name.
+    Output(u64, Uuid, String),
+    /// The agents of a machine, by its UUID.
+    Agents(Uuid),
 }
 
 /// The value of a row.
@@ -129,6 +139,16 @@ pub enum Row {
     FormerMark(FormerMark),
     /// See [`RowKey::Tally`].
     Tally(Tally),
+    /// See [`RowKey::Job`].
+    Job(Arc<Job>),
+    /// See [`RowKey::JobStatus`].
+    JobStatus(JobStatus),
+    /// See [`RowKey::Run`].
+    Run(Arc<Run>),
+    /// See [`RowKey::Output`].
+    Output(Arc<Output>),
+    /// See [`RowKey::Agents`].
+    Agents(Arc<Agents>),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -177,6 +197,16 @@ impl RowKey {
             Self::Inventory(machine) => table(22, machine.as_bytes()),
             Self::FormerMark(mark) => table(23, mark.0.as_bytes()),
             Self::Tally(rule) => table(24, rule.as_bytes()),
+            Self::Job(job) => table(25, &job.to_be_bytes()),
+            Self::JobStatus(job) => table(26, &job.to_be_bytes()),
+            Self::Run(job, machine) => {
+                table(27, &[&job.to_be_bytes()[..], machine.as_bytes()].concat())
+            }
+            Self::Output(job, machine, name) => table(
+                28,
+                &[&job.to_be_bytes()[..], machine.as_bytes(), name.as_bytes()].concat(),
+            ),
+            Self::Agents(machine) => table(29, machine.as_bytes()),
         }
     }
 }
@@ -209,6 +239,11 @@ impl Row {
             Self::Inventory(inventory) => RowKey::Inventory(inventory.machine),
             Self::FormerMark(former) => RowKey::FormerMark(former.mark.clone()),
             Self::Tally(tally) => RowKey::Tally(tally.rule.clone()),
+            Self::Job(job) => RowKey::Job(job.id),
+            Self::JobStatus(status) => RowKey::JobStatus(status.job),
+            Self::Run(run) => RowKey::Run(run.job, run.machine),
+            Self::Output(it) => RowKey::Output(it.job, it.machine, it.name.clone()),
+            Self::Agents(agents) => RowKey::Agents(agents.machine),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

@@ -9,6 +9,7 @@ use smallvec::SmallVec;
 use uuid::Uuid;
 
 use super::discovery::DiscoveryTables;
+use super::jobs::JobTables;
 use super::journal::Journal;
 use super::pool::{Pools, Reservations};
 use super::power::PowerTable;
@@ -53,6 +54,7 @@ pub struct State {
     pub(super) journal: Journal,
     pub(super) power: PowerTable,
     pub(super) discovery: DiscoveryTables,
+    pub(super) jobs: JobTables,
     pub(super) provider_keys: BTreeMap<String, ProviderKeys>,
     // The fields from here on are computed from the rows by `index`.
     pub(crate) machines_by_mac: BTreeMap<Mac, String>,
@@ -238,6 +240,7 @@ impl State {
             .chain(self.journal.rows())
             .chain(self.power.rows.values().cloned().map(Row::Power))
             .chain(self.discovery.rows())
+            .chain(self.jobs.rows())
             .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
             .map(|row| (row.key(0), row));
         rows.extend(others);
@@ -493,6 +496,14 @@ impl State {
                 | RowKey::Tally(_),
                 row,
             ) => self.discovery.index(key, row),
+            (
+                RowKey::Job(_)
+                | RowKey::JobStatus(_)
+                | RowKey::Run(..)
+                | RowKey::Output(..)
+                | RowKey::Agents(_),
+                row,
+            ) => self.jobs.index(key, row),
             (RowKey::Applied(kind, key), row) => {
                 let table = self.applied.entry(*kind).or_default();
                 let old = match row {

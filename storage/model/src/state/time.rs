@@ -17,7 +17,7 @@ impl State {
         self.meta.set_back.unwrap_or_default()
     }
 
-    /// Sets the time of the state forward. All leases, held addresses and turns end later by the same amount.
+    /// Sets the time of the state forward. All leases, held addresses, turns and steps end later by the same amount.
     pub(super) fn correct_time(&mut self, context: Context<'_>, to: Timestamp) -> Effect {
         let Some(by) = to.0.checked_sub(context.at.0).filter(|by| *by > 0) else {
             return Effect::Done;
@@ -37,6 +37,15 @@ impl State {
         for mut power in Vec::from_iter(self.powers().filter(|it| it.turn.is_some()).cloned()) {
             power.turn.iter_mut().for_each(|it| later(&mut it.at));
             self.put_row(Row::Power(Arc::new(power)));
+        }
+        let waiting = self
+            .jobs
+            .deadlines
+            .iter()
+            .filter_map(|(_, machine)| self.open_run(*machine));
+        for mut run in Vec::from_iter(waiting.cloned()) {
+            run.deadline.iter_mut().for_each(later);
+            self.put_row(Row::Run(Arc::new(run)));
         }
         Effect::Done
     }
@@ -67,6 +76,7 @@ impl State {
             .chain(self.remembered.rows())
             .chain(self.power.rows.values().cloned().map(Row::Power))
             .chain(self.discovery.timed_rows())
+            .chain(self.jobs.timed_rows())
             .collect();
         for mut row in rows {
             times(&mut row).into_iter().for_each(earlier);
@@ -148,6 +158,20 @@ fn times(row: &mut Row) -> Vec<&mut Timestamp> {
                 .iter_mut()
                 .map(|it| &mut it.at)
                 .chain(&mut power.seen_at)
+                .collect()
+        }
+        Row::JobStatus(status) => vec![&mut status.since],
+        Row::Run(run) => {
+            let run = Arc::make_mut(run);
+            run.deadline.iter_mut().chain([&mut run.since]).collect()
+        }
+        Row::Agents(agents) => {
+            let agents = Arc::make_mut(agents);
+            agents
+                .invitation
+                .iter_mut()
+                .map(|(_, end)| end)
+                .chain(&mut agents.booted_at)
                 .collect()
         }
         Row::Discovered(found) => vec![&mut Arc::make_mut(found).seen_at],

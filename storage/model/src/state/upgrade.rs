@@ -87,6 +87,9 @@ impl State {
         };
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
         self.note_raisable(context.at);
+        if self.has_roles() {
+            self.store_built_in_roles(context);
+        }
         if self.has_roles() && !had_roles {
             self.introduce_roles(context);
         }

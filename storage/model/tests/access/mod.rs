@@ -1,6 +1,7 @@
 //! Who may do what, and what the journal records of it.
 
 mod accounts;
+mod jobs;
 mod journal;
 mod may;
 mod writes;

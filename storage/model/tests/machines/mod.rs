@@ -1,7 +1,8 @@
-//! Rules of switching machines, of discovering them, and of their hardware.
+//! Rules of switching machines, of discovering them, of their hardware and of their jobs.
 
 mod discovery;
 mod hardware;
+mod jobs;
 mod known;
 mod power;
 mod readings;

@@ -19,6 +19,7 @@ use crate::resource::bulk::{Many, Sending};
 use crate::resource::list::search;
 use crate::resource::requests::{pages, read};
 use crate::resource::select::Selector;
+use crate::resource::until;
 use crate::{Context, Error, confirm};
 
 /// How long a node may take to ask a controller.
@@ -27,11 +28,9 @@ pub const ASK_WAIT: Duration = Duration::from_secs(60);
 /// How many controllers `status` asks at a time.
 const ASKED_AT_ONCE: usize = 64;
 
-/// The first and the longest pause between two looks at orders.
-const LOOKS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(1));
-
-/// For how long no node may answer before the command stops waiting.
-const OUTAGE: Duration = Duration::from_secs(120);
+/// What the user is told if the command cannot wait.
+const GOES_ON: &str =
+    "the cluster has the power orders, and goes on with them; see `muster machines power status`";
 
 /// What can be done with the power of machines.
 #[derive(Debug, Subcommand)]
@@ -205,34 +204,12 @@ fn is_open(power: &Power) -> bool {
     power.order.as_ref().is_some_and(|it| it.ended_at.is_none())
 }
 
-/// Looks until `look` has a result, also while nodes fail.
-async fn until<T>(look: impl AsyncFn() -> Result<Option<T>, Error>) -> Result<T, Error> {
-    let (mut pause, mut answered) = (LOOKS.0, tokio::time::Instant::now());
-    loop {
-        match look().await {
-            Ok(Some(result)) => return Ok(result),
-            Ok(None) => answered = tokio::time::Instant::now(),
-            Err(Error::Api(
-                ClientError::Unreachable { .. }
-                | ClientError::Problem {
-                    status: 502..=504, ..
-                },
-            )) if answered.elapsed() < OUTAGE => {}
-            Err(error) => {
-                eprintln!(
-                    "muster: the cluster has the power orders, and goes on with them; see `muster machines power status`"
-                );
-                return Err(error);
-            }
-        }
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(LOOKS.1);
-    }
-}
-
 /// The power of a machine when its order has ended.
 pub async fn wait_for(context: &Context, machine: &str) -> Result<Power, Error> {
-    until(async || Ok(Some(ask(context, machine, false).await?).filter(|it| !is_open(it)))).await
+    until(GOES_ON, async || {
+        Ok(Some(ask(context, machine, false).await?).filter(|it| !is_open(it)))
+    })
+    .await
 }
 
 /// How the order of a machine has ended. It is an error unless it is done.
@@ -256,7 +233,7 @@ pub fn ending(power: &Power) -> Result<String, Error> {
 pub async fn follow(context: &Context, batch: &str, sent: &mut Sending) -> Result<(), Error> {
     let of_batch = format!("power.order.batch={}", quoted(batch));
     let bar = indicatif::ProgressBar::new(sent.outcomes.len() as u64);
-    until(async || {
+    until(GOES_ON, async || {
         let open = search(
             "machines",
             Some(&format!(

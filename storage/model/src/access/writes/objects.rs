@@ -5,7 +5,7 @@ use crate::access::dependents::Dependents;
 use crate::access::texts::{computed_names, rendered, template_names};
 use crate::access::{Rights, Scope, Target, Verb};
 use crate::command::PutMode;
-use crate::{Machine, Object, ObjectKind, Reference, Settings, State};
+use crate::{Agents, Machine, Object, ObjectKind, Reference, Settings, State, Task};
 
 impl Rights {
     /// Checks what a change of these fields of a stored object needs, besides the verb on the object itself.
@@ -177,10 +177,31 @@ impl Check<'_> {
         }
     }
 
+    /// Whoever changes what agents run is root on their machines.
+    fn scripts_of(&self, object: &Object) -> Result<(), Denied> {
+        match object {
+            Object::Artifact(it) if Agents::is_program(&it.path) => self
+                .rights
+                .require(Verb::Run, &Target::all(Scope::MACHINES)),
+            Object::Template(it) if self.state.all::<Task>().next().is_some() => {
+                let tasks = self
+                    .dependents
+                    .get_or_init(|| Dependents::of(self.state))
+                    .tasks(&it.name);
+                tasks.into_iter().try_for_each(|task| {
+                    self.rights
+                        .require(Verb::Write, &Target::object(self.state, task))
+                })
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Changing what machines use is changing these machines. The refusal names none of them.
     fn machines_of(&self, object: &Object, fields: &[String]) -> Result<(), Denied> {
         use ObjectKind::{Artifact, Bootenv, Content, Medium, Param, Profile, Template};
         let kind = object.kind();
+        self.scripts_of(object)?;
         // A profile sets the same fields as a machine.
         let may_write = |machine: &Target<'_>| match kind == Profile && !fields.is_empty() {
             true => fields

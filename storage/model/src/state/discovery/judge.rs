@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::DISCOVERY;
-use crate::command::{PutMode, Rejection};
+use crate::command::{Actor, JobOrder, PutMode, Rejection};
 use crate::event::Action;
 use crate::state::PAUSED;
 use crate::state::table::{Context, State};
 use crate::{
     Command, Discovered, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK, Kind as _, Mac,
-    Machine, Mark, Object, ObjectKind, Reservation, Revision, Sighting, Timestamp,
+    Machine, Mark, Object, ObjectKind, Reservation, Revision, Sighting, Timestamp, Work,
 };
 
 /// The time that the limit of a rule is for, in seconds.
@@ -301,18 +301,31 @@ impl State {
                 .cloned(),
         );
         machine.profiles.extend(more);
-        let Some(bootenv) = &rule.bootenv else {
+        if rule.bootenv.is_none() && rule.workflow.is_none() {
             return Ok(());
-        };
+        }
         if let Some(data) = sighting.hardware.data().filter(|_| !rule.overwrite) {
             return Err(of_rule(format!(
                 "{data}, and the rule does not say `overwrite: true`"
             )));
         }
-        match self.disk_choice(machine, bootenv, sighting) {
-            DiskChoice::Stops(why) => Err(of_rule(why)),
-            DiskChoice::Erases(_) | DiskChoice::Unknown => Ok(()),
+        let mut bootenvs = Vec::from_iter(rule.bootenv.clone());
+        if let Some(order) = job_of(rule, machine.uuid) {
+            let by = (&Actor(rule.name.clone()), self.time());
+            let plan = self.plan_for(&order, by, vec![(machine, Some(&sighting.hardware))]);
+            plan.refusal()
+                .map_or(Ok(()), |why| Err(of_rule(why.replace("\n ", ""))))?;
+            bootenvs.extend(plan.job.steps.into_iter().filter_map(|it| match it.work {
+                Work::Install(bootenv) => Some(bootenv),
+                _ => None,
+            }));
         }
+        bootenvs.iter().try_for_each(
+            |bootenv| match self.disk_choice(machine, bootenv, sighting) {
+                DiskChoice::Stops(why) => Err(of_rule(why)),
+                DiskChoice::Erases(_) | DiskChoice::Unknown => Ok(()),
+            },
+        )
     }
 
     /// The disks that a bootenv would erase. Only those of content are known to go by the param.
@@ -374,9 +387,10 @@ impl State {
         }
         let Some(rule) = rule else { return Ok(()) };
         self.count(&rule.name, HOUR_SECS, context.at);
-        match &rule.bootenv {
-            Some(bootenv) => self.order_install(context, uuid, bootenv, None).map(drop),
-            None => Ok(()),
+        match (&rule.bootenv, job_of(&rule, uuid)) {
+            (Some(bootenv), _) => self.order_install(context, uuid, bootenv, None).map(drop),
+            (None, Some(order)) => self.order_job(context, &order).map(drop),
+            (None, None) => Ok(()),
         }
     }
 }
@@ -396,6 +410,14 @@ impl std::fmt::Display for Judgement<'_> {
             Self::Wait(why) => f.write_str(why),
         }
     }
+}
+
+fn job_of(rule: &DiscoveryRule, machine: Uuid) -> Option<JobOrder> {
+    Some(JobOrder {
+        name: rule.workflow.clone()?,
+        machines: vec![machine],
+        ..JobOrder::default()
+    })
 }
 
 fn over_limit(rule: &DiscoveryRule) -> String {

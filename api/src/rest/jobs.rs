@@ -1,0 +1,182 @@
+//! Jobs: lists them, shows them, and takes what people say about them.
+
+pub mod agents;
+pub mod logs;
+pub mod order;
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use muster_storage::access::Rights;
+use muster_storage::command::JobCommand;
+use muster_storage::model::{self, JobStatus, Run, RunPhase};
+use muster_types::Problem;
+use muster_types::jobs::{self as api, Job, JobDecision, JobMachine, JobMachinesQuery, JobsQuery};
+use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
+use muster_types::values::Page;
+
+use super::handlers::Handlers;
+use super::lookup;
+use super::request::body::Document;
+use super::request::extract::{Key, Params};
+use super::write::{On, write};
+use crate::access::Access;
+use crate::{Shared, view};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_JOBS, list);
+    handlers.on(&api::GET_JOB, show);
+    handlers.on(&api::LIST_JOB_MACHINES, machines);
+    handlers.on(&api::STEER_JOB, steer);
+}
+
+/// The job with this number, unless it is hidden.
+fn find<'a>(
+    rights: &Rights,
+    state: &'a muster_storage::State,
+    key: &str,
+) -> Result<(&'a Arc<model::Job>, &'a JobStatus), Problem> {
+    let id = key.parse().ok().filter(|id| rights.sees_job(state, *id));
+    id.and_then(|id| state.job(id)).ok_or_else(|| {
+        Problem::new(
+            "not_found",
+            format!("job `{key}` does not exist; `muster jobs list` shows the numbers"),
+        )
+    })
+}
+
+/// A machine of a job. It may have been deleted since.
+fn run_in<'a>(
+    rights: &Rights,
+    state: &'a muster_storage::State,
+    job: u64,
+    key: &str,
+) -> Result<&'a Arc<Run>, Problem> {
+    let known = lookup::machine(rights, state, key)
+        .ok()
+        .and_then(|it| state.run_of(job, it.uuid));
+    known
+        .or_else(|| state.runs(job).find(|it| it.name == key))
+        .ok_or_else(|| {
+            Problem::new(
+                "not_found",
+                format!("job {job} has no machine `{key}`; see `muster jobs get {job}`"),
+            )
+        })
+}
+
+fn page<T: Default>(
+    mut rest: impl Iterator<Item = T>,
+    limit: Option<usize>,
+    key: fn(&T) -> String,
+    state: &muster_storage::State,
+) -> Page<T> {
+    let items = Vec::from_iter(
+        rest.by_ref()
+            .take(limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX)),
+    );
+    let next = rest.next().and(items.last()).map(key);
+    Page {
+        next,
+        ..Page::whole(items, state.revision())
+    }
+}
+
+async fn list(
+    State(app): State<Shared>,
+    access: Access,
+    Params(query): Params<JobsQuery>,
+) -> Result<Json<Page<Job>>, Problem> {
+    let below = query
+        .after
+        .and_then(|it| it.parse().ok())
+        .unwrap_or(u64::MAX);
+    app.cluster.read(|state| {
+        let machine = query
+            .machine
+            .map(|key| lookup::machine(&access.rights, state, &key))
+            .transpose()?;
+        let jobs = state.all_jobs().rev().filter(|(job, status)| {
+            job.id < below
+                && (status.phase.is_open() || !query.open)
+                && machine.is_none_or(|it| state.run_of(job.id, it.uuid).is_some())
+                && access.rights.sees_job(state, job.id)
+        });
+        let jobs = jobs.map(|(job, status)| view::job(state, job, status));
+        Ok(Json(page(jobs, query.limit, |it| it.id.to_string(), state)))
+    })
+}
+
+async fn show(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<Json<Job>, Problem> {
+    app.cluster.read(|state| {
+        find(&access.rights, state, &key).map(|(job, status)| Json(view::job(state, job, status)))
+    })
+}
+
+async fn machines(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+    Params(query): Params<JobMachinesQuery>,
+) -> Result<Json<Page<JobMachine>>, Problem> {
+    let is_meant = |phase: &RunPhase| {
+        query
+            .phase
+            .as_ref()
+            .is_none_or(|all| all.split(',').any(|it| it.trim() == phase.to_string()))
+    };
+    app.cluster.read(|state| {
+        let (job, _) = find(&access.rights, state, &key)?;
+        let only = query
+            .machine
+            .as_ref()
+            .map(|it| run_in(&access.rights, state, job.id, it))
+            .transpose()?;
+        let runs = RunPhase::ALL
+            .into_iter()
+            .filter(is_meant)
+            .flat_map(|phase| state.runs_in(job.id, phase));
+        let runs = runs.filter(|it| {
+            Some(&it.name) > query.after.as_ref()
+                && only.is_none_or(|only| only.machine == it.machine)
+        });
+        let mut runs = Vec::from_iter(runs);
+        runs.sort_by_key(|it| &it.name);
+        let shown = runs.into_iter().map(|run| view::job_machine(job, run));
+        Ok(Json(page(
+            shown,
+            query.limit,
+            |it| it.machine.clone(),
+            state,
+        )))
+    })
+}
+
+async fn steer(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(key): Key,
+    body: Document<JobDecision>,
+) -> Result<Json<Job>, Problem> {
+    let (JobDecision { action, machines }, rights) = (body.read()?, caller.rights());
+    let command = app.cluster.read(|state| {
+        let job = find(rights, state, &key)?.0.id;
+        let machines = machines
+            .iter()
+            .map(|it| run_in(rights, state, job, it).map(|it| it.machine));
+        Ok::<_, Problem>(JobCommand::Steer {
+            job,
+            how: action,
+            machines: machines.collect::<Result<_, _>>()?,
+        })
+    })?;
+    write(&app, caller.clone(), None, command.into()).await?;
+    caller.read_written(&app, |state| {
+        find(rights, state, &key).map(|(job, status)| Json(view::job(state, job, status)))
+    })
+}

@@ -1,0 +1,99 @@
+//! The agents of machines: who has one, how to get one, and how to end it.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use muster_render::template::nodes_for;
+use muster_storage::access::{Target, Verb};
+use muster_storage::command::JobCommand;
+use muster_storage::journal::digest;
+use muster_storage::model::{Agents, Credential};
+use muster_types::Problem;
+use muster_types::agent::INVITATION;
+use muster_types::cluster::Nothing;
+use muster_types::jobs::{self as api, Agent, Invitation};
+
+use crate::Shared;
+use crate::access::Access;
+use crate::rest::handlers::Handlers;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::Key;
+use crate::rest::write::{On, write};
+use crate::rest::{DONE, lookup};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_AGENT, show);
+    handlers.on(&api::INVITE_AGENT, invite);
+    handlers.on(&api::DISMISS_AGENT, dismiss);
+}
+
+async fn show(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<Json<Agent>, Problem> {
+    app.cluster.read(|state| {
+        let machine = lookup::machine(&access.rights, state, &key)?;
+        access.rights.require(
+            Verb::Read,
+            &Target::machine(machine).field(muster_storage::access::JOBS),
+        )?;
+        let since = |of: fn(&Agents) -> Option<Credential>| {
+            Some(of(state.agents_of(machine.uuid)?)?.since.into())
+        };
+        Ok(Json(Agent {
+            machine: machine.name.clone(),
+            enrolled_at: since(|it| it.system),
+            enrolled_in_memory_at: since(|it| it.memory),
+            job: state.open_run(machine.uuid).map(|it| it.job),
+        }))
+    })
+}
+
+async fn invite(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(key): Key,
+    body: Document<Nothing>,
+) -> Result<Json<Invitation>, Problem> {
+    body.read()?;
+    let token = format!("{INVITATION}{}", hex::encode(rand::random::<[u8; 24]>()));
+    let (_, nodes) = nodes_for(&app.cluster, None);
+    let (machine, command) = app.cluster.read(|state| {
+        let machine = lookup::machine(caller.rights(), state, &key)?;
+        caller
+            .rights()
+            .require(Verb::Run, &Target::machine(machine))?;
+        let command =
+            muster_render::agent::command(state, machine, &nodes, "$MUSTER_TOKEN", "install");
+        let lacking = || {
+            Problem::new(
+                "conflict",
+                "the cluster has no agent for this machine yet; run `muster agent upload`",
+            )
+        };
+        Ok::<_, Problem>((machine.uuid, command.ok_or_else(lacking)?))
+    })?;
+    let invite = JobCommand::Invite {
+        machine,
+        token: digest(token.as_bytes()),
+    };
+    write(&app, caller.without_key(), None, invite.into()).await?;
+    Ok(Json(Invitation {
+        // Every user of the machine can read the arguments of a process, but not its environment.
+        command: format!("env MUSTER_TOKEN={token} sh -c '{command}'"),
+        expires_at: app.cluster.now().plus_secs(Agents::TOKEN_SECS).into(),
+    }))
+}
+
+async fn dismiss(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(key): Key,
+) -> Result<StatusCode, Problem> {
+    let machine = app
+        .cluster
+        .read(|state| lookup::machine(caller.rights(), state, &key).map(|it| it.uuid))?;
+    write(&app, caller, None, JobCommand::Dismiss { machine }.into()).await?;
+    Ok(DONE)
+}

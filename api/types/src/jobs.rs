@@ -1,0 +1,274 @@
+//! Jobs, their logs, and the agents that do their steps.
+
+use std::collections::BTreeMap;
+
+use muster_model::access::{Scope, Verb};
+use muster_model::command::Steering;
+use muster_model::{JobPhase, RunPhase, StepOutcome};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::cluster::Nothing;
+use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::{Dry, Endpoint, Needs, delete, get, post};
+use crate::values::{Done, Page, REVISION, Time};
+
+const READS: Needs = Right(Verb::Read, Scope::MACHINES);
+const RUNS: Needs = Right(Verb::Run, Scope::MACHINES);
+
+endpoints! {
+    /// Run a task or a workflow on machines. The answer comes when the job is committed. That of a dry run has the scripts.
+    pub const ORDER_JOB: Endpoint<Job, NewJob> = post("/jobs", RUNS).dry(Dry::OwnAnswer).takes_bundle().refuses(&[404]);
+    /// List jobs, the newest first.
+    pub const LIST_JOBS: Endpoint<Page<Job>, (), JobsQuery> = get("/jobs", READS).refuses(&[404]);
+    /// Get a job by its number.
+    pub const GET_JOB: Endpoint<Job> = get("/jobs/{key}", READS);
+    /// How far the machines of a job have come, in the order of their names.
+    pub const LIST_JOB_MACHINES: Endpoint<Page<JobMachine>, (), JobMachinesQuery> = get("/jobs/{key}/machines", READS);
+    /// A piece of what a script has printed, also while it runs.
+    pub const GET_JOB_LOG: Endpoint<JobLog, (), JobLogQuery> = get("/jobs/{key}/log", READS);
+    /// Pause, resume or cancel a job, or retry, skip or approve steps of it.
+    pub const STEER_JOB: Endpoint<Job, JobDecision> = post("/jobs/{key}/steer", RUNS).dry(Dry::OwnAnswer);
+    /// Which agents a machine has, and the job that it is in.
+    pub const GET_AGENT: Endpoint<Agent> = get("/machines/{key}/agent", OfKind(Verb::Read));
+    /// Make the command that installs the agent on a running machine. Its token works once, for a day.
+    pub const INVITE_AGENT: Endpoint<Invitation, Nothing> = post("/machines/{key}/agent", OfKind(Verb::Run));
+    /// End the credentials of the agents of a machine.
+    pub const DISMISS_AGENT: Endpoint<Done> = delete("/machines/{key}/agent", OfKind(Verb::Run));
+}
+
+queries! {
+    /// Which jobs.
+    pub struct JobsQuery {
+        /// Only jobs of this machine.
+        pub machine as "job_machine": Option<String>,
+        /// `true`: only jobs that have not ended.
+        pub open?: bool,
+        /// The most jobs in the answer.
+        pub limit as "jobs_limit": Option<usize>,
+        /// `next` of the previous page.
+        pub after as "jobs_after": Option<String>,
+    }
+
+    /// Which machines of a job.
+    pub struct JobMachinesQuery {
+        /// Only this machine.
+        pub machine as "run_machine": Option<String>,
+        /// Only machines in these phases, with commas between them.
+        pub phase as "run_phase": Option<String> = "failed,interrupted",
+        /// The most machines in the answer.
+        pub limit as "runs_limit": Option<usize>,
+        /// `next` of the previous page.
+        pub after as "runs_after": Option<String>,
+    }
+
+    /// Which log, and from where.
+    pub struct JobLogQuery {
+        /// The machine. It can be left out if the job has only one.
+        pub machine as "log_machine": Option<String>,
+        /// The `attempt` of a machine or of one of its results. Default: the latest.
+        pub attempt: Option<u64>,
+        /// `next` of the previous piece.
+        pub offset as "log_offset": Option<u64>,
+    }
+}
+
+/// What to run, and where.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"run": "hello", "machines": ["m1"]}))]
+#[serde(deny_unknown_fields)]
+pub struct NewJob {
+    /// The name of a task or a workflow.
+    pub run: String,
+    /// The machines, by name, UUID, MAC or address.
+    pub machines: Vec<String>,
+    /// Params that come before those of the machines.
+    #[serde(default)]
+    pub params: BTreeMap<String, Value>,
+    /// How many machines may be in a group of steps at a time. It cannot raise a limit that the workflow says. Default:
+    /// one if the group destroys or reboots, else all.
+    #[schemars(range(min = 1))]
+    pub at_once: Option<u32>,
+    /// How many machines may fail before the job pauses.
+    #[serde(default)]
+    pub tolerate: u32,
+    /// Whether the steps `install` and `boot` restart machines by their controllers, and not by their agents.
+    #[serde(default)]
+    pub power: bool,
+    /// The serials of the disks that a dry run has shown, by machine name. The order is refused if they have changed.
+    #[serde(default)]
+    pub disks: BTreeMap<String, Vec<String>>,
+}
+
+/// What a person says about a job.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"action": "pause"}))]
+#[serde(deny_unknown_fields)]
+pub struct JobDecision {
+    /// What to do.
+    pub action: Steering,
+    /// Only these machines. Default: all that it fits.
+    #[serde(default)]
+    pub machines: Vec<String>,
+}
+
+words! {
+    /// Whether a job goes on.
+    pub enum JobState from JobPhase { Running = "running", Paused = "paused", Done = "done", Failed = "failed", Cancelled = "cancelled" }
+}
+
+words! {
+    /// How far a machine has come in a job.
+    pub enum RunState from RunPhase {
+        Later = "later", Queued = "queued", Paused = "paused", Ready = "ready", Running = "running", Asking = "asking",
+        Failed = "failed", Interrupted = "interrupted", Done = "done", Dropped = "dropped", Cancelled = "cancelled",
+    }
+}
+
+words! {
+    /// How an attempt of a step has ended.
+    pub enum AttemptOutcome from StepOutcome {
+        Done = "done", Failed = "failed", Interrupted = "interrupted", Skipped = "skipped", Cancelled = "cancelled",
+    }
+}
+
+answers! {
+    /// One run of a task or a workflow on some machines.
+    pub struct Job {
+        /// Its number.
+        pub id: u64 = 7,
+        /// The name of its task or workflow.
+        pub name: String = "hello",
+        /// Whether it goes on.
+        pub phase: JobState,
+        /// Why it has this phase.
+        pub why: Option<String> = "admin paused it",
+        /// How many machines it has.
+        pub machines: usize = 40,
+        /// How many of them are in each phase.
+        pub counts: BTreeMap<String, usize>,
+        /// Its steps.
+        pub steps: Vec<JobStep>,
+        /// The params of its order. Secure ones are hidden.
+        pub params: crate::values::Fields,
+        /// How many machines may fail before it pauses.
+        pub tolerate: u32 = 0,
+        /// When it was ordered.
+        pub ordered_at: Time,
+        /// Who ordered it.
+        pub ordered_by: String = "admin",
+        /// When it ended.
+        pub ended_at: Option<Time>,
+        /// Only in the dry run of an order: what its machines would get. A large job shows only the first ones.
+        pub preview?: Vec<Preview>,
+        /// Only in the answer to an order: what may be a mistake in it.
+        pub warnings?: Vec<String>,
+    }
+
+    /// A step of a job.
+    pub struct JobStep {
+        /// What it does.
+        pub name: String = "hello",
+        /// Its group. The groups run one after the other.
+        pub group: usize = 0,
+        /// How many machines may be in its group at a time. Null for all.
+        pub at_once: Option<u32> = 1,
+        /// Whether it destroys data.
+        pub destroys: bool = false,
+        /// Whether it takes the machine out of service.
+        pub disrupts: bool = false,
+    }
+
+    /// What one machine would get.
+    pub struct Preview {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// The serials of the disks that a task may erase.
+        pub disks: Vec<String>,
+        /// Its steps.
+        pub steps: Vec<PreviewStep>,
+    }
+
+    /// One step that a machine would do.
+    pub struct PreviewStep {
+        /// Its place in the `steps` of the job, from 0.
+        pub step: usize = 0,
+        /// The script of a task, without secrets.
+        pub script: Option<String> = "echo 'm1'",
+    }
+
+    /// How far one machine has come in a job.
+    pub struct JobMachine {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// UUID of the machine.
+        pub uuid: String = crate::machines::UUID,
+        /// How far it has come with its step.
+        pub phase: RunState,
+        /// The place of that step in the `steps` of the job, from 0.
+        pub step: usize = 0,
+        /// Since when it has this phase.
+        pub since: Time,
+        /// What it waits for, or what has happened, for people.
+        pub detail: String = "it waits for its agent",
+        /// The groups that it is in.
+        pub groups: Vec<usize>,
+        /// The serials of the disks that a task may erase.
+        pub disks?: Vec<String>,
+        /// The id of the script that is running.
+        pub attempt: Option<u64> = REVISION,
+        /// How its attempts have ended, the oldest first.
+        pub results: Vec<AttemptResult>,
+    }
+
+    /// How one attempt of a step has ended.
+    pub struct AttemptResult {
+        /// The place of the step in the `steps` of the job, from 0.
+        pub step: usize = 0,
+        /// How it ended.
+        pub outcome: AttemptOutcome,
+        /// What the script has said of that, or why.
+        pub message: String = "exit code 1",
+        /// The id of its script, if one was given out.
+        pub attempt: Option<u64> = REVISION,
+        /// When it began.
+        pub began_at: Time,
+        /// When it ended.
+        pub ended_at: Time,
+    }
+
+    /// A piece of a log.
+    pub struct JobLog {
+        /// The text, without secrets and control characters.
+        pub text: String = "m1\n",
+        /// How many bytes before it are not kept.
+        pub left_out: u64 = 0,
+        /// Send this as `offset` for the next piece.
+        pub next: u64 = 3,
+        /// Whether the log ends here.
+        pub ended: bool = true,
+        /// Whether the log is lost, or only on nodes that are down.
+        pub missing?: bool = false,
+    }
+
+    /// The agents of a machine.
+    pub struct Agent {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// When the agent of its installed system enrolled.
+        pub enrolled_at: Option<Time>,
+        /// When an agent in memory last enrolled, as in `rescue`.
+        pub enrolled_in_memory_at: Option<Time>,
+        /// The job that it is in.
+        pub job: Option<u64> = 7,
+    }
+
+    /// How to install the agent on a machine.
+    pub struct Invitation {
+        /// The command to run there, as root.
+        pub command: String = "sh -c '…'",
+        /// When its token ends.
+        pub expires_at: Time,
+    }
+}

@@ -1,0 +1,223 @@
+//! The agent as a service: it asks the nodes what to do, and does that. No error ends it.
+
+use std::fs::{self, File};
+use std::process::Command;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use muster_types::agent::{Answer, CALL_PATH, Call, ENDING_PATH, ENROLL_PATH, Enrollment, Ticket};
+use nix::fcntl::{Flock, FlockArg};
+
+use crate::home::{self, Home, Settings};
+use crate::nodes::{self, Nodes};
+use crate::script::Running;
+use crate::{Error, install, pause};
+
+/// The first and the longest pause after an error.
+const AFTER_ERROR: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(20));
+
+/// The shortest and the longest time between two calls while a script runs. It grows while the script is silent.
+const WHILE_RUNNING: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(4));
+
+/// How long a shutdown may take before the agent asks again.
+const SHUTDOWN: Duration = Duration::from_secs(120);
+
+/// The time over which the agents of a site fetch a new build.
+const SPREAD: Duration = Duration::from_secs(5);
+
+/// How long a build that has failed is not tried again. It may only have met a cluster without a quorum.
+const BAD_BUILD: Duration = Duration::from_secs(600);
+
+/// After so many calls in a row that got no work and were not held for this long, the agent pauses.
+const NOT_HELD: (u32, Duration) = (5, Duration::from_secs(1));
+
+struct Service {
+    home: Home,
+    call: Call,
+    /// The digest of this program.
+    own: String,
+    /// The last script that it was given. No node can make it run that one again.
+    last: Option<Ticket>,
+    /// A build that it has tried to become, and when.
+    bad_build: Option<(String, Instant)>,
+}
+
+pub fn run() -> Result<(), Error> {
+    let home = Home::open()?;
+    let only_one = Flock::lock(
+        File::create(home.passing.join("lock"))?,
+        FlockArg::LockExclusiveNonblock,
+    );
+    let _only_one = only_one.map_err(|_| "an agent is running already")?;
+    let call = Call {
+        boot: home.boot_id()?,
+        process: hex::encode(rand::random::<[u8; 16]>()),
+        arch: std::env::consts::ARCH.to_owned(),
+        ..Call::default()
+    };
+    let own = nodes::sha256(&fs::read(&home.program).unwrap_or_default());
+    let (mut service, mut said) = (
+        Service {
+            home,
+            call,
+            own,
+            last: None,
+            bad_build: None,
+        },
+        String::new(),
+    );
+    let mut wait = AFTER_ERROR.0;
+    loop {
+        let began = Instant::now();
+        let why = service
+            .serve()
+            .err()
+            .map(|it| it.to_string())
+            .unwrap_or_default();
+        if why != said {
+            println!("muster-agent: {why}");
+            said = why;
+        }
+        wait = if began.elapsed() > AFTER_ERROR.1 {
+            AFTER_ERROR.0
+        } else {
+            (wait * 2).min(AFTER_ERROR.1)
+        };
+        pause(wait);
+    }
+}
+
+/// The nodes in a random order, so that each gets its share of the agents.
+pub fn nodes(settings: &Settings) -> Result<Nodes, Error> {
+    let mut urls = settings.nodes.clone();
+    rand::seq::SliceRandom::shuffle(urls.as_mut_slice(), &mut rand::rng());
+    Ok(Nodes::new(&urls.join(","), &settings.ca_sha256)?.logged_in(&settings.login))
+}
+
+pub fn enroll(nodes: &mut Nodes, settings: &mut Settings) -> Result<(), Error> {
+    let enrollment = Enrollment {
+        token: settings.token.clone().unwrap_or_default(),
+    };
+    nodes.post::<Answer>(ENROLL_PATH, &enrollment)?;
+    settings.token = None;
+    Ok(())
+}
+
+/// Succeeds if a node accepts the login of this machine.
+pub fn check() -> Result<(), Error> {
+    let mut settings = home::read(&Home::open()?.settings())?;
+    enroll(&mut nodes(&settings)?, &mut settings)
+}
+
+impl Service {
+    /// Works until an error. The settings are read anew each time, because the machine may have enrolled again.
+    fn serve(&mut self) -> Result<(), Error> {
+        let file = self.home.settings();
+        let mut settings: Settings = home::read(&file).map_err(|error| {
+            format!("{}: {error}; run `muster machines enroll`", file.display())
+        })?;
+        let mut nodes = nodes(&settings)?;
+        if settings.token.is_some() {
+            enroll(&mut nodes, &mut settings)?;
+            home::write(&file, &settings)?;
+        }
+        let mut in_vain = 0;
+        loop {
+            if let Some(running) = Running::find(&self.home) {
+                self.follow(&mut nodes, running)?;
+            }
+            let bad = self
+                .bad_build
+                .iter()
+                .filter(|(_, at)| at.elapsed() < BAD_BUILD)
+                .map(|(sha256, _)| sha256);
+            self.call.builds = bad.chain([&self.own]).cloned().collect();
+            let began = Instant::now();
+            let answer: Answer = nodes.wait_for(CALL_PATH, &self.call)?;
+            let is_in_vain = answer.script.is_none() && began.elapsed() < NOT_HELD.1;
+            in_vain = if is_in_vain { in_vain + 1 } else { 0 };
+            if in_vain >= NOT_HELD.0 {
+                pause(NOT_HELD.1);
+            }
+            if let Some(script) = answer.script {
+                if self.last == Some(script.ticket) {
+                    return Err("a node has sent a script again; it is not run twice".into());
+                }
+                self.last = Some(script.ticket);
+                println!("muster-agent: it runs a step of job {}", script.ticket.job);
+                if let Err(error) = Running::start(&self.home, &script) {
+                    self.give_up(&mut nodes, script.ticket, &error)?;
+                }
+            } else if answer.reboot {
+                println!("muster-agent: it reboots the machine");
+                let status = Command::new("reboot").status()?;
+                status
+                    .success()
+                    .then(|| sleep(SHUTDOWN))
+                    .ok_or("the command `reboot` has failed")?;
+            } else if let Some(program) = answer.program {
+                // All agents hear of it at once.
+                sleep(SPREAD.mul_f32(rand::random()));
+                let bytes = install::download(&program)?;
+                self.bad_build = Some((program.sha256, Instant::now()));
+                install::replace_with(&self.home, &bytes)?;
+            } else if !answer.nodes.is_empty() && answer.nodes != settings.nodes {
+                settings = Settings {
+                    nodes: answer.nodes,
+                    ..home::read(&file)?
+                };
+                home::write(&file, &settings)?;
+                nodes = self::nodes(&settings)?;
+            }
+        }
+    }
+
+    /// Says that a script could not be started. If no node hears that, a new id tells them that the script is lost.
+    fn give_up(&mut self, nodes: &mut Nodes, ticket: Ticket, why: &Error) -> Result<(), Error> {
+        self.call.process = hex::encode(rand::random::<[u8; 16]>());
+        let message = format!("the agent cannot start the script: {why}");
+        nodes.post::<Answer>(
+            ENDING_PATH,
+            &muster_types::agent::Ending {
+                ticket,
+                message,
+                ..Default::default()
+            },
+        )?;
+        Ok(())
+    }
+
+    /// Sends the log of a script while it runs, and then its ending.
+    fn follow(&mut self, nodes: &mut Nodes, running: Running) -> Result<(), Error> {
+        let (mut logged, mut wait) = (0, WHILE_RUNNING.0);
+        while !running.ends_within(wait) {
+            let progress = running.progress(logged);
+            wait = if progress.log.is_empty() {
+                (wait * 3 / 2).min(WHILE_RUNNING.1)
+            } else {
+                WHILE_RUNNING.0
+            };
+            // The script goes on without a quorum.
+            match nodes.post::<Answer>(
+                CALL_PATH,
+                &Call {
+                    running: Some(progress),
+                    ..self.call.clone()
+                },
+            ) {
+                Ok(Answer { stop: true, .. }) => running.stop()?,
+                Ok(Answer {
+                    logged: u64::MAX, ..
+                }) => {}
+                Ok(answer) => logged = answer.logged,
+                Err(_) => wait = WHILE_RUNNING.1,
+            }
+        }
+        match running.ending() {
+            Some(ending) => drop(nodes.post::<Answer>(ENDING_PATH, &ending)?),
+            // As another process, the agent tells the nodes that the script is lost.
+            None => self.call.process = hex::encode(rand::random::<[u8; 16]>()),
+        }
+        Ok(running.forget()?)
+    }
+}

@@ -1,0 +1,272 @@
+//! `muster jobs`: shows jobs, and says how they go on.
+
+pub mod agent;
+mod logs;
+pub mod run;
+mod wait;
+
+use clap::{Args, Subcommand};
+use muster_client::Call;
+use muster_model::command::Steering;
+use muster_types::jobs::{
+    GET_JOB, Job, JobDecision, JobMachine, JobState, JobsQuery, LIST_JOB_MACHINES, LIST_JOBS,
+    STEER_JOB,
+};
+use muster_types::values::to_json;
+
+use crate::output::{shown, with_header};
+use crate::resource::{Mode, pages, pages_up_to, read};
+use crate::{Context, Error, confirm};
+
+/// What can be done with jobs.
+#[derive(Debug, Subcommand)]
+pub enum JobVerb {
+    /// List jobs, the newest first.
+    List {
+        /// Only jobs of this machine.
+        #[arg(long, value_name = "MACHINE")]
+        machine: Option<String>,
+        /// Only jobs that have not ended.
+        #[arg(long)]
+        open: bool,
+        /// Show at most this many.
+        #[arg(long, value_name = "N", default_value_t = 50)]
+        limit: usize,
+    },
+    /// Show a job: its steps, and how far each machine has come.
+    Get {
+        /// The number of the job.
+        job: String,
+    },
+    /// Wait until a job has ended or is paused. The exit code is 0 only if all machines are done.
+    Wait(wait::WaitOptions),
+    /// Print what the scripts of a job have printed.
+    Logs(logs::LogOptions),
+    /// Let no further step of a job begin. Steps that have begun go on.
+    Pause(WholeJob),
+    /// Let a paused job go on. Machines that have failed keep their places.
+    Resume(WholeJob),
+    /// End a job, or take machines out of it. Running scripts are stopped.
+    Cancel(SomeMachines),
+    /// Run the step again that has failed or was interrupted.
+    Retry(SomeMachines),
+    /// Go on without the step that has failed or was interrupted.
+    Skip(SomeMachines),
+    /// Say yes to the question of a step `approve`.
+    Approve(SomeMachines),
+}
+
+#[derive(Debug, Args)]
+pub struct WholeJob {
+    /// The number of the job.
+    job: String,
+    /// Do not ask first.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+#[derive(Debug, Args)]
+pub struct SomeMachines {
+    #[command(flatten)]
+    whole: WholeJob,
+    /// Only these machines [default: all that it fits].
+    #[arg(value_name = "MACHINE")]
+    machines: Vec<String>,
+}
+
+pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
+    let whole = |whole| SomeMachines {
+        whole,
+        machines: Vec::new(),
+    };
+    let (action, meant) = match verb {
+        JobVerb::List {
+            machine,
+            open,
+            limit,
+        } => {
+            return list(
+                context,
+                JobsQuery {
+                    machine,
+                    open,
+                    ..JobsQuery::default()
+                },
+                limit,
+            )
+            .await;
+        }
+        JobVerb::Get { job } => return show(context, &get(context, &job).await?).await,
+        JobVerb::Wait(options) => return wait::run(context, options).await,
+        JobVerb::Logs(options) => return logs::run(context, options).await,
+        JobVerb::Pause(it) => (Steering::Pause, whole(it)),
+        JobVerb::Resume(it) => (Steering::Resume, whole(it)),
+        JobVerb::Cancel(it) => (Steering::Cancel, it),
+        JobVerb::Retry(it) => (Steering::Retry, it),
+        JobVerb::Skip(it) => (Steering::Skip, it),
+        JobVerb::Approve(it) => (Steering::Approve, it),
+    };
+    let SomeMachines {
+        whole: WholeJob { job, yes, mode },
+        machines,
+    } = meant;
+    if action == Steering::Retry
+        && !yes
+        && !mode.dry_run
+        && confirm::can_ask()
+        && get(context, &job).await?.counts.contains_key("interrupted")
+    {
+        confirm::require(
+            "A step that was interrupted may have run, wholly or in part. Run it again?",
+        )?;
+    }
+    let call = Call::to(&STEER_JOB, &[&job])
+        .body(&JobDecision { action, machines })
+        .newer();
+    let job = context.client.ask(mode.of(call)).await?;
+    mode.remind();
+    match context.printer.for_programs() {
+        true => context.printer.object(&to_json(&job)),
+        false => context.printer.done(&summary(&job)),
+    }
+}
+
+async fn get(context: &Context, job: &str) -> Result<Job, Error> {
+    Ok(context
+        .client
+        .ask(Call::to(&GET_JOB, &[job]).newer())
+        .await?)
+}
+
+/// The machines of a job. `filter` is a parameter of the query.
+async fn machines(
+    context: &Context,
+    job: u64,
+    filter: Option<(&str, &str)>,
+) -> Result<Vec<JobMachine>, Error> {
+    let call = Call::to(&LIST_JOB_MACHINES, &[&job.to_string()]).newer();
+    let call = filter
+        .into_iter()
+        .fold(call, |call, (name, value)| call.query(name, value));
+    pages(context, call, None).await?.iter().map(read).collect()
+}
+
+fn is_open(job: &Job) -> bool {
+    matches!(job.phase, JobState::Running | JobState::Paused)
+}
+
+fn counts(job: &Job) -> String {
+    Vec::from_iter(
+        job.counts
+            .iter()
+            .map(|(phase, count)| format!("{count} {phase}")),
+    )
+    .join(", ")
+}
+
+fn step_name(job: &Job, step: usize) -> String {
+    let name = job.steps.get(step).map_or("", |it| &it.name);
+    match job.steps.len() {
+        1 => name.to_owned(),
+        steps => format!("{}/{steps} {name}", step + 1),
+    }
+}
+
+fn summary(job: &Job) -> String {
+    let state = match job.phase {
+        JobState::Failed => "has failed".to_owned(),
+        _ => format!("is {}", job.phase),
+    };
+    let why = job
+        .why
+        .as_ref()
+        .map(|it| format!(": {it}"))
+        .unwrap_or_default();
+    format!(
+        "job {} ({}) {state}{why}; machines: {}",
+        job.id,
+        job.name,
+        counts(job)
+    )
+}
+
+async fn list(context: &Context, query: JobsQuery, limit: usize) -> Result<(), Error> {
+    let mut items = pages_up_to(
+        context,
+        Call::to(&LIST_JOBS, &[]).with(&query).newer(),
+        None,
+        limit,
+    )
+    .await?;
+    items.truncate(limit);
+    if context.printer.for_programs() || context.printer.is_sheet() {
+        return context.printer.list(
+            items,
+            &[
+                "id",
+                "name",
+                "phase",
+                "machines",
+                "ordered_by",
+                "ordered_at",
+            ],
+        );
+    }
+    let jobs: Vec<Job> = items.iter().map(read).collect::<Result<_, _>>()?;
+    let rows = jobs.iter().map(|it| {
+        vec![
+            it.id.to_string(),
+            it.name.clone(),
+            it.phase.to_string(),
+            counts(it),
+            it.ordered_by.clone(),
+            shown("ordered_at", &it.ordered_at),
+        ]
+    });
+    context.printer.text(&with_header(
+        &[
+            "JOB",
+            "NAME",
+            "PHASE",
+            "MACHINES",
+            "ORDERED BY",
+            "ORDERED AT",
+        ],
+        rows,
+    ))
+}
+
+/// Prints a job with its machines.
+async fn show(context: &Context, job: &Job) -> Result<(), Error> {
+    let all = machines(context, job.id, None).await?;
+    if context.printer.is_sheet() {
+        return context.printer.list(
+            all.iter().map(to_json).collect(),
+            &["machine", "phase", "step", "since", "detail"],
+        );
+    }
+    if context.printer.for_programs() {
+        let mut whole = to_json(job);
+        whole["runs"] = to_json(&all);
+        return context.printer.object(&whole);
+    }
+    let rows = all.into_iter().map(|it| {
+        vec![
+            it.machine,
+            it.phase.to_string(),
+            if it.groups.is_empty() {
+                String::new()
+            } else {
+                step_name(job, it.step)
+            },
+            shown("since_at", &it.since),
+            it.detail,
+        ]
+    });
+    let table = with_header(&["MACHINE", "PHASE", "STEP", "SINCE", "DETAIL"], rows);
+    context
+        .printer
+        .text(&format!("{}\n\n{table}", summary(job)))
+}

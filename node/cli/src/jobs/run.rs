@@ -1,0 +1,245 @@
+//! `muster run`.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use clap::Args;
+use muster_client::{Call, Error as ClientError};
+use muster_content::Catalog;
+use muster_model::ObjectKind;
+use muster_types::jobs::{Job, NewJob, ORDER_JOB};
+use muster_types::values::to_json;
+use serde_json::Value;
+
+use super::{step_name, wait};
+use crate::resource::{Mode, Selector, pages, search};
+use crate::{Context, Error, confirm, content};
+
+/// How long a node may take to try the scripts of an order.
+const ORDER_WAIT: std::time::Duration = std::time::Duration::from_secs(60);
+
+/// What `run` takes.
+#[derive(Debug, Args)]
+pub struct RunOptions {
+    /// The name of a task or a workflow.
+    #[arg(value_name = "TASK|WORKFLOW")]
+    name: String,
+    /// Names, UUIDs, MACs or IP addresses of the machines. Or choose them with --label or --where.
+    #[arg(
+        value_name = "MACHINE",
+        required_unless_present = "selector",
+        conflicts_with = "selector"
+    )]
+    machines: Vec<String>,
+    #[command(flatten)]
+    selector: Selector,
+    /// Give a param this value, for this job only. Repeat the flag for several.
+    #[arg(short, long = "param", value_name = "NAME=VALUE", value_parser = param)]
+    params: Vec<(String, String)>,
+    /// Work on this many machines at a time [default: one if a step destroys or reboots, else all].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    at_once: Option<u32>,
+    /// Go on without so many machines that fail. One more pauses the job.
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    tolerate: u32,
+    /// For the steps `install` and `boot`, restart machines by their controllers and not by their agents.
+    #[arg(long)]
+    power: bool,
+    /// Wait until the job has ended or is paused. An approval is waited for. The cluster carries it out either way.
+    #[arg(long)]
+    wait: bool,
+    /// Do not ask before steps that destroy data or take machines out of service. Without a terminal, only steps that
+    /// destroy data need this.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+fn param(text: &str) -> Result<(String, String), &'static str> {
+    let parts = text.split_once('=').filter(|(name, _)| !name.is_empty());
+    parts
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .ok_or("write NAME=VALUE")
+}
+
+pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
+    let RunOptions {
+        name,
+        mut machines,
+        selector,
+        params,
+        at_once,
+        tolerate,
+        power,
+        wait,
+        yes,
+        mode,
+    } = options;
+    if let Some(condition) = selector.condition()? {
+        let found = pages(
+            context,
+            search("machines", Some(&condition)).query("fields", "name"),
+            None,
+        )
+        .await?;
+        machines = found
+            .iter()
+            .filter_map(|it| Some(it["name"].as_str()?.to_owned()))
+            .collect();
+        if machines.is_empty() {
+            return Err(Error::NotFound(
+                "no machine matches; nothing was done".to_owned(),
+            ));
+        }
+    }
+    let params = BTreeMap::from_iter(
+        params
+            .into_iter()
+            .map(|(name, value)| (name, Value::String(value))),
+    );
+    let mut order = NewJob {
+        run: name,
+        machines,
+        params,
+        at_once,
+        tolerate,
+        power,
+        disks: BTreeMap::new(),
+    };
+    let call = |order: &NewJob| {
+        Call::to(&ORDER_JOB, &[])
+            .body(order)
+            .newer()
+            .patience(ORDER_WAIT)
+    };
+    let planned = match context.client.ask(call(&order).dry_run()).await {
+        Err(error @ ClientError::Problem { status: 404, .. }) => {
+            provide(context, &order.run, mode, error).await?;
+            context.client.ask(call(&order).dry_run()).await?
+        }
+        other => other?,
+    };
+    for warning in &planned.warnings {
+        eprintln!("muster: warning: {warning}");
+    }
+    if mode.dry_run {
+        match context.printer.for_programs() {
+            true => context.printer.object(&to_json(&planned))?,
+            false => context.printer.text(&preview(&planned))?,
+        }
+        mode.remind();
+        return Ok(());
+    }
+    if !yes {
+        ask_first(&planned, &order.machines)?;
+    }
+    let shown = planned
+        .preview
+        .into_iter()
+        .filter(|it| !it.disks.is_empty());
+    order.disks.extend(shown.map(|it| (it.machine, it.disks)));
+    let job = context.client.ask(call(&order)).await?;
+    match (wait, context.printer.for_programs()) {
+        (true, _) => {
+            eprintln!(
+                "muster: job {} is ordered; it goes on if you stop waiting",
+                job.id
+            );
+            wait::until_over(context, job.id, None).await
+        }
+        (false, true) => context.printer.object(&to_json(&job)),
+        (false, false) => context.printer.text(&format!(
+            "job {0} is ordered; see `muster jobs get {0}`\n",
+            job.id
+        )),
+    }
+}
+
+/// Installs the content that has this task or workflow, if Muster brings it and the cluster lacks it.
+async fn provide(
+    context: &Context,
+    name: &str,
+    mode: Mode,
+    missing: ClientError,
+) -> Result<(), Error> {
+    let catalog = Catalog::built_in()?;
+    let found = catalog
+        .iter()
+        .find(|it| it.has(ObjectKind::Task, name) || it.has(ObjectKind::Workflow, name));
+    match found.filter(|_| missing.to_string().starts_with("no task")) {
+        None => Err(missing.into()),
+        Some(it) if mode.dry_run => Err(Error::NotFound(format!(
+            "`{name}` is not installed yet; the real run installs it, and so does `muster content install {}`",
+            it.name
+        ))),
+        Some(it) => content::ensure(context, &it.name).await,
+    }
+}
+
+/// A script needs --yes to destroy data. For a reboot only a person is asked.
+fn ask_first(job: &Job, machines: &[String]) -> Result<(), Error> {
+    let destroys = job.steps.iter().any(|it| it.destroys);
+    if !(destroys || confirm::can_ask() && job.steps.iter().any(|it| it.disrupts)) {
+        return Ok(());
+    }
+    let effect = if destroys {
+        "destroys data on"
+    } else {
+        "takes out of service for a time"
+    };
+    eprintln!(
+        "muster: `{}` {effect}: {}",
+        job.name,
+        confirm::some_of(machines)
+    );
+    for machine in job.preview.iter().filter(|it| !it.disks.is_empty()) {
+        eprintln!(
+            "muster: disks of {}: {}",
+            machine.machine,
+            machine.disks.join(", ")
+        );
+    }
+    confirm::require("Continue?")
+}
+
+fn preview(job: &Job) -> String {
+    let mut text = String::new();
+    for machine in &job.preview {
+        if !machine.disks.is_empty() {
+            let _ = writeln!(
+                text,
+                "# {}: disks {}",
+                machine.machine,
+                machine.disks.join(", ")
+            );
+        }
+        for step in &machine.steps {
+            let limit = job
+                .steps
+                .get(step.step)
+                .and_then(|it| it.at_once)
+                .map(|it| format!(", {it} at a time"));
+            let _ = writeln!(
+                text,
+                "# {}: {}{}",
+                machine.machine,
+                step_name(job, step.step),
+                limit.unwrap_or_default()
+            );
+            let _ = step
+                .script
+                .iter()
+                .try_for_each(|it| writeln!(text, "{}", it.trim_end()));
+        }
+        text.push('\n');
+    }
+    if job.machines > job.preview.len() {
+        let _ = writeln!(
+            text,
+            "# {} more machines are not shown",
+            job.machines - job.preview.len()
+        );
+    }
+    text
+}

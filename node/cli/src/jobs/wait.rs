@@ -1,0 +1,86 @@
+//! Waits for a job, also while nodes fail.
+
+use std::time::Duration;
+
+use clap::Args;
+use muster_types::jobs::{Job, JobState};
+
+use super::{counts, get, machines, show, summary};
+use crate::resource::until;
+use crate::{Context, Error};
+
+#[derive(Debug, Args)]
+pub struct WaitOptions {
+    /// The number of the job.
+    job: String,
+    /// Stop waiting after this time, for example 90s or 2h [default: never].
+    #[arg(long, value_name = "TIME", value_parser = crate::duration::duration)]
+    timeout: Option<Duration>,
+}
+
+pub async fn run(
+    context: &Context,
+    WaitOptions { job, timeout }: WaitOptions,
+) -> Result<(), Error> {
+    until_over(context, get(context, &job).await?.id, timeout).await
+}
+
+/// Waits until the job has ended or is paused, and shows it. It is an error unless it is done.
+pub async fn until_over(
+    context: &Context,
+    id: u64,
+    timeout: Option<Duration>,
+) -> Result<(), Error> {
+    let (bar, asked) = (
+        indicatif::ProgressBar::new_spinner(),
+        std::cell::Cell::new(0),
+    );
+    let goes_on = format!("the cluster goes on with job {id}; see `muster jobs get {id}`");
+    let over = until(&goes_on, async || {
+        let job = get(context, &id.to_string()).await?;
+        bar.set_message(counts(&job));
+        let asking = job.counts.get("asking").copied().unwrap_or(0);
+        if asked.replace(asking) < asking
+            && let Some(first) = machines(context, id, Some(("phase", "asking")))
+                .await?
+                .first()
+        {
+            bar.suspend(|| {
+                eprintln!(
+                    "muster: {}: {} To say yes, run `muster jobs approve {id}`",
+                    first.machine, first.detail
+                )
+            });
+        }
+        Ok(Some(job).filter(|it| it.phase != JobState::Running))
+    });
+    let job = match timeout {
+        None => over.await?,
+        Some(limit) => tokio::time::timeout(limit, over)
+            .await
+            .map_err(|_| Error::TimedOut(format!("the time is up; {goes_on}")))??,
+    };
+    bar.finish_and_clear();
+    show(context, &job).await?;
+    verdict(&job)
+}
+
+pub fn verdict(job: &Job) -> Result<(), Error> {
+    let id = job.id;
+    match job.phase {
+        JobState::Done => Ok(()),
+        JobState::Paused
+            if job
+                .counts
+                .keys()
+                .any(|it| it == "failed" || it == "interrupted") =>
+        {
+            Err(Error::Failed(format!(
+                "{}\nSee `muster jobs logs {id}`, then run `muster jobs retry {id}`, `skip` or `cancel`.",
+                summary(job)
+            )))
+        }
+        JobState::Failed if job.counts.contains_key("done") => Err(Error::PartlyDone(summary(job))),
+        _ => Err(Error::Failed(summary(job))),
+    }
+}

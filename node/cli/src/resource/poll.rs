@@ -1,0 +1,39 @@
+//! Asks again and again, for what the cluster does by itself.
+
+use std::time::Duration;
+
+use muster_client::Error as ClientError;
+
+use crate::Error;
+
+/// The first and the longest pause between two looks.
+const LOOKS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(1));
+
+/// For how long no node may answer before the command stops waiting.
+const OUTAGE: Duration = Duration::from_secs(120);
+
+/// Looks until `look` has a result, also while nodes fail. `advice` is said if it gives up.
+pub async fn until<T>(
+    advice: &str,
+    look: impl AsyncFn() -> Result<Option<T>, Error>,
+) -> Result<T, Error> {
+    let (mut pause, mut answered) = (LOOKS.0, tokio::time::Instant::now());
+    loop {
+        match look().await {
+            Ok(Some(result)) => return Ok(result),
+            Ok(None) => answered = tokio::time::Instant::now(),
+            Err(Error::Api(
+                ClientError::Unreachable { .. }
+                | ClientError::Problem {
+                    status: 502..=504, ..
+                },
+            )) if answered.elapsed() < OUTAGE => {}
+            Err(error) => {
+                eprintln!("muster: {advice}");
+                return Err(error);
+            }
+        }
+        tokio::time::sleep(pause).await;
+        pause = (pause * 2).min(LOOKS.1);
+    }
+}

@@ -1,0 +1,275 @@
+//! Serves the agents that do the steps of jobs, on the TLS port. Any node serves any agent, and keeps nothing that a job
+//! depends on. What they may do is decided by the state (invariant 17).
+
+mod call;
+mod ending;
+mod live_logs;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State as Shared};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use axum::{Json, Router};
+use muster_raft::Cluster;
+use muster_render::machine_token::{self, Grant};
+use muster_storage::command::{Admission, JobCommand};
+use muster_storage::event::Subject;
+use muster_storage::journal::digest;
+use muster_storage::model::{self, Environment, Object, RunPhase, Sha256};
+use muster_storage::{Rejection, State};
+use muster_types::agent::{Answer, CALL_PATH, ENDING_PATH, ENROLL_PATH, Enrollment, INVITATION};
+use nix::sys::resource::{Resource, getrlimit};
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+pub use live_logs::LiveLogs;
+
+/// How long a write may take, and how long a body may take to arrive.
+const PATIENCE: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(60));
+
+/// The most calls that a node holds, if it can open twice as many files.
+const HELD_MAX: usize = 32_768;
+
+/// The agents that call this node.
+#[derive(Clone)]
+pub struct Agents {
+    cluster: Cluster,
+    stopping: CancellationToken,
+    /// Wakes the calls that this node holds, by machine.
+    held: Arc<Mutex<HashMap<Uuid, Arc<Notify>>>>,
+    /// Room for held calls. The stores and other connections need open files too.
+    room: Arc<Semaphore>,
+    /// The logs of the scripts that they are running.
+    pub logs: LiveLogs,
+}
+
+/// Why an agent gets no answer. The agent shows the text, and asks again.
+struct Refusal(StatusCode, String);
+
+impl Refusal {
+    fn unavailable(why: impl ToString) -> Self {
+        Self(StatusCode::SERVICE_UNAVAILABLE, why.to_string())
+    }
+
+    fn forbidden(why: impl ToString) -> Self {
+        Self(StatusCode::FORBIDDEN, why.to_string())
+    }
+
+    fn malformed() -> Self {
+        Self(
+            StatusCode::BAD_REQUEST,
+            format!(
+                "this node has version {}, and cannot read the request; if the agent is too old or too new for it, run `muster machines enroll` again",
+                env!("CARGO_PKG_VERSION")
+            ),
+        )
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        (self.0, self.1).into_response()
+    }
+}
+
+/// Who an agent says that it is.
+#[derive(Clone, Copy)]
+struct Claim {
+    machine: Uuid,
+    secret: Sha256,
+}
+
+impl Claim {
+    fn of(headers: &HeaderMap) -> Result<Self, Refusal> {
+        let read = || {
+            let (machine, secret) = headers
+                .get(header::AUTHORIZATION)?
+                .to_str()
+                .ok()?
+                .strip_prefix("Bearer ")?
+                .split_once(':')?;
+            Some(Self {
+                machine: machine.parse().ok()?,
+                secret: digest(secret.as_bytes()),
+            })
+        };
+        read().ok_or_else(Refusal::malformed)
+    }
+
+    /// Where the agent runs, if it is one.
+    fn check(&self, state: &State) -> Result<Environment, Refusal> {
+        let known = state
+            .agents_of(self.machine)
+            .and_then(|it| it.environment_of(&self.secret));
+        known.ok_or_else(|| {
+            Refusal::forbidden(
+                "the credential of this agent has ended; run `muster machines enroll` again",
+            )
+        })
+    }
+}
+
+impl Agents {
+    /// Calls are held until `stopping` is cancelled.
+    pub fn new(cluster: Cluster, stopping: CancellationToken) -> Self {
+        let files = getrlimit(Resource::RLIMIT_NOFILE).map_or(0, |(soft, _)| soft);
+        Self {
+            cluster,
+            stopping,
+            held: Arc::default(),
+            room: Arc::new(Semaphore::new(
+                usize::try_from(files / 2).map_or(HELD_MAX, |it| it.min(HELD_MAX)),
+            )),
+            logs: LiveLogs::default(),
+        }
+    }
+
+    /// The routes for agents.
+    pub fn router(&self) -> Router {
+        Router::new()
+            .route(ENROLL_PATH, post(enroll))
+            .route(CALL_PATH, post(call::answer))
+            .route(ENDING_PATH, post(ending::answer))
+            .with_state(self.clone())
+    }
+
+    /// Wakes the calls of machines that may have something to do. Ends when the node stops.
+    pub async fn run(self) {
+        let mut follow = self.cluster.follow(self.cluster.read(State::revision));
+        let mut looks = tokio::time::interval(Duration::from_secs(2));
+        loop {
+            let changes = tokio::select! {
+                () = self.stopping.cancelled() => return,
+                changes = follow.next() => changes.ok(),
+                _ = looks.tick() => {
+                    self.held.lock().retain(|_, it| Arc::strong_count(it) > 1);
+                    self.logs.expire();
+                    // Without a quorum this node would not hear of new steps, so its agents must go elsewhere.
+                    self.cluster.has_quorum().then(Vec::new)
+                }
+            };
+            let Some(changes) = changes else {
+                follow = self.cluster.follow(self.cluster.read(State::revision));
+                self.wake_all();
+                continue;
+            };
+            for change in changes {
+                match &change.subject {
+                    Subject::Run(it) => self.wake(it.machine),
+                    Subject::Power(it) => self.wake(it.machine),
+                    Subject::Job(it) => self.cluster.read(|state| {
+                        state
+                            .runs_in(it.job, RunPhase::Ready)
+                            .for_each(|run| self.wake(run.machine))
+                    }),
+                    Subject::Object(Object::Artifact(it))
+                        if model::Agents::is_program(&it.path) =>
+                    {
+                        self.wake_all()
+                    }
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    fn wake(&self, machine: Uuid) {
+        self.held
+            .lock()
+            .get(&machine)
+            .inspect(|it| it.notify_waiters());
+    }
+
+    fn wake_all(&self) {
+        self.held.lock().values().for_each(|it| it.notify_waiters());
+    }
+
+    async fn write(
+        &self,
+        machine: Uuid,
+        command: JobCommand,
+    ) -> Result<Result<(), Rejection>, Refusal> {
+        in_time(self.cluster.write_for(machine, command)).await
+    }
+
+    fn check_quorum(&self) -> Result<(), Refusal> {
+        match self.cluster.has_quorum() && !self.stopping.is_cancelled() {
+            true => Ok(()),
+            false => Err(Refusal::unavailable(
+                "this node has no quorum, or is stopping",
+            )),
+        }
+    }
+}
+
+async fn in_time<T>(
+    work: impl Future<Output = Result<T, muster_raft::Error>>,
+) -> Result<T, Refusal> {
+    timeout(PATIENCE.0, work)
+        .await
+        .map_err(Refusal::unavailable)?
+        .map_err(Refusal::unavailable)
+}
+
+async fn read<T: DeserializeOwned>(request: Request, most: usize) -> Result<T, Refusal> {
+    let body = timeout(PATIENCE.1, axum::body::to_bytes(request.into_body(), most)).await;
+    body.ok()
+        .and_then(|it| serde_json::from_slice(&it.ok()?).ok())
+        .ok_or_else(Refusal::malformed)
+}
+
+async fn enroll(Shared(agents): Shared<Agents>, request: Request) -> Result<Json<Answer>, Refusal> {
+    let (cluster, Claim { machine, secret }) = (&agents.cluster, Claim::of(request.headers())?);
+    let Enrollment { token } = read(request, 4096).await?;
+    agents.check_quorum()?;
+    let keyring = cluster.keyring().map_err(Refusal::unavailable)?;
+    let by = match machine_token::read(&keyring, machine, &token) {
+        Some(Grant::Install(attempt)) => Some(Admission::Install(attempt)),
+        Some(Grant::Boot(_)) => {
+            machine_token::is_good(cluster, machine, &token).then_some(Admission::Boot)
+        }
+        None => token
+            .starts_with(INVITATION)
+            .then(|| Admission::Invitation(digest(token.as_bytes()))),
+    };
+    let now = cluster.now();
+    let judge = |state: &State| {
+        (
+            (Claim { machine, secret }).check(state).is_ok(),
+            by.filter(|by| state.admits_agent(machine, *by, now)),
+        )
+    };
+    // A stranger must not be able to cause writes.
+    match cluster
+        .read_linear(judge)
+        .await
+        .map_err(Refusal::unavailable)?
+    {
+        (true, _) => {}
+        (false, Some(by)) => agents
+            .write(
+                machine,
+                JobCommand::Enroll {
+                    machine,
+                    by,
+                    secret,
+                },
+            )
+            .await?
+            .map_err(Refusal::forbidden)?,
+        (false, None) => {
+            return Err(Refusal::forbidden(
+                "the token was used already, or has expired; run `muster machines enroll` again",
+            ));
+        }
+    }
+    Ok(Json(Answer::default()))
+}

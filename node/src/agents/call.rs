@@ -1,0 +1,223 @@
+//! Answers an agent that asks what to do.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{ConnectInfo, Request, State as Shared};
+use muster_api::server::Linger;
+use muster_render::template::{self, RenderContext, StepScript, nodes_for};
+use muster_storage::Revision;
+use muster_storage::command::{JobCommand, StepReport};
+use muster_storage::model::{self, AgentProcess};
+use muster_storage::state::Errand;
+use muster_types::agent::{Answer, Call, HOLD_SECS, PIECE_MAX, Program, Script, Ticket};
+use uuid::Uuid;
+
+use super::{Agents, Claim, Refusal, in_time, read};
+
+/// The most calls that are held for one machine. Those of a machine that has lost power stay until their time is up.
+const HELD_FOR_ONE_MAX: usize = 16;
+
+pub(super) async fn answer(
+    Shared(agents): Shared<Agents>,
+    request: Request,
+) -> Result<Json<Answer>, Refusal> {
+    let (cluster, claim) = (&agents.cluster, Claim::of(request.headers())?);
+    let peer = request
+        .extensions()
+        .get::<ConnectInfo<SocketAddr>>()
+        .map(|it| it.ip());
+    let linger = request
+        .extensions()
+        .get::<Linger>()
+        .cloned()
+        .unwrap_or_default();
+    let environment = cluster.read(|state| claim.check(state))?;
+    let call: Call = read(request, 2 * PIECE_MAX as usize).await?;
+    if let Some(progress) = call.running {
+        let (Ticket { job, start }, machine) = (progress.ticket, claim.machine);
+        let (is_its, stop) = cluster.read(|state| {
+            let is_its = state.run_of(job, machine).is_some_and(|run| {
+                run.start
+                    .is_some_and(|it| it.id.0 == start && it.by.environment == environment)
+            });
+            (is_its, state.is_called_off(job, machine, Revision(start)))
+        });
+        // Only a node with a quorum hears of a cancel, and can be asked for the log.
+        agents.check_quorum()?;
+        let logged = if is_its {
+            agents.logs.add(&progress)
+        } else {
+            u64::MAX
+        };
+        return Ok(Json(Answer {
+            stop,
+            logged,
+            ..Answer::default()
+        }));
+    }
+    let id = |text: &str| text.parse::<Uuid>().map_err(|_| Refusal::malformed());
+    let by = AgentProcess {
+        environment,
+        boot: id(&call.boot)?,
+        id: id(&call.process)?,
+    };
+    let waker = Arc::clone(agents.held.lock().entry(claim.machine).or_default());
+    let woken = Arc::clone(&waker).notified_owned();
+    if let Some(answer) = find_work(&agents, claim, by, peer).await? {
+        return Ok(Json(answer));
+    }
+    let news = news(&agents, claim.machine, &call, peer);
+    if news.program.is_none() {
+        // The machine may lose power meanwhile. So a held call never gets work: the agent proves that it lives by
+        // calling again.
+        let room = Arc::clone(&agents.room)
+            .try_acquire_owned()
+            .ok()
+            .filter(|_| Arc::strong_count(&waker) <= HELD_FOR_ONE_MAX);
+        let room = room.ok_or_else(|| Refusal::unavailable("too many agents wait at this node"))?;
+        // Agents that have come at the same moment drift apart.
+        let hold = Duration::from_secs(HOLD_SECS).mul_f32(rand::random_range(0.8..1.0));
+        let stopping = agents.stopping.clone();
+        linger.until(async move {
+            stopping
+                .run_until_cancelled(tokio::time::timeout(hold, woken))
+                .await;
+            drop(room);
+        });
+    }
+    Ok(Json(news))
+}
+
+/// What an agent with nothing to do is told: the nodes, and another build if there is one.
+fn news(agents: &Agents, machine: Uuid, call: &Call, peer: Option<IpAddr>) -> Answer {
+    let (node, _) = nodes_for(&agents.cluster, peer);
+    agents.cluster.read(|state| {
+        let arch = call
+            .arch
+            .parse()
+            .ok()
+            .filter(|_| state.open_run(machine).is_none());
+        let program = arch
+            .and_then(|it| state.artifact(&model::Agents::program(it)))
+            .filter(|it| !call.builds.contains(&it.sha256.to_string()));
+        Answer {
+            program: program.map(|it| Program {
+                url: format!("{}/artifacts/{}?sha256={}", node.url(), it.path, it.sha256),
+                sha256: it.sha256.to_string(),
+            }),
+            nodes: muster_render::agent::node_urls(state, peer),
+            ..Answer::default()
+        }
+    })
+}
+
+/// Commits what is due. None if the agent has nothing to do then.
+async fn find_work(
+    agents: &Agents,
+    claim: Claim,
+    by: AgentProcess,
+    peer: Option<IpAddr>,
+) -> Result<Option<Answer>, Refusal> {
+    agents.check_quorum()?;
+    let errand = in_time(agents.cluster.errand(claim.machine, &by)).await?;
+    // The credential may have ended meanwhile.
+    agents.cluster.read(|state| claim.check(state))?;
+    let mut answer = Answer::default();
+    match errand {
+        Errand::Wait | Errand::Propose(_) => return Ok(None),
+        Errand::Reboot => answer.reboot = true,
+        Errand::Script(start) => match script(agents, claim.machine, start, peer).await? {
+            Ok(script) => answer.script = Some(script),
+            Err(report) => drop(
+                agents
+                    .write(claim.machine, JobCommand::Report(report))
+                    .await?,
+            ),
+        },
+    }
+    Ok(Some(answer))
+}
+
+/// The script with this start, or the report that it does not render.
+async fn script(
+    agents: &Agents,
+    machine: Uuid,
+    start: Revision,
+    peer: Option<IpAddr>,
+) -> Result<Result<Script, Box<StepReport>>, Refusal> {
+    let cluster = &agents.cluster;
+    let (keyring, (node, nodes)) = (
+        cluster.keyring().map_err(Refusal::unavailable)?,
+        nodes_for(cluster, peer),
+    );
+    let prepared = cluster.read(|state| {
+        let run = state.open_run(machine)?;
+        let (job, _) = state
+            .job(run.job)
+            .filter(|(job, _)| job.running_script(run) == Some(start))?;
+        let task = job.task(run.step)?;
+        let context = RenderContext {
+            machine: state.machine_with_uuid(machine),
+            node,
+            nodes,
+            token: None,
+        };
+        let (rendering, secrets) = StepScript {
+            job,
+            run,
+            task,
+            is_preview: false,
+        }
+        .prepare(
+            state.runs(job.id).map(AsRef::as_ref),
+            state,
+            &context,
+            &keyring,
+        );
+        let ticket = Ticket {
+            job: job.id,
+            start: start.0,
+        };
+        Some((
+            rendering,
+            Script {
+                ticket,
+                text: String::new(),
+                secrets,
+                timeout_secs: task.timeout().into(),
+                unstoppable: task.unstoppable,
+            },
+        ))
+    });
+    let (rendering, script) =
+        prepared.ok_or_else(|| Refusal::unavailable("the step has changed"))?;
+    // A busy node is no reason for a step to fail. The agent asks again.
+    Ok(
+        match template::on_pool(|| rendering.run())
+            .await
+            .map_err(Refusal::unavailable)?
+        {
+            Ok(text) => Ok(Script { text, ..script }),
+            Err(problem) => {
+                let why = match script.secrets.is_empty() || problem.param.is_some() {
+                    true => problem.to_string(),
+                    false => format!(
+                        "line {}; the reason is hidden, because it may have secrets",
+                        problem.line.unwrap_or(1)
+                    ),
+                };
+                let message = format!("the script does not render: {why}");
+                Err(Box::new(StepReport {
+                    job: script.ticket.job,
+                    machine,
+                    start,
+                    message,
+                    ..StepReport::default()
+                }))
+            }
+        },
+    )
+}

@@ -1,0 +1,56 @@
+//! Says what an agent with nothing to do is told, after all that follows from its call is committed (invariant 17).
+
+use muster_storage::command::JobCommand;
+use muster_storage::model::AgentProcess;
+use muster_storage::state::Errand;
+use muster_storage::{Actor, Proposal, Rejection, State};
+use uuid::Uuid;
+
+#[cfg(test)]
+use crate::sim::{Mutant, broken};
+use crate::{Cluster, Error};
+
+/// The most writes for one call: the end of a reboot, and the start of the next step, each perhaps twice.
+const WRITES_MAX: usize = 4;
+
+impl Cluster {
+    /// What an agent is to do. It is never [`Errand::Propose`].
+    pub async fn errand(&self, machine: Uuid, by: &AgentProcess) -> Result<Errand, Error> {
+        let errand = |state: &State| state.errand(machine, by);
+        let mut due = self.read(errand);
+        // This node may not know yet that the agent has done it.
+        let is_in_doubt = matches!(due, Errand::Script(_) | Errand::Reboot);
+        #[cfg(test)]
+        let is_in_doubt =
+            is_in_doubt && !broken(self.parts.node.memory.host(), Mutant::ScriptFromOldState);
+        if is_in_doubt {
+            due = self.read_linear(errand).await?;
+        }
+        for _ in 0..=WRITES_MAX {
+            let Errand::Propose(command) = due else {
+                return Ok(due);
+            };
+            // After a refusal the state says what is due instead.
+            let _ = self.write_for(machine, *command).await?;
+            due = self.read(errand);
+        }
+        Err(Error::Overloaded)
+    }
+
+    /// Writes in the name of a machine, and waits until this node has applied it.
+    pub async fn write_for(
+        &self,
+        machine: Uuid,
+        command: JobCommand,
+    ) -> Result<Result<(), Rejection>, Error> {
+        let actor = Actor(format!("machine:{machine}"));
+        let outcome = self
+            .propose(Proposal {
+                actor,
+                ..self.own_proposal(command.into())
+            })
+            .await?;
+        self.applied(outcome.revision).await;
+        Ok(outcome.result.map(drop))
+    }
+}

@@ -1,0 +1,99 @@
+//! The rights for jobs: `run` on each machine, `use` on what runs, and the rights of the steps that are built in.
+
+use super::{Check, Denied};
+use crate::access::{Scope, Target, Verb};
+use crate::command::{Actor, JobCommand, Steering};
+use crate::{Job, ObjectKind, Reference, Run, Task, Work};
+
+impl Check<'_> {
+    pub(super) fn job(&self, command: &JobCommand) -> Result<(), Denied> {
+        let (rights, state) = (self.rights, self.state);
+        match command {
+            JobCommand::Order(order) => {
+                order
+                    .machines
+                    .iter()
+                    .try_for_each(|it| self.machine(*it).map(drop))?;
+                let plan = state.plan(order, &Actor(String::new()), state.time());
+                for name in &plan.workflows {
+                    self.names(&Reference::needed(ObjectKind::Workflow, name))?;
+                }
+                self.steps(&plan.job, plan.runs.iter())
+            }
+            JobCommand::Steer {
+                job: id,
+                how,
+                machines,
+            } => {
+                let hidden = || Denied::Hidden {
+                    kind: "job",
+                    key: id.to_string(),
+                };
+                let (job, _) = state
+                    .job(*id)
+                    .filter(|_| rights.sees_job(state, *id))
+                    .ok_or_else(hidden)?;
+                // What is said about one machine can let all others go on.
+                let mut runs = state
+                    .runs(*id)
+                    .map(AsRef::as_ref)
+                    .filter(|it: &&Run| it.phase.is_open());
+                machines
+                    .iter()
+                    .try_for_each(|it| self.machine(*it).map(drop))?;
+                match how {
+                    Steering::Pause => runs.try_for_each(|it| self.runs_on(it.machine)),
+                    Steering::Cancel if machines.is_empty() => {
+                        runs.try_for_each(|it| self.runs_on(it.machine))
+                    }
+                    _ => self.steps(job, runs),
+                }
+            }
+            JobCommand::Invite { machine, .. } | JobCommand::Dismiss { machine } => {
+                self.runs_on(*machine)
+            }
+            _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
+        }
+    }
+
+    fn runs_on(&self, machine: uuid::Uuid) -> Result<(), Denied> {
+        self.rights
+            .require(Verb::Run, &Target::machine(self.machine(machine)?))
+    }
+
+    fn steps<'r>(&self, job: &Job, mut runs: impl Iterator<Item = &'r Run>) -> Result<(), Denied> {
+        for step in &job.steps {
+            let named = match &step.work {
+                Work::Task(name) => Some(Reference::needed(ObjectKind::Task, name)),
+                Work::Install(bootenv) | Work::Boot(bootenv) => {
+                    Reference::to_bootenv(bootenv, true)
+                }
+                _ => None,
+            };
+            named.map_or(Ok(()), |it| self.names(&it))?;
+        }
+        runs.try_for_each(|run| {
+            let machine = Target::machine(self.machine(run.machine)?);
+            let mut verbs = std::collections::BTreeSet::from([Verb::Run]);
+            for (number, step) in job.steps_of(run) {
+                let sets_bmc = job
+                    .task(number)
+                    .is_some_and(|it| it.keeps.iter().any(|it| it == Task::BMC));
+                verbs.extend((sets_bmc || job.needs_power(number)).then_some(Verb::Power));
+                verbs.extend(matches!(step.work, Work::Install(_)).then_some(Verb::Install));
+                if matches!(step.work, Work::Boot(_)) {
+                    self.rights
+                        .require(Verb::Write, &machine.field("bootenv"))?;
+                }
+            }
+            // A param can decide what a script does.
+            for name in job.params.keys().chain(job.sealed.keys()) {
+                self.rights
+                    .require(Verb::Write, &machine.field(format!("params.{name}")))?;
+            }
+            verbs
+                .into_iter()
+                .try_for_each(|verb| self.rights.require(verb, &machine))
+        })
+    }
+}

@@ -1,0 +1,117 @@
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Kind;
+use crate::command::Rejection;
+use crate::records::Output;
+use crate::rules::{check_name, check_timeout, invalid};
+use crate::state::State;
+
+/// A script that the agent runs on a machine, as root.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Task {
+    /// Unique name.
+    #[schemars(extend("examples" = ["hello"]))]
+    pub name: String,
+    /// A note for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Says the name of the machine"]))]
+    pub description: Option<String>,
+    /// The script, with placeholders as in a template. Without `#!` in its first line, `/bin/sh` runs it.
+    #[schemars(extend("examples" = ["#!/bin/sh\necho {{ machine.name | shell }}\n"]))]
+    pub script: String,
+    /// The params that must have a value for each machine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["timezone"]]))]
+    pub needs: Vec<String>,
+    /// After how many seconds the script is stopped, and has failed. Default: an hour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [600]))]
+    pub timeout_secs: Option<u32>,
+    /// Whether it destroys data. It then runs on one machine at a time, and the command line asks first.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub destroys: bool,
+    /// Whether it may ask for a reboot. It then runs on one machine at a time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub reboots: bool,
+    /// Whether it runs again by itself after it was interrupted. If not, a person decides.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub repeatable: bool,
+    /// Whether it must never be stopped, as a firmware update must not. A time-out then only pauses the job.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub unstoppable: bool,
+    /// Where it must run. Default: wherever the agent is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["memory"]))]
+    pub runs_in: Option<Environment>,
+    /// Outputs that become params of the machine. `bmc` becomes its controller.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["raid-layout"]]))]
+    pub keeps: Vec<String>,
+}
+
+/// Where an agent runs.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+pub enum Environment {
+    /// In the system on the disk of the machine.
+    #[default]
+    System,
+    /// In a system that leaves the disks alone, such as `rescue`.
+    Memory,
+}
+
+impl Task {
+    /// The output that becomes the controller of the machine.
+    pub const BMC: &str = "bmc";
+
+    /// For how long it may run, in seconds.
+    pub fn timeout(&self) -> u32 {
+        self.timeout_secs.unwrap_or(3600)
+    }
+}
+
+impl Kind for Task {
+    const ONE: &'static str = "task";
+    const MANY: &'static str = "tasks";
+    const SUMMARY: &'static str = "scripts that run on machines";
+    const COLUMNS: &'static [&'static str] = &["name", "description", "destroys", "updated_at"];
+    const CAN_BE_NEEDED: bool = true;
+
+    fn key(&self) -> String {
+        self.name.clone()
+    }
+
+    fn against(&self, state: &State) -> Vec<Rejection> {
+        let found = [
+            check_name("name", &self.name).err(),
+            state.get::<super::Workflow>(&self.name).map(|it| {
+                Rejection::Conflict(format!(
+                    "a workflow has the name `{}`; `muster run` could not tell them apart",
+                    it.name
+                ))
+            }),
+            self.script
+                .trim()
+                .is_empty()
+                .then(|| invalid("script", "must not be empty")),
+            check_timeout("timeout_secs", self.timeout_secs).err(),
+        ];
+        let keeps = self.keeps.iter().filter(|it| !Output::is_name(it));
+        let keeps = keeps.map(|it| {
+            invalid(
+                "keeps",
+                &format!("`{it}` is no name of an output; {}", Output::NAMES),
+            )
+        });
+        found.into_iter().flatten().chain(keeps).collect()
+    }
+}

@@ -1,0 +1,315 @@
+//! The rules for jobs (invariant 17). No node owns a job: each command moves it on as far as it can go.
+//!
+//! `plan` makes a job of an order. `flow` moves machines from step to step, within the limit of their group.
+//! `agent` decides what an agent may do, `steer` what people may say, and `enroll` who is an agent.
+
+mod agent;
+mod enroll;
+mod flow;
+mod plan;
+mod steer;
+mod table;
+
+pub use agent::Errand;
+pub use plan::Plan;
+pub(super) use table::JobTables;
+
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use super::row::{Row, RowKey};
+use super::table::{Context, State};
+use crate::command::{Effect, JobCommand, JobOrder, Rejection};
+use crate::event::{Action, Subject};
+use crate::{
+    Agents, Job, JobPhase, JobStatus, Machine, Output, OutputValue, Run, RunChange, RunPhase,
+    Sha256, Timestamp,
+};
+
+/// For how long a job is kept after its end, in seconds.
+const KEPT_SECS: u64 = 30 * 24 * 3600;
+
+/// Beyond so many jobs, machines in jobs, or bytes of logs, the oldest jobs are deleted earlier.
+const KEPT_MAX: (usize, usize, u64) = (2000, 100_000, 2 << 30);
+
+/// The most steps that one command ends for their time.
+const OVERDUE_MAX: usize = 1000;
+
+impl State {
+    /// A job, and how far it has come.
+    pub fn job(&self, id: u64) -> Option<(&Arc<Job>, &JobStatus)> {
+        self.jobs.jobs.get(&id).zip(self.jobs.statuses.get(&id))
+    }
+
+    /// All jobs, the oldest first.
+    pub fn all_jobs(&self) -> impl DoubleEndedIterator<Item = (&Arc<Job>, &JobStatus)> {
+        self.jobs.jobs.values().zip(self.jobs.statuses.values())
+    }
+
+    /// One machine in one job.
+    pub fn run_of(&self, job: u64, machine: Uuid) -> Option<&Arc<Run>> {
+        self.jobs.runs.get(&(job, machine))
+    }
+
+    /// All machines of a job, in the order of their UUIDs.
+    pub fn runs(&self, job: u64) -> impl Iterator<Item = &Arc<Run>> {
+        self.jobs
+            .runs
+            .range((job, Uuid::nil())..=(job, Uuid::max()))
+            .map(|(_, run)| run)
+    }
+
+    /// The machines of a job that have this phase, in the order of their names.
+    pub fn runs_in(&self, job: u64, phase: RunPhase) -> impl Iterator<Item = &Arc<Run>> {
+        let machines = self.jobs.by_phase.get(&(job, phase)).into_iter().flatten();
+        machines.filter_map(move |(_, machine)| self.run_of(job, *machine))
+    }
+
+    /// How many machines of a job are in the phases for which `counts` holds.
+    pub fn count_runs(&self, job: u64, counts: impl Fn(RunPhase) -> bool) -> usize {
+        let phases = RunPhase::ALL.into_iter().filter(|it| counts(*it));
+        phases
+            .filter_map(|it| self.jobs.by_phase.get(&(job, it)))
+            .map(|it| it.len())
+            .sum()
+    }
+
+    /// The job that a machine is in.
+    pub fn open_run(&self, machine: Uuid) -> Option<&Run> {
+        let (_, job) = self
+            .jobs
+            .job_of
+            .range((machine, 0)..=(machine, u64::MAX))
+            .next()?;
+        self.run_of(*job, machine).map(Arc::as_ref)
+    }
+
+    /// The outputs that a machine has left in a job. For the nil UUID, the newest of each name.
+    pub fn outputs(&self, job: u64, machine: Uuid) -> impl Iterator<Item = &Output> {
+        let from = self.jobs.outputs.range((job, machine, String::new())..);
+        from.map(|(_, it)| it.as_ref())
+            .take_while(move |it| (it.job, it.machine) == (job, machine))
+    }
+
+    /// The agents of a machine.
+    pub fn agents_of(&self, machine: Uuid) -> Option<&Agents> {
+        self.jobs.agents.get(&machine).map(Arc::as_ref)
+    }
+
+    /// The digests of all logs.
+    pub fn logs(&self) -> impl Iterator<Item = Sha256> {
+        self.jobs.logs.keys().copied()
+    }
+
+    /// Whether further logs are kept. Only jobs that have ended are deleted to make room.
+    pub fn has_room_for_logs(&self) -> bool {
+        self.jobs.log_octets < 2 * KEPT_MAX.2
+    }
+
+    /// Whether a blob is a log.
+    pub fn is_log(&self, sha256: &Sha256) -> bool {
+        self.jobs.logs.contains_key(sha256)
+    }
+
+    /// Whether [`JobCommand::Tidy`] would do anything.
+    pub fn has_jobs_to_tidy(&self, now: Timestamp) -> bool {
+        self.overdue(now).next().is_some() || self.outdated_job(now).is_some()
+    }
+
+    /// An open job with a secret that is encrypted with a key older than this one.
+    pub(super) fn job_sealed_below(&self, key: u32) -> Option<u64> {
+        let mut open = self.all_jobs().filter(|(_, status)| status.phase.is_open());
+        let by_param = open.find(|(job, _)| job.sealed.values().any(|it| it.key < key));
+        let is_old =
+            |it: &&Arc<Output>| matches!(&it.value, OutputValue::Sealed(it) if it.key < key);
+        by_param
+            .map(|(job, _)| job.id)
+            .or_else(|| Some(self.jobs.outputs.values().find(is_old)?.job))
+    }
+
+    /// Refuses a change of a machine that is in a job.
+    pub(super) fn check_in_no_job(&self, machine: &Machine) -> Result<(), Rejection> {
+        self.open_run(machine.uuid).map_or(Ok(()), |Run { job, name, .. }| {
+            Err(Rejection::Conflict(format!(
+                "machine `{name}` is in job {job}; wait for that, or run `muster jobs cancel {job} {name}`"
+            )))
+        })
+    }
+
+    pub(super) fn execute_job(
+        &mut self,
+        context: Context<'_>,
+        command: &JobCommand,
+    ) -> Result<Effect, Rejection> {
+        match command {
+            JobCommand::Order(order) => return self.order_job(context, order).map(Effect::Job),
+            JobCommand::Steer { job, how, machines } => {
+                self.steer(context, *job, *how, machines)?
+            }
+            JobCommand::Start {
+                job,
+                machine,
+                step,
+                by,
+            } => self.start_step(context, (*job, *machine, *step), *by)?,
+            JobCommand::Appeared { machine, start, by } => {
+                self.agent_appeared(context, *machine, *start, by)
+            }
+            JobCommand::Report(report) => self.report_step(context, report),
+            JobCommand::Tidy => self.tidy_jobs(context),
+            JobCommand::Invite { machine, token } => self.invite(context, *machine, *token)?,
+            JobCommand::Enroll {
+                machine,
+                by,
+                secret,
+            } => self.enroll(context, *machine, *by, *secret)?,
+            JobCommand::Dismiss { machine } => self.dismiss(*machine),
+        }
+        Ok(Effect::Done)
+    }
+
+    pub(super) fn order_job(
+        &mut self,
+        context: Context<'_>,
+        order: &JobOrder,
+    ) -> Result<u64, Rejection> {
+        let plan = self.plan(order, context.actor, context.at);
+        if let Some(why) = plan.refusal() {
+            return Err(Rejection::Conflict(why));
+        }
+        let Plan { job, runs, .. } = plan;
+        let (id, job) = (job.id, Arc::new(job));
+        let status = JobStatus {
+            job: id,
+            name: job.name.clone(),
+            phase: JobPhase::Running,
+            group: 0,
+            is_held: false,
+            why: String::new(),
+            since: context.at,
+        };
+        self.put(RowKey::Job(id), Some(Row::Job(Arc::clone(&job))));
+        self.changed(context, Action::Created, Subject::Job(status.clone()));
+        self.put(RowKey::JobStatus(id), Some(Row::JobStatus(status)));
+        for mut run in runs {
+            let first = job.steps_of(&run).next().map(|(step, _)| step);
+            (run.step, run.phase) =
+                first.map_or((0, RunPhase::Done), |step| (step, RunPhase::Later));
+            self.put_run(run);
+        }
+        self.open_group(&job, 0);
+        self.move_on(context, id);
+        Ok(id)
+    }
+
+    fn overdue(&self, now: Timestamp) -> impl Iterator<Item = Uuid> {
+        self.jobs
+            .deadlines
+            .iter()
+            .take_while(move |(at, _)| *at <= now)
+            .map(|(_, machine)| *machine)
+    }
+
+    /// The oldest job that has ended, if it is due to be deleted. The newest job stays, so that no number comes twice.
+    fn outdated_job(&self, now: Timestamp) -> Option<u64> {
+        let JobTables {
+            jobs,
+            statuses,
+            runs,
+            log_octets,
+            ..
+        } = &self.jobs;
+        let oldest = statuses
+            .values()
+            .take(statuses.len().saturating_sub(1))
+            .find(|it| !it.phase.is_open())?;
+        let is_full =
+            jobs.len() > KEPT_MAX.0 || runs.len() > KEPT_MAX.1 || *log_octets > KEPT_MAX.2;
+        (is_full || oldest.since.plus_secs(KEPT_SECS) <= now).then_some(oldest.job)
+    }
+
+    fn tidy_jobs(&mut self, context: Context<'_>) {
+        for machine in Vec::from_iter(self.overdue(context.at).take(OVERDUE_MAX)) {
+            self.time_out(context, machine);
+        }
+        if let Some(job) = self.outdated_job(context.at) {
+            for machine in Vec::from_iter(self.runs(job).map(|it| it.machine)) {
+                self.put(RowKey::Run(job, machine), None);
+            }
+            self.put(RowKey::JobStatus(job), None);
+            self.put(RowKey::Job(job), None);
+        }
+    }
+
+    /// Writes the row of a machine, without an event.
+    fn put_run(&mut self, run: Run) {
+        self.put(
+            RowKey::Run(run.job, run.machine),
+            Some(Row::Run(Arc::new(run))),
+        );
+    }
+
+    /// Gives a machine a phase, and says so. A deadline is so many seconds away.
+    fn set_phase(
+        &mut self,
+        context: Context<'_>,
+        run: Run,
+        phase: RunPhase,
+        deadline_secs: Option<u64>,
+    ) {
+        let Run {
+            job, machine, step, ..
+        } = run;
+        let deadline = deadline_secs.map(|secs| context.at.plus_secs(secs));
+        self.put_run(Run {
+            phase,
+            deadline,
+            since: context.at,
+            ..run
+        });
+        self.changed(
+            context,
+            Action::Updated,
+            Subject::Run(RunChange {
+                job,
+                machine,
+                step,
+                phase,
+            }),
+        );
+    }
+
+    /// Gives a job a phase, and says so. Its outputs end with it.
+    fn set_job_phase(
+        &mut self,
+        context: Context<'_>,
+        job: u64,
+        phase: JobPhase,
+        is_held: bool,
+        why: String,
+    ) {
+        let Some(known) = self.jobs.statuses.get(&job).cloned() else {
+            return;
+        };
+        let status = JobStatus {
+            phase,
+            is_held,
+            why,
+            since: context.at,
+            ..known
+        };
+        self.put(RowKey::JobStatus(job), Some(Row::JobStatus(status.clone())));
+        self.changed(context, Action::Updated, Subject::Job(status));
+        if !phase.is_open() {
+            let all = self
+                .jobs
+                .outputs
+                .range((job, Uuid::nil(), String::new())..)
+                .map(|(key, _)| key.clone());
+            for (job, machine, name) in Vec::from_iter(all.take_while(|(of, ..)| *of == job)) {
+                self.put(RowKey::Output(job, machine, name), None);
+            }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Who is the agent of a machine. Each token is traded once for a credential.
+
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use crate::command::{Admission, Rejection};
+use crate::state::row::{Row, RowKey};
+use crate::state::table::{Context, State};
+use crate::{Agents, Credential, InstallPhase, LOCAL, Machine, Sha256, Step, Timestamp};
+
+/// The param that gives an installed system the agent.
+const WANTS_AGENT: &str = "install-agent";
+
+impl State {
+    pub(super) fn wants_agent(&self, machine: &Machine) -> bool {
+        self.plain_param(Some(machine), WANTS_AGENT) == Some(&true.into())
+    }
+
+    /// Whether a token can be traded now.
+    pub fn admits_agent(&self, machine: Uuid, by: Admission, now: Timestamp) -> bool {
+        let agents = self.agents_or_blank(machine);
+        match by {
+            Admission::Invitation(token) => agents
+                .invitation
+                .is_some_and(|(own, end)| own == token && now < end),
+            // The new system enrolls at its first boot, when its install has ended.
+            Admission::Install(attempt) => self.install(machine).is_some_and(|it| {
+                it.is(attempt)
+                    && self
+                        .machine_with_uuid(machine)
+                        .is_some_and(|it| self.wants_agent(it))
+                    && it.phase == InstallPhase::Installed
+                    && agents.install != Some(it.order)
+                    && it
+                        .ended
+                        .as_ref()
+                        .is_some_and(|it| now < it.at.plus_secs(Agents::TOKEN_SECS))
+            }),
+            // The token of a boot is the same for an hour, so each script that a node has served admits one agent.
+            Admission::Boot => {
+                let bootenv = self
+                    .machine_with_uuid(machine)
+                    .map(|it| &it.bootenv)
+                    .filter(|it| *it != LOCAL);
+                let mut facts = self.timeline(machine).into_iter().flat_map(|it| &it.facts);
+                facts.any(|fact| {
+                    matches!(&fact.step, Step::Script { boots, attempt: None, .. } if Some(boots) == bootenv)
+                        && agents.booted_at < fact.until.or(Some(fact.at))
+&& now < fact.until.unwrap_or(fact.at).plus_secs(Agents::TOKEN_SECS)
+                })
+            }
+        }
+    }
+
+    pub(super) fn invite(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        token: Sha256,
+    ) -> Result<(), Rejection> {
+        self.check_unlocked(self.named_machine(machine)?)?;
+        let invitation = Some((token, context.at.plus_secs(Agents::TOKEN_SECS)));
+        self.put_agents(Agents {
+            invitation,
+            ..self.agents_or_blank(machine)
+        });
+        Ok(())
+    }
+
+    pub(super) fn enroll(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        by: Admission,
+        hash: Sha256,
+    ) -> Result<(), Rejection> {
+        let mut agents = self.agents_or_blank(machine);
+        if agents.environment_of(&hash).is_some() {
+            return Ok(());
+        }
+        if !self.admits_agent(machine, by, context.at) {
+            return Err(Rejection::Conflict(
+                "the token was used already, or has expired".to_owned(),
+            ));
+        }
+        let credential = Some(Credential {
+            hash,
+            since: context.at,
+            revision: context.revision,
+        });
+        match by {
+            Admission::Invitation(_) => (agents.system, agents.invitation) = (credential, None),
+            Admission::Install(attempt) => {
+                (agents.system, agents.install) = (credential, Some(attempt.order))
+            }
+            Admission::Boot => (agents.memory, agents.booted_at) = (credential, Some(context.at)),
+        }
+        self.put_agents(agents);
+        Ok(())
+    }
+
+    /// Ends all credentials of a machine, because it is installed anew or a person says so. Its tokens stay used.
+    pub(in crate::state) fn dismiss(&mut self, machine: Uuid) {
+        if let Some(known) = self.agents_of(machine) {
+            self.put_agents(Agents {
+                system: None,
+                memory: None,
+                invitation: None,
+                ..known.clone()
+            });
+        }
+    }
+
+    /// Deletes the row of a machine that is deleted.
+    pub(in crate::state) fn forget_agents(&mut self, machine: Uuid) {
+        if self.agents_of(machine).is_some() {
+            self.put(RowKey::Agents(machine), None);
+        }
+    }
+
+    fn agents_or_blank(&self, machine: Uuid) -> Agents {
+        self.agents_of(machine).cloned().unwrap_or(Agents {
+            machine,
+            ..Agents::default()
+        })
+    }
+
+    fn put_agents(&mut self, agents: Agents) {
+        self.put(
+            RowKey::Agents(agents.machine),
+            Some(Row::Agents(Arc::new(agents))),
+        );
+    }
+}

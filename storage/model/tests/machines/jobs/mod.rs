@@ -1,0 +1,244 @@
+//! Jobs and agents.
+
+mod agents;
+mod fence;
+mod orders;
+mod random;
+mod rolling;
+mod steps;
+mod time;
+
+use muster_model::command::{Admission, JobCommand, JobOrder, Steering, StepReport};
+use muster_model::event::Subject;
+use muster_model::state::Errand;
+use muster_model::{
+    AgentProcess, Attempt, Command, Environment, Log, Machine, NodeId, Run, Seen, Sequel, Sha256,
+    Status, Step, Verdict,
+};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::{World, bmc, mac};
+
+const FIRST: AgentProcess = process(1, 1);
+const RESTARTED: AgentProcess = process(1, 2);
+const REBOOTED: AgentProcess = process(2, 3);
+
+const LOG: Log = Log {
+    sha256: Sha256([9; 32]),
+    size: 10,
+    left_out: 0,
+};
+
+/// The agent in an installed system.
+const fn process(boot: u128, id: u128) -> AgentProcess {
+    AgentProcess {
+        environment: Environment::System,
+        boot: Uuid::from_u128(boot),
+        id: Uuid::from_u128(id),
+    }
+}
+
+/// So many machines from `m1` on, each with a controller and an agent whose secret is 1. The bootenv `ram` installs nothing.
+fn site(machines: u16) -> World {
+    let mut world = World::new();
+    world.put("bootenv", json!({"name": "ram", "kernel": "k"}));
+    for mut task in [
+        json!({"name": "once"}),
+        json!({"name": "often", "repeatable": true}),
+        json!({"name": "risky", "reboots": true}),
+        json!({"name": "needy", "needs": ["layout"]}),
+        json!({"name": "erase", "destroys": true, "runs_in": "memory"}),
+    ] {
+        task["script"] = "echo {{ job.disks }}".into();
+        world.put("task", task);
+    }
+    world.workflow("twice", json!([{"task": "once"}, {"task": "once"}]));
+    for number in 1..=machines {
+        let (name, bmc) = (format!("m{number}"), bmc(&format!("10.0.1.{number}")));
+        let params = json!({"install-agent": true, "erase-disks": ["D1"]});
+        world.put(
+            "machine",
+            json!({"name": name, "macs": [mac(number)], "bmc": bmc, "params": params}),
+        );
+        let machine = world.uuid(&name);
+        let by = world.invite(machine, 1);
+        world.run(enroll(machine, by, 1));
+    }
+    world
+}
+
+fn enroll(machine: Uuid, by: Admission, secret: u8) -> JobCommand {
+    let secret = Sha256([secret; 32]);
+    JobCommand::Enroll {
+        machine,
+        by,
+        secret,
+    }
+}
+
+fn failure(report: StepReport) -> StepReport {
+    StepReport {
+        sequel: None,
+        message: "exit status 1".into(),
+        ..report
+    }
+}
+
+impl World {
+    fn workflow(&mut self, name: &str, steps: Value) {
+        self.put("workflow", json!({"name": name, "steps": steps}));
+    }
+
+    fn invite(&mut self, machine: Uuid, token: u8) -> Admission {
+        let token = Sha256([token; 32]);
+        self.run(JobCommand::Invite { machine, token });
+        Admission::Invitation(token)
+    }
+
+    /// An order for all machines.
+    fn order_with(&self, name: &str, change: impl FnOnce(&mut JobOrder)) -> JobCommand {
+        let mut order = JobOrder {
+            name: name.into(),
+            machines: self.state.all::<Machine>().map(|it| it.uuid).collect(),
+            ..JobOrder::default()
+        };
+        change(&mut order);
+        JobCommand::Order(order)
+    }
+
+    #[track_caller]
+    fn order(&mut self, name: &str) {
+        self.run(self.order_with(name, |_| {}));
+    }
+
+    /// The number of the newest job. The methods below are about that job.
+    fn job(&self) -> u64 {
+        self.state.all_jobs().next_back().unwrap().0.id
+    }
+
+    fn run_of(&self, machine: &str) -> &Run {
+        self.state.run_of(self.job(), self.uuid(machine)).unwrap()
+    }
+
+    /// The phase of the job, and then those of its machines in the order of their names.
+    #[track_caller]
+    fn shows(&self, expected: &str) {
+        let mut runs = Vec::from_iter(self.state.runs(self.job()));
+        runs.sort_by_key(|it| it.name.clone());
+        let phases = Vec::from_iter(runs.iter().map(|it| it.phase.to_string()));
+        let (_, status) = self.state.job(self.job()).unwrap();
+        let shown = format!("{}: {}", status.phase, phases.join(" "));
+        assert_eq!(shown, expected, "{}", status.why);
+    }
+
+    fn steering(&self, how: Steering, machines: &[&str]) -> JobCommand {
+        JobCommand::Steer {
+            job: self.job(),
+            how,
+            machines: machines.iter().map(|it| self.uuid(it)).collect(),
+        }
+    }
+
+    #[track_caller]
+    fn steer(&mut self, how: Steering, machines: &[&str]) {
+        self.run(self.steering(how, machines));
+    }
+
+    /// An agent with nothing to do calls a node, which commits all that follows from the call.
+    #[track_caller]
+    fn call(&mut self, machine: &str, by: AgentProcess) -> Errand {
+        for _ in 0..4 {
+            match self.state.errand(self.uuid(machine), &by) {
+                Errand::Propose(command) => self.run(*command),
+                answer => return answer,
+            }
+        }
+        panic!("the call of an agent leads to writes without end");
+    }
+
+    /// The agent gets a script. Gives the report of its success, which is not sent yet.
+    #[track_caller]
+    fn script(&mut self, machine: &str, by: AgentProcess) -> StepReport {
+        match self.call(machine, by) {
+            Errand::Script(start) => StepReport {
+                job: self.job(),
+                machine: self.uuid(machine),
+                start,
+                sequel: Some(Sequel::Next),
+                log: Some(LOG),
+                ..StepReport::default()
+            },
+            other => panic!("{machine} gets no script: {other:?}"),
+        }
+    }
+
+    fn send(&mut self, report: StepReport) {
+        self.run(JobCommand::Report(Box::new(report)));
+    }
+
+    #[track_caller]
+    fn succeed(&mut self, machine: &str) {
+        let report = self.script(machine, FIRST);
+        self.send(report);
+    }
+
+    #[track_caller]
+    fn fail(&mut self, machine: &str) {
+        let report = self.script(machine, FIRST);
+        self.send(failure(report));
+    }
+
+    /// The time passes, and the leader looks for what is overdue.
+    fn tidy_after(&mut self, secs: u64) {
+        self.pass(secs);
+        self.run(JobCommand::Tidy);
+    }
+
+    fn has_alerted(&self) -> bool {
+        let mut events = self.events.iter();
+        events.any(|it| matches!(it, Subject::Alert(it) if it.trouble.label() == "job_paused"))
+    }
+
+    /// A node serves the script of `ram` to the machine.
+    fn serve_ram(&mut self, machine: Uuid) {
+        self.pass(60);
+        let step = Step::Script {
+            boots: "ram".into(),
+            revision: self.state.revision(),
+            attempt: None,
+        };
+        let seen = vec![Seen {
+            machine,
+            at: self.now,
+            step,
+        }];
+        self.run(Command::Saw {
+            node: NodeId(1),
+            seen,
+        });
+    }
+
+    /// The machine boots the installer of its order.
+    fn begin_install(&mut self, machine: Uuid) -> Attempt {
+        let order = self.state.active_install(machine).unwrap().order;
+        let read = Attempt { order, number: 0 };
+        self.run(Command::OpenAttempt {
+            machine,
+            read,
+            started: false,
+            node: NodeId(1),
+        });
+        Attempt { order, number: 1 }
+    }
+
+    fn end_install(&mut self, machine: Uuid, attempt: Attempt, status: Status) {
+        let verdict = Some(Verdict { attempt, status });
+        self.run(Command::Report {
+            machine,
+            body: String::new(),
+            verdict,
+            node: None,
+        });
+    }
+}
