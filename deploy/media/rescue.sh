@@ -20,7 +20,7 @@ need debootstrap:debootstrap mksquashfs:squashfs-tools
 packages=(
     udev kmod openssh-server
     lvm2 mdadm cryptsetup-bin smartmontools nvme-cli hdparm fdisk gdisk parted xfsprogs btrfs-progs dosfstools gddrescue
-    efibootmgr pciutils dmidecode ipmitool
+    efibootmgr pciutils dmidecode ipmitool memtester
     iproute2 iputils-ping ethtool tcpdump curl ca-certificates rsync
     procps lsof less nano vim-tiny tmux zstd xz-utils
     "${@:2}"

@@ -419,3 +419,8 @@ kind: param
 name: install-late
 description: The name of a template with a shell script. It runs as root in the new system, at the end of the install.
 schema: {type: string, examples: [site-script]}
+---
+kind: param
+name: install-agent
+description: Whether the new system gets the agent, which runs tasks as root. It enrolls at the first boot.
+schema: {type: boolean, examples: [true]}

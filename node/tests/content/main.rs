@@ -5,6 +5,7 @@
 mod disks;
 mod expected;
 mod folders;
+mod operations;
 mod params;
 #[path = "../program/process/mod.rs"]
 mod process;

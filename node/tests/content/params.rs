@@ -213,3 +213,20 @@ fn a_late_script_runs_as_it_is_meant() {
         "{of_others}"
     );
 }
+
+#[test]
+fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
+    let site = Site::start();
+    let wanted = machine(&merged(&VALUES.base, &json!({"install-agent": true})));
+    for system in systems().filter(|it| it.bootenv.installs) {
+        let refusal = site.assign(system, &wanted).expect(system.name);
+        assert!(refusal.contains("`muster agent upload`"), "{refusal}");
+    }
+    let installs = ALL.iter().filter(|it| it.system.bootenv.installs);
+    assert_none(installs.filter_map(|it| {
+        let mut texts = it.texts.values();
+        let has_agent = texts.any(|text| text.replace('\\', "").contains("MUSTER_TOKEN=\"TOKEN\""));
+        let is_wanted = it.params["install-agent"] == true;
+        (has_agent != is_wanted).then(|| it.finding("the agent does not follow `install-agent`"))
+    }));
+}

@@ -80,8 +80,10 @@ struct Renderer {
 impl Renderer {
     fn start() -> Self {
         let site = Site::start();
+        site.add_agent();
         site.replace(machine(&VALUES.base));
         let changing = [
+            ("{{ agent.start | shell }}", "AGENT-START"),
             ("{{ machine.https_urls[0] }}", "https://NODE/machines/UUID"),
             ("{{ node.https_url }}", "https://NODE"),
             ("{{ ca_sha256 }}", "DIGEST"),
@@ -89,7 +91,7 @@ impl Renderer {
             ("{{ machine.uuid }}", "UUID"),
         ];
         let changing = changing
-            .map(|(text, word)| (site.evaluate(text), word))
+            .map(|(text, word)| (site.evaluate(text).replace("<token>", "TOKEN"), word))
             .into();
         Self { site, changing }
     }

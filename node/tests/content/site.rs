@@ -33,18 +33,23 @@ pub fn machine(params: &Value) -> Value {
 }
 
 impl Site {
-    pub fn start() -> Self {
+    /// A node without content.
+    pub fn empty() -> Self {
         let _ = muster_raft::crypto().install_default();
         let home = TempDir::new().unwrap();
         let data = home.path().join("node");
         let socket = Target::Socket(data.join("muster.sock"));
-        let site = Self {
+        Self {
             _node: started(serve(&data).arg("--found"), &data),
             client: Client::new(socket, None, Duration::from_secs(60)).unwrap(),
             runtime: Builder::new_current_thread().enable_all().build().unwrap(),
             data,
             home,
-        };
+        }
+    }
+
+    pub fn start() -> Self {
+        let site = Self::empty();
         let file = site.home.path().join(MADE_UP);
         fs::write(&file, MADE_UP).unwrap();
         let operator = site.operator();
@@ -58,6 +63,14 @@ impl Site {
         operator.done(&["content", "install", "-f", folder("").to_str().unwrap()]);
         systems().for_each(|system| site.add_media(system));
         site
+    }
+
+    /// Gives the cluster an agent for x86_64, which no machine could run.
+    pub fn add_agent(&self) {
+        let file = self.home.path().join(MADE_UP);
+        let (path, file) = ("muster/agent-x86_64", file.to_str().unwrap());
+        self.operator()
+            .done(&["artifacts", "upload", "--path", path, file]);
     }
 
     /// Writes the templates that the examples of the hooks name.

@@ -51,7 +51,7 @@ machine_for() {
         mkdir -p "$root"/{mnt/sysroot,target}/{root,etc/{sudoers.d,dnf,netplan,cloud/cloud.cfg.d}}
     fi
     root=$disks
-    rm -rf "$root"/{files,reports,order,commands,waits,grubby,sys/firmware/*,tmp/muster,run/muster,run/udev/data/*}
+    rm -rf "$root"/{files,agent,reports,order,commands,waits,grubby,sys/firmware/*,tmp/muster,run/muster,run/udev/data/*}
     find "$root"/{mnt,target} -type f -delete
     mkdir "$root/sys/firmware/$2"
     cp -r "$1" "$root/files"
@@ -62,6 +62,7 @@ check_end() {
     local order=0002,0007,0001
     [[ $(grep -c Bearer "$root/reports") = 1 && $(tail -n 1 "$root/reports") = *status=done ]]
     ! grep -q '"boot-order":"disk"' "$root/files/params.json" || order=0007,0001,0002
+    ! grep -q '"install-agent":true' "$root/files/params.json" || [ -s "$root/agent" ]
     ! grep -q 'Windows 2020' "$root/files/params.json" || grep -q '^--args=.*acpi_osi="Windows 2020"$' "$root/grubby"
     [[ ! -d $root/sys/firmware/efi || $(<"$root/order") = "$order" ]]
 }

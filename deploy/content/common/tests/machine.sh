@@ -18,7 +18,11 @@ curl() {
     case $url in https:*) cat "/files/${url##*/}" ;; *) printf '%s\n' "$*" >>/reports ;; esac
 }
 efibootmgr() { if [ $# = 0 ]; then printf 'BootCurrent: 0002\nBootOrder: 0007,0002,0001\n'; else echo "$2" >/order; fi; }
-chroot() { system=$1; shift; case $1 in /*) "$system$1" ;; *) "$@" ;; esac; }
+chroot() {
+    system=$1
+    shift
+    case $* in /*) "$system$1" ;; *MUSTER_TOKEN=*) sh -n -c "$3" && echo "$system" >/agent ;; *) "$@" ;; esac
+}
 curtin() { shift 3; chroot /target "$@"; }
 chown() { :; }
 restorecon() { :; }

@@ -59,6 +59,7 @@ wrong:
   registration: [{key: alone}, a-key]
   architecture: [sparc]
   secure-boot: ["yes"]
+  install-agent: ["yes"]
   install-medium: [[7]]
   install-layout-hook: [[7]]
   packages-hook: [[7]]

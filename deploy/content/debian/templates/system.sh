@@ -114,6 +114,9 @@ stage_system() {
     muster_notes=$files/notes
     muster_boot_order with_efi_variables
     [ ! -s $files/interfaces ] || must cp $files/interfaces /target/etc/network/interfaces
+    {%- if params["install-agent"] and agent is defined %}
+    unasked sh -c {{ agent.install | shell }} || fail "The agent of param install-agent could not be installed: status $?."
+    {%- endif %}
     [ ! -s $files/late.sh ] || run_late_script
     # Last, because the new name servers may be out of reach until the restart.
     set_resolver

@@ -15,3 +15,6 @@ key=$(ssh-keygen -l -f /etc/ssh/ssh_host_ed25519_key.pub | cut -d ' ' -f 2)
 text="the rescue system is up: ssh root@$(hostname -I | cut -d ' ' -f 1), host key $key"
 echo "MUSTER-RESCUE $text"
 muster_report done "$text" && echo MUSTER-REPORTED
+{%- if agent is defined %}
+sh -c {{ agent.start | shell }}
+{%- endif %}

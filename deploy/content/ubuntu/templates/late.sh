@@ -21,6 +21,9 @@ chmod 600 netplan/50-muster.yaml
 {%- set keep %}{% include "common/keep-args.sh" %}{% endset %}
 curtin in-target --target=/target -- sh -ec {{ keep | trim | shell }}
 {%- endif %}
+{% if params["install-agent"] and agent is defined %}{% include "common/agent.sh" -%}
+muster_agent curtin in-target --target=/target --
+{% endif -%}
 {% if params["install-late"] %}{% include "common/late.sh" -%}
 muster_late /target curtin in-target --target=/target --
 {% endif -%}

@@ -1,0 +1,4 @@
+name: operations
+version: 1.0.0
+description: Tasks and workflows to test, update, reinstall and erase machines
+requires: [common]

@@ -1,0 +1,30 @@
+kind: workflow
+name: commission
+description: Lists and tests the hardware of a new machine, and sets up its controller
+steps:
+  - boot: rescue
+  - task: hardware-report
+  - task: burn-in
+  - task: bmc-setup
+---
+kind: workflow
+name: reinstall
+description: Installs the bootenv of param reinstall-bootenv
+steps:
+  - install: $reinstall-bootenv
+---
+kind: workflow
+name: rolling-update
+description: Updates the packages of one machine after the other, with a hook before and after each
+steps:
+  - task: $update-before
+  - task: update-packages
+  - task: $update-after
+---
+# No step leads back to `local`, so the machine does not boot a disk whose erase has failed.
+kind: workflow
+name: retire
+description: Erases the disks of a machine, and leaves it in the rescue system
+steps:
+  - boot: rescue
+  - task: erase
