@@ -14,6 +14,7 @@ const EVERYWHERE = {
   site: '/',
   machines: '/console/machines',
   boots: '/console/boots',
+  jobs: '/console/jobs',
   addresses: '/console/addresses',
   content: '/console/content',
 };
@@ -26,6 +27,7 @@ const NORMAL = {
   params: '/console/machines/r2-m03?tab=params',
   history: '/console/machines/r2-m03?tab=history',
   edit: '/console/machines/r2-m03?tab=edit',
+  agent: '/console/machines/r2-m03?tab=jobs',
   install: '/console/install?machine=r3-m07&bootenv=debian-13',
   template: '/console/objects/templates/lab-install%2Fanswers',
   objects: '/console/objects/params',

@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Browser } from 'playwright-core';
+import { runsAJob } from './jobs';
 import { HOME, MARKUP, PASSWORD, Tab, api, lab, withBrowser } from './lab';
 import { CERTIFICATE, ISSUER } from './provider';
 import { acceptsMachines, importsASheet, installsByPower, switchesMachines } from './rack';
@@ -24,6 +25,8 @@ const PAGES = [
   'discovered',
   'import',
   'boots',
+  'jobs/1',
+  'machines/r9-1?tab=jobs',
   'addresses',
   'content',
   'objects/subnets/lab',
@@ -276,6 +279,7 @@ await withBrowser(
       editsATemplate,
       importsASheet,
       switchesMachines,
+      runsAJob,
       acceptsMachines,
       installsByPower,
       survivesItsNodes,

@@ -12,21 +12,23 @@
   import * as plans from './machines';
   import { propose } from './plan.svelte';
   import PowerDialog from './PowerDialog.svelte';
+  import RunDialog from './RunDialog.svelte';
 
   const { machines }: { machines: Machine[] } = $props();
   const names = (verb: Verb, fits: (it: Machine) => unknown) =>
     machines.filter((it) => session.offers(verb, 'machines', it) && fits(it)).map((it) => it.name);
-  const [idle, installing, unlocked, locked, switchable, switching] = $derived([
+  const [idle, installing, unlocked, locked, switchable, switching, runnable] = $derived([
     names('install', (it) => !it.locked && !isOpen(it)),
     names('install', isOpen),
     names('write', (it) => !it.locked),
     names('write', (it) => it.locked),
     names('power', (it) => it.bmc && !it.locked && !isSwitching(it)),
     names('power', isSwitching),
+    names('run', (it) => !it.locked && !isOpen(it)),
   ]);
   // All that are chosen go into a plan, so that its review says which ones are refused, and why.
   const all = $derived(machines.map((it) => it.name));
-  let asked = $state<'Label' | 'Lock' | 'Power'>();
+  let asked = $state<'Label' | 'Lock' | 'Power' | 'Run'>();
   let text = $state('');
   let mistake = $state('');
 
@@ -47,6 +49,7 @@
 
 {#if idle.length}<button onclick={install}>Install…</button>{/if}
 {#if installing.length}<button onclick={() => propose(plans.cancel(installing))}>Cancel install…</button>{/if}
+{#if runnable.length}<button onclick={() => ask('Run')}>Run…</button>{/if}
 {#if switchable.length}<button onclick={() => ask('Power')}>Power…</button>{/if}
 {#if switching.length}<button onclick={() => propose(plans.cancelPower(switching))}>Cancel power order…</button>{/if}
 {#if unlocked.length}
@@ -57,6 +60,8 @@
 
 {#if asked === 'Power'}
   <PowerDialog names={all} onclose={() => (asked = undefined)} />
+{:else if asked === 'Run'}
+  <RunDialog names={all} onclose={() => (asked = undefined)} />
 {:else if asked}
   <Dialog title={asked} onclose={() => (asked = undefined)} onsubmit={asked === 'Lock' ? lock : label}>
     {#if asked === 'Lock'}

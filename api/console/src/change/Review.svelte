@@ -5,10 +5,12 @@
   import Command from '../parts/Command.svelte';
   import Dialog from '../parts/Dialog.svelte';
   import Notice from '../parts/Notice.svelte';
+  import Said from '../parts/Said.svelte';
   import { live } from '../site/live.svelte';
   import { count, some } from '../site/words';
   import Causes from './Causes.svelte';
   import Changes from './Changes.svelte';
+  import JobPreview from './JobPreview.svelte';
   import { SECRET, review, type Outcome, type Plan } from './plan.svelte';
 
   const { plan }: { plan: Plan } = $props();
@@ -18,6 +20,7 @@
   let phase = $state<'trying' | 'shown' | 'writing' | 'ended'>('trying');
   const isUnrenderable = $derived([problem, ...(outcome?.refused ?? [])].some((it) => it?.code === 'unrenderable'));
   const many = $derived(outcome?.done.length ?? 0);
+  const danger = $derived(outcome?.danger ?? plan.danger);
   const close = () => (review.plan = undefined);
 
   $effect(() => {
@@ -57,10 +60,12 @@
   {#if outcome}
     {#if phase === 'ended'}<Notice tone="late" text="{many} done, {outcome.refused.length} refused." />{/if}
     <Changes changes={outcome.changes} />
+    {#each outcome.notes ?? [] as text (text)}<p><Said {text} /></p>{/each}
+    {#if outcome.job}<JobPreview job={outcome.job} />{/if}
     {#if outcome.unchanged.length}<p class="muted">Nothing changes for {some(outcome.unchanged)}.</p>{/if}
     <Causes {outcome} />
     {#each (phase !== 'ended' && plan.doubts) || [] as text (text)}<Notice tone="late" {text} />{/each}
-    {#if plan.danger && many && phase !== 'ended'}<Notice tone="late" text={plan.danger} />{/if}
+    {#if danger && many && phase !== 'ended'}<Notice tone="late" text={danger} />{/if}
   {/if}
   {#if plan.takesForce && (isUnrenderable || force) && phase !== 'ended'}
     <label class="choice"
@@ -76,10 +81,7 @@
   {#if plan.command.includes(SECRET)}<p class="muted">Put the secret in place of <code>{SECRET}</code>.</p>{/if}
   {#snippet buttons()}
     {#if phase !== 'ended'}
-      <button
-        class={plan.danger ? 'danger' : 'primary'}
-        disabled={phase !== 'shown' || !many || link.health !== 'ready'}
-      >
+      <button class={danger ? 'danger' : 'primary'} disabled={phase !== 'shown' || !many || link.health !== 'ready'}>
         {plan.verb}{many > 1 ? ` ${count(many, plan.unit ?? 'machine')}` : ''}{phase === 'writing' ? '…' : ''}
       </button>
     {/if}

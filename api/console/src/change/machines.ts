@@ -16,7 +16,7 @@ export type Switch = keyof typeof SWITCHES;
 
 const UNSAVED = 'A machine that is running stops at once, without a shutdown.';
 
-const whom = (names: string[]) => (names.length === 1 ? (names[0] ?? '') : count(names.length, 'machine'));
+export const whom = (names: string[]) => (names.length === 1 ? (names[0] ?? '') : count(names.length, 'machine'));
 
 /** A condition has at most 16 KiB, so many machines take several commands. */
 function selecting(verb: string, names: string[], ...words: string[]): string {

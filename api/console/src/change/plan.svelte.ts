@@ -17,6 +17,12 @@ export interface Outcome {
   done: string[];
   unchanged: string[];
   refused: { key: string; reason: string; code?: string }[];
+  /** What would happen, where there is no difference to show. */
+  notes?: string[];
+  /** The job that would be ordered. */
+  job?: Schema['Job'];
+  /** What it destroys, if only the dry run can tell. */
+  danger?: string;
 }
 
 export interface Run {

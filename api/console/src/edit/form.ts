@@ -73,7 +73,7 @@ export interface Field {
 
 export function fieldOf(name: string, schema: JsonSchema, value: unknown): Field {
   // JSON Schema cannot say that a text has several lines.
-  const control = ['contents', 'readme', 'ca', 'chain', 'private_key'].includes(name)
+  const control = ['contents', 'script', 'readme', 'ca', 'chain', 'private_key'].includes(name)
     ? 'text'
     : controlOf(schema, value);
   return { name, schema, control, original: textOf(control, value) };

@@ -78,7 +78,7 @@
     />
   {/each}
   <datalist id="kinds"
-    >{#each [...kinds.map((it) => it.one), 'install', 'power', 'lock', 'discovered', 'token', 'node'] as it (it)}<option
+    >{#each [...kinds.map((it) => it.one), 'install', 'power', 'lock', 'job', 'run', 'agent', 'discovered', 'token', 'node'] as it (it)}<option
         value={it}
       ></option>{/each}</datalist
   >

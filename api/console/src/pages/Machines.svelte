@@ -25,7 +25,7 @@
   const all = $derived(live.machines ?? []);
   const text = $derived(route.query.q ?? '');
   const matching = $derived(filtered(all, text));
-  const mayChoose = (['write', 'install', 'power'] as const).some((it) => session.may(it, 'machines'));
+  const mayChoose = (['write', 'install', 'power', 'run'] as const).some((it) => session.may(it, 'machines'));
   const hasPower = $derived(all.some((it) => it.bmc));
   let showsChosen = $state(false);
   let last: string | undefined;

@@ -16,6 +16,8 @@
   import Content from './content/Content.svelte';
   import Discovered from './discovered/Discovered.svelte';
   import Install from './install/Install.svelte';
+  import Job from './jobs/Job.svelte';
+  import Jobs from './jobs/Jobs.svelte';
   import Machine from './machine/Machine.svelte';
   import Machines from './Machines.svelte';
   import ObjectPage from './ObjectPage.svelte';
@@ -55,6 +57,8 @@
     <Discovered />
   {:else if page === 'boots'}
     <Boots />
+  {:else if page === 'jobs'}
+    {#if second}<Job id={second} />{:else}<Heading title="Jobs" /><Jobs />{/if}
   {:else if page === 'addresses'}
     <Addresses name={second} />
   {:else if page === 'content'}

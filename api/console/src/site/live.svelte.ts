@@ -34,7 +34,7 @@ class Live {
   #counts = new SvelteMap<string, number>();
   #frame: ReturnType<typeof setTimeout> | undefined;
 
-  /** A number that grows when one of these changes: kinds of events, UUIDs of machines, or `any`. */
+  /** A number that grows when one of these changes: kinds of events, UUIDs of machines, `job 7`, or `any`. */
   changes(subjects: string[]): number {
     return subjects.reduce((sum, it) => sum + (this.#counts.get(it) ?? 0), 0);
   }
@@ -47,7 +47,7 @@ class Live {
   /** Follows the site until the returned function is called. */
   follow(): () => void {
     const others = ['node', 'install', 'lock', 'report', 'alert', 'schema', 'step', 'power', 'discovered', 'hardware'];
-    const query = { kinds: [...kinds.map((it) => it.one), ...others].join(',') };
+    const query = { kinds: [...kinds.map((it) => it.one), ...others, 'job', 'run'].join(',') };
     const take = (event: Schema['Event']) => this.#take(event);
     const stops = [watch({ query, load: (signal) => this.#load(signal), take, tell: (it) => (this.trouble = it) })];
     if (session.may('read', 'leases') && session.may('read', 'machines')) {
@@ -102,6 +102,7 @@ class Live {
       // Whether a machine can boot depends on these.
       this.#areAllDoubtful = true;
     }
+    if (kind === 'job' || kind === 'run') this.#changed.add(`job ${String(object.job ?? object.id)}`);
     if (known) this.#changed.add(uuid);
     this.#note(kind);
   }

@@ -1,6 +1,6 @@
 // Reads the rules of a user, to leave out what would be refused. The nodes decide; this only saves dead buttons.
 
-export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'power' | 'admin';
+export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'power' | 'run' | 'admin';
 
 export interface Rule {
   verbs: string[];
@@ -20,11 +20,15 @@ export function allows(rules: Rule[], verb: Verb, kind: string, thing?: Thing): 
     !thing ||
     (Object.entries(selector ?? {}).every(([label, value]) => thing.labels?.[label] === value) &&
       (names?.some(isNamed(thing.name)) ?? true));
-  // `admin` includes `power` only on all kinds.
-  const isAdmin = ({ verbs, kinds }: Rule) => verbs.includes('admin') && (verb !== 'power' || kinds.includes('*'));
+  // `admin` includes `power` and `run` only on all kinds.
+  const isAdmin = ({ verbs, kinds }: Rule) =>
+    verbs.includes('admin') && (!['power', 'run'].includes(verb) || kinds.includes('*'));
+  // Whoever changes a script is root on machines, so `write` and `delete` on `*` leave these kinds out.
+  const isScript = ['tasks', 'workflows'].includes(kind) && ['write', 'delete'].includes(verb);
+  const isGiven = ({ verbs, kinds }: Rule) => verbs.includes(verb) && (!isScript || kinds.includes(kind));
   return rules.some(
     (rule) =>
-      (verb === 'read' || rule.verbs.includes(verb) || isAdmin(rule)) &&
+      (verb === 'read' || isGiven(rule) || isAdmin(rule)) &&
       (rule.kinds.includes(kind) || rule.kinds.includes('*')) &&
       covers(rule),
   );

@@ -20,12 +20,14 @@
   import { query } from '../../site/query.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
+  import Jobs from '../jobs/Jobs.svelte';
+  import Agent from './Agent.svelte';
   import Files from './Files.svelte';
   import Inventory from './Inventory.svelte';
   import Overview from './Overview.svelte';
   import Params from './Params.svelte';
 
-  const TABS = ['boot', 'files', 'params', 'hardware', 'history', 'edit'];
+  const TABS = ['boot', 'files', 'params', 'hardware', 'jobs', 'history', 'edit'];
   const { name }: { name: string } = $props();
   const kind = kinds.find((it) => it.plural === 'machines');
   const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'boot');
@@ -73,6 +75,10 @@
       <Params name={value.name} {on} {canWrite} />
     {:else if tab === 'hardware'}
       <Inventory name={value.name} {on} />
+    {:else if tab === 'jobs'}
+      <Agent machine={value} {on} />
+      <h2>Jobs</h2>
+      <Jobs machine={name} />
     {:else if tab === 'history' && kind}
       <History {kind} key={value.name} {canWrite} />
     {:else if tab === 'edit' && kind}

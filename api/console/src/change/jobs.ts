@@ -1,0 +1,115 @@
+// The plans for jobs and agents.
+
+import { call, path, readAll, type Request } from '../api/request';
+import type { Schema } from '../api/types';
+import { FITS, type Job, type JobMachine, type Steering } from '../site/jobs';
+import { command, groupBy, some } from '../site/words';
+import { whom } from './machines';
+import { SECRET, as, nothing, type Plan } from './plan.svelte';
+
+export function order(body: Schema['NewJob'], isSecure: (param: string) => boolean, then: (job: Job) => void): Plan {
+  const { run, machines, params = {}, at_once, tolerate, power } = body;
+  let job: Job;
+  return {
+    title: `Run ${run} on ${whom(machines)}`,
+    verb: machines.length > 1 ? 'Run on' : 'Run',
+    command: command(
+      'run',
+      run,
+      ...machines,
+      ...Object.entries(params).flatMap(([name, value]) => ['--param', `${name}=${isSecure(name) ? SECRET : value}`]),
+      ...(at_once ? ['--at-once', String(at_once)] : []),
+      ...(tolerate ? ['--tolerate', String(tolerate)] : []),
+      ...(power ? ['--power'] : []),
+    ),
+    async run(how) {
+      // The order holds only for the disks of the review.
+      const shown = how.isDry ? [] : (job.preview ?? []).filter((it) => it.disks?.length);
+      const disks = Object.fromEntries(shown.map((it) => [it.machine, it.disks]));
+      job = await call<Job>(as({ method: 'POST', path: '/jobs', body: { ...body, disks } }, how));
+      const destroying = [...new Set(job.steps.filter((it) => it.destroys).map((it) => it.name))];
+      return {
+        ...nothing(),
+        done: machines,
+        job,
+        warnings: [
+          ...(job.steps.some((it) => it.disrupts) ? ['It takes machines out of service for a time.'] : []),
+          ...(job.warnings ?? []),
+        ],
+        danger: destroying.length ? `This destroys data, and cannot be undone: ${some(destroying)}.` : undefined,
+      };
+    },
+    isOrder: true,
+    after: () => then(job),
+  };
+}
+
+const DECISIONS: Record<Steering, { verb: string; about: string }> = {
+  approve: { verb: 'Approve', about: 'This says yes to the question.' },
+  retry: { verb: 'Retry', about: 'The step runs again from its beginning.' },
+  skip: { verb: 'Skip', about: 'The next steps begin although this one is not done.' },
+  pause: { verb: 'Pause', about: 'No further step begins. Steps that have begun go on.' },
+  resume: { verb: 'Resume', about: 'Steps begin again. Machines that have failed keep their places.' },
+  cancel: { verb: 'Cancel', about: 'What was done already stays done.' },
+};
+
+/** Says something about a job, or about one machine of it. */
+export function steer(job: Job, action: Steering, machine?: string): Plan {
+  const { verb, about } = DECISIONS[action];
+  const start = `/jobs/${job.id}`;
+  const phases = action === 'pause' || action === 'resume' || action === 'cancel' ? undefined : FITS[action];
+  let meant: JobMachine[] = [];
+  return {
+    title: `${verb} ${phases ? 'a step of ' : ''}job ${job.id}${machine ? ` for ${machine}` : ''}`,
+    verb: action !== 'cancel' ? verb : machine ? 'Take it out' : 'Cancel the job',
+    command: command('jobs', action, String(job.id), ...(machine ? [machine] : [])),
+    async run(how) {
+      // The write names the machines of the review. One that has come to ask or failed since is not meant.
+      if (how.isDry && phases)
+        meant = (await readAll<JobMachine>(`${start}/machines`, { machine, phase: phases.join() })).items;
+      const machines = machine ? [machine] : meant.map((it) => it.machine);
+      const isMoot = phases && !meant.length;
+      if (isMoot) return { ...nothing(), unchanged: [machine ?? `job ${job.id}`] };
+      await call(as({ method: 'POST', path: `${start}/steer`, body: { action, machines } }, how));
+      const steps = groupBy(meant, (it) => job.steps[it.step]?.name ?? '');
+      const again = action === 'retry' ? meant : [];
+      return {
+        ...nothing(),
+        done: [String(job.id)],
+        notes: [...steps.map(([step, runs]) => `\`${step}\` on ${some(runs.map((it) => it.machine))}`), about],
+        warnings: again.some((it) => it.phase === 'interrupted')
+          ? ['A step that was interrupted may have run, wholly or in part.']
+          : [],
+        danger: again.some((it) => job.steps[it.step]?.destroys) ? 'The step destroys data.' : undefined,
+      };
+    },
+    danger: action === 'cancel' ? 'Running scripts are stopped, unless their tasks are `unstoppable`.' : undefined,
+  };
+}
+
+/** A write that has no difference to show. */
+const told =
+  <T>(note: string, request: Request, take?: (answer: T) => void): Plan['run'] =>
+  async ({ isDry }) => {
+    if (!isDry) await call<T>(request).then(take);
+    return { ...nothing(), done: [request.path], notes: [note] };
+  };
+
+export const enroll = (name: string, take: (invitation: Schema['Invitation']) => void): Plan => ({
+  title: `Make the enroll command for ${name}`,
+  verb: 'Make the command',
+  command: command('machines', 'enroll', name),
+  run: told(
+    'The command installs the agent on the running machine. Its token works once, for a day.',
+    { method: 'POST', path: path`/machines/${name}/agent`, body: {} },
+    take,
+  ),
+});
+
+export const dismiss = (name: string): Plan => ({
+  title: `Dismiss the agent of ${name}`,
+  verb: 'Dismiss',
+  command: command('agent', 'dismiss', name),
+  run: told('The credential of its agent ends.', { method: 'DELETE', path: path`/machines/${name}/agent` }),
+  danger: 'The machine gets no further script until it enrolls again.',
+});
