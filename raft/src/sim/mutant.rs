@@ -48,11 +48,19 @@ pub enum Mutant {
     SendWithoutQuorum,
     /// A node that was held up sends although its permit has run out.
     SendAfterPermit,
+    /// A node gives out a script when no quorum answers whether its start is committed.
+    ScriptBeforeCommit,
+    /// A node gives out a script again by what it has applied, without asking a quorum.
+    ScriptFromOldState,
+    /// An agent that has restarted gets the script that is running.
+    ScriptToAnyAgent,
+    /// A node without a quorum lets the next machine begin.
+    PlaceWithoutQuorum,
 }
 
 impl Mutant {
     /// Every one.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 22] = [
         Self::SkipSync,
         Self::SyncLies,
         Self::LeaderRestore,
@@ -71,6 +79,10 @@ impl Mutant {
         Self::TrustWallClock,
         Self::SendWithoutQuorum,
         Self::SendAfterPermit,
+        Self::ScriptBeforeCommit,
+        Self::ScriptFromOldState,
+        Self::ScriptToAnyAgent,
+        Self::PlaceWithoutQuorum,
     ];
 
     /// By its name in this file.

@@ -420,6 +420,11 @@ impl Oracle {
         (inner.applied.clone(), last)
     }
 
+    /// Reads the state at the end of the history.
+    pub fn with_state<T>(&self, read: impl FnOnce(&State) -> T) -> T {
+        read(&self.lock().state)
+    }
+
     /// All power orders of the history, each with its machine.
     pub fn power_orders(&self) -> Vec<(Uuid, PowerOrder)> {
         self.lock().power_orders.values().cloned().collect()

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use muster_bmc::order::{Fence, carry_out};
+use muster_bmc::order::{Fence, NoTurn, carry_out};
 use muster_storage::command::{Claimant, PowerCommand, PutMode};
 use muster_storage::model::{BmcIdentity, Mac, Object, Power, PowerAction, PowerStep, Turn};
 use muster_storage::{Command, Outcome, State};
@@ -122,9 +122,7 @@ impl Orders {
             if self.over.load(Ordering::Relaxed) {
                 return;
             }
-            let life = chance
-                .pick(&world.alive())
-                .and_then(|node| world.life(node));
+            let life = world.any_life();
             let is_open =
                 |state: &State| state.power(machine).and_then(Power::open_order).is_some();
             let life = life.filter(|it| !it.cluster.read(is_open));
@@ -230,7 +228,7 @@ struct Quorum<'a> {
 }
 
 impl Fence for Quorum<'_> {
-    async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> bool {
+    async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> Result<(), NoTurn> {
         let take = PowerCommand::Take {
             by: self.by,
             step,
@@ -239,12 +237,13 @@ impl Fence for Quorum<'_> {
         let is_rash = self.mutant == Some(Mutant::SendWithoutQuorum);
         let patience = Duration::from_secs(if is_rash { 1 } else { Turn::SEND_SECS });
         match timeout(patience, propose(self.cluster, take)).await {
-            Ok(Some(outcome)) if outcome.result.is_ok() => {
+            Ok(Some(outcome)) => {
+                outcome.result?;
                 self.by.turn = Some(outcome.revision);
-                true
+                Ok(())
             }
-            Ok(Some(_)) => false,
-            Ok(None) | Err(_) => is_rash,
+            Ok(None) | Err(_) if is_rash => Ok(()),
+            Ok(None) | Err(_) => Err(NoTurn::NotNow),
         }
     }
 }

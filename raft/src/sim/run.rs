@@ -11,6 +11,7 @@ use tokio::time::sleep;
 
 use super::chance::{Chance, seed_this_thread};
 use super::faults;
+use super::jobs::{self, Jobs};
 use super::mutant::Mutant;
 use super::oracle::Oracle;
 use super::power::{self, Orders};
@@ -86,19 +87,19 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
     let world = World::new(chance, Arc::clone(&oracle), mutant);
     let mut faults = 0;
     let mut work = None;
-    let has_power = power::is_in(seed);
-    match settle(&world, has_power).await {
+    match settle(&world, seed).await {
         Ok(()) => {
             let clients = Work::start(&world);
             work = Some(Arc::clone(&clients));
-            let orders = has_power.then(|| Orders::start(&world));
+            let orders = power::is_in(seed).then(|| Orders::start(&world));
+            let jobs = jobs::is_in(seed).then(|| Jobs::start(&world));
             let until = oracle.now() + CHAOS;
             tokio::select! {
                 biased;
                 () = broken(&oracle, steps) => {}
                 made = faults::run(&world, until) => {
                     faults = made;
-                    heal(&world, &clients, orders.as_deref()).await;
+                    heal(&world, &clients, orders.as_deref(), jobs.as_deref()).await;
                 }
             }
         }
@@ -153,7 +154,7 @@ async fn broken(oracle: &Oracle, steps: &AtomicU64) {
 }
 
 /// A cluster of three to five nodes that all vote.
-async fn settle(world: &Arc<World>, has_power: bool) -> Result<(), String> {
+async fn settle(world: &Arc<World>, seed: u64) -> Result<(), String> {
     let failed = |error: crate::Error| format!("the cluster cannot be founded: {error}");
     world.found().await.map_err(failed)?;
     let size = usize::try_from(world.chance.range(3..6)).unwrap_or(3);
@@ -174,7 +175,8 @@ async fn settle(world: &Arc<World>, has_power: bool) -> Result<(), String> {
     if world.mutant == Some(Mutant::ForgetMargin) {
         first.push(work::no_margin());
     }
-    first.extend(has_power.then(power::machines));
+    first.extend(power::is_in(seed).then(power::machines));
+    first.extend(jobs::is_in(seed).then(jobs::site).unwrap_or_default());
     for command in first {
         let written = world.propose_as_admin(command).await.map_err(failed)?;
         written.map_err(|rejection| rejection.to_string())?;
@@ -183,7 +185,7 @@ async fn settle(world: &Arc<World>, has_power: bool) -> Result<(), String> {
 }
 
 /// With everything mended there is one leader, writes go through, and all nodes come to the same.
-async fn heal(world: &Arc<World>, work: &Work, orders: Option<&Orders>) {
+async fn heal(world: &Arc<World>, work: &Work, orders: Option<&Orders>, jobs: Option<&Jobs>) {
     let oracle = &world.oracle;
     let leads = |world: &World| world.leader().is_some();
     if !world.wait(HEALING, leads).await {
@@ -194,13 +196,15 @@ async fn heal(world: &Arc<World>, work: &Work, orders: Option<&Orders>) {
         return oracle.violated("no writes although everything is mended");
     }
     work.end();
-    if let Some(orders) = orders {
-        orders.end();
-    }
+    orders.inspect(|it| it.end());
+    jobs.inspect(|it| it.end());
     // Longer than any client waits.
     sleep(Duration::from_secs(11)).await;
     if let Some(orders) = orders {
         orders.check().await;
+    }
+    if let Some(jobs) = jobs {
+        jobs.check().await;
     }
     let same = |world: &World| {
         let (applied, last) = world.oracle.progress();

@@ -277,4 +277,8 @@ mutants! {
     trust_wall_clock: TrustWallClock by 14,
     send_without_quorum: SendWithoutQuorum by 3,
     send_after_permit: SendAfterPermit by 3,
+    script_before_commit: ScriptBeforeCommit by 24,
+    script_from_old_state: ScriptFromOldState by 4,
+    script_to_any_agent: ScriptToAnyAgent by 4,
+    place_without_quorum: PlaceWithoutQuorum by 4,
 }

@@ -163,6 +163,11 @@ impl World {
         self.lock().get(&node)?.life.clone()
     }
 
+    /// That of a node that is picked by chance.
+    pub fn any_life(&self) -> Option<Life> {
+        self.life(self.chance.pick(&self.alive())?)
+    }
+
     /// The node that leads with a quorum, by its own word.
     pub fn leader(&self) -> Option<u64> {
         self.alive().into_iter().find(|id| {
