@@ -21,7 +21,7 @@ nextest = $$(deploy/build/tool.sh cargo-nextest) nextest
 run_tests = $(nextest) run $(workspace)
 
 .PHONY: build build-chaos build-bench deb release demo demo-stop test test-long test-api test-package test-upgrade \
-	test-firmware test-systems e2e-debian proof rules sim chaos fuzz bench bench-dhcp bench-boot lint fmt clean \
+	test-firmware test-systems e2e-debian proof rules sim chaos fuzz bench bench-dhcp bench-boot bench-jobs lint fmt clean \
 	agent console console-pictures \
 	rocksdb setup previous payload
 
@@ -213,6 +213,10 @@ bench-dhcp: build-bench
 # What machines fetch: HTTP beside nginx, TFTP beside tftpd-hpa and dnsmasq, and boot scripts.
 bench-boot: build-bench
 	$(benchmark) boot $(BENCH)
+
+# Thousands of simulated agents, and real ones beside Ansible.
+bench-jobs: build-bench payload
+	$(benchmark) jobs $(BENCH)
 
 # What the targets above need. Each step does nothing when its result is there.
 

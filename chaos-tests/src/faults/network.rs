@@ -44,6 +44,15 @@ pub fn cut_one_way(from: &Host, to: &Host) -> Result<Fault> {
     Fault::new(from.lab(), &[rule])
 }
 
+/// Lets only so many further bytes of HTTPS reach `host`, so that a long answer breaks off.
+pub fn cut_answers(host: &Host, after_bytes: u32) -> Result<Fault> {
+    let rule = format!(
+        "oifname {} tcp sport 8092 quota over {after_bytes} bytes drop",
+        host.name()
+    );
+    Fault::new(host.lab(), &[rule])
+}
+
 /// Drops DHCP from and to the server on `host`.
 pub fn silence_dhcp(host: &Host) -> Result<Fault> {
     let port = host.name();

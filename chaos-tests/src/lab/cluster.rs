@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 
 use crate::lab::node::{Answer, Node, Status};
-use crate::lab::{Lab, wait_until};
+use crate::lab::{Lab, payload, wait_until};
 
 /// Where nodes look for each other.
 const PEER_PORT: u16 = 8093;
@@ -182,6 +182,22 @@ impl Cluster {
             .cli_with(&["apply", "-f", "-"], documents)?
             .ok()
             .map(drop)
+    }
+
+    /// Gives the cluster the program of the agent.
+    pub fn upload_agent(&self) -> Result<()> {
+        self.cli(&["agent", "upload", &payload::agent()?.display().to_string()])?
+            .ok()
+            .map(drop)
+    }
+
+    /// The command that installs the agent on a machine.
+    pub fn enrollment(&self, machine: &str) -> Result<String> {
+        let invitation: serde_json::Value = self.cli(&["machines", "enroll", machine])?.json()?;
+        invitation["command"]
+            .as_str()
+            .map(str::to_owned)
+            .context("no command")
     }
 
     /// Who leads, by what running nodes say; an error while none of them knows a running leader.

@@ -5,6 +5,7 @@
 
 pub mod cluster;
 pub mod collector;
+pub mod container;
 pub mod content;
 pub mod controllers;
 pub mod machine;

@@ -257,7 +257,7 @@ impl Node {
         })
     }
 
-    /// Calls the command line over this node's socket: `-o json` for all but `serve`.
+    /// Calls the command line over this node's socket, with `-o json` unless it has an `-o`.
     pub fn cli(&self, arguments: &[&str]) -> Result<Answer> {
         self.cli_with(arguments, "")
     }
@@ -268,7 +268,11 @@ impl Node {
         let mut child = clean(&mut Command::new(self.binary()))
             .arg("--data-dir")
             .arg(&self.data_dir)
-            .args(["-o", "json"])
+            .args(if arguments.contains(&"-o") {
+                &[][..]
+            } else {
+                &["-o", "json"]
+            })
             .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -355,6 +359,21 @@ impl Node {
         Ok(samples
             .filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok())
             .fold(0.0, |sum, sample| sum + sample))
+    }
+
+    /// A size in `/proc/PID/status`, in KiB. `VmHWM` is the most memory that the process has had.
+    pub fn memory_kib(&self, field: &str) -> Result<u64> {
+        let status = fs::read_to_string(format!(
+            "/proc/{}/status",
+            self.pid().context("the node has ended")?
+        ))?;
+        let mut words = status
+            .split_whitespace()
+            .skip_while(|it| it.strip_suffix(':') != Some(field));
+        Ok(words
+            .nth(1)
+            .with_context(|| format!("no {field}"))?
+            .parse()?)
     }
 
     /// Processor time that the process has used.

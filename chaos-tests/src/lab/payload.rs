@@ -116,6 +116,19 @@ pub fn ipxe_dir() -> Result<PathBuf> {
     dir("ipxe")
 }
 
+/// The root of a minimal Debian with systemd.
+pub fn clean_debian() -> Result<PathBuf> {
+    Ok(assemble("clean-root", &["root"])?.join("root"))
+}
+
+/// The agent, as `make agent` leaves it.
+pub fn agent() -> Result<PathBuf> {
+    let agent = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/bin/muster-agent");
+    agent
+        .canonicalize()
+        .context("the agent is not there; run `make agent`")
+}
+
 /// Builds into the cache's folder of this name.
 fn assemble(name: &str, files: &[&str]) -> Result<PathBuf> {
     let dir = dir(name)?;
@@ -126,6 +139,7 @@ fn assemble(name: &str, files: &[&str]) -> Result<PathBuf> {
 fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> {
     let script = match name {
         "payload" => "scripts/boot-payload.sh".to_owned(),
+        "clean-root" => "scripts/clean-debian.sh".to_owned(),
         "disk" => "scripts/small-disk-image.sh".to_owned(),
         "ipxe" => "scripts/newer-ipxe.sh".to_owned(),
         "readers" => "scripts/metadata-readers.sh".to_owned(),

@@ -10,6 +10,8 @@ for namespace in /run/netns/"$0"-*; do
     done
     ip netns delete "${namespace##*/}"
 done
+# The cgroups of containers.
+find /sys/fs/cgroup -maxdepth 2 -type d -name "$0-*" -exec find {} -depth -type d -delete \; -prune 2>/dev/null
 while read -r _ point _; do
     case $point in
         # A process that waits for a frozen disk cannot end.

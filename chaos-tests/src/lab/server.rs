@@ -63,6 +63,19 @@ impl<'a> Server<'a> {
         })
     }
 
+    /// Runs for so long.
+    pub fn run_for(&mut self, time: Duration) -> Result<()> {
+        let began = Instant::now();
+        self.run_until("the time to pass", 100 * time, |_| began.elapsed() >= time)
+    }
+
+    /// The last lines of its serial port.
+    pub fn tail(&self) -> String {
+        self.machine
+            .as_ref()
+            .map_or("the machine is off".to_owned(), Machine::tail)
+    }
+
     fn run_until(
         &mut self,
         what: &str,
@@ -72,11 +85,7 @@ impl<'a> Server<'a> {
         let waited = wait_until(what, timeout, || {
             self.follow().map(|()| is_there(self).then_some(()))
         });
-        waited.with_context(|| {
-            self.machine
-                .as_ref()
-                .map_or("the machine is off".to_owned(), Machine::tail)
-        })
+        waited.with_context(|| self.tail())
     }
 
     fn follow(&mut self) -> Result<()> {

@@ -53,6 +53,15 @@ fn dhcp() -> Result<()> {
 }
 
 #[test]
+fn jobs() -> Result<()> {
+    let figures = [
+        ("DHCP beside agents", "30 |", 2),
+        ("A workflow on all agents", "30 |", 3),
+    ];
+    fills(Command::new(BENCH).arg("jobs"), &figures).map(drop)
+}
+
+#[test]
 fn boot() -> Result<()> {
     let figures = [
         ("An artifact of 16 MiB by HTTP", "1 client | Muster |", 3),

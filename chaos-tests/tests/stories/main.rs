@@ -21,6 +21,7 @@ mod cluster;
 mod console;
 mod dhcp;
 mod emulated;
+mod jobs;
 mod lab;
 mod monitoring;
 mod power;

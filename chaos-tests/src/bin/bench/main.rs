@@ -3,7 +3,9 @@
 mod boot;
 mod cluster;
 mod dhcp;
+mod jobs;
 mod table;
+mod tls;
 
 use clap::Parser;
 
@@ -21,6 +23,8 @@ enum Benchmark {
     Dhcp(dhcp::Flags),
     /// HTTP beside nginx, TFTP beside tftpd-hpa and dnsmasq, and rendered files
     Boot(boot::Flags),
+    /// Many agents that wait and work, and a job beside Ansible
+    Jobs(jobs::Flags),
 }
 
 fn main() -> anyhow::Result<()> {
@@ -28,5 +32,6 @@ fn main() -> anyhow::Result<()> {
         Benchmark::Cluster(flags) => cluster::run(flags),
         Benchmark::Dhcp(flags) => dhcp::run(flags),
         Benchmark::Boot(flags) => boot::run(flags),
+        Benchmark::Jobs(flags) => jobs::run(flags),
     }
 }

@@ -69,6 +69,13 @@ impl Emulator {
             ("boot", "default"),
             ("ip_addr", &ADDRESS.to_string()),
             ("mac_addr", MAC),
+            // ipmitool stops at the first setting that is missing.
+            ("ip_addr_src", "static"),
+            ("subnet_mask", "255.255.255.0"),
+            ("default_gw_ip_addr", "0.0.0.0"),
+            ("backup_gw_ip_addr", "0.0.0.0"),
+            ("default_gw_mac_addr", "00:00:00:00:00:00"),
+            ("backup_gw_mac_addr", "00:00:00:00:00:00"),
         ] {
             fs::write(dir.join(name), text)?;
         }

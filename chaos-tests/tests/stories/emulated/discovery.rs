@@ -1,7 +1,8 @@
 //! A machine that nobody knows is switched on. It says what it is, and one rule makes it a running server.
 
+mod jobs;
+
 use std::fs;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -40,6 +41,14 @@ const SMALL: Image = Image {
     patience: BOOT.saturating_mul(3),
 };
 
+const DEBIAN: Image = Image {
+    bootenv: "image",
+    disk_mebibytes: 4096,
+    memory_mebibytes: 1024,
+    ready: "Datasource DataSourceNoCloud",
+    patience: BOOT.saturating_mul(12),
+};
+
 /// Three nodes with the discovery system and a small image, an operator, and the empty disk of a machine.
 struct Site {
     cluster: Cluster,
@@ -76,9 +85,9 @@ impl Site {
         content::installer(&site.cluster, &payload::small_image()?, &files)?;
         site.cluster
             .apply(&format!("{}discovery: true\n", content::SUBNET))?;
-        let agent = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../target/bin/muster-agent");
+        let agent = payload::agent()?;
         ensure!(
-            fs::metadata(&agent).context("run `make agent`")?.len() <= 5_000_000,
+            fs::metadata(&agent)?.len() <= 5_000_000,
             "the agent is too large"
         );
         site.muster(&[
@@ -215,14 +224,6 @@ fn one_rule_installs_an_unknown_machine() -> Result<()> {
 
 mod long {
     use super::*;
-
-    const DEBIAN: Image = Image {
-        bootenv: "image",
-        disk_mebibytes: 4096,
-        memory_mebibytes: 1024,
-        ready: "Datasource DataSourceNoCloud",
-        patience: BOOT.saturating_mul(12),
-    };
 
     cases! {
         it_waits_under_uefi_while_a_node_dies: waits(Firmware::Uefi, proof::Firmware::Uefi);

@@ -13,8 +13,8 @@ use tonic::transport::Channel;
 
 use super::load::Caller;
 use super::process::{Process, free_ports};
-use super::tls::{Credentials, Target};
 use super::{CHANNELS, VALUE_BYTES};
+use crate::tls::{Credentials, Target};
 
 mod proto {
     #![allow(missing_docs, clippy::all)]

@@ -9,7 +9,6 @@ mod load;
 mod muster;
 mod process;
 mod report;
-mod tls;
 
 use std::path::PathBuf;
 use std::time::Duration;

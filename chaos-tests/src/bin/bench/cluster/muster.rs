@@ -29,8 +29,8 @@ use uuid::Uuid;
 
 use super::load::Caller;
 use super::process::{Process, free_ports};
-use super::tls::{Credentials, Target};
 use super::{CHANNELS, VALUE_BYTES};
+use crate::tls::{Credentials, Target};
 
 mod proto {
     #![allow(missing_docs, clippy::all)]

@@ -8,7 +8,6 @@ use muster_chaos::lab::socket::Call;
 
 use super::Flags;
 use super::scale::Setup;
-use super::search::dhcp_p99;
 use crate::table::{median, ratios, table};
 
 const CONSOLES: u32 = 50;
@@ -25,7 +24,7 @@ pub fn run(flags: &Flags) -> Result<String> {
     let sockets = Vec::from_iter(setup.cluster.nodes().iter().map(|it| it.socket()));
     let (mut with, mut without) = (Vec::new(), Vec::new());
     for _ in 0..flags.rounds {
-        without.push(dhcp_p99(&mut setup, flags)?);
+        without.push(setup.p99_ms(flags.seconds)?);
         // The consoles open within the first beat.
         let open = 2 * BEAT + Duration::from_secs_f64(flags.seconds);
         with.push(std::thread::scope(|scope| {
@@ -35,7 +34,7 @@ pub fn run(flags: &Flags) -> Result<String> {
                 threads.push(scope.spawn(move || beat(socket, open)));
                 std::thread::sleep(BEAT / CONSOLES);
             }
-            let p99 = dhcp_p99(&mut setup, flags);
+            let p99 = setup.p99_ms(flags.seconds);
             for thread in threads {
                 thread.join().map_err(|_| anyhow!("a console panicked"))??;
             }

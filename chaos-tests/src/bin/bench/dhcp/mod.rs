@@ -16,6 +16,7 @@ use muster_chaos::clients::dhcp::Client;
 use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Outcome, Task, Timeouts};
 use muster_chaos::clients::dhcp::summary::Summary;
 
+pub use self::scale::Setup;
 use self::site::{Kind, Site};
 use crate::table::progress;
 

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use dhcproto::v4::relay::RelayInfo;
 use muster_chaos::clients::dhcp::load::{self, Arrivals, Outcome, Task, Timeouts};
+use muster_chaos::clients::dhcp::summary::Summary;
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, Lab};
@@ -25,7 +26,7 @@ const SMALL_CLIENTS: u32 = 500;
 /// Links by a relay's selection (RFC 3527): the small pools', one after the other, and the large one's.
 const SMALL_LINKS: u32 = u32::from_be_bytes([172, 16, 0, 0]);
 const SMALL_SIZE: u32 = 1024;
-pub const LARGE_LINK: Ipv4Addr = Ipv4Addr::new(10, 64, 0, 1);
+const LARGE_LINK: Ipv4Addr = Ipv4Addr::new(10, 64, 0, 1);
 
 /// What is to be measured.
 pub struct Plan {
@@ -59,6 +60,20 @@ impl Setup {
             relay,
             next: 0,
         })
+    }
+
+    /// The p99 of new clients that keep coming for so many seconds.
+    pub fn p99_ms(&mut self, seconds: f64) -> Result<f64> {
+        const EACH_SECOND: f64 = 500.0;
+        let begin = Instant::now();
+        let (_, outcome) = self.serve(
+            LARGE_LINK,
+            (EACH_SECOND * seconds) as u32,
+            Arrivals::PerSecond(EACH_SECOND),
+        )?;
+        Ok(Summary::of(&outcome, &(begin..Instant::now()))?
+            .latency
+            .p99_ms)
     }
 
     /// New clients on a link get an address. Returns the time taken.

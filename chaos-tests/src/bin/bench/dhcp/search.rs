@@ -5,17 +5,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use muster_chaos::clients::dhcp::load::Arrivals;
-use muster_chaos::clients::dhcp::summary::{Latency, Summary};
+use muster_chaos::clients::dhcp::summary::Latency;
 use muster_chaos::lab::socket::Call;
 use serde_json::Value;
 
 use super::Flags;
-use super::scale::{LARGE_LINK, Setup};
+use super::scale::Setup;
 use crate::table::{median, ratios, table};
 
-/// New DHCP clients a second, and searches that run at the same time.
-const ARRIVALS: f64 = 500.0;
+/// Searches that run at the same time.
 const SEARCHES: usize = 10;
 
 /// Machines in one apply, and requests of each query in one round.
@@ -64,11 +62,12 @@ pub fn run(flags: &Flags) -> Result<String> {
         leader.socket(),
         leader.pid().context("the leader has ended")?,
     );
+    let peak_mib = || leader.memory_kib("VmHWM").map(|it| it / 1024);
     let (mut alone, mut with_dhcp) = (Vec::new(), Vec::new());
     for (what, query) in MATCHING.iter().chain(&NO_MATCH) {
         // Resets the peak of the process.
         std::fs::write(format!("/proc/{pid}/clear_refs"), "5")?;
-        let (before, mut after, mut times) = (peak_mib(pid)?, String::new(), Vec::new());
+        let (before, mut after, mut times) = (peak_mib()?, String::new(), Vec::new());
         for _ in 0..flags.rounds * REQUESTS {
             let begin = Instant::now();
             let page = search(&socket, &format!("{query}{after}"))?;
@@ -80,7 +79,7 @@ pub fn run(flags: &Flags) -> Result<String> {
                 .unwrap_or_default();
         }
         let Latency { p50_ms, p99_ms, .. } = Latency::of(times.into_iter())?;
-        let most = peak_mib(pid)?;
+        let most = peak_mib()?;
         alone.push(format!(
             "{what} | {p50_ms:.0} | {p99_ms:.0} | {before} | {most}"
         ));
@@ -88,9 +87,9 @@ pub fn run(flags: &Flags) -> Result<String> {
     for (what, query) in NO_MATCH {
         let (mut with, mut without) = (Vec::new(), Vec::new());
         for _ in 0..flags.rounds {
-            without.push(dhcp_p99(&mut setup, flags)?);
+            without.push(setup.p99_ms(flags.seconds)?);
             with.push(while_searching(&socket, query, || {
-                dhcp_p99(&mut setup, flags)
+                setup.p99_ms(flags.seconds)
             })?);
         }
         let ratios = ratios(with.clone(), without.clone());
@@ -132,24 +131,6 @@ fn search(socket: &Path, query: &str) -> Result<String> {
         .map_err(|failed| failed.error)?;
     ensure!(answer.status == 200, "{path}: {}", answer.body);
     Ok(answer.body)
-}
-
-fn peak_mib(pid: u32) -> Result<u64> {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let kib = status
-        .split_whitespace()
-        .skip_while(|word| *word != "VmHWM:")
-        .nth(1);
-    Ok(kib.context("no VmHWM")?.parse::<u64>()? / 1024)
-}
-
-pub fn dhcp_p99(setup: &mut Setup, flags: &Flags) -> Result<f64> {
-    let begin = Instant::now();
-    let clients = (ARRIVALS * flags.seconds) as u32;
-    let (_, outcome) = setup.serve(LARGE_LINK, clients, Arrivals::PerSecond(ARRIVALS))?;
-    Ok(Summary::of(&outcome, &(begin..Instant::now()))?
-        .latency
-        .p99_ms)
 }
 
 fn while_searching(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use hyper_util::rt::TokioIo;
+use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
@@ -44,8 +45,13 @@ impl Target {
         roots
             .add(certificate(&credentials.ca)?)
             .context("trusting an authority")?;
-        #[allow(deprecated)] // The provider of the whole program is the nodes' own.
-        let builder = ClientConfig::builder().with_root_certificates(roots);
+        #[allow(deprecated)] // The nodes use this provider too.
+        let mut provider = ring::default_provider();
+        // As the agent does.
+        provider.kx_groups = vec![ring::kx_group::X25519];
+        let builder = ClientConfig::builder_with_provider(Arc::new(provider))
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots);
         let mut tls = match &credentials.own {
             Some((own, key)) => {
                 let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).context("reading a key")?;
@@ -67,7 +73,10 @@ impl Target {
     /// A connection of its own.
     pub async fn connect(&self) -> io::Result<TlsStream<TcpStream>> {
         let socket = TcpSocket::new_v4()?;
-        socket.bind((self.from, 0).into())?;
+        // Beside thousands of closed connections, the kernel takes long to find a port to bind.
+        if !self.from.is_unspecified() {
+            socket.bind((self.from, 0).into())?;
+        }
         let tcp = socket.connect(self.address).await?;
         tcp.set_nodelay(true)?;
         TlsConnector::from(Arc::clone(&self.tls))

@@ -1,0 +1,71 @@
+//! `make bench-jobs`: what many agents cost the nodes, and how long a job takes beside Ansible.
+
+mod agent;
+mod ansible;
+mod crowd;
+
+use anyhow::{Result, ensure};
+use clap::{Args, ValueEnum};
+use muster_chaos::lab::cluster::Cluster;
+use serde_json::Value;
+
+/// The steps of the workflow `steps`.
+const STEPS: usize = 10;
+
+#[derive(Args)]
+pub struct Flags {
+    /// A run of seconds without Ansible, to test the benchmark.
+    #[arg(long)]
+    quick: bool,
+    /// Only these parts.
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Crowd, Part::Ansible])]
+    parts: Vec<Part>,
+    /// Simulated agents in the part `crowd`.
+    #[arg(long, default_value_t = 10_000)]
+    agents: u32,
+    /// Containers in the part `ansible`.
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u8).range(1..=54))]
+    machines: u8,
+    /// How often DHCP and Ansible are measured.
+    #[arg(long, default_value_t = 3)]
+    rounds: usize,
+    /// Seconds of each measurement of DHCP. The agents wait six times as long.
+    #[arg(long, default_value_t = 10.0)]
+    seconds: f64,
+}
+
+/// A part of the benchmark.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Part {
+    /// Simulated agents wait, and then do a workflow
+    Crowd,
+    /// Containers do the same steps by real agents and by Ansible
+    Ansible,
+}
+
+pub fn run(mut flags: Flags) -> Result<()> {
+    if flags.quick {
+        (flags.parts, flags.agents, flags.rounds, flags.seconds) = (vec![Part::Crowd], 30, 1, 1.0);
+    }
+    if flags.parts.contains(&Part::Crowd) {
+        println!("{}", crowd::run(&flags)?);
+    }
+    if flags.parts.contains(&Part::Ansible) {
+        println!("{}", ansible::run(&flags)?);
+    }
+    Ok(())
+}
+
+/// Gives a cluster the agent, and the workflow `steps` with this script in each step.
+fn prepare(cluster: &Cluster, script: &str) -> Result<()> {
+    let (script, steps) = (Value::from(script), ["{task: step}"; STEPS].join(", "));
+    cluster.upload_agent()?;
+    cluster.apply(&format!("kind: task\nname: step\nscript: {script}\n---\nkind: workflow\nname: steps\nsteps: [{steps}]\n"))
+}
+
+/// Runs that workflow to its end.
+fn run_steps(cluster: &Cluster, machines: &[&str]) -> Result<()> {
+    let answer = cluster.cli(&[&["run", "steps", "--yes", "--wait"], machines].concat())?;
+    ensure!(answer.code == 0, "{}\n{}", answer.stderr, cluster.logs());
+    Ok(())
+}

@@ -1,0 +1,257 @@
+//! What the agent does with scripts, and with itself.
+
+use anyhow::{Context, Result, ensure};
+use muster_chaos::lab::container::Container;
+use muster_chaos::lab::{payload, wait_until};
+use serde_json::Value;
+
+use super::{Site, has, wait_for_line};
+use crate::TIMEOUT;
+
+const TASKS: &str = r#"
+kind: param
+name: password
+secure: true
+---
+kind: task
+name: leak
+script: |
+  secret={{ params.password | shell }}
+  printf %s "${secret%herons}"; sleep 0.3; echo herons
+  echo "$secret" >/root/secret
+---
+kind: task
+name: braces
+script: |
+  #!/bin/bash
+  a=(x y); echo ${#a[@]}
+  echo {% raw %}'{{.Names}}' ${#a}{% endraw %} ${#}
+---
+kind: task
+name: daemon
+script: (while echo alive; do sleep 0.1; echo . >>/root/daemon; done) &
+---
+kind: task
+name: slow
+timeout_secs: 1
+script: sleep 600
+---
+kind: task
+name: loud
+script: echo first; yes | head -c {{ params.bytes }}; echo last
+---
+kind: task
+name: twice
+reboots: true
+keeps: [rounds]
+script: |
+  echo {{ job.repeats }} >"$MUSTER_STEP/outputs/rounds"
+  [ {{ job.repeats }} = 1 ] || touch "$MUSTER_STEP/reboot" "$MUSTER_STEP/again"
+"#;
+
+#[test]
+fn scripts_run_as_they_are_documented() -> Result<()> {
+    Site::run(1, 1, |site, machines| {
+        site.cluster.apply(TASKS)?;
+        let parts = [
+            secrets_stay_out_of_sight,
+            mistakes_are_named,
+            ends_are_certain,
+            logs_are_live,
+            tokens_work_once,
+            the_agent_replaces_itself,
+        ];
+        parts
+            .into_iter()
+            .try_for_each(|part| part(site, &machines[0]))?;
+        logs_are_bounded(site, 20_000_000)?;
+        site.muster("run twice m1 --wait")?.ok()?;
+        let machine: Value = site.muster("machines get m1")?.json()?;
+        ensure!(machine["params"]["rounds"] == "1", "{machine:#}");
+        Ok(())
+    })
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_gigabyte_of_output_is_cut() -> Result<()> {
+        Site::run(1, 1, |site, _| {
+            site.cluster
+                .apply(TASKS)
+                .and_then(|()| logs_are_bounded(site, 1_000_000_000))
+        })
+    }
+}
+
+/// Runs a job to its end or its pause, and returns it.
+fn ran(site: &Site, line: &str) -> Result<Value> {
+    let answer = site.muster(&format!("run {line} --wait"))?;
+    serde_json::from_str(&answer.stdout).with_context(|| format!("{answer:?}"))
+}
+
+/// Users of other tools have found tokens and keys in their logs.
+fn secrets_stay_out_of_sight(site: &Site, machine: &Container) -> Result<()> {
+    has(
+        &site.muster("run leak m1")?.stderr,
+        "--param password=VALUE",
+    )?;
+    let order = "leak m1 --param password=seven-green-herons";
+    has(
+        &site.text(&format!("run {order} --dry-run"))?,
+        "secret='<secure>'",
+    )?;
+    let job = ran(site, order)?;
+    ensure!(
+        machine.file("/root/secret") == "seven-green-herons\n",
+        "{job:#}"
+    );
+    let log = site.text(&format!("jobs logs {}", job["id"]))?;
+    ensure!(log == "<secure>\n", "{log}");
+    for text in [
+        job.to_string(),
+        site.text("audit list")?,
+        site.text("events list")?,
+        site.cluster.logs(),
+    ] {
+        ensure!(!text.contains("herons"), "{text}");
+    }
+    Ok(())
+}
+
+fn mistakes_are_named(site: &Site, _: &Container) -> Result<()> {
+    let job = ran(site, "braces m1")?;
+    has(
+        &site.text(&format!("jobs logs {}", job["id"]))?,
+        "2\n{{.Names}} 1 0\n",
+    )?;
+    let refused = site
+        .cluster
+        .apply("kind: task\nname: t\nscript: echo '{{.Names}}'\n")
+        .err();
+    has(
+        &format!("{:#}", refused.context("the task was taken")?),
+        "{% raw %}",
+    )?;
+    site.cluster.apply(
+        "kind: workflow\nname: w\nsteps: [{approve: Sure, on: {rack: r2}}, {task: hello}]\n",
+    )?;
+    site.cluster.apply("kind: bootenv\nname: live\nkernel: gone\n---\nkind: workflow\nname: live\nsteps: [{boot: live}]\n")?;
+    let refusal = site.muster("run live m1")?.stderr;
+    ensure!(
+        refusal.contains("m1: bootenv `live`: ") && refusal.contains("gone"),
+        "{refusal}"
+    );
+    let warnings = site
+        .muster("run w m1 --param colour=red --dry-run")?
+        .ok()?
+        .stderr;
+    has(&warnings, "no machine has the labels for step 1")?;
+    has(&warnings, "no step names param `colour`")
+}
+
+/// A daemon that keeps the output of its script open must not hold up the step.
+fn ends_are_certain(site: &Site, machine: &Container) -> Result<()> {
+    ensure!(
+        ran(site, "daemon m1")?["phase"] == "done",
+        "a daemon holds up its step"
+    );
+    machine.shell("systemctl restart muster-agent")?;
+    let before = machine.file("/root/daemon").len();
+    wait_until("the daemon to go on", TIMEOUT, || {
+        Ok((machine.file("/root/daemon").len() > before + 10).then_some(()))
+    })?;
+
+    let job = ran(site, "slow m1 --tolerate 1")?;
+    ensure!(job["phase"] == "failed", "{job:#}");
+    has(&job.to_string(), "timed out after 1 s")
+}
+
+fn logs_are_live(site: &Site, machine: &Container) -> Result<()> {
+    let job = site.order("gated m1")?;
+    wait_for_line(machine, "/root/runs", job)?;
+    let log = || site.text(&format!("jobs logs {job} m1"));
+    wait_until("the log", TIMEOUT, || {
+        Ok((log()? == "waiting\n").then_some(()))
+    })?;
+    site.muster(&format!("jobs cancel {job}"))?.ok()?;
+    // The next script begins only when that one was stopped.
+    let next = ran(site, "hello m1")?;
+    ensure!(
+        site.text(&format!("jobs logs {} -f", next["id"]))? == "m1\n",
+        "{next:#}"
+    );
+    has(&site.text(&format!("jobs get {job}"))?, "it was stopped")
+}
+
+fn logs_are_bounded(site: &Site, bytes: u64) -> Result<()> {
+    let job = ran(site, &format!("loud m1 --param bytes={bytes}"))?;
+    let log = site
+        .muster(&format!("jobs logs {} -o table", job["id"]))?
+        .ok()?;
+    ensure!(
+        log.stdout.len() == 4 << 20
+            && log.stdout.starts_with("first\n")
+            && log.stdout.ends_with("last\n"),
+        "{job:#}"
+    );
+    has(
+        &log.stderr,
+        &format!("{} bytes are not kept", bytes + 11 - (4 << 20)),
+    )
+}
+
+fn tokens_work_once(site: &Site, machine: &Container) -> Result<()> {
+    site.muster("agent dismiss m1")?.ok()?;
+    has(
+        &site.muster("run hello m1")?.stderr,
+        "muster machines enroll m1",
+    )?;
+    let command = site.cluster.enrollment("m1")?;
+    machine.shell(&command)?;
+    has(
+        &format!(
+            "{:#}",
+            machine
+                .shell(&command)
+                .err()
+                .context("the token has worked twice")?
+        ),
+        "was used already",
+    )?;
+    ensure!(
+        ran(site, "hello m1")?["phase"] == "done",
+        "the refused token has broken the agent"
+    );
+    Ok(())
+}
+
+fn the_agent_replaces_itself(site: &Site, machine: &Container) -> Result<()> {
+    let (other, old) = (
+        site.cluster.lab().dir().join("agent"),
+        std::fs::read(payload::agent()?)?,
+    );
+    site.muster("agent upload /bin/true")?.ok()?;
+    let said = || machine.shell("journalctl -u muster-agent");
+    wait_until("a broken build to be refused", TIMEOUT, || {
+        Ok(said()?
+            .contains("does not work on this machine")
+            .then_some(()))
+    })?;
+    std::fs::write(&other, [&old[..], b"another build"].concat())?;
+    site.muster(&format!("agent upload {}", other.display()))?
+        .ok()?;
+    let is_new = "tail -c 13 /proc/$(systemctl show --property MainPID --value muster-agent)/exe";
+    wait_until("the new agent", TIMEOUT, || {
+        Ok((machine.shell(is_new)? == "another build").then_some(()))
+    })?;
+    ensure!(
+        machine
+            .shell("stat -c %s /usr/local/sbin/muster-agent.old")?
+            .trim()
+            == old.len().to_string(),
+        "the old file is gone"
+    );
+    Ok(())
+}
