@@ -53,6 +53,11 @@ pub trait Node: Send + Sync + 'static {
     /// Metrics in the text format of Prometheus.
     fn metrics(&self) -> String;
 
+    /// The service addresses, with their holders.
+    fn service_addresses(&self) -> Vec<muster_types::cluster::ServiceAddress> {
+        Vec::new()
+    }
+
     /// Since when this node has been in minority mode (invariant 7), if it is.
     fn minority_since(&self) -> Option<Timestamp> {
         None

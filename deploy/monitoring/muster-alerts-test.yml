@@ -417,6 +417,17 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterPowerFailed", alertstate="firing", severity="warning", cluster="s"}', value: 1}
+  - name: MusterServiceAddressUnheld
+    interval: 1m
+    input_series:
+      - {series: 'muster_service_address_held{cluster="s", instance="n1", job="muster", address="10.77.0.10/24"}', values: '1+0x10 0+0x20'}
+      - {series: 'muster_service_address_held{cluster="s", instance="n2", job="muster", address="10.77.0.10/24"}', values: '0+0x30'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterServiceAddressUnheld", alertstate="firing"}', eval_time: 10m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterServiceAddressUnheld", alertstate="firing"}'
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterServiceAddressUnheld", alertstate="firing", severity="critical", cluster="s", address="10.77.0.10/24"}', value: 1}
   - name: MusterJobPaused
     interval: 1m
     input_series:

@@ -438,6 +438,15 @@ groups:
             Run `muster events list`. The event `alert` has the machine and the reason. Check `muster machines power
             status NAME` before you order it again.
 
+      - alert: MusterServiceAddressUnheld
+        expr: max by (cluster, address) (muster_service_address_held) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of cluster {{ $labels.cluster }} holds the service address {{ $labels.address }}."
+          description: Relays and clients that know only this address get no answer.
+          action: Run `muster cluster status`. It says why each node cannot hold the address.
+
       - alert: MusterJobPaused
         expr: max by (cluster) (muster_jobs_open{phase="paused"}) > 0
         for: 15m

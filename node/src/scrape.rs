@@ -8,6 +8,7 @@ use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Stream;
 use muster_storage::model::{BmcCause, JobPhase};
+use muster_types::cluster::ServiceAddress;
 
 /// Most series of one metric. The fullest are shown, and the rest are counted.
 const SERIES_MAX: usize = 2000;
@@ -26,6 +27,10 @@ const DRAINING: Family = (
 const LEASES: Family = (
     "muster_dhcp_leases",
     "Leases that are bound, by subnet; the same on every node",
+);
+const ADDRESS_HELD: Family = (
+    "muster_service_address_held",
+    "1 if this node holds a service address, otherwise 0, by address",
 );
 const POOL_ADDRESSES: Family = (
     "muster_dhcp_pool_addresses",
@@ -79,7 +84,8 @@ const JOBS: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 15] = [
+const FAMILIES: [Family; 16] = [
+    ADDRESS_HELD,
     JOBS,
     POWER_ORDERS,
     BMC_PROBLEMS,
@@ -114,13 +120,18 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// The metrics of the node and of the state, in the text format of Prometheus.
-pub fn read(cluster: &Cluster) -> String {
+pub fn read(cluster: &Cluster, addresses: &[ServiceAddress]) -> String {
     let mut text = String::new();
     let version = env!("CARGO_PKG_VERSION");
     let own = [("node", cluster.node_name()), ("version", version)];
     family(&mut text, BUILD, [(own.as_slice(), 1)]);
     let draining = u64::from(cluster.is_draining());
     family(&mut text, DRAINING, [([].as_slice(), draining)]);
+    let held = addresses.iter().map(|it| {
+        let holds = it.holders.iter().any(|name| name == cluster.node_name());
+        ([("address", it.address.as_str())], u64::from(holds))
+    });
+    family(&mut text, ADDRESS_HELD, held);
     cluster.read(|state| of_state(&mut text, state));
     cluster.read(|state| of_machines(&mut text, state));
     of_journal(&mut text, cluster);

@@ -2,8 +2,10 @@
 //!
 //! Each address of this node has its own servers, because a client drops answers that do not come
 //! from the address that it asked. Each thread has one of them, and the kernel spreads the clients
-//! over the threads. The node follows addresses that come and go, such as floating ones.
+//! over the threads. The node follows addresses that come and go, such as floating ones. Service addresses have
+//! another server, [`shared`].
 
+mod shared;
 mod transfer;
 mod worker;
 
@@ -16,12 +18,14 @@ use std::time::Duration;
 
 use async_tftp::server::TftpServerBuilder;
 use muster_raft::Cluster;
+use muster_storage::State;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::boot::{self, Tree};
+use crate::service_address::ServiceAddresses;
 use transfer::{Active, Handler};
 use worker::Worker;
 
@@ -40,6 +44,8 @@ pub struct Options {
     pub recorder: boot::Recorder,
     /// The tables of ISOs, shared with the boot service.
     pub isos: boot::Isos,
+    /// Says which service addresses this node holds.
+    pub service_addresses: ServiceAddresses,
 }
 
 /// Why the TFTP service could not start.
@@ -62,6 +68,9 @@ pub enum Error {
 
 /// How often the addresses of this node are read again.
 const ADDRESSES_EVERY: Duration = Duration::from_secs(2);
+
+/// How often the service addresses are read. A server must listen on a new one before a node takes it.
+const SETTINGS_EVERY: Duration = Duration::from_millis(400);
 
 /// How long to wait for an acknowledgement before sending again. The time that a client asks for
 /// (RFC 2349) is ignored: with four minutes, a client that never acknowledges would keep a place
@@ -97,6 +106,8 @@ pub async fn serve(
         workers: Worker::start_all().map_err(Error::Thread)?,
         running: BTreeMap::new(),
         refused: BTreeSet::new(),
+        service_addresses: options.service_addresses,
+        shared: BTreeSet::new(),
     };
     let address = options.advertise;
     let started = servers.start(address).await;
@@ -108,9 +119,14 @@ pub async fn serve(
     tracing::info!(%address, port = options.tftp_port, "serving TFTP");
     loop {
         servers.follow_addresses(address).await;
-        tokio::select! {
-            () = stop.cancelled() => break,
-            () = sleep(ADDRESSES_EVERY) => {}
+        let next = Instant::now() + ADDRESSES_EVERY;
+        let wait = async {
+            while Instant::now() < next && servers.service_addresses_now() == servers.shared {
+                sleep(SETTINGS_EVERY).await;
+            }
+        };
+        if stop.run_until_cancelled(wait).await.is_none() {
+            break;
         }
     }
     let end = Instant::now() + boot::DRAIN;
@@ -132,6 +148,9 @@ struct Servers {
     running: Running,
     /// Addresses on which the node could not listen. The log has each only once.
     refused: BTreeSet<IpAddr>,
+    service_addresses: ServiceAddresses,
+    /// The service addresses at the last look.
+    shared: BTreeSet<IpAddr>,
 }
 
 impl Servers {
@@ -146,11 +165,17 @@ impl Servers {
             }
         };
         present.insert(kept);
+        let shared = self.service_addresses_now();
+        let changed = Vec::from_iter(shared.symmetric_difference(&self.shared).copied());
+        present.extend(&shared);
+        self.shared = shared;
         let (running, gone) =
             mem::take(&mut self.running)
                 .into_iter()
                 .partition(|(address, servers)| {
-                    present.contains(address) && !servers.iter().any(AbortOnDropHandle::is_finished)
+                    present.contains(address)
+                        && !changed.contains(address)
+                        && !servers.iter().any(AbortOnDropHandle::is_finished)
                 });
         self.running = running;
         end(gone).await;
@@ -171,7 +196,25 @@ impl Servers {
         }
     }
 
+    fn service_addresses_now(&self) -> BTreeSet<IpAddr> {
+        let all = |state: &State| {
+            state
+                .service_addresses()
+                .iter()
+                .map(|it| it.addr().into())
+                .collect()
+        };
+        self.tree.cluster().read(all)
+    }
+
     async fn start(&mut self, address: IpAddr) -> io::Result<()> {
+        if let (IpAddr::V4(v4), true) = (address, self.shared.contains(&address)) {
+            let server = shared::Server::bind(v4, self.port, &self.tree, &self.active)?;
+            let task = tokio::spawn(server.serve(self.service_addresses.clone()));
+            self.running
+                .insert(address, vec![AbortOnDropHandle::new(task)]);
+            return Ok(());
+        }
         let block_max = if address.is_ipv4() {
             BLOCK_MAX_V4
         } else {

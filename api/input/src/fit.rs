@@ -41,6 +41,7 @@ const OF_NAMES: &[&str] = &[
     "relays",
     "roles",
     "routers",
+    "service_addresses",
     "shared_network",
     "site_names",
     "template",

@@ -58,6 +58,7 @@ async fn status(State(app): State<Shared>) -> Json<Cluster> {
         schema: app.cluster.read(muster_storage::State::schema),
         minority_since: app.node.minority_since().map(Into::into),
         nodes: nodes.collect(),
+        service_addresses: app.node.service_addresses(),
     })
 }
 

@@ -179,6 +179,30 @@ answers! {
         pub minority_since: Option<Time>,
         /// All nodes.
         pub nodes: Vec<ClusterNode>,
+        /// The service addresses, if the site has any.
+        pub service_addresses?: Vec<ServiceAddress>,
+    }
+
+    /// An address that one live node holds.
+    #[derive(Eq)]
+    pub struct ServiceAddress {
+        /// The address with its prefix.
+        pub address: String = "10.77.0.10/24",
+        /// The node that holds it. Two hold it for a moment when it moves, and all hold a routed one.
+        pub holders: Vec<String> = ["n1"],
+        /// The live nodes that cannot hold it.
+        pub unable: Vec<UnableNode>,
+        /// The MAC of a host outside the cluster that has it.
+        pub other_host: Option<String> = "52:54:00:12:34:56",
+    }
+
+    /// A node that cannot hold a service address.
+    #[derive(Eq)]
+    pub struct UnableNode {
+        /// Its name.
+        pub node: String = "n2",
+        /// The reason, and what to do.
+        pub why: String = "it has no working interface in 10.77.0.0/24",
     }
 
     /// The present status of a node.

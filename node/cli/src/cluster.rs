@@ -7,7 +7,7 @@ use muster_client::{Call, Payload};
 use muster_types::cluster::{
     CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, DELETE_NODE, GET_CLUSTER, NewJoinToken, NodeChoice,
     Nothing, RENEW_CERTIFICATES, REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS, Replacement,
-    TRANSFER_LEADERSHIP,
+    ServiceAddress, TRANSFER_LEADERSHIP,
 };
 use serde_json::json;
 
@@ -173,6 +173,26 @@ async fn status(context: &Context) -> Result<(), Error> {
     status.quorum.then_some(()).ok_or(Error::NoQuorum)
 }
 
+fn holder_lines(status: &ServiceAddress) -> String {
+    let holders = match status.holders.is_empty() {
+        true => "no node".to_owned(),
+        false => status.holders.join(", "),
+    };
+    let other = status
+        .other_host
+        .iter()
+        .map(|mac| format!("\n  the host with MAC {mac} has it, and is no node"));
+    let unable = status
+        .unable
+        .iter()
+        .map(|it| format!("\n  {} cannot hold it: {}", it.node, it.why));
+    let problems: String = other.chain(unable).collect();
+    format!(
+        "\nservice address {} is held by {holders}{problems}",
+        status.address
+    )
+}
+
 fn for_people(status: &Cluster) -> String {
     let mut nodes = status.nodes.iter().map(|node| &node.identity);
     let leader = nodes.find(|node| Some(node.id) == status.leader);
@@ -196,8 +216,9 @@ fn for_people(status: &Cluster) -> String {
         ),
         None => String::new(),
     };
+    let addresses: String = status.service_addresses.iter().map(holder_lines).collect();
     format!(
-        "cluster {}  leader {}  revision {}  quorum {}{minority}\n\n{}",
+        "cluster {}  leader {}  revision {}  quorum {}{minority}{addresses}\n\n{}",
         status.cluster_id.as_deref().unwrap_or("none"),
         leader.map_or("none", |node| &node.name),
         status.revision,

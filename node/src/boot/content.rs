@@ -51,10 +51,12 @@ impl Content {
         self.chunks_by(Delivery::Send(outbox), cluster, range).await
     }
 
-    /// All octets, as a reader.
-    pub async fn reader(self, cluster: &Cluster) -> Result<Reader, Problem> {
+    /// The bytes from an offset on, as a reader.
+    pub async fn reader_from(self, cluster: &Cluster, offset: u64) -> Result<Reader, Problem> {
         let length = self.length;
-        let chunks = self.chunks_by(Delivery::Copy, cluster, 0..length).await?;
+        let chunks = self
+            .chunks_by(Delivery::Copy, cluster, offset..length)
+            .await?;
         Ok(Reader(StreamReader::new(chunks)))
     }
 
@@ -97,7 +99,7 @@ impl Content {
     }
 }
 
-/// Reads content from its beginning.
+/// Reads content in order.
 pub struct Reader(StreamReader<Chunks, Bytes>);
 
 impl AsyncRead for Reader {

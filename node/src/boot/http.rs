@@ -170,6 +170,7 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
     let began = Instant::now();
     let (head, body) = request.into_parts();
     let client = Requester {
+        service_address: None,
         address,
         uefi_http: head
             .headers

@@ -30,6 +30,7 @@ async fn answer(State(tree): State<Tree>, request: Request) -> Response {
         return nothing();
     };
     let client = Requester {
+        service_address: None,
         address: peer.ip().to_canonical(),
         uefi_http: false,
         visit: Visit::now(Protocol::Https),

@@ -162,11 +162,11 @@ impl Places {
     }
 }
 
-/// Keeps this node first, and puts the others into an order that differs from machine to machine.
+/// Keeps so many nodes first, and puts the others into an order that differs from machine to machine.
 /// So the machines of a dead node spread over all other nodes.
-pub fn order(nodes: &mut [NodeView], mac: Option<Mac>) {
+pub fn order(nodes: &mut [NodeView], kept: usize, mac: Option<Mac>) {
     let mac = mac.map_or([0; 6], |mac| mac.0);
-    if let Some((_, others)) = nodes.split_first_mut() {
+    if let Some(others) = nodes.get_mut(kept..) {
         others.sort_by_cached_key(|node| {
             sha2::Sha256::new()
                 .chain_update(mac)

@@ -42,6 +42,8 @@ const CATCH_UP: Duration = Duration::from_millis(500);
 pub struct Requester {
     /// Source address of the request.
     pub address: IpAddr,
+    /// The service address that it has asked by TFTP.
+    pub service_address: Option<std::net::Ipv4Addr>,
     /// Whether it is the HTTP Boot client of UEFI firmware.
     pub uefi_http: bool,
     /// The request.
@@ -63,6 +65,22 @@ pub struct Content {
     pub fact: Option<OnceSent>,
     /// The objects that it was rendered from, if it was rendered for a machine.
     pub provenance: Option<Provenance>,
+}
+
+impl Content {
+    /// A text that was made for one request.
+    pub fn of_text(text: String) -> Self {
+        let etag = hex::encode(sha2::Sha256::digest(&text));
+        let text = Bytes::from(text);
+        Self {
+            length: text.len() as u64,
+            etag,
+            media: "text/plain; charset=utf-8",
+            source: Source::Text(text),
+            fact: None,
+            provenance: None,
+        }
+    }
 }
 
 /// Where the bytes of a response are.
@@ -317,18 +335,5 @@ fn subnet_of(state: &State, address: IpAddr) -> Option<&Subnet> {
     match address.to_canonical() {
         IpAddr::V4(address) => state.subnet_with(&[address], address),
         IpAddr::V6(_) => None,
-    }
-}
-
-fn text_content(text: String) -> Content {
-    let etag = hex::encode(sha2::Sha256::digest(&text));
-    let text = Bytes::from(text);
-    Content {
-        length: text.len() as u64,
-        etag,
-        media: "text/plain; charset=utf-8",
-        source: Source::Text(text),
-        fact: None,
-        provenance: None,
     }
 }

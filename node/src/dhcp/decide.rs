@@ -30,6 +30,10 @@ pub struct PeerView<'a> {
     pub identifier: Option<Ipv4Addr>,
     /// Where clients of this link fetch boot files from this node.
     pub address: Ipv4Addr,
+    /// The service address to which firmware is sent, if there is one.
+    pub service_address: Option<Ipv4Addr>,
+    /// Whether its holder is known to lack a file in its directory of loaders.
+    pub holder_lacks: &'a dyn Fn(&str) -> bool,
     /// Its HTTP boot port.
     pub boot_port: u16,
     /// Whether this node sees a leader that a quorum follows.
@@ -233,10 +237,12 @@ pub fn honoured(state: &State, request: &Request, identifier: Ipv4Addr, now: Tim
     committed(state, identifier, now) || override_ == Some(identifier)
 }
 
-/// Whether a server identifier belongs to a member, or to a removed member whose leases may still be valid.
+/// Whether a server identifier belongs to a member, to a removed member whose leases may still be valid, or is a
+/// service address.
 pub fn committed(state: &State, identifier: Ipv4Addr, now: Timestamp) -> bool {
     let known = state.identifier(identifier);
     known.is_some_and(|known| known.until.is_none_or(|until| until > now))
+        || state.is_service_address(identifier)
 }
 
 /// One request, with everything that the rules need.

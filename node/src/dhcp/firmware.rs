@@ -37,6 +37,9 @@ pub struct Overrides {
     pub file: Option<String>,
     /// The loader that the machine, its profiles or its subnet name.
     pub loader: Option<Loader>,
+    /// Whether iPXE reads its script by TFTP. It then keeps asking until some node holds the service address; by HTTP it
+    /// would give up when the host of a killed node refuses the connection.
+    pub script_by_tftp: bool,
     /// Option 43 for PXE ROMs.
     pub vendor_options: Option<Vec<u8>>,
 }
@@ -88,8 +91,9 @@ fn file(
     firmware: Firmware,
     address: Ipv4Addr,
     boot_port: u16,
-    chosen: Option<&Loader>,
+    overrides: &Overrides,
 ) -> Option<String> {
+    let chosen = overrides.loader.as_ref();
     let platform = platform_of(request);
     let loader = |platform| loader(platform, chosen).to_owned();
     match firmware {
@@ -104,6 +108,14 @@ fn file(
         // Another iPXE is chained from the script, which can tell the two apart.
         Firmware::Ipxe if request.ipxe_fetches_by_http => match chosen {
             Some(loader) if !loader.restarts_ipxe() => Some(loader.as_str().to_owned()),
+            _ if overrides.script_by_tftp => Some(match request.client.mac {
+                // iPXE sends no query by TFTP.
+                Some(mac) => format!(
+                    "tftp://{address}/boot.ipxe-01-{}",
+                    mac.to_string().replace(':', "-")
+                ),
+                None => format!("tftp://{address}/boot.ipxe"),
+            }),
             _ => Some(script_url(request, address, boot_port)),
         },
         // Without HTTP, this iPXE could not fetch the script.
@@ -121,8 +133,7 @@ pub fn boot(
     proxy: bool,
 ) -> Option<Boot> {
     let firmware = request.firmware?;
-    let chosen = overrides.loader.as_ref();
-    let ours = || file(request, firmware, address, boot_port, chosen);
+    let ours = || file(request, firmware, address, boot_port, overrides);
     // If iPXE is configured for all clients, iPXE itself must not get it: it would load itself in a loop.
     let runs_scripts = firmware == Firmware::Ipxe && request.ipxe_fetches_by_http;
     let written = overrides.file.clone();

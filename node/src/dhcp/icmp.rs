@@ -8,7 +8,7 @@ use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::frame::checksum;
+use crate::ethernet::frame::checksum;
 
 /// Octets of a message without data.
 const LENGTH: usize = 8;

@@ -3,12 +3,10 @@
 //! [`request`] parses a packet, [`decide`] chooses an action, and [`reply`] encodes the answer. These three are pure.
 //! `service` does the I/O around them, and [`serve`] runs it.
 
-mod arp;
 mod conflict;
 pub mod decide;
 pub mod firmware;
 pub mod foreign;
-mod frame;
 mod icmp;
 mod inbox;
 pub mod interfaces;
@@ -47,6 +45,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::boot::Recorder;
+use crate::service_address::ServiceAddresses;
 use conflict::Way;
 use inbox::Inbox;
 pub use interfaces::Interfaces;
@@ -79,6 +78,8 @@ pub struct Options {
     pub loader_dir: PathBuf,
     /// Records the steps of booting machines.
     pub recorder: Recorder,
+    /// Says which service addresses are held.
+    pub service_addresses: ServiceAddresses,
 }
 
 /// Why DHCP cannot be served.
@@ -125,6 +126,11 @@ impl Server {
     /// The interfaces to serve.
     pub fn interfaces(&self) -> &Interfaces {
         &self.options.interfaces
+    }
+
+    /// Says which service addresses are held.
+    pub fn service_addresses(&self) -> &ServiceAddresses {
+        &self.options.service_addresses
     }
 
     /// Serves until `shutdown`. Interfaces may come and go meanwhile.
@@ -343,6 +349,7 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
     addresses.sort_unstable();
     addresses.dedup();
     let known = cluster.read(|state| {
+        addresses.retain(|it| !state.is_service_address(*it));
         let member = state.member(cluster.node_id())?;
         Some((member.clone(), state.schema()))
     });

@@ -57,6 +57,7 @@ pub fn boot(
         server_name: text(BOOT_SERVER_NAME),
         file: text(BOOT_FILE),
         loader: signed.map(|it| it.loader).or_else(|| chosen.cloned()),
+        script_by_tftp: view.service_address.is_some(),
         vendor_options: vendor_options(),
     };
     let (address, boot_port) =
@@ -105,7 +106,12 @@ fn for_device(
     let server = classes.iter().find_map(|it| it.next_server);
     let server = server.or_else(|| server_name.as_deref()?.parse().ok());
     Some(Boot {
-        server: server.or(needs_server.then(|| subnet.next_server.unwrap_or(view.address))),
+        server: server.or(needs_server.then(|| {
+            subnet
+                .next_server
+                .or(view.service_address)
+                .unwrap_or(view.address)
+        })),
         server_name,
         file,
         options: Vec::new(),
@@ -130,7 +136,7 @@ fn signed_loader(
     state.signed_loader((request.client.mac?, Some(subnet)), platform.arch(), usual)
 }
 
-/// Where a client fetches its loader: from this node, if it has the file. Otherwise from another
+/// Where a client fetches its loader: from the service address, or from this node, if it has the file. Otherwise from another
 /// node that has the artifact, or whose loader directory should have the file. iPXE gets its script
 /// from this node, and the script itself names the nodes that have each file.
 fn loader_server(
@@ -142,14 +148,21 @@ fn loader_server(
     in_medium: Option<&Sha256>,
 ) -> (Ipv4Addr, u16) {
     let own = (view.address, view.boot_port);
+    let shared = view.service_address.map(|it| (it, view.boot_port));
     let loads = overrides.file.is_none() && request.firmware != Some(Firmware::Ipxe);
     let Some(platform) = firmware::platform_of(request).filter(|_| loads) else {
-        return own;
+        return shared.unwrap_or(own);
     };
     let loader = firmware::loader(platform, overrides.loader.as_ref());
     let mut artifacts = names(loader).filter_map(|name| state.artifact(name));
     let artifact = in_medium.or_else(|| Some(&artifacts.next()?.sha256));
     let is_file = !loader.contains('/');
+    // Any holder can send an artifact, if need be from a peer.
+    if let Some(shared) =
+        shared.filter(|_| artifact.is_some() || !is_file || !names(loader).all(view.holder_lacks))
+    {
+        return shared;
+    }
     let is_here = match artifact {
         _ if is_file && names(loader).any(|name| !(view.lacks)(name)) => true,
         Some(sha256) => (view.holds)(view.node, sha256),

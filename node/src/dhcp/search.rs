@@ -18,8 +18,8 @@ use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::frame::link_address;
 use super::interfaces::Interface;
+use crate::ethernet::frame::link_address;
 
 /// How long to wait for offers. Servers may first check whether an address is in use.
 const OFFER_TIMEOUT: Duration = Duration::from_millis(1500);

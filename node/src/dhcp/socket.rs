@@ -17,10 +17,10 @@ use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 
-use super::frame::FrameSocket;
 use super::inbox::{Inbox, Packet};
 use super::interfaces::{Interface, Routed};
 use super::reply::Destination;
+use crate::ethernet::frame::FrameSocket;
 
 /// Packets that are decided together.
 const BATCH_MAX: usize = 128;

@@ -59,6 +59,9 @@ pub struct ClusterFacts {
     pub incomplete: Vec<Incomplete>,
     /// What nodes told people to look into within a day, newest first.
     pub alerts: Vec<Alert>,
+    /// The service addresses, with their holders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub service_addresses: Vec<muster_types::cluster::ServiceAddress>,
 }
 
 /// A member.

@@ -14,6 +14,7 @@ mod loaders;
 mod machines;
 mod node;
 mod objects;
+mod service_addresses;
 #[cfg(test)]
 mod tests;
 
@@ -22,6 +23,7 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     let mut findings = Vec::new();
     if let Some(cluster) = &site.cluster {
         findings.extend(cluster::findings(cluster, &site.nodes));
+        findings.extend(service_addresses::findings(cluster));
     }
     findings.extend(access::findings(&site.access));
     findings.extend(journal::findings(&site.access));

@@ -10,6 +10,7 @@ use muster_raft::{Cluster, Role, VouchedByAll};
 use muster_storage::event::Subject;
 use muster_storage::model::{Lease, NodeId, Object, ObjectKind, Record, SubnetMode};
 use muster_storage::{State, Timestamp};
+use muster_types::cluster::ServiceAddress;
 use serde_json::Value;
 
 use super::access::Access;
@@ -83,6 +84,12 @@ impl Inspector {
         }
     }
 
+    /// The service addresses, as this node sees them.
+    pub fn service_addresses(&self) -> Vec<ServiceAddress> {
+        self.cluster
+            .read(|state| self.dhcp.service_addresses().status(state))
+    }
+
     /// Takes loaders that are artifacts off the list of missing ones.
     fn with_artifacts(&self, mut host: Host) -> Host {
         self.cluster.read(|state| {
@@ -150,6 +157,7 @@ impl Inspector {
             doubtful,
             incomplete: incomplete(&self.cluster),
             alerts: self.cluster.read(|state| alerts(state, now)),
+            service_addresses: self.service_addresses(),
         }
     }
 }

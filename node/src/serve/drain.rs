@@ -40,6 +40,7 @@ pub(super) async fn drain(app: &App, stopping: &CancellationToken, services: Ser
 async fn leave(app: &App, stopping: &CancellationToken, mut services: Services, api: Api) {
     tracing::info!("draining");
     app.cluster.prepare_to_stop().await;
+    services.addresses.handed_over(app.cluster.node_id()).await;
     stopping.cancel();
     let wound_down = async {
         tokio::join!(services.finish(), api.finish());

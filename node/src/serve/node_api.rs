@@ -7,7 +7,7 @@ use muster_api::node::{About, Node, Question};
 use muster_raft::{Answerer, Cluster, Error};
 use muster_storage::command::DhcpClient;
 use muster_storage::{NodeId, Timestamp};
-use muster_types::cluster::{Diagnosis, NodeFacts};
+use muster_types::cluster::{Diagnosis, NodeFacts, ServiceAddress};
 use muster_types::leases::DhcpStory;
 use muster_types::values::Fields;
 use serde_json::Value;
@@ -67,7 +67,11 @@ impl NodeApi {
 impl Node for NodeApi {
     fn metrics(&self) -> String {
         telemetry::read_process();
-        self.metrics.render() + &scrape::read(&self.cluster)
+        self.metrics.render() + &scrape::read(&self.cluster, &self.service_addresses())
+    }
+
+    fn service_addresses(&self) -> Vec<ServiceAddress> {
+        self.inspector.service_addresses()
     }
 
     fn minority_since(&self) -> Option<Timestamp> {

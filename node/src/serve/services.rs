@@ -11,17 +11,21 @@ use crate::boot::Recorder;
 use crate::dhcp::{self, Interfaces};
 use crate::minority::Minority;
 use crate::reconcile;
+use crate::service_address::ServiceAddresses;
 use crate::{boot, event_log, power, ra, tftp, upkeep};
 use muster_config::ServeOptions;
 
 /// Services that run.
-pub struct Services(JoinSet<Result<(), Error>>);
+pub struct Services {
+    tasks: JoinSet<Result<(), Error>>,
+    pub addresses: ServiceAddresses,
+}
 
 impl Services {
     /// Waits until a service fails, which none should.
     pub async fn failure(&mut self) -> Error {
         loop {
-            match self.0.join_next().await {
+            match self.tasks.join_next().await {
                 Some(Ok(Err(error))) => return error,
                 Some(Err(error)) => return Error::Service(format!("a service failed: {error}")),
                 Some(Ok(Ok(()))) => {}
@@ -32,7 +36,7 @@ impl Services {
 
     /// Waits until all have ended, after they were told to stop.
     pub async fn finish(&mut self) {
-        while let Some(ended) = self.0.join_next().await {
+        while let Some(ended) = self.tasks.join_next().await {
             if let Ok(Err(error)) = ended {
                 tracing::warn!(%error, "a service failed while it was stopping");
             }
@@ -56,6 +60,7 @@ pub fn dhcp(
         loader_dir: options.loader_dir.clone(),
         advertise: settings.advertise,
         recorder,
+        service_addresses: ServiceAddresses::default(),
     };
     Ok(dhcp::Server::new(cluster.clone(), dhcp_options))
 }
@@ -85,6 +90,12 @@ pub fn start(
         token.run_until_cancelled(power).await;
         Ok(())
     });
+    let service_addresses = dhcp.service_addresses().clone();
+    let keeping = service_addresses.clone().run(cluster.clone(), stop.clone());
+    services.spawn(async move {
+        keeping.await;
+        Ok(())
+    });
     let isos = boot::Isos::default();
     let boot_options = boot::Options {
         isos: isos.clone(),
@@ -107,6 +118,7 @@ pub fn start(
         advertise: settings.advertise,
         loader_dir: options.loader_dir.clone(),
         recorder,
+        service_addresses: service_addresses.clone(),
     };
     let (own, token) = (cluster.clone(), stop.clone());
     services.spawn(async move {
@@ -143,7 +155,10 @@ pub fn start(
         reconcile::run(own, token).await;
         Ok(())
     });
-    Services(services)
+    Services {
+        tasks: services,
+        addresses: service_addresses,
+    }
 }
 
 /// Reads the names of interfaces.

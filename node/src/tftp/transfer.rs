@@ -23,11 +23,11 @@ use tokio_util::compat::{Compat, TokioAsyncReadCompatExt as _};
 
 use crate::boot::recorder::OnceSent;
 use crate::boot::script::Language;
-use crate::boot::{Problem, Reader, Requester, Target, Tree, metrics, without_token};
+use crate::boot::{Content, Problem, Reader, Requester, Target, Tree, metrics, without_token};
 use crate::spans::{Protocol, Visit};
 
 /// Most concurrent transfers. Each has a socket and a buffer.
-const ACTIVE_MAX: usize = 1024;
+pub(super) const ACTIVE_MAX: usize = 1024;
 
 /// Most concurrent transfers to one address. Firmware uses one, but those that it abandoned still run.
 const ACTIVE_PER_CLIENT_MAX: usize = 32;
@@ -77,6 +77,7 @@ impl async_tftp::server::Handler for Handler {
         };
         let path = path.to_string_lossy().into_owned();
         let client = Requester {
+            service_address: None,
             address,
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),
@@ -150,39 +151,43 @@ async fn open(
     path: String,
     size: oneshot::Sender<u64>,
 ) -> Result<Opened, Problem> {
-    let found = match target(&path) {
+    let content = find(&tree, client, &path).await?;
+    let (length, fact) = (content.length, content.fact.clone());
+    // The receiver is gone if the file was opened in time.
+    let _ = size.send(length);
+    let reader = content.reader_from(tree.cluster(), 0).await;
+    let reader = reader.inspect_err(|problem| note_failure(client, &path, problem))?;
+    Ok((reader.compat(), length, fact))
+}
+
+/// Finds the file at a path, and logs the request.
+pub(super) async fn find(tree: &Tree, client: Requester, path: &str) -> Result<Content, Problem> {
+    let found = match target(path) {
         Some(target) => tree.find(&target, client).await,
         None => Err(Problem::NotFound(
             "there is nothing at this path".to_owned(),
         )),
     };
-    let opened = match found {
+    match &found {
         Ok(content) => {
-            let (length, fact) = (content.length, content.fact.clone());
-            // The receiver is gone if the file was opened in time.
-            let _ = size.send(length);
-            let reader = content.reader(tree.cluster()).await;
-            reader.map(|reader| (reader.compat(), length, fact))
+            let path = without_token(path);
+            tracing::debug!(address = %client.address, path, bytes = content.length, "TFTP request");
         }
-        Err(problem) => Err(problem),
-    };
-    let client = client.address;
-    let path = without_token(&path);
-    match &opened {
-        Ok((_, length, _)) => {
-            tracing::debug!(address = %client, path, bytes = length, "TFTP request")
-        }
-        // Firmware tries names that may not exist, so this is no warning.
-        Err(problem @ Problem::NotFound(_)) => {
-            tracing::debug!(address = %client, path, error = %problem, "TFTP request");
-            metrics::transferred("not_found", 0);
-        }
-        Err(problem) => {
-            tracing::warn!(address = %client, path, error = %problem, "TFTP request failed");
-            metrics::transferred("failed", 0);
-        }
+        Err(problem) => note_failure(client, path, problem),
     }
-    opened
+    found
+}
+
+fn note_failure(client: Requester, path: &str, problem: &Problem) {
+    let (address, path) = (client.address, without_token(path));
+    // Firmware tries names that may not exist, so this is no warning.
+    if let Problem::NotFound(_) = problem {
+        tracing::debug!(%address, path, error = %problem, "TFTP request");
+        metrics::transferred("not_found", 0);
+    } else {
+        tracing::warn!(%address, path, error = %problem, "TFTP request failed");
+        metrics::transferred("failed", 0);
+    }
 }
 
 /// Maps the result of opening to an error for which TFTP has a code.
@@ -286,7 +291,7 @@ impl Active {
     }
 
     /// A slot for one more transfer, if one is free.
-    fn enter(&self, client: IpAddr) -> Option<Slot> {
+    pub(super) fn enter(&self, client: IpAddr) -> Option<Slot> {
         let mut clients = self.lock();
         let total: usize = clients.values().sum();
         let own = clients.entry(client).or_default();
@@ -315,7 +320,7 @@ impl Active {
 }
 
 /// The slot of a running transfer. Dropping it frees the slot.
-struct Slot {
+pub(super) struct Slot {
     active: Active,
     client: IpAddr,
 }

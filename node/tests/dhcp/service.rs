@@ -103,6 +103,7 @@ fn with_objects(
             }
             let stop = CancellationToken::new();
             let options = dhcp::Options {
+                service_addresses: Default::default(),
                 interfaces: Interfaces::All,
                 dhcp_port: 67,
                 proxy_port: 4011,

@@ -17,7 +17,7 @@ use crate::node::Node;
 use crate::secrets::Secrets;
 use crate::tls::{CertificateHolder, Names, is_peer_name};
 
-/// The names for which every node answers, in lower case. The name or address of a node is never one of them.
+/// The names for which every node answers, in lower case, and the service addresses. The name or address of a node is never one of them.
 pub fn site_names(state: &State) -> Vec<String> {
     let is_of_node = |name: &str| {
         let mut nodes = state.members();
@@ -27,6 +27,12 @@ pub fn site_names(state: &State) -> Vec<String> {
     let listed = settings.into_iter().flat_map(|it| &it.site_names);
     let shared = listed.filter(|name| !is_peer_name(name) && !is_of_node(name));
     let mut names: Vec<String> = shared.map(|name| name.to_ascii_lowercase()).collect();
+    names.extend(
+        state
+            .service_addresses()
+            .iter()
+            .map(|it| it.addr().to_string()),
+    );
     names.sort_unstable();
     names.dedup();
     names

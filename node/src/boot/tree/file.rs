@@ -11,7 +11,7 @@ use muster_storage::state::Kept;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
-use super::{CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, text_content};
+use super::{CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee};
 use crate::boot::metadata;
 use crate::boot::provenance::Provenance;
 use crate::spans::Protocol;
@@ -81,7 +81,7 @@ impl Tree {
         };
         Ok(Content {
             provenance: Some(provenance),
-            ..text_content(text)
+            ..Content::of_text(text)
         })
     }
 

@@ -13,7 +13,7 @@ use muster_storage::state::{BootClient, BootTarget};
 use super::super::loaders;
 use super::super::names::{self, Config, Who};
 use super::plan::UNKNOWN;
-use super::{CONFIRM, Content, Problem, Requester, Source, Tree, leased_to, text_content};
+use super::{CONFIRM, Content, Problem, Requester, Source, Tree, leased_to};
 use crate::boot::script::{self, ChainedIpxe, Heading, Language, Places, Task};
 use crate::spans::Protocol;
 
@@ -71,10 +71,10 @@ impl Tree {
                 fitting: None,
             }
         });
-        script::order(&mut nodes, heading.mac);
+        script::order(&mut nodes, 1, heading.mac);
         let task = Task::Identify;
         let text = script::render(Language::Ipxe, &heading, &task, &nodes);
-        Ok(text_content(text))
+        Ok(Content::of_text(text))
     }
 
     /// The configuration that a loader asks for. A loader tries several names, and goes on at once if

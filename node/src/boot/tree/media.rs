@@ -9,7 +9,7 @@ use muster_storage::State;
 use muster_storage::model::{Medium, Sha256};
 
 use super::loader::media_type;
-use super::{CATCH_UP, Content, Problem, Requester, Tree, text_content};
+use super::{CATCH_UP, Content, Problem, Requester, Tree};
 use crate::boot::isos::Blob;
 use crate::boot::target::Target;
 use crate::boot::{disk, listing};
@@ -270,6 +270,6 @@ fn media_page(state: &State) -> Content {
 fn page(path: &str, names: impl Iterator<Item = String>) -> Content {
     Content {
         media: "text/html; charset=utf-8",
-        ..text_content(listing::page(path, names))
+        ..Content::of_text(listing::page(path, names))
     }
 }

@@ -12,7 +12,6 @@ use muster_storage::{Revision, State, Timestamp};
 use super::loader::chained_ipxe;
 use super::{
     CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, leased_to, subnet_of,
-    text_content,
 };
 use crate::boot::provenance::Provenance;
 use crate::boot::script::{self, Build, File, Heading, Language, Places, Task};
@@ -51,7 +50,18 @@ impl Tree {
         }
         let (node, mut nodes) = template::nodes_for(&self.cluster, Some(client.address));
         let placement = self.cluster.placement();
-        script::order(&mut nodes, mac);
+        if client.service_address.is_some() && confirmed {
+            // The holder makes all scripts, and must not send all kernels too. Nodes that drain stay last.
+            let serving = self
+                .cluster
+                .peers()
+                .iter()
+                .filter(|it| it.live && !it.draining)
+                .count();
+            script::order(nodes.get_mut(..serving).unwrap_or_default(), 0, mac);
+        } else {
+            script::order(&mut nodes, 1, mac);
+        }
         let mut heading = Heading {
             machine: None,
             mac,
@@ -90,7 +100,11 @@ impl Tree {
                 }
             }
         };
-        text_content(script::render(language, &heading, &task, &nodes))
+        if let (Language::Pxelinux, Some(address)) = (language, client.service_address) {
+            // pxelinux waits minutes for a dead node.
+            nodes.iter_mut().for_each(|it| it.address = address.into());
+        }
+        Content::of_text(script::render(language, &heading, &task, &nodes))
     }
 
     /// The task of the machine with this MAC. It gets one that can destroy its data only after a quorum has committed

@@ -25,11 +25,17 @@ impl Loaders {
         names.is_some_and(|names| !names.contains(OsStr::new(name)))
     }
 
-    /// Reads the directory. If it cannot be read, it counts as empty.
-    pub fn look(&self, dir: &Path) {
+    /// Reads the directory, and returns the names. If it cannot be read, it counts as empty.
+    pub fn look(&self, dir: &Path) -> Vec<String> {
         let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-        let names = entries.map(|entry| entry.file_name()).collect();
+        let names: HashSet<OsString> = entries.map(|entry| entry.file_name()).collect();
+        let texts = names
+            .iter()
+            .filter_map(|it| it.to_str())
+            .map(str::to_owned)
+            .collect();
         *self.0.write() = Some(names);
+        texts
     }
 }
 
@@ -39,8 +45,9 @@ impl Service {
         loop {
             let service = Arc::clone(&self);
             let look = move || service.loaders.look(&service.options.loader_dir);
-            if let Err(error) = tokio::task::spawn_blocking(look).await {
-                tracing::error!(%error, "cannot read the loader directory");
+            match tokio::task::spawn_blocking(look).await {
+                Ok(names) => self.options.service_addresses.set_loaders(names),
+                Err(error) => tracing::error!(%error, "cannot read the loader directory"),
             }
             tokio::time::sleep(EVERY).await;
         }

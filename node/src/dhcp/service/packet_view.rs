@@ -153,6 +153,8 @@ impl<'a> PacketView<'a> {
             node,
             identifier: None,
             address: Ipv4Addr::UNSPECIFIED,
+            service_address: None,
+            holder_lacks: &|_| false,
             boot_port: self.service.options.boot_port,
             quorum: cluster_view.quorum,
             caught_up: cluster_view.caught_up,
@@ -192,19 +194,56 @@ impl<'a> PacketView<'a> {
             (_, _, Some(advertised)) => advertised,
             (_, identifier, None) => identifier.unwrap_or(Ipv4Addr::UNSPECIFIED),
         };
+        let service_address = self.service_address(address);
         then(&PeerView {
             identifier,
             address,
+            service_address,
+            holder_lacks: &|name| {
+                service_address.is_some_and(|it| {
+                    self.service
+                        .options
+                        .service_addresses
+                        .holder_lacks(it, name)
+                })
+            },
             ..view
         })
     }
 
-    /// The registered address from which this node answers: the one that the packet was sent to, or else one
+    /// The service address that the client reaches, if a node holds it: the one on its link. Behind a relay it can also
+    /// be the one that the relay has asked, or the one beside `own`.
+    fn service_address(&self, own: Ipv4Addr) -> Option<Ipv4Addr> {
+        let (state, request, options) = (self.state, self.asked.request, &self.service.options);
+        let all = state.service_addresses();
+        let asked = || {
+            all.iter()
+                .find(|it| it.addr() == request.arrival.destination)
+        };
+        let beside = || all.iter().find(|it| it.contains(&own));
+        let far = || {
+            asked()
+                .or_else(beside)
+                .filter(|_| request.relayed())
+                .map(|it| it.addr())
+        };
+        let address = state
+            .service_address_on(&request.client.link)
+            .or_else(far)?;
+        // A URL must work at whichever node holds the address.
+        let has_usual_ports =
+            options.tftp_port == 69 && state.members().all(|it| it.boot_port == options.boot_port);
+        (has_usual_ports && options.service_addresses.is_held(address)).then_some(address)
+    }
+
+    /// The registered address or service address from which this node answers: the one that the packet was sent to, or else one
     /// on the client's subnet, or else one on another subnet of the same link.
     fn identifier(&self, subnet: &Subnet) -> Option<Ipv4Addr> {
         let request = self.asked.request;
         let own = &self.state.member(self.service.node)?.identifiers;
-        if own.contains(&request.arrival.destination) {
+        if own.contains(&request.arrival.destination)
+            || self.state.is_service_address(request.arrival.destination)
+        {
             return Some(request.arrival.destination);
         }
         let here = || {

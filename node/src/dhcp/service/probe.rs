@@ -19,13 +19,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Exchange, Service};
 use crate::alert;
-use crate::dhcp::arp::ArpSocket;
 use crate::dhcp::conflict::{Answer, Conflict, PROBES_MAX, Probed, Probes, Way};
 use crate::dhcp::foreign::AlertLimiter;
 use crate::dhcp::icmp::EchoSocket;
 use crate::dhcp::metrics;
 use crate::dhcp::reply::Reply;
 use crate::dhcp::request::Firmware;
+use crate::ethernet::arp::ArpSocket;
 
 /// How old an offer may be when its address is probed. A client that has accepted the address probes it too, and would
 /// take our probe for a conflict (RFC 5227 §2.1.1). No client is that fast. If the client accepted the same address

@@ -64,6 +64,10 @@ fn site() -> Site {
                 servers: vec!["a".to_owned()],
                 ..Subnet::default()
             }],
+            service_addresses: vec![muster_types::cluster::ServiceAddress {
+                holders: vec!["a".to_owned()],
+                ..Default::default()
+            }],
             ..ClusterFacts::default()
         }),
         nodes: names.map(node).to_vec(),

@@ -15,6 +15,7 @@ pub async fn serve(site: &Site) -> SocketAddr {
     let address = free.local_addr().unwrap();
     drop(free);
     let options = tftp::Options {
+        service_addresses: Default::default(),
         isos: site.isos.clone(),
         tftp_port: address.port(),
         boot_port: site.address.port(),

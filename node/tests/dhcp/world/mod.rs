@@ -199,6 +199,8 @@ impl World {
             node: self.node,
             identifier: self.identifier,
             address: NODE,
+            service_address: None,
+            holder_lacks: &|_| false,
             boot_port: 8091,
             quorum: self.quorum,
             caught_up: self.caught_up,

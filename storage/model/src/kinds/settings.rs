@@ -4,7 +4,7 @@ pub use journal::{JournalSettings, Syslog};
 
 use std::net::IpAddr;
 
-use ipnet::IpNet;
+use ipnet::{IpNet, Ipv4Net};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -94,6 +94,15 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [{"address": "logs.example.org:6514"}]))]
     pub syslog: Option<Syslog>,
+    /// Addresses that one live node holds, each with its prefix: one for each link that the nodes share. If you leave
+    /// this out, it stays as it is; `[]` removes them.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::values::address::maybe_networks"
+    )]
+    #[schemars(with = "Option<Vec<String>>", extend("examples" = [["10.77.0.10/24"]]))]
+    pub service_addresses: Option<Vec<Ipv4Net>>,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -243,6 +252,7 @@ impl Default for Settings {
             balancers: Vec::new(),
             journal: JournalSettings::default(),
             syslog: None,
+            service_addresses: None,
         }
     }
 }
@@ -312,6 +322,11 @@ impl Kind for Settings {
             .flatten()
             .chain(wrong)
             .chain(self.against_access(state))
+            .chain(
+                state.against_service_addresses(
+                    self.service_addresses.as_deref().unwrap_or_default(),
+                ),
+            )
             .collect()
     }
 }

@@ -40,6 +40,10 @@ impl State {
                     (settings.site_names, settings.balancers) = (known.site_names, known.balancers);
                     (settings.journal, settings.syslog) = (known.journal, known.syslog);
                 }
+                settings.service_addresses = settings
+                    .service_addresses
+                    .take()
+                    .or(known.service_addresses);
                 settings.default_roles = settings.default_roles.take().or(known.default_roles);
                 settings.password_min_length =
                     settings.password_min_length.or(known.password_min_length);

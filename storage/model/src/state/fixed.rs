@@ -18,6 +18,8 @@ pub enum Fixed<'a> {
     Network(&'a Subnet),
     /// It belongs to a node.
     Node(&'a Member),
+    /// It is a service address.
+    Service,
     /// It belongs to a router of a subnet.
     Router(&'a Subnet),
     /// It belongs to another server that is listed in a subnet, for example a DNS server.
@@ -33,6 +35,7 @@ impl fmt::Display for Fixed<'_> {
                 subnet.name
             ),
             Self::Node(member) => write!(f, "the address of node `{}`", member.name),
+            Self::Service => f.write_str("a service address"),
             Self::Router(subnet) => {
                 write!(f, "the address of a router of subnet `{}`", subnet.name)
             }
@@ -59,7 +62,7 @@ impl State {
         let subnet = self.subnet_with(&[address], address)?;
         let fixed = self.fixed_on(subnet, address)?;
         let withheld = match fixed {
-            Fixed::Network(_) | Fixed::Router(_) => true,
+            Fixed::Network(_) | Fixed::Router(_) | Fixed::Service => true,
             Fixed::Node(member) => {
                 let machine = reservation
                     .machine
@@ -73,10 +76,17 @@ impl State {
         (withheld && self.schema() >= 3).then_some(fixed)
     }
 
-    fn fixed_on<'a>(&'a self, subnet: &'a Subnet, address: Ipv4Addr) -> Option<Fixed<'a>> {
+    pub(super) fn fixed_on<'a>(
+        &'a self,
+        subnet: &'a Subnet,
+        address: Ipv4Addr,
+    ) -> Option<Fixed<'a>> {
         let ends = [subnet.cidr.network(), subnet.cidr.broadcast()];
         if subnet.cidr.prefix_len() < 31 && ends.contains(&address) {
             return Some(Fixed::Network(subnet));
+        }
+        if self.is_service_address(address) {
+            return Some(Fixed::Service);
         }
         if let Some(member) = self.node_with(address) {
             return Some(Fixed::Node(member));
@@ -123,6 +133,7 @@ impl State {
             return FixedAddresses::new();
         }
         let nodes = self.of_nodes().map(|(address, _)| address);
+        let nodes = nodes.chain(self.service_addresses().iter().map(|it| it.addr()));
         let nodes = nodes.filter(|it| subnet.cidr.contains(it));
         let mut within: FixedAddresses = nodes.chain(self.pools.named_in(subnet.cidr)).collect();
         within.sort_unstable();
@@ -158,7 +169,7 @@ impl State {
                 !client.mac.is_some_and(is_node)
             }
             Some(Fixed::Server(_)) => !(reserved || is_its_own()),
-            Some(Fixed::Network(_) | Fixed::Router(_)) => true,
+            Some(Fixed::Network(_) | Fixed::Router(_) | Fixed::Service) => true,
         }
     }
 }

@@ -30,6 +30,7 @@ mod read;
 mod rehearse;
 mod remember;
 mod row;
+mod service_addresses;
 mod sets;
 mod signed;
 mod table;

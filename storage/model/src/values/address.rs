@@ -107,6 +107,26 @@ pub fn network<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Ipv4Net, D:
     }
 }
 
+/// Deserializes a list of addresses with their prefixes, which may be absent.
+pub fn maybe_networks<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Vec<Ipv4Net>>, D::Error> {
+    if !deserializer.is_human_readable() {
+        return Option::deserialize(deserializer);
+    }
+    let parse = |text: &String| {
+        parse_network(text).map_err(|_| {
+            de::Error::custom(format!(
+                "`{text}` is not an IPv4 address with its prefix, such as 10.77.0.10/24"
+            ))
+        })
+    };
+    let written = Option::<Vec<String>>::deserialize(deserializer)?;
+    written
+        .map(|all| all.iter().map(parse).collect())
+        .transpose()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -5,7 +5,15 @@
   import { capital, duration, number, size } from '../../site/words';
   import { diskOf } from './facts';
 
-  const { nodes, diagnosis }: { nodes: Schema['ClusterNode'][]; diagnosis?: Schema['Diagnosis'] } = $props();
+  const {
+    nodes,
+    addresses = [],
+    diagnosis,
+  }: {
+    nodes: Schema['ClusterNode'][];
+    addresses?: Schema['ServiceAddress'][];
+    diagnosis?: Schema['Diagnosis'];
+  } = $props();
 </script>
 
 <Table
@@ -16,7 +24,12 @@
   {#each nodes as node (node.id)}
     {@const disk = diskOf(diagnosis, node.name)}
     <tr>
-      <td><strong>{node.name}</strong></td>
+      <td>
+        <strong>{node.name}</strong>
+        {#each addresses.filter((it) => it.holders.includes(node.name)) as { address } (address)}
+          <div>holds <span class="mono">{address.split('/')[0]}</span></div>
+        {/each}
+      </td>
       <td>
         {#if !node.live}
           <Status tone="failed">Silent{node.last_contact_ms ? ` for ${duration(node.last_contact_ms)}` : ''}</Status>

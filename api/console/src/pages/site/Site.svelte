@@ -42,7 +42,11 @@
         <Lacking verb="read" kind="cluster" />
         {#if may}
           <Loaded answer={cluster}>
-            {#snippet children({ nodes })}<Nodes {nodes} diagnosis={diagnosis.value} />{/snippet}
+            {#snippet children({ nodes, service_addresses })}<Nodes
+                {nodes}
+                addresses={service_addresses}
+                diagnosis={diagnosis.value}
+              />{/snippet}
           </Loaded>
         {/if}
       </section>

@@ -6,7 +6,7 @@ use crate::access::{Scope, Target, Verb};
 use crate::{Object, Role, Token, User};
 
 /// The settings that only administrators change: they decide who gets in, what is recorded, or when the schema is raised.
-const ADMIN_SETTINGS: [&str; 8] = [
+const ADMIN_SETTINGS: [&str; 9] = [
     "finalize_after_secs",
     "browser_origins",
     "default_roles",
@@ -15,6 +15,7 @@ const ADMIN_SETTINGS: [&str; 8] = [
     "balancers",
     "journal",
     "syslog",
+    "service_addresses",
 ];
 
 impl Check<'_> {

@@ -1,4 +1,4 @@
-//! ARP probes on one interface (RFC 5227 §2.1.1), which find out whether an address is in use.
+//! ARP on one interface (RFC 5227): probes find out whether an address is in use, and announcements claim one.
 //!
 //! A probe has no sender address, so it changes no ARP cache, and its reply has no target address. This tells such
 //! replies from replies to the kernel's own requests.
@@ -55,10 +55,24 @@ impl ArpSocket {
 
     /// Sends a probe for an address.
     pub fn probe(&self, address: Ipv4Addr) -> io::Result<()> {
+        self.probe_at(BROADCAST, address)
+    }
+
+    /// Sends such a probe to one host.
+    pub fn probe_at(&self, host: Mac, address: Ipv4Addr) -> io::Result<()> {
+        self.send(host, Ipv4Addr::UNSPECIFIED, address)
+    }
+
+    /// Tells all hosts that this interface has an address (§2.3).
+    pub fn announce(&self, address: Ipv4Addr) -> io::Result<()> {
+        self.send(BROADCAST, address, address)
+    }
+
+    fn send(&self, host: Mac, sender: Ipv4Addr, target: Ipv4Addr) -> io::Result<()> {
         let socket = self.socket.get_ref();
-        let to = link_address(self.index, libc::ETH_P_ARP, Some(BROADCAST))?;
-        // The interface's MAC may have changed since the last probe.
-        socket.send_to(&probe(own_address(socket)?, address), &to)?;
+        let to = link_address(self.index, libc::ETH_P_ARP, Some(host))?;
+        // The interface's MAC may have changed since the last request.
+        socket.send_to(&request(own_address(socket)?, sender, target), &to)?;
         Ok(())
     }
 
@@ -88,14 +102,15 @@ fn own_address(socket: &Socket) -> io::Result<Mac> {
         .ok_or_else(|| io::Error::from(io::ErrorKind::Unsupported))
 }
 
-fn probe(own: Mac, address: Ipv4Addr) -> Vec<u8> {
+fn request(own: Mac, sender: Ipv4Addr, target: Ipv4Addr) -> Vec<u8> {
     let mut packet = Vec::with_capacity(LENGTH);
     packet.extend_from_slice(&ETHERNET_IPV4);
     packet.extend_from_slice(&[0, 1]);
     packet.extend_from_slice(&own.0);
-    // The sender address is zero (RFC 5227 §1.1), and so is the unknown target MAC.
-    packet.extend_from_slice(&[0; 10]);
-    packet.extend_from_slice(&address.octets());
+    packet.extend_from_slice(&sender.octets());
+    // The target MAC is unknown.
+    packet.extend_from_slice(&[0; 6]);
+    packet.extend_from_slice(&target.octets());
     packet
 }
 
@@ -118,7 +133,7 @@ mod tests {
     #[test]
     fn replies_name_their_senders_and_nothing_else_does() {
         let (mac, address) = (Mac([2, 0, 0, 0, 0, 1]), Ipv4Addr::new(10, 77, 0, 100));
-        let asked = probe(mac, address);
+        let asked = request(mac, Ipv4Addr::UNSPECIFIED, address);
         assert_eq!(asked.len(), LENGTH);
         assert_eq!(holder(&asked), None, "a question");
         let mut reply = ETHERNET_IPV4.to_vec();

@@ -1,0 +1,204 @@
+//! Service addresses: addresses that one live node holds, and that another one takes when it fails (ADR 29).
+//!
+//! Nodes tell each other their [`Claim`]s outside the log, so this works without a quorum. [`choice`] says who should
+//! hold an address, [`keeper`] acts on that, [`link`] asks the network, and [`kernel`] changes the host.
+
+mod choice;
+mod keeper;
+mod kernel;
+mod link;
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ipnet::Ipv4Net;
+use muster_raft::Cluster;
+use muster_storage::{NodeId, State};
+use muster_types::cluster::{ServiceAddress, UnableNode};
+use parking_lot::Mutex;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::time::{Instant, interval, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use choice::Claim;
+use keeper::Keeper;
+
+/// The first byte of a claim among the messages of peers.
+const TAG: u8 = 0xd8;
+
+/// A claim counts for this long. Nodes repeat theirs far more often.
+const FRESH: Duration = Duration::from_millis(700);
+
+/// How often the settings are read.
+const LOOK: Duration = Duration::from_millis(250);
+
+/// How long a node that stops waits for others to take its addresses.
+const HAND_OVER: Duration = Duration::from_millis(1500);
+
+/// How long it keeps those that nobody has taken, for its transfers.
+const WIND_DOWN: Duration = Duration::from_secs(4);
+
+/// The most names of loaders in a claim.
+const LOADERS_MAX: usize = 48;
+
+/// What the nodes have last said about each address, this one too. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub struct ServiceAddresses {
+    claims: Arc<Mutex<Claims>>,
+    /// The files in the loader directory of this node.
+    loaders: Arc<Mutex<Option<Vec<String>>>>,
+}
+
+type Claims = BTreeMap<(Ipv4Addr, NodeId), (Claim, Instant)>;
+
+impl ServiceAddresses {
+    /// Whether a live node holds an address.
+    pub fn is_held(&self, address: Ipv4Addr) -> bool {
+        let claims = self.claims.lock();
+        fresh(&claims, address).any(|(_, claim)| claim.holder.is_some())
+    }
+
+    /// Whether its holder is known to lack a file in its loader directory.
+    pub fn holder_lacks(&self, address: Ipv4Addr, name: &str) -> bool {
+        let claims = self.claims.lock();
+        fresh(&claims, address)
+            .filter_map(|(_, it)| it.loaders.as_ref())
+            .any(|files| files.iter().all(|it| it != name))
+    }
+
+    /// Sets the files in the loader directory of this node.
+    pub fn set_loaders(&self, names: Vec<String>) {
+        *self.loaders.lock() = (names.len() <= LOADERS_MAX).then_some(names);
+    }
+
+    /// Whether this node holds it.
+    pub fn is_held_by(&self, node: NodeId, address: Ipv4Addr) -> bool {
+        let claims = self.claims.lock();
+        fresh(&claims, address).any(|(of, claim)| of == node && claim.is_of_holder())
+    }
+
+    /// All addresses of the settings, with their holders.
+    pub fn status(&self, state: &State) -> Vec<ServiceAddress> {
+        let name = |node: NodeId| {
+            state
+                .member(node)
+                .map_or_else(|| node.to_string(), |it| it.name.clone())
+        };
+        let claims = self.claims.lock();
+        let status = |network: &Ipv4Net| {
+            let claims = || fresh(&claims, network.addr());
+            let unable = |(node, claim): (NodeId, &Claim)| {
+                Some(UnableNode {
+                    node: name(node),
+                    why: claim.standing.clone().err()?,
+                })
+            };
+            ServiceAddress {
+                address: network.to_string(),
+                holders: claims()
+                    .filter(|(_, it)| it.is_of_holder())
+                    .map(|(node, _)| name(node))
+                    .collect(),
+                unable: claims().filter_map(unable).collect(),
+                other_host: claims().find_map(|(_, it)| Some(it.stranger?.to_string())),
+            }
+        };
+        state.service_addresses().iter().map(status).collect()
+    }
+
+    /// Waits a moment, until this node holds no address that another one could take. It must be draining.
+    pub async fn handed_over(&self, own: NodeId) {
+        let has_successor = || {
+            let claims = self.claims.lock();
+            claims.iter().any(|((address, node), (claim, _))| {
+                let succeeds = |(_, it): (_, &Claim)| {
+                    it.standing
+                        .as_ref()
+                        .is_ok_and(|it| it.serving && it.node != own)
+                };
+                *node == own && claim.is_of_holder() && fresh(&claims, *address).any(succeeds)
+            })
+        };
+        let end = Instant::now() + HAND_OVER;
+        while has_successor() && Instant::now() < end {
+            sleep(keeper::TICK / 2).await;
+        }
+    }
+
+    /// Keeps the addresses of the settings until `stop` and the end of running transfers, and then removes them from this
+    /// host.
+    pub async fn run(self, cluster: Cluster, stop: CancellationToken) {
+        let (mut keepers, tasks) = (BTreeMap::new(), TaskTracker::new());
+        let (mut looks, mut gossips) = (interval(LOOK), cluster.gossips());
+        let wound_down = async {
+            while cluster.is_draining() && cluster.transfers().running() > 0 {
+                sleep(keeper::TICK).await;
+            }
+        };
+        let mut end = std::pin::pin!(async {
+            stop.cancelled().await;
+            timeout(WIND_DOWN, wound_down).await
+        });
+        loop {
+            tokio::select! {
+                _ = &mut end => break,
+                heard = gossips.recv() => match heard {
+                    Ok((node, bytes)) => {
+                        let claim = bytes.strip_prefix(&[TAG]).and_then(|it| serde_json::from_slice(it).ok());
+                        claim.into_iter().for_each(|claim| self.note(node, claim));
+                    }
+                    Err(RecvError::Lagged(_)) => {}
+                    Err(RecvError::Closed) => break,
+                },
+                _ = looks.tick() => {
+                    let wanted = cluster.read(|state| state.service_addresses().to_vec());
+                    keepers.retain(|network, _| wanted.contains(network));
+                    for network in wanted {
+                        keepers.entry(network).or_insert_with(|| {
+                            let stop = CancellationToken::new();
+                            tasks.spawn(Keeper::new(network, &cluster, &self).run(stop.clone()));
+                            stop.drop_guard()
+                        });
+                    }
+                    self.claims.lock().retain(|_, (_, at)| at.elapsed() < FRESH);
+                }
+            }
+        }
+        drop(keepers);
+        tasks.close();
+        tasks.wait().await;
+    }
+
+    fn note(&self, node: NodeId, claim: Claim) {
+        self.claims
+            .lock()
+            .insert((claim.address, node), (claim, Instant::now()));
+    }
+
+    /// Notes the claim of this node, and sends it to the others.
+    fn tell(&self, cluster: &Cluster, claim: Claim) {
+        let mut message = vec![TAG];
+        if serde_json::to_writer(&mut message, &claim).is_ok() {
+            cluster.gossip(message.into());
+        }
+        self.note(cluster.node_id(), claim);
+    }
+
+    /// The claims of live peers.
+    fn of_peers(&self, cluster: &Cluster, address: Ipv4Addr) -> Vec<Claim> {
+        let peers = cluster.peers();
+        let is_live = |node| peers.iter().any(|it| it.id == node && it.live && !it.own);
+        let claims = self.claims.lock();
+        let live = fresh(&claims, address).filter(|(node, _)| is_live(*node));
+        live.map(|(_, claim)| claim.clone()).collect()
+    }
+}
+
+fn fresh(claims: &Claims, address: Ipv4Addr) -> impl Iterator<Item = (NodeId, &Claim)> {
+    let all = claims.range((address, NodeId(0))..=(address, NodeId(u64::MAX)));
+    all.filter(|(_, (_, at))| at.elapsed() < FRESH)
+        .map(|((_, node), (claim, _))| (*node, claim))
+}

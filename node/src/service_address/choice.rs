@@ -1,0 +1,128 @@
+//! Which node should hold an address, by what the nodes tell each other.
+
+use std::net::Ipv4Addr;
+
+use muster_storage::{Mac, NodeId};
+use serde::{Deserialize, Serialize};
+
+/// How good a holder a node is. The fields count in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Standing {
+    /// It hears a router or another node on the link of the address. Peers may reach it over another link.
+    pub linked: bool,
+    /// It has a quorum, or had one before the election that is going on.
+    pub quorum: bool,
+    /// It is not about to stop.
+    pub serving: bool,
+    pub node: NodeId,
+}
+
+impl Standing {
+    /// An address moves only for this, and not for the id of a node. Each move breaks connections.
+    fn fitness(self) -> (bool, bool, bool) {
+        (self.linked, self.quorum, self.serving)
+    }
+}
+
+/// What a node says about an address.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Claim {
+    pub address: Ipv4Addr,
+    /// Its own standing, or why it cannot hold the address.
+    pub standing: Result<Standing, String>,
+    /// The best holder among itself and its live peers. So two nodes that do not reach each other learn of each other.
+    pub holder: Option<Standing>,
+    /// A host outside the cluster that has the address.
+    pub stranger: Option<Mac>,
+    /// The files in its loader directory, if it is the holder and they are few.
+    pub loaders: Option<Vec<String>>,
+}
+
+impl Claim {
+    /// Whether the node that says this holds the address.
+    pub fn is_of_holder(&self) -> bool {
+        self.holder.is_some() && self.holder == self.standing.as_ref().ok().copied()
+    }
+}
+
+/// Whether a node should hold the address from now on. A holder gives way only when a better node holds the address too,
+/// so a hand-over leaves no gap.
+pub fn should_hold(own: Standing, holds: bool, peers: &[Claim]) -> bool {
+    let mut holders = peers
+        .iter()
+        .filter_map(|it| it.holder)
+        .filter(|it| it.node != own.node);
+    let mut candidates = peers.iter().filter_map(|it| it.standing.as_ref().ok());
+    match holds {
+        true => holders.all(|it| it < own),
+        false => holders.all(|it| it.fitness() < own.fitness()) && candidates.all(|it| *it < own),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fit(node: u64) -> Standing {
+        Standing {
+            linked: true,
+            quorum: true,
+            serving: true,
+            node: NodeId(node),
+        }
+    }
+
+    fn claim(standing: Standing, holder: Option<Standing>) -> Claim {
+        Claim {
+            address: Ipv4Addr::LOCALHOST,
+            standing: Ok(standing),
+            holder,
+            stranger: None,
+            loaders: None,
+        }
+    }
+
+    #[test]
+    fn one_node_takes_a_free_address_and_a_returning_node_leaves_it_alone() {
+        assert!(should_hold(fit(2), false, &[claim(fit(1), None)]));
+        assert!(!should_hold(fit(1), false, &[claim(fit(2), None)]));
+        let unable = Claim {
+            standing: Err("no link".to_owned()),
+            ..claim(fit(2), None)
+        };
+        assert!(should_hold(fit(1), false, &[unable]));
+        assert!(!should_hold(fit(3), false, &[claim(fit(1), Some(fit(1)))]));
+        assert!(should_hold(fit(1), true, &[claim(fit(3), Some(fit(1)))]));
+    }
+
+    #[test]
+    fn a_weak_holder_gives_way_once_another_has_taken_over() {
+        for weak in [
+            Standing {
+                linked: false,
+                ..fit(3)
+            },
+            Standing {
+                serving: false,
+                ..fit(3)
+            },
+            Standing {
+                quorum: false,
+                ..fit(3)
+            },
+        ] {
+            assert!(should_hold(weak, true, &[claim(fit(1), Some(weak))]));
+            assert!(should_hold(fit(1), false, &[claim(weak, Some(weak))]));
+            assert!(should_hold(fit(1), true, &[claim(weak, Some(weak))]));
+            assert!(!should_hold(weak, true, &[claim(fit(1), Some(fit(1)))]));
+            assert!(should_hold(weak, false, &[]), "it is better than nobody");
+        }
+    }
+
+    #[test]
+    fn nodes_that_do_not_reach_each_other_agree_through_a_third() {
+        assert!(!should_hold(fit(3), false, &[claim(fit(2), Some(fit(1)))]));
+        assert!(!should_hold(fit(1), true, &[claim(fit(2), Some(fit(3)))]));
+        assert!(should_hold(fit(3), true, &[claim(fit(2), Some(fit(3)))]));
+    }
+}

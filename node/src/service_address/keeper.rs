@@ -1,0 +1,321 @@
+//! Takes, renews, announces and gives up one service address on this node.
+
+use std::io;
+use std::time::Duration;
+
+use ipnet::Ipv4Net;
+use muster_raft::Cluster;
+use muster_storage::Mac;
+use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio_util::sync::CancellationToken;
+
+use super::choice::{Claim, Standing, should_hold};
+use super::kernel::{self, Place};
+use super::link::{self, ASK, Link, Rival};
+use super::{FRESH, ServiceAddresses};
+
+/// The time between two decisions, and between two claims.
+pub const TICK: Duration = Duration::from_millis(100);
+
+/// How often the holder renews the address, and how often a node looks at its interfaces.
+const RENEW: Duration = Duration::from_millis(250);
+
+/// A node that has had no quorum for this long is no longer waiting for an election.
+const ELECTION: Duration = Duration::from_secs(2);
+
+/// How often a holder announces the address. One without a quorum does it rarely, so the other side wins a split.
+const ANNOUNCE: Duration = Duration::from_secs(1);
+const ANNOUNCE_ALONE: Duration = Duration::from_secs(10);
+
+/// How often a holder with a quorum asks whether another host has the address.
+const CHECK: Duration = Duration::from_secs(10);
+
+/// The times of a holder.
+struct Holding {
+    since: Instant,
+    announced: Option<Instant>,
+}
+
+pub struct Keeper {
+    network: Ipv4Net,
+    cluster: Cluster,
+    all: ServiceAddresses,
+    /// Why this node cannot hold the address.
+    problem: Option<String>,
+    link: Option<Link>,
+    holding: Option<Holding>,
+    wanted_since: Option<Instant>,
+    started: Instant,
+    looked: Option<Instant>,
+    had_quorum: Option<Instant>,
+}
+
+impl Keeper {
+    pub fn new(network: Ipv4Net, cluster: &Cluster, all: &ServiceAddresses) -> Self {
+        Self {
+            network,
+            cluster: cluster.clone(),
+            all: all.clone(),
+            problem: None,
+            link: None,
+            holding: None,
+            wanted_since: None,
+            started: Instant::now(),
+            looked: None,
+            had_quorum: None,
+        }
+    }
+
+    pub async fn run(mut self, stop: CancellationToken) {
+        let address = self.network.addr();
+        let is_allowed = blocking(|| Ok(kernel::is_allowed()))
+            .await
+            .unwrap_or_default();
+
+        let (mut ticks, mut last) = (interval(TICK), Instant::now());
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            let answer = async {
+                match &self.link {
+                    Some(link) => link.arp.next().await,
+                    None => std::future::pending().await,
+                }
+            };
+            tokio::select! {
+                () = stop.cancelled() => break,
+                answer = answer => match answer {
+                    Ok((mac, of)) if of == address => self.note_answer(mac),
+                    Ok((mac, of)) => self.link.iter_mut().for_each(|it| it.note_neighbour(mac, of)),
+                    Err(error) => self.fail(format!("it cannot use ARP: {error}")).await,
+                },
+                _ = ticks.tick() => {
+                    if std::mem::replace(&mut last, Instant::now()).elapsed().as_secs() >= kernel::LIFETIME_SECS.into() {
+                        // Another node has it by now, and this one has not heard of that yet.
+                        self.give_up("this node was stopped").await;
+                        (self.started, self.wanted_since) = (last, None);
+                    }
+                    self.tick(is_allowed).await;
+                }
+            }
+        }
+        self.give_up("it stops, or the settings have changed").await;
+        // There may be no rule.
+        let _ = blocking(move || kernel::report_closed_ports(address)).await;
+    }
+
+    async fn tick(&mut self, is_allowed: bool) {
+        let (address, has_quorum) = (self.network.addr(), self.cluster.has_quorum());
+        if self.looked.is_none_or(|it| it.elapsed() >= RENEW) {
+            self.looked = Some(Instant::now());
+            match self.look(is_allowed).await {
+                Ok(()) => self.problem = None,
+                Err(problem) => self.fail(problem).await,
+            }
+        }
+        self.had_quorum = has_quorum.then(Instant::now).or(self.had_quorum);
+        let own = Standing {
+            linked: self.link.as_ref().is_some_and(Link::hears_neighbours),
+            quorum: self.had_quorum.is_some_and(|it| it.elapsed() < ELECTION),
+            serving: !self.cluster.is_draining(),
+            node: self.cluster.node_id(),
+        };
+        let peers = self.all.of_peers(&self.cluster, address);
+        // A node that has just started has not heard its peers yet.
+        let is_wanted =
+            self.started.elapsed() > FRESH && should_hold(own, self.holding.is_some(), &peers);
+        self.act(is_wanted, has_quorum).await;
+        let holds = self.holding.is_some() || (self.is_routed() && self.problem.is_none());
+        let of_peers = peers
+            .iter()
+            .filter(|it| it.is_of_holder())
+            .filter_map(|it| it.holder);
+        let claim = Claim {
+            address,
+            standing: self.problem.clone().map_or(Ok(own), Err),
+            holder: holds.then_some(own).or(of_peers.max()),
+            loaders: holds.then(|| self.all.loaders.lock().clone()).flatten(),
+            stranger: match self.link.as_ref().and_then(|it| it.rival) {
+                Some(Rival::Stranger(mac)) => Some(mac),
+                _ => None,
+            },
+        };
+        self.all.tell(&self.cluster, claim);
+    }
+
+    /// Whether the site itself puts the address on each host, and a routing daemon announces it.
+    fn is_routed(&self) -> bool {
+        self.network.prefix_len() == 32
+    }
+
+    /// Checks that this node can hold the address, and renews it if it does.
+    async fn look(&mut self, is_allowed: bool) -> Result<(), String> {
+        let address = self.network.addr();
+        let host = blocking(move || kernel::look(address)).await;
+        let host = host.map_err(|error| format!("it cannot list its interfaces: {error}"))?;
+        if self.is_routed() {
+            // When the address has come, and at the start.
+            if host.has_it
+                && is_allowed
+                && (self.problem.is_some() || self.started.elapsed() < FRESH)
+            {
+                self.silence_closed_ports().await;
+            }
+            let hint = || {
+                format!(
+                    "its host does not have this routed address; run `ip address add {address}/32 dev lo` there"
+                )
+            };
+            return host.has_it.then_some(()).ok_or_else(hint);
+        }
+        if !is_allowed {
+            return Err("it may not change addresses; give it CAP_NET_ADMIN, as the unit of the package does".to_owned());
+        }
+        let place = host
+            .place
+            .ok_or_else(|| format!("it has no working interface in {}", self.network.trunc()))?;
+        if host.has_it && self.holding.is_none() {
+            return Err("its host has this address from somebody else; remove it there".to_owned());
+        }
+        if self.link.as_ref().is_none_or(|it| it.place != place) {
+            self.give_up("its interface has changed").await;
+            let link = Link::open(place);
+            self.link = Some(link.map_err(|error| {
+                format!("it cannot use ARP, which needs Ethernet and CAP_NET_RAW: {error}")
+            })?);
+        }
+        let neighbours = self
+            .cluster
+            .read(|state| link::neighbours(state, self.cluster.node_id(), self.network));
+        self.link
+            .iter()
+            .for_each(|it| it.ask_neighbours(&neighbours));
+        match self.holding {
+            Some(_) => renew(place).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Follows the choice of the nodes, unless the link says otherwise. A node without a quorum cannot tell dead peers
+    /// from those that it does not reach, so it gives way to any node that answers there.
+    async fn act(&mut self, is_wanted: bool, has_quorum: bool) {
+        let (address, now) = (self.network.addr(), Instant::now());
+        let Some(link) = &mut self.link else { return };
+        if !is_wanted {
+            (link.rival, link.asks_from, self.wanted_since) = (None, now + TICK, None);
+            return self.give_up("another node holds it").await;
+        }
+        if !has_quorum {
+            link.asks_from = link.asks_from.min(now + ANNOUNCE);
+        }
+        link.ask(
+            address,
+            if self.holding.is_some() {
+                CHECK
+            } else {
+                Duration::ZERO
+            },
+        );
+        let gives_way = link.rival == Some(Rival::Node) && !has_quorum;
+        let Some(holding) = &mut self.holding else {
+            let has_asked = self.wanted_since.get_or_insert(now).elapsed() >= ASK;
+            if has_asked && !gives_way && !matches!(link.rival, Some(Rival::Stranger(_))) {
+                let place = link.place;
+                (link.rival, link.asks_from) = (None, now + CHECK);
+                self.take(place).await;
+            }
+            return;
+        };
+        if gives_way {
+            return self
+                .give_up("another node answers for it, and this one has no quorum")
+                .await;
+        }
+        let pause = match (holding.since.elapsed().as_secs(), has_quorum) {
+            // The host of a dead holder answers until its address has expired.
+            (..=2, true) => ASK,
+            (_, true) => ANNOUNCE,
+            (_, false) => ANNOUNCE_ALONE,
+        };
+        if holding.announced.is_none_or(|it| it.elapsed() >= pause) {
+            holding.announced = link.arp.announce(address).ok().map(|()| now);
+        }
+    }
+
+    fn note_answer(&mut self, mac: Mac) {
+        let node = self.cluster.read(|state| {
+            state
+                .members()
+                .find(|it| it.macs.contains(&mac))
+                .map(|it| it.id)
+        });
+        // Another card of this host may be on the same link.
+        let (Some(link), false) = (&mut self.link, node == Some(self.cluster.node_id())) else {
+            return;
+        };
+        let rival = Some(node.map_or(Rival::Stranger(mac), |_| Rival::Node));
+        if node.is_none() && link.rival != rival {
+            tracing::warn!(address = %self.network.addr(), %mac, "a host that is no node has the service address");
+        }
+        // Two nodes that have given way to each other must not try again together.
+        let pause = ANNOUNCE.mul_f32(rand::random_range(0.3..1.0));
+        (link.rival, link.asks_from) = (rival, Instant::now() + pause);
+    }
+
+    async fn take(&mut self, place: Place) {
+        self.silence_closed_ports().await;
+        if let Err(problem) = renew(place).await {
+            // The other nodes need time to see that, and to take it.
+            self.looked = Some(Instant::now() + CHECK);
+            return self.fail(problem).await;
+        }
+        tracing::info!(address = %self.network.addr(), "this node holds the service address");
+        // The next tick repeats it.
+        let _ = self
+            .link
+            .as_ref()
+            .map(|it| it.arp.announce(self.network.addr()));
+        self.holding = Some(Holding {
+            since: Instant::now(),
+            announced: None,
+        });
+    }
+
+    async fn silence_closed_ports(&self) {
+        let address = self.network.addr();
+        if let Err(error) = blocking(move || kernel::silence_closed_ports(address)).await {
+            tracing::warn!(%address, %error, "cannot add a routing rule; if this node is killed, UEFI may give up a boot");
+        }
+    }
+
+    async fn fail(&mut self, problem: String) {
+        self.give_up(&problem).await;
+        if self.problem.as_ref() != Some(&problem) {
+            tracing::warn!(address = %self.network.addr(), problem, "this node cannot hold the service address");
+        }
+        (self.link, self.wanted_since, self.problem) = (None, None, Some(problem));
+    }
+
+    async fn give_up(&mut self, why: &str) {
+        if let Some((_, place)) = self
+            .holding
+            .take()
+            .zip(self.link.as_ref().map(|it| it.place))
+        {
+            // If this fails, the address is gone or expires.
+            let _ = blocking(move || place.remove()).await;
+            tracing::info!(address = %self.network.addr(), why, "this node gives up the service address");
+        }
+    }
+}
+
+async fn renew(place: Place) -> Result<(), String> {
+    let renewed = blocking(move || place.renew()).await;
+    renewed.map_err(|error| format!("the kernel refuses the address: {error}"))
+}
+
+/// These calls wait for a lock of the kernel, which a driver may hold for long.
+async fn blocking<T: Send + 'static>(
+    call: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    tokio::task::spawn_blocking(call).await?
+}
