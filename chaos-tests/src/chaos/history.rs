@@ -7,6 +7,8 @@ use muster_linear::{Action, Told};
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
+use crate::clients::one_address::Gaps;
+
 /// One record.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "of", rename_all = "snake_case")]
@@ -21,6 +23,8 @@ pub enum Record {
     Switch(Switch),
     /// An injected fault.
     Fault(Fault),
+    /// How long the service address did not answer during the last fault.
+    Gaps(Gaps),
 }
 
 /// An operation on an object, over the API.

@@ -28,8 +28,9 @@ use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
 
 use crate::checks::invariant;
+use crate::clients::one_address::OneAddress;
 use crate::lab::node::binary;
-use crate::lab::run as run_command;
+use crate::lab::{run as run_command, service_address};
 use boots::Boots;
 use check::{Last, Parts, Rule, Violation};
 use history::{History, Record};
@@ -59,6 +60,8 @@ pub struct Options {
     pub steps: Vec<Step>,
     /// The other binary, to which nodes are upgraded and from which they are rolled back.
     pub other: Option<PathBuf>,
+    /// Whether the site has a service address, and clients that know only that.
+    pub service_address: bool,
     /// Where the report goes, and after a violation the plan, history and logs.
     pub report: PathBuf,
 }
@@ -109,7 +112,14 @@ fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
     let (steps, seed) = (&options.steps, options.seed);
     let endpoints = site.endpoints.clone();
     let lab = site.cluster.lab().clone();
+    if options.service_address {
+        service_address::set(&site.cluster)?;
+    }
     let boots = Boots::install(&site.cluster, history, leases::SUBNET)?;
+    let one_address = options
+        .service_address
+        .then(|| OneAddress::new(&site.cluster))
+        .transpose()?;
     let objects = Objects::new(&endpoints, history);
     let leases = (0..SEGMENTS + RELAYS)
         .map(|number| Leases::new(&lab, &endpoints, history, number, number >= SEGMENTS))
@@ -138,9 +148,15 @@ fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
         for (number, leases) in (1000..).zip(&leases) {
             clients.push(scope.spawn(move || leases.run(seed ^ number, over)));
         }
-        let done = steps
-            .iter()
-            .try_for_each(|step| nemesis::run_step(site, step, history));
+        let done = steps.iter().try_for_each(|step| {
+            let mut strike = || nemesis::run_step(site, step, history);
+            let Some(clients) = &one_address else {
+                return strike();
+            };
+            let ((), gaps) = clients.during(strike)?;
+            history.add(Record::Gaps(gaps));
+            Ok(())
+        });
         if done.is_ok() {
             thread::sleep(CALM);
         }

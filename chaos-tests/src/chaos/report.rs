@@ -88,9 +88,14 @@ impl Report {
         for fault in &parts.faults {
             *faults.entry(fault.kind.clone()).or_default() += 1;
         }
-        let done = parts.faults.iter().map(|fault| {
+        let done = parts.faults.iter().enumerate().map(|(index, fault)| {
+            let gaps = parts
+                .gaps
+                .get(index)
+                .map(|it| format!("; at the service address, {it}"))
+                .unwrap_or_default();
             format!(
-                "{:.1} s: {}, for {:.1} s; whole {:.1} s later",
+                "{:.1} s: {}, for {:.1} s; whole {:.1} s later{gaps}",
                 seconds(fault.start),
                 fault.what,
                 seconds(fault.healing.saturating_sub(fault.struck)),
@@ -241,7 +246,12 @@ fn gaps(parts: &Parts) -> Vec<(String, f64)> {
         .iter()
         .filter(|boot| boot.up)
         .map(|boot| boot.end);
-    vec![
+    let shared = parts
+        .gaps
+        .iter()
+        .map(|it| it.api.max(it.dhcp))
+        .reduce(f64::max);
+    let mut gaps = vec![
         ("a write was done".to_owned(), gap(writes.collect())),
         (
             "any ACK was given".to_owned(),
@@ -252,7 +262,9 @@ fn gaps(parts: &Parts) -> Vec<(String, f64)> {
             gap(binds.map(|one| one.end).collect()),
         ),
         ("a machine came up".to_owned(), gap(up.collect())),
-    ]
+    ];
+    gaps.extend(shared.map(|gap| ("the service address answered".to_owned(), gap)));
+    gaps
 }
 
 fn gap(mut times: Vec<u64>) -> f64 {

@@ -5,5 +5,6 @@ pub mod dhcp;
 pub mod ethernet;
 pub mod fleet;
 pub mod http;
+pub mod one_address;
 pub mod tftp;
 pub mod writers;

@@ -65,6 +65,15 @@ pub fn silence_dhcp(host: &Host) -> Result<Fault> {
     )
 }
 
+/// Drops the ARP of a host, as if its link were dead. Connections to hosts that it knows go on for a while.
+pub fn drop_arp(host: &Host) -> Result<Fault> {
+    let port = host.name();
+    Fault::new(
+        host.lab(),
+        &["iifname", "oifname"].map(|way| format!("{way} {port} ether type arp drop")),
+    )
+}
+
 /// Holds back the REQUESTs of a machine. The message type must be their first option.
 pub fn hold_requests(lab: &Lab, port: &str) -> Result<Fault> {
     // After the UDP header, 240 octets of BOOTP with the magic cookie: option 53 of length 1, 3.

@@ -15,6 +15,7 @@ pub mod node;
 pub mod payload;
 pub mod prometheus;
 pub mod server;
+pub mod service_address;
 pub mod socket;
 
 use std::ffi::OsStr;

@@ -21,8 +21,8 @@ use crate::clients::dhcp::{Client, Port};
 use crate::clients::ethernet;
 use crate::faults::network::{self, Fault};
 use crate::lab::cluster::Cluster;
-use crate::lab::machine::Machine;
-use crate::lab::{content, wait_until};
+use crate::lab::machine::{Firmware, Machine};
+use crate::lab::{content, service_address, wait_until};
 pub use mode::Mode;
 use traffic::{Sniffer, Traffic};
 
@@ -90,6 +90,8 @@ pub struct Case {
     pub moment: Moment,
     /// How the node fails.
     pub blow: Failure,
+    /// Whether the site has a service address. The firmware then gets no second try.
+    pub service_address: bool,
 }
 
 /// The result of a boot, in seconds.
@@ -279,13 +281,16 @@ fn machine(mode: Mode) -> String {
 /// Boots one case; the cluster has recovered at the end.
 pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome> {
     cluster.apply(&machine(case.mode))?;
-    lead_by_answering(cluster)?;
+    match case.service_address {
+        true => lead_by(cluster, service_address::set(cluster)?)?,
+        false => lead_by(cluster, first_to_answer(cluster)?)?,
+    }
     let mut machine = Machine::with_card(
         cluster.lab(),
-        case.mode.firmware(),
+        case.mode.firmware(!case.service_address),
         MAC,
         &case.mode.card()?,
-        case.mode.arguments(),
+        case.mode.arguments(!case.service_address),
     )?;
     let sniffer = Sniffer::new(machine.listen()?);
     machine.slow_link(case.moment.link())?;
@@ -310,8 +315,8 @@ pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome>
     Ok(ended)
 }
 
-/// Moves leadership to the node that answers the machine first, so that its death also causes an election.
-fn lead_by_answering(cluster: &Cluster) -> Result<()> {
+/// The node that answers the machine first.
+fn first_to_answer(cluster: &Cluster) -> Result<usize> {
     let lab = cluster.lab();
     let host = lab.host(&lab.unique("p"), None)?;
     let port = Port::direct(&host)?;
@@ -320,7 +325,11 @@ fn lead_by_answering(cluster: &Cluster) -> Result<()> {
     drop(port);
     lab.remove_host(host)?;
     let first = offer.server().and_then(|server| cluster.node_at(server));
-    let first = first.context("an OFFER of no node")?;
+    first.context("an OFFER of no node")
+}
+
+/// Moves leadership to the node that the machine needs first, so that its death also causes an election.
+fn lead_by(cluster: &Cluster, first: usize) -> Result<()> {
     // On a busy host another node may be elected right afterwards. Then a follower dies instead.
     if let Err(error) = cluster.transfer(first) {
         eprintln!("{}: {error:#}", cluster.node(first).name());
@@ -393,6 +402,14 @@ fn boot_with_failure(
         machine.slow_link(1000)?;
     }
     machine.wait_for("MUSTER-PAYLOAD hello m1 from", timeout)?;
+    // OVMF has no switch for this entry.
+    let has_retried =
+        case.mode.firmware(false) == Firmware::Uefi && machine.seen("Start HTTP Boot").is_some();
+    ensure!(
+        !(case.service_address && has_retried),
+        "a second boot entry was needed\n{}",
+        machine.tail()
+    );
     machine.wait_for("MUSTER-REPORTED", timeout)
 }
 
@@ -425,9 +442,15 @@ fn inject(
         Ok(moment.victim(case.mode, &sniffer.traffic(), offers, acks))
     })
     .with_context(|| machine.serial())?;
-    let node = cluster
-        .node_at(victim)
-        .with_context(|| format!("{victim} is no node"))?;
+    // Until the machine has its script, the holder is the node whose death hurts most.
+    let node = match victim == service_address::ADDRESS
+        || (case.service_address && moment < Moment::Script)
+    {
+        true => service_address::holder(cluster)?,
+        false => cluster
+            .node_at(victim)
+            .with_context(|| format!("{victim} is no node"))?,
+    };
     let dead = FailedNode::inject(cluster, node, case.blow)?;
     drop(hold);
     Ok(dead)
@@ -455,12 +478,9 @@ pub fn table(ended: &[Outcome]) -> String {
         let cells: Vec<String> = modes
             .iter()
             .map(|mode| {
-                let case = Case {
-                    mode: *mode,
-                    moment,
-                    blow,
-                };
-                cell(ended.iter().find(|ended| ended.case == case))
+                cell(ended.iter().find(|it| {
+                    (it.case.mode, it.case.moment, it.case.blow) == (*mode, moment, blow)
+                }))
             })
             .collect();
         text += &format!("| {} | {how} | {} |\n", moment.name(), cells.join(" | "));

@@ -19,12 +19,15 @@ pub fn artifacts() -> Result<Vec<(PathBuf, &'static str)>> {
         (PathBuf::from(LDLINUX), "pxelinux/ldlinux.c32"),
         (grub.join(GRUB_UEFI), GRUB_UEFI),
         (grub.join(GRUB_BIOS), GRUB_BIOS),
+        (PathBuf::from(SIGNED_GRUB_FILE), SIGNED_GRUB),
     ])
 }
 
 const PXELINUX: &str = "/usr/lib/PXELINUX/pxelinux.0";
 const LDLINUX: &str = "/usr/lib/syslinux/modules/bios/ldlinux.c32";
 const GRUB_UEFI: &str = "grubx64.efi";
+const SIGNED_GRUB_FILE: &str = "/usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed";
+const SIGNED_GRUB: &str = "grubnetx64.efi.signed";
 const GRUB_BIOS: &str = "grub.0";
 /// The iPXE of a later Debian than this one.
 const CURRENT_BIOS: &str = "current/undionly.kpxe";
@@ -52,6 +55,8 @@ pub enum Mode {
     UefiPxeCurrent,
     /// OVMF by PXE, then GRUB; HTTP Boot comes next in its boot order
     UefiGrub,
+    /// OVMF by PXE, then the signed GRUB of Debian
+    UefiSignedGrub,
     /// OVMF by HTTP Boot, then iPXE; PXE comes next in its boot order
     UefiHttp,
     /// OVMF by HTTP Boot, then a current iPXE
@@ -68,8 +73,8 @@ pub struct Loader {
 }
 
 impl Mode {
-    /// The modes that come up within minutes whenever a node dies. pxelinux is left out: until it has its
-    /// configuration, it asks only one server, for twenty minutes.
+    /// The modes that come up within minutes without a service address. Until they have their configuration, pxelinux
+    /// and the signed GRUB ask only one server.
     pub const QUICK: [Self; 10] = [
         Self::BiosIpxe,
         Self::BiosIpxeCurrent,
@@ -95,13 +100,14 @@ impl Mode {
             Self::UefiPxe => "UEFI PXE",
             Self::UefiPxeCurrent => "UEFI PXE, current iPXE",
             Self::UefiGrub => "UEFI PXE, GRUB",
+            Self::UefiSignedGrub => "UEFI PXE, signed GRUB",
             Self::UefiHttp => "UEFI HTTP",
             Self::UefiHttpCurrent => "UEFI HTTP, current iPXE",
         }
     }
 
-    /// The firmware of the machine.
-    pub fn firmware(self) -> Firmware {
+    /// The firmware of the machine. With `retries`, HTTP Boot is followed by PXE.
+    pub fn firmware(self, retries: bool) -> Firmware {
         match self {
             Self::BiosIpxe
             | Self::BiosIpxeCurrent
@@ -109,8 +115,11 @@ impl Mode {
             | Self::BiosUndionlyCurrent
             | Self::BiosPxelinux
             | Self::BiosGrub => Firmware::Bios,
-            Self::UefiPxe | Self::UefiPxeCurrent | Self::UefiGrub => Firmware::Uefi,
-            Self::UefiHttp | Self::UefiHttpCurrent => Firmware::UefiHttpThenPxe,
+            Self::UefiPxe | Self::UefiPxeCurrent | Self::UefiGrub | Self::UefiSignedGrub => {
+                Firmware::Uefi
+            }
+            Self::UefiHttp | Self::UefiHttpCurrent if retries => Firmware::UefiHttpThenPxe,
+            Self::UefiHttp | Self::UefiHttpCurrent => Firmware::UefiHttp,
         }
     }
 
@@ -126,10 +135,12 @@ impl Mode {
         })
     }
 
-    /// QEMU arguments that let the machine reboot. BIOS restarts its boot order when nothing has booted, as on servers.
-    pub fn arguments(self) -> &'static [&'static str] {
-        match self.firmware() {
-            Firmware::Bios => &["-action", "reboot=reset", "-boot", "reboot-timeout=5000"],
+    /// QEMU arguments that let the machine reboot. With `retries`, BIOS restarts its boot order when nothing has booted.
+    pub fn arguments(self, retries: bool) -> &'static [&'static str] {
+        match self.firmware(retries) {
+            Firmware::Bios if retries => {
+                &["-action", "reboot=reset", "-boot", "reboot-timeout=5000"]
+            }
             _ => &["-action", "reboot=reset"],
         }
     }
@@ -146,6 +157,7 @@ impl Mode {
             Self::BiosPxelinux => "{ipxe-bios: pxelinux/pxelinux.0}",
             Self::BiosGrub => "{ipxe-bios: grub.0}",
             Self::UefiGrub => "{uefi-x64: grubx64.efi}",
+            Self::UefiSignedGrub => "{uefi-x64: grubnetx64.efi.signed}",
         }
     }
 
@@ -169,6 +181,7 @@ impl Mode {
                 of_package("snponly.efi", "/usr/lib/ipxe/snponly.efi")
             }
             Self::UefiGrub => of_ours(GRUB_UEFI)?,
+            Self::UefiSignedGrub => of_package(SIGNED_GRUB, SIGNED_GRUB_FILE),
         };
         Some(Loader { name, file })
     }
@@ -191,6 +204,7 @@ impl Mode {
         match self {
             Self::BiosPxelinux => "pxelinux.cfg/01-",
             Self::UefiGrub | Self::BiosGrub => "grub.cfg-01-",
+            Self::UefiSignedGrub => "grub.cfg",
             _ => "boot.ipxe",
         }
     }

@@ -134,7 +134,7 @@ impl Traffic {
                 [53, 1, 5] => self.acks.push(from),
                 _ => {}
             }
-        } else if ports.1 == TFTP_PORT {
+        } else if ports.1 == TFTP_PORT && payload.starts_with(&[0, 1]) {
             let path = payload.get(2..)?.split(|octet| *octet == 0).next()?;
             self.fetches.push(Fetch {
                 server: to,

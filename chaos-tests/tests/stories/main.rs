@@ -25,6 +25,7 @@ mod jobs;
 mod lab;
 mod monitoring;
 mod power;
+mod service_address;
 mod upgrade;
 
 use std::path::{Path, PathBuf};

@@ -46,9 +46,12 @@ pub struct Fleet {
 /// Which firmware, and when and how the node dies.
 #[derive(Args)]
 pub struct Matrix {
-    /// Firmware. Some moments cost pxelinux twenty minutes: it is left out
-    #[arg(long, value_delimiter = ',', value_enum, default_values_t = Mode::QUICK)]
+    /// Firmware. Default: all with a service address, otherwise all but pxelinux and the signed GRUB
+    #[arg(long, value_delimiter = ',', value_enum)]
     modes: Vec<Mode>,
+    /// Gives the site a service address, and the firmware no second try
+    #[arg(long)]
+    service_address: bool,
     /// When the node dies
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = Moment::value_variants().to_vec())]
     moments: Vec<Moment>,
@@ -91,12 +94,18 @@ fn fleet(flags: &Fleet) -> Result<bool> {
 
 fn matrix(flags: &Matrix) -> Result<bool> {
     let mut cases = Vec::new();
-    for mode in &flags.modes {
+    let modes = match (flags.modes.is_empty(), flags.service_address) {
+        (false, _) => &flags.modes[..],
+        (true, true) => Mode::value_variants(),
+        (true, false) => &Mode::QUICK,
+    };
+    for mode in modes {
         for moment in &flags.moments {
             cases.extend(flags.blows.iter().map(|blow| Case {
                 mode: *mode,
                 moment: *moment,
                 blow: *blow,
+                service_address: flags.service_address,
             }));
         }
     }

@@ -30,6 +30,9 @@ pub struct Flags {
     /// Another muster, which nodes are upgraded to and back from; without it there are no upgrades
     #[arg(long, value_name = "PATH")]
     other_binary: Option<PathBuf>,
+    /// Gives the site a service address, and clients that know only that
+    #[arg(long)]
+    service_address: bool,
     /// Only checks the history of an earlier run again (history.jsonl)
     #[arg(long, value_name = "FILE", exclusive = true)]
     check: Option<PathBuf>,
@@ -60,6 +63,7 @@ pub fn run(flags: &Flags) -> Result<bool> {
         nodes: flags.nodes,
         steps,
         other: flags.other_binary.clone(),
+        service_address: flags.service_address,
         report: flags.report.clone(),
     })?;
     show(&report)

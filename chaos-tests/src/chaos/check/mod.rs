@@ -9,6 +9,7 @@ use std::net::Ipv4Addr;
 use serde::Serialize;
 
 use super::history::{Boot, Call, Exchange, Fault, Intent, Record, Response, Switch};
+use crate::clients::one_address::Gaps;
 
 /// A broken rule.
 #[derive(Clone, Debug, Serialize)]
@@ -67,6 +68,8 @@ pub struct Parts {
     pub switches: Vec<Switch>,
     /// In the order of their starts.
     pub faults: Vec<Fault>,
+    /// One for each fault, if the site has a service address.
+    pub gaps: Vec<Gaps>,
 }
 
 impl Parts {
@@ -80,6 +83,7 @@ impl Parts {
                 Record::Boot(boot) => parts.boots.push(boot),
                 Record::Switch(switch) => parts.switches.push(switch),
                 Record::Fault(fault) => parts.faults.push(fault),
+                Record::Gaps(gaps) => parts.gaps.push(gaps),
             }
         }
         parts.calls.sort_by_key(|call| call.start);

@@ -45,6 +45,7 @@ fn a_minute_of_chaos_breaks_no_promise() -> Result<()> {
         nodes: 3,
         steps: steps.to_vec(),
         other: None,
+        service_address: false,
         report: scratch.path().to_owned(),
     })?;
     println!("{report}");

@@ -17,12 +17,24 @@ const CASES: [(Mode, Moment, Failure); 6] = [
     (Mode::UefiHttp, Moment::Offer, Failure::Kill),
 ];
 
-#[test]
-fn firmware_comes_up_when_its_node_dies() -> Result<()> {
-    let cases = CASES.map(|(mode, moment, blow)| Case { mode, moment, blow });
+cases! {
+    firmware_comes_up_when_its_node_dies: come_up(&CASES, false);
+    a_service_address_needs_no_second_try: come_up(&[
+        (Mode::BiosIpxe, Moment::Ack, Failure::Kill),
+        (Mode::UefiSignedGrub, Moment::Loader, Failure::Kill),
+    ], true);
+}
+
+fn come_up(cases: &[(Mode, Moment, Failure)], service_address: bool) -> Result<()> {
+    let cases = Vec::from_iter(cases.iter().map(|&(mode, moment, blow)| Case {
+        mode,
+        moment,
+        blow,
+        service_address,
+    }));
     // Two at a time, each beside three nodes.
     let ended = matrix::run(&cases, 2, 2 * BOOT, &|ended| println!("{ended}"))?;
-    ensure!(ended.len() == CASES.len(), "{} boots ended", ended.len());
+    ensure!(ended.len() == cases.len(), "{} boots ended", ended.len());
     for one in &ended {
         ensure!(one.up.is_some(), "{one}");
     }

@@ -1,0 +1,349 @@
+//! One live node holds the service address, whatever happens to the others.
+
+use std::fs;
+use std::net::Ipv4Addr;
+
+use anyhow::{Context, Result, ensure};
+use dhcproto::v4::{DhcpOption, MessageType};
+use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::one_address::OneAddress;
+use muster_chaos::clients::tftp::{self, Settings, Transfer};
+use muster_chaos::faults::network;
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::service_address::{self, ADDRESS, holder, hosts};
+use muster_chaos::lab::{content, wait_until};
+use nix::sys::signal::Signal;
+use rand::rngs::StdRng;
+use rand::{RngExt as _, SeedableRng as _};
+use serde_json::Value;
+
+use crate::{MAC, TIMEOUT, wait_alone, with_logs};
+
+const CLIENT: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 5);
+
+fn on_site(nodes: u8, story: impl FnOnce(&Cluster) -> Result<()>) -> Result<()> {
+    let cluster = Cluster::found(nodes)?;
+    with_logs(&cluster, || {
+        cluster.apply(content::SUBNET)?;
+        service_address::set(&cluster)?;
+        story(&cluster)
+    })
+}
+
+fn wait_moved_from(cluster: &Cluster, node: usize) -> Result<()> {
+    wait_until("the address to move", TIMEOUT, || {
+        Ok((holder(cluster)? != node).then_some(()))
+    })
+}
+
+/// Waits until the doctor has a finding with this text.
+fn wait_finding(cluster: &Cluster, text: &str) -> Result<()> {
+    wait_until(text, TIMEOUT, || {
+        let findings = cluster.cli(&["doctor"])?.stdout;
+        ensure!(findings.contains(text), "{findings}");
+        Ok(Some(()))
+    })
+}
+
+#[test]
+fn the_address_moves_when_its_holder_is_killed_hangs_or_is_cut_off() -> Result<()> {
+    on_site(3, |cluster| {
+        let clients = OneAddress::new(cluster)?;
+        for fault in ["killed", "hangs", "cut off"] {
+            let index = holder(cluster)?;
+            cluster.transfer(index)?;
+            let node = cluster.node(index);
+            let (cut, gaps) = clients.during(|| {
+                match fault {
+                    "killed" => drop(node.kill()?),
+                    "hangs" => node.freeze()?,
+                    _ => {
+                        let cut = network::cut(node.host())?;
+                        return wait_taken_by_another(cluster, index).map(|()| Some(cut));
+                    }
+                }
+                // The kernel has ended the address of the old holder by then.
+                wait_moved_from(cluster, index).map(|()| None)
+            })?;
+            println!("the leader holds the address and {fault}: {gaps}");
+            match cut {
+                Some(cut) => cut.heal(),
+                None if node.is_running() => node.signal(Signal::SIGCONT)?,
+                None => node.start()?,
+            }
+            cluster.wait_settled(TIMEOUT)?;
+            clients.wait_served()?;
+        }
+        wait_until("the status to name the holder", TIMEOUT, || {
+            let status: Value = cluster.cli(&["cluster", "status"])?.json()?;
+            let name = cluster.node(holder(cluster)?).name();
+            Ok(
+                (status["service_addresses"][0]["holders"] == serde_json::json!([name]))
+                    .then_some(()),
+            )
+        })
+    })
+}
+
+/// A node that is cut off keeps the address, because it cannot know that another has it.
+fn wait_taken_by_another(cluster: &Cluster, cut_off: usize) -> Result<()> {
+    wait_until("another host to have the address", TIMEOUT, || {
+        Ok(hosts(cluster)?.into_iter().find(|it| *it != cut_off))
+    })
+    .map(drop)
+}
+
+#[test]
+fn clients_with_one_address_go_on_while_each_node_is_drained_and_restarted() -> Result<()> {
+    on_site(3, |cluster| {
+        let ((), gaps) = OneAddress::new(cluster)?.during(|| {
+            for turn in 0..3 {
+                let index = holder(cluster)?;
+                let node = cluster.node(index);
+                if turn > 0 {
+                    node.cli(&["cluster", "drain", node.name()])?.ok()?;
+                    wait_moved_from(cluster, index)?;
+                }
+                node.stop(TIMEOUT)?;
+                ensure!(
+                    !hosts(cluster)?.contains(&index),
+                    "a node that has stopped leaves the address behind"
+                );
+                node.start()?;
+                cluster.wait_settled(TIMEOUT)?;
+            }
+            Ok(())
+        })?;
+        println!("rolling restart: {gaps}");
+        Ok(())
+    })
+}
+
+#[test]
+fn the_last_node_holds_the_address_without_a_quorum() -> Result<()> {
+    on_site(3, |cluster| {
+        let (clients, first) = (OneAddress::new(cluster)?, holder(cluster)?);
+        let last = (first + 1) % 3;
+        cluster.wait_settled(TIMEOUT)?;
+        cluster.node((first + 2) % 3).kill()?;
+        cluster.node(first).kill()?;
+        wait_alone(cluster, last)?;
+        wait_moved_from(cluster, first)?;
+        clients.wait_served()
+    })
+}
+
+#[test]
+fn in_a_split_the_side_with_the_quorum_gives_out_leases() -> Result<()> {
+    on_site(3, |cluster| {
+        let first = holder(cluster)?;
+        let others = [1, 2].map(|it| cluster.node((first + it) % 3).host());
+        let split = others.map(|other| network::cut_between(cluster.node(first).host(), other));
+        let split = split.into_iter().collect::<Result<Vec<_>>>()?;
+        wait_alone(cluster, first)?;
+        let relay = Port::relay(
+            &cluster.lab().host("relay", Some(CLIENT))?,
+            &[ADDRESS],
+            Vec::new(),
+        )?;
+        wait_taken_by_another(cluster, first)?;
+        relay.bind(&Client::numbered(1, 1))?;
+        drop(split);
+        holder(cluster).map(drop)
+    })
+}
+
+#[test]
+fn a_holder_that_hears_nobody_on_the_link_gives_way_although_it_has_a_quorum() -> Result<()> {
+    on_site(3, |cluster| {
+        let first = holder(cluster)?;
+        // The router is the switch itself, which no fault reaches.
+        cluster.apply(&content::SUBNET.replace("[10.77.0.1]", "[]"))?;
+        let _fault = network::drop_arp(cluster.node(first).host())?;
+        wait_moved_from(cluster, first)
+    })
+}
+
+#[test]
+fn a_transfer_goes_on_at_the_next_holder() -> Result<()> {
+    on_site(3, |cluster| {
+        let (mut bytes, file) = (vec![0_u8; 1_200_000], cluster.lab().dir().join("file"));
+        StdRng::seed_from_u64(1).fill(&mut bytes[..]);
+        fs::write(&file, &bytes)?;
+        content::upload(cluster, &file, "file")?;
+        let host = cluster.lab().host("client", Some(CLIENT))?;
+        // With blocks of 16 bytes, the node dies after their numbers have started again.
+        for (block, window) in [(1468, 1), (16, 4)] {
+            let node = cluster.node(holder(cluster)?);
+            // Like UEFI, this client gives up if a host says that the port is closed.
+            let settings = Settings {
+                block,
+                window,
+                ..Settings::PATIENT
+            };
+            let (mut got, mut killed) = (Vec::new(), None);
+            host.inside(|| {
+                Transfer::begin(CLIENT, ADDRESS, "artifacts/file", &settings)?.receive(|data| {
+                    got.extend_from_slice(data);
+                    if got.len() > 1_100_000 {
+                        killed.get_or_insert_with(|| node.kill());
+                    }
+                })
+            })?;
+            killed.context("the file is too short")??;
+            ensure!(got == bytes, "other bytes have arrived");
+            node.start()?;
+            cluster.wait_settled(TIMEOUT)?;
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn firmware_is_sent_to_the_address_and_kernels_come_from_all_nodes() -> Result<()> {
+    on_site(3, |cluster| {
+        let macs = Vec::from_iter((0..12).map(|it| format!("52:54:00:00:01:{it:02x}")));
+        let machines = macs
+            .iter()
+            .enumerate()
+            .map(|(it, mac)| content::machine(&format!("m{it}"), mac, "red"));
+        content::install(cluster, &[("m", MAC, "blue")])?;
+        cluster.apply(&machines.collect::<Vec<_>>().join("---\n"))?;
+        let host = cluster.lab().host("client", Some(CLIENT))?;
+        let offer = Port::direct(&host)?
+            .retransmit_until(&Client::numbered(1, 1).pxe().discover(), MessageType::Offer)?;
+        ensure!(offer.message.siaddr() == ADDRESS, "{:?}", offer.message);
+        let read = |path: &str| -> Result<String> {
+            Ok(String::from_utf8(host.inside(|| {
+                tftp::read(CLIENT, ADDRESS, path, &Settings::PATIENT)
+            })?)?)
+        };
+        wait_until("each node to be the first for some kernel", TIMEOUT, || {
+            let mut firsts = String::new();
+            for mac in &macs {
+                let script = read(&format!("boot.ipxe-01-{}", mac.replace(':', "-")))?;
+                firsts += script
+                    .lines()
+                    .find(|it| it.starts_with("kernel "))
+                    .and_then(|it| it.split("/artifacts").next())
+                    .context("no kernel")?;
+            }
+            Ok(cluster
+                .nodes()
+                .iter()
+                .all(|it| firsts.contains(&it.boot_url()))
+                .then_some(()))
+        })?;
+        let config = read(&format!("pxelinux.cfg/01-{}", MAC.replace(':', "-")))?;
+        ensure!(config.contains(&format!("KERNEL {ADDRESS}::")), "{config}");
+        ensure!(read("nothing").is_err(), "a missing file was sent");
+        Ok(())
+    })
+}
+
+#[test]
+fn the_address_of_an_old_server_is_taken_when_that_is_gone() -> Result<()> {
+    let cluster = Cluster::found(2)?;
+    with_logs(&cluster, || {
+        cluster.apply(
+            &content::SUBNET.replace("10.77.0.100-10.77.0.199", &format!("{ADDRESS}-10.77.0.13")),
+        )?;
+        wait_finding(&cluster, "the site has no service address")?;
+        let old = cluster.lab().host("old", Some(ADDRESS))?;
+        cluster.apply(&format!(
+            "kind: settings\nname: cluster\nservice_addresses: [{ADDRESS}/24]\n"
+        ))?;
+        wait_finding(&cluster, "and is no node")?;
+        ensure!(
+            hosts(&cluster)?.is_empty(),
+            "a node has taken the address of another host"
+        );
+        cluster.lab().remove_host(old)?;
+        let index = holder(&cluster)?;
+
+        // No client gets the address, and one that names it as its server is answered.
+        let port = Port::direct(&cluster.lab().host("client", None)?)?;
+        let client = Client::numbered(1, 1);
+        let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
+        ensure!(offer.address() == Ipv4Addr::new(10, 77, 0, 13), "{offer:?}");
+        let mut request = client.select(&offer)?;
+        request
+            .opts_mut()
+            .insert(DhcpOption::ServerIdentifier(ADDRESS));
+        let ack = port.retransmit_until(&request, MessageType::Ack)?;
+        ensure!(ack.server() == Some(ADDRESS), "{ack:?}");
+
+        cluster.apply("kind: settings\nname: cluster\nservice_addresses: []\n")?;
+        wait_until("the host to be as it was", TIMEOUT, || {
+            let rules = cluster.node(index).host().run("ip", &["rule"])?;
+            Ok((hosts(&cluster)?.is_empty() && !rules.contains("blackhole")).then_some(()))
+        })
+    })
+}
+
+#[test]
+fn a_routed_address_is_served_by_each_host_that_has_it() -> Result<()> {
+    on_site(2, |cluster| {
+        let routed = Ipv4Addr::new(10, 255, 0, 1);
+        cluster.node(0).host().run(
+            "ip",
+            &["address", "add", &format!("{routed}/32"), "dev", "lo"],
+        )?;
+        cluster.apply(&format!(
+            "kind: settings\nname: cluster\nservice_addresses: [{routed}/32, 10.99.0.1/24]\n"
+        ))?;
+        wait_finding(cluster, "its host does not have this routed address")?;
+        wait_finding(cluster, "it has no working interface in 10.99.0.0/24")?;
+        let relay = cluster.lab().host("relay", Some(CLIENT))?;
+        relay.run(
+            "ip",
+            &[
+                "route",
+                "add",
+                &routed.to_string(),
+                "via",
+                &cluster.node(0).address().to_string(),
+            ],
+        )?;
+        let ack =
+            Port::relay(&relay, &[routed], Vec::new())?.bind(&Client::numbered(1, 1).pxe())?;
+        ensure!(
+            (ack.server(), ack.message.siaddr()) == (Some(routed), routed),
+            "{ack:?}"
+        );
+        let script =
+            relay.inside(|| tftp::read(CLIENT, routed, "boot.ipxe", &Settings::PATIENT))?;
+        ensure!(script.starts_with(b"#!ipxe"), "no script");
+        Ok(())
+    })
+}
+
+#[test]
+fn addresses_that_cannot_work_are_refused_with_the_reason() -> Result<()> {
+    on_site(1, |cluster| {
+        cluster.apply(&format!(
+            "kind: reservation\naddress: 10.77.0.8\nmac: '{MAC}'\n"
+        ))?;
+        for (addresses, reason) in [
+            ("10.77.0.8/24", "is reserved for a client"),
+            ("10.77.0.9", "with its prefix"),
+            ("10.77.0.0/24", "not the address of a host"),
+            ("10.77.0.1/24", "a router of subnet `lab`"),
+            ("10.77.0.11/24", "the address of node `n1`"),
+            ("10.77.0.10/24, 10.77.0.9/24", "a link needs only one"),
+        ] {
+            let refusal = cluster.apply(&format!(
+                "kind: settings\nname: cluster\nservice_addresses: [{addresses}]\n"
+            ));
+            ensure!(
+                format!("{refusal:?}").contains(reason),
+                "{addresses}: {refusal:?}"
+            );
+        }
+        // A program that does not know the field leaves it alone.
+        cluster.apply("kind: settings\nname: cluster\nlease_secs: 99\n")?;
+        let settings = cluster.cli(&["settings", "get", "cluster"])?.ok()?.stdout;
+        ensure!(settings.contains(&format!("{ADDRESS}/24")), "{settings}");
+        Ok(())
+    })
+}
