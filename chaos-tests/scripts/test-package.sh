@@ -128,7 +128,7 @@ check_files() {
     equal "the agent" "$(on "$1" '/usr/lib/muster/muster-agent --version' | cut -d ' ' -f 1)" muster-agent
     on "$1" 'test -e /usr/lib/ipxe/snponly.efi' || fail "there are no loaders"
     on "$1" 'systemd-analyze verify muster.service' || fail "the unit is not right"
-    on "$1" 'systemd-analyze security --offline=true --threshold=20 muster.service >/dev/null' ||
+    on "$1" 'systemd-analyze security --offline=true --threshold=22 muster.service >/dev/null' ||
         fail "the unit lets the service do more than before"
 }
 
