@@ -155,12 +155,12 @@ fn in_a_split_the_side_with_the_quorum_gives_out_leases() -> Result<()> {
 
 #[test]
 fn a_holder_that_hears_nobody_on_the_link_gives_way_although_it_has_a_quorum() -> Result<()> {
-    on_site(3, |cluster| {
-        let first = holder(cluster)?;
-        // The router is the switch itself, which no fault reaches.
-        cluster.apply(&content::SUBNET.replace("[10.77.0.1]", "[]"))?;
+    // The site lists no router, because that is the switch itself, which no fault reaches.
+    let cluster = Cluster::found(3)?;
+    with_logs(&cluster, || {
+        let first = service_address::set(&cluster)?;
         let _fault = network::drop_arp(cluster.node(first).host())?;
-        wait_moved_from(cluster, first)
+        wait_moved_from(&cluster, first)
     })
 }
 
