@@ -157,7 +157,7 @@ check_process() {
     status=$(on "$1" "cat /proc/$(pid "$1")/status")
     equal "the user" "$(on "$1" "stat -c %U /proc/$(pid "$1")")" muster
     # To bind ports below 1024, and to send raw packets.
-    equal "capabilities" "$(awk '/^Cap(Eff|Bnd)/ { print $2 }' <<<"$status" | uniq)" 0000000000002400
+    equal "capabilities" "$(awk '/^Cap(Eff|Bnd)/ { print $2 }' <<<"$status" | uniq)" 0000000000003400
     equal "NoNewPrivs" "$(awk '/^NoNewPrivs/ { print $2 }' <<<"$status")" 1
     equal "the filter of system calls" "$(awk '/^Seccomp:/ { print $2 }' <<<"$status")" 2
 }
