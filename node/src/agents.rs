@@ -4,6 +4,7 @@
 mod call;
 mod ending;
 mod live_logs;
+mod turns;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -31,6 +32,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 pub use live_logs::LiveLogs;
+use turns::Turns;
 
 /// How long a write may take, and how long a body may take to arrive.
 const PATIENCE: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(60));
@@ -47,6 +49,7 @@ pub struct Agents {
     held: Arc<Mutex<HashMap<Uuid, Arc<Notify>>>>,
     /// Room for held calls. The stores and other connections need open files too.
     room: Arc<Semaphore>,
+    turns: Arc<Turns>,
     /// The logs of the scripts that they are running.
     pub logs: LiveLogs,
 }
@@ -57,6 +60,10 @@ struct Refusal(StatusCode, String);
 impl Refusal {
     fn unavailable(why: impl ToString) -> Self {
         Self(StatusCode::SERVICE_UNAVAILABLE, why.to_string())
+    }
+
+    fn busy() -> Self {
+        Self::unavailable("this node is busy with other agents")
     }
 
     fn forbidden(why: impl ToString) -> Self {
@@ -128,6 +135,7 @@ impl Agents {
             room: Arc::new(Semaphore::new(
                 usize::try_from(files / 2).map_or(HELD_MAX, |it| it.min(HELD_MAX)),
             )),
+            turns: Arc::default(),
             logs: LiveLogs::default(),
         }
     }

@@ -127,6 +127,8 @@ pub struct Answer {
     pub stop: bool,
     /// Up to which offset the node has the log of that script.
     pub logged: u64,
+    /// The shortest time until the next call about that script.
+    pub pause_millis: u64,
     /// The TLS ports of all nodes, as URLs.
     pub nodes: Vec<String>,
     /// The program that the agent is to become, if the machine is in no job.

@@ -55,8 +55,8 @@ fn dhcp() -> Result<()> {
 #[test]
 fn jobs() -> Result<()> {
     let figures = [
-        ("DHCP beside agents", "30 |", 2),
-        ("A workflow on all agents", "30 |", 3),
+        ("DHCP beside agents", "150 |", 2),
+        ("A workflow on all agents", "150 |", 3),
     ];
     fills(Command::new(BENCH).arg("jobs"), &figures).map(drop)
 }

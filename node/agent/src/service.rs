@@ -19,6 +19,9 @@ const AFTER_ERROR: (Duration, Duration) = (Duration::from_millis(250), Duration:
 /// The shortest and the longest time between two calls while a script runs. It grows while the script is silent.
 const WHILE_RUNNING: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(4));
 
+/// The longest such time that a node can ask for.
+const PAUSE_MAX: Duration = Duration::from_secs(60);
+
 /// How long a shutdown may take before the agent asks again.
 const SHUTDOWN: Duration = Duration::from_secs(120);
 
@@ -206,10 +209,12 @@ impl Service {
                 },
             ) {
                 Ok(Answer { stop: true, .. }) => running.stop()?,
-                Ok(Answer {
-                    logged: u64::MAX, ..
-                }) => {}
-                Ok(answer) => logged = answer.logged,
+                Ok(answer) => {
+                    wait = wait.max(Duration::from_millis(answer.pause_millis).min(PAUSE_MAX));
+                    if answer.logged != u64::MAX {
+                        logged = answer.logged;
+                    }
+                }
                 Err(_) => wait = WHILE_RUNNING.1,
             }
         }

@@ -8,10 +8,10 @@ use axum::Json;
 use axum::extract::{ConnectInfo, Request, State as Shared};
 use muster_api::server::Linger;
 use muster_render::template::{self, RenderContext, StepScript, nodes_for};
-use muster_storage::Revision;
 use muster_storage::command::{JobCommand, StepReport};
-use muster_storage::model::{self, AgentProcess};
+use muster_storage::model::{self, AgentProcess, RunPhase};
 use muster_storage::state::Errand;
+use muster_storage::{Revision, State};
 use muster_types::agent::{Answer, Call, HOLD_SECS, PIECE_MAX, Program, Script, Ticket};
 use uuid::Uuid;
 
@@ -19,6 +19,9 @@ use super::{Agents, Claim, Refusal, in_time, read};
 
 /// The most calls that are held for one machine. Those of a machine that has lost power stay until their time is up.
 const HELD_FOR_ONE_MAX: usize = 16;
+
+/// The calls that all running scripts of a site make in a second. With many scripts, live logs and cancels take longer.
+const LOG_CALLS_MAX: u64 = 250;
 
 pub(super) async fn answer(
     Shared(agents): Shared<Agents>,
@@ -55,6 +58,7 @@ pub(super) async fn answer(
         return Ok(Json(Answer {
             stop,
             logged,
+            pause_millis: cluster.read(pause_millis),
             ..Answer::default()
         }));
     }
@@ -66,7 +70,18 @@ pub(super) async fn answer(
     };
     let waker = Arc::clone(agents.held.lock().entry(claim.machine).or_default());
     let woken = Arc::clone(&waker).notified_owned();
-    if let Some(answer) = find_work(&agents, claim, by, peer).await? {
+    agents.check_quorum()?;
+    let was_expected = agents.turns.was_expected(claim.machine);
+    let has_work = cluster.read(|state| state.errand(claim.machine, &by)) != Errand::Wait;
+    let turn = match (has_work, was_expected) {
+        (false, _) => None,
+        (true, false) => agents.turns.take(),
+        (true, true) => Some(agents.turns.wait().await.ok_or_else(Refusal::busy)?),
+    };
+    let is_put_off = has_work && turn.is_none();
+    if let Some(_turn) = turn
+        && let Some(answer) = find_work(&agents, claim, by, peer).await?
+    {
         return Ok(Json(answer));
     }
     let news = news(&agents, claim.machine, &call, peer);
@@ -80,15 +95,30 @@ pub(super) async fn answer(
         let room = room.ok_or_else(|| Refusal::unavailable("too many agents wait at this node"))?;
         // Agents that have come at the same moment drift apart.
         let hold = Duration::from_secs(HOLD_SECS).mul_f32(rand::random_range(0.8..1.0));
-        let stopping = agents.stopping.clone();
+        let (stopping, turns) = (agents.stopping.clone(), Arc::clone(&agents.turns));
+        let due = async move {
+            if !is_put_off {
+                woken.await;
+            }
+            turns.queue(claim.machine).await;
+        };
         linger.until(async move {
             stopping
-                .run_until_cancelled(tokio::time::timeout(hold, woken))
+                .run_until_cancelled(tokio::time::timeout(hold, due))
                 .await;
             drop(room);
         });
     }
     Ok(Json(news))
+}
+
+/// How long the agent of a running script is to wait before its next call.
+fn pause_millis(state: &State) -> u64 {
+    let open = state
+        .all_jobs()
+        .filter(|(_, status)| status.phase.is_open());
+    let running = open.map(|(job, _)| state.count_runs(job.id, |it| it == RunPhase::Running));
+    running.sum::<usize>() as u64 * 1000 / LOG_CALLS_MAX
 }
 
 /// What an agent with nothing to do is told: the nodes, and another build if there is one.
@@ -121,7 +151,6 @@ async fn find_work(
     by: AgentProcess,
     peer: Option<IpAddr>,
 ) -> Result<Option<Answer>, Refusal> {
-    agents.check_quorum()?;
     let errand = in_time(agents.cluster.errand(claim.machine, &by)).await?;
     // The credential may have ended meanwhile.
     agents.cluster.read(|state| claim.check(state))?;

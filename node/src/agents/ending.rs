@@ -27,6 +27,7 @@ pub(super) async fn answer(
     let (cluster, claim) = (&agents.cluster, Claim::of(request.headers())?);
     let environment = cluster.read(|state| claim.check(state))?;
     let ending: Ending = read(request, MESSAGE_MAX).await?;
+    let _turn = agents.turns.wait().await.ok_or_else(Refusal::busy)?;
     agents.check_quorum()?;
     let (job, machine, start) = (
         ending.ticket.job,

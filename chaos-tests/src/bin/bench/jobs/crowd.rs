@@ -17,7 +17,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 
 use super::agent::{Agent, Counts};
-use super::{Flags, STEPS, prepare, run_steps};
+use super::{Flags, Part, STEPS, prepare, run_steps};
 use crate::dhcp::Setup;
 use crate::table::{median, progress, ratios, table};
 use crate::tls::{Credentials, Target};
@@ -48,6 +48,9 @@ pub fn run(flags: &Flags) -> Result<String> {
     let runtime = host.inside(|| Ok(Builder::new_multi_thread().enable_all().build()?))?;
     let agents = enroll(&setup.cluster, (&host, &runtime), flags.agents)?;
 
+    if !flags.parts.contains(&Part::Crowd) {
+        return work(&setup.cluster, &runtime, &agents);
+    }
     let waiting = wait(&setup.cluster, &runtime, &agents, 6.0 * flags.seconds)?;
     let (mut with, mut without) = (Vec::new(), Vec::new());
     for round in 0..flags.rounds {
@@ -118,16 +121,17 @@ fn work(cluster: &Cluster, runtime: &Runtime, agents: &[Agent]) -> Result<String
         "{scripts} scripts were given out"
     );
     let row = format!(
-        "{} | {seconds:.1} | {:.0} | {:.0?} | {} | {}",
+        "{} | {seconds:.1} | {:.0} | {:.0?} | {} | {} | {}",
         agents.len(),
         scripts as f64 / seconds,
         after.processor - before.processor,
         after.entries - before.entries,
-        counts.repeated.load(Ordering::Relaxed)
+        counts.repeated.load(Ordering::Relaxed),
+        after.leader_changes - before.leader_changes
     );
     Ok(table(
         "A workflow on all agents",
-        "agents | seconds | steps a second | processor time | entries in the log | repeated requests",
+        "agents | seconds | steps a second | processor time | entries in the log | repeated requests | changes of the leader",
         [row],
     ))
 }
@@ -148,23 +152,20 @@ struct Usage {
     memory_kib: u64,
     processor: Duration,
     entries: u64,
+    leader_changes: f64,
 }
 
 impl Usage {
     fn of(cluster: &Cluster) -> Result<Self> {
         let nodes = || cluster.nodes().iter();
+        let status = cluster.node(cluster.wait_leader(PATIENCE)?).status()?;
         Ok(Self {
             memory_kib: nodes()
                 .map(|it| it.memory_kib("RssAnon"))
                 .sum::<Result<_>>()?,
             processor: nodes().map(Node::processor_time).sum::<Result<_>>()?,
-            entries: Revision(
-                cluster
-                    .node(cluster.wait_leader(PATIENCE)?)
-                    .status()?
-                    .revision,
-            )
-            .log_index(),
+            entries: Revision(status.revision).log_index(),
+            leader_changes: cluster.node(0).metric("muster_raft_leader_changes_total")?,
         })
     }
 }

@@ -39,15 +39,17 @@ pub struct Flags {
 enum Part {
     /// Simulated agents wait, and then do a workflow
     Crowd,
+    /// Only the workflow of `crowd`
+    Workflow,
     /// Containers do the same steps by real agents and by Ansible
     Ansible,
 }
 
 pub fn run(mut flags: Flags) -> Result<()> {
     if flags.quick {
-        (flags.parts, flags.agents, flags.rounds, flags.seconds) = (vec![Part::Crowd], 30, 1, 1.0);
+        (flags.parts, flags.agents, flags.rounds, flags.seconds) = (vec![Part::Crowd], 150, 1, 1.0);
     }
-    if flags.parts.contains(&Part::Crowd) {
+    if flags.parts.iter().any(|it| *it != Part::Ansible) {
         println!("{}", crowd::run(&flags)?);
     }
     if flags.parts.contains(&Part::Ansible) {
