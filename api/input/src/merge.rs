@@ -224,7 +224,11 @@ fn compare(
             continue;
         }
         let untouched = match (old, wrote) {
-            (old, None) => old.is_none() || old == before.blank.get(name),
+            (old, None) => match before.blank.get(name) {
+                Some(blank) => old.is_none_or(|it| it == blank),
+                // A file may have emptied a list that is usually absent.
+                None => old.is_none_or(|it| it.as_array().is_some_and(Vec::is_empty)),
+            },
             (old, Some(wrote)) => is_as_written(old, wrote, &field, before.digest),
         };
         found.push(Change {
