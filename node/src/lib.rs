@@ -8,6 +8,7 @@ pub mod doctor;
 mod ethernet;
 pub mod event_log;
 pub mod fault_injection;
+mod gossip;
 pub mod minority;
 pub mod notify;
 pub mod peers;

@@ -23,11 +23,10 @@ use tokio::time::{Instant, interval, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use choice::Claim;
+use crate::gossip::Gossip as _;
+use crate::minority::Minority;
+use choice::{Claim, Standing};
 use keeper::Keeper;
-
-/// The first byte of a claim among the messages of peers.
-const TAG: u8 = 0xd8;
 
 /// A claim counts for this long. Nodes repeat theirs far more often.
 const FRESH: Duration = Duration::from_millis(700);
@@ -114,10 +113,10 @@ impl ServiceAddresses {
         let has_successor = || {
             let claims = self.claims.lock();
             claims.iter().any(|((address, node), (claim, _))| {
+                // All nodes hold a routed address.
                 let succeeds = |(_, it): (_, &Claim)| {
-                    it.standing
-                        .as_ref()
-                        .is_ok_and(|it| it.serving && it.node != own)
+                    let is_fit = |it: &Standing| it.serving && it.node != own;
+                    !it.is_of_holder() && it.standing.as_ref().is_ok_and(is_fit)
                 };
                 *node == own && claim.is_of_holder() && fresh(&claims, *address).any(succeeds)
             })
@@ -130,7 +129,7 @@ impl ServiceAddresses {
 
     /// Keeps the addresses of the settings until `stop` and the end of running transfers, and then removes them from this
     /// host.
-    pub async fn run(self, cluster: Cluster, stop: CancellationToken) {
+    pub async fn run(self, cluster: Cluster, minority: Minority, stop: CancellationToken) {
         let (mut keepers, tasks) = (BTreeMap::new(), TaskTracker::new());
         let (mut looks, mut gossips) = (interval(LOOK), cluster.gossips());
         let wound_down = async {
@@ -146,10 +145,7 @@ impl ServiceAddresses {
             tokio::select! {
                 _ = &mut end => break,
                 heard = gossips.recv() => match heard {
-                    Ok((node, bytes)) => {
-                        let claim = bytes.strip_prefix(&[TAG]).and_then(|it| serde_json::from_slice(it).ok());
-                        claim.into_iter().for_each(|claim| self.note(node, claim));
-                    }
+                    Ok((node, bytes)) => Claim::decode(&bytes).into_iter().for_each(|it| self.note(node, it)),
                     Err(RecvError::Lagged(_)) => {}
                     Err(RecvError::Closed) => break,
                 },
@@ -159,7 +155,7 @@ impl ServiceAddresses {
                     for network in wanted {
                         keepers.entry(network).or_insert_with(|| {
                             let stop = CancellationToken::new();
-                            tasks.spawn(Keeper::new(network, &cluster, &self).run(stop.clone()));
+                            tasks.spawn(Keeper::new(network, &cluster, &self, &minority).run(stop.clone()));
                             stop.drop_guard()
                         });
                     }
@@ -180,10 +176,7 @@ impl ServiceAddresses {
 
     /// Notes the claim of this node, and sends it to the others.
     fn tell(&self, cluster: &Cluster, claim: Claim) {
-        let mut message = vec![TAG];
-        if serde_json::to_writer(&mut message, &claim).is_ok() {
-            cluster.gossip(message.into());
-        }
+        claim.tell(cluster);
         self.note(cluster.node_id(), claim);
     }
 

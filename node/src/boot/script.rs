@@ -162,18 +162,20 @@ impl Places {
     }
 }
 
-/// Keeps so many nodes first, and puts the others into an order that differs from machine to machine.
-/// So the machines of a dead node spread over all other nodes.
-pub fn order(nodes: &mut [NodeView], kept: usize, mac: Option<Mac>) {
+/// Puts nodes into an order that differs from machine to machine. So the machines of a dead node spread over all others.
+pub fn order(nodes: &mut [NodeView], mac: Option<Mac>) {
     let mac = mac.map_or([0; 6], |mac| mac.0);
-    if let Some(others) = nodes.get_mut(kept..) {
-        others.sort_by_cached_key(|node| {
-            sha2::Sha256::new()
-                .chain_update(mac)
-                .chain_update(&node.name)
-                .finalize()
-        });
-    }
+    nodes.sort_by_cached_key(|node| {
+        sha2::Sha256::new()
+            .chain_update(mac)
+            .chain_update(&node.name)
+            .finalize()
+    });
+}
+
+/// A MAC as it stands in the names of files.
+pub fn dashed(mac: Mac) -> String {
+    mac.to_string().replace(':', "-")
 }
 
 /// The text in the language of the loader. If the loader cannot pass the kernel its arguments, the text

@@ -3,6 +3,7 @@
 mod addressee;
 mod fact;
 mod file;
+mod file_tags;
 mod loader;
 mod media;
 mod plan;
@@ -163,6 +164,7 @@ pub struct Tree {
     loader_dir: Arc<Path>,
     recorder: Recorder,
     isos: Isos,
+    tags: file_tags::FileTags,
 }
 
 impl Tree {
@@ -173,6 +175,7 @@ impl Tree {
             loader_dir: loader_dir.into(),
             recorder,
             isos: Isos::default(),
+            tags: file_tags::FileTags::default(),
         }
     }
 

@@ -112,7 +112,7 @@ fn file(
                 // iPXE sends no query by TFTP.
                 Some(mac) => format!(
                     "tftp://{address}/boot.ipxe-01-{}",
-                    mac.to_string().replace(':', "-")
+                    crate::boot::script::dashed(mac)
                 ),
                 None => format!("tftp://{address}/boot.ipxe"),
             }),

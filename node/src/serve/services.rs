@@ -91,7 +91,9 @@ pub fn start(
         Ok(())
     });
     let service_addresses = dhcp.service_addresses().clone();
-    let keeping = service_addresses.clone().run(cluster.clone(), stop.clone());
+    let keeping = service_addresses
+        .clone()
+        .run(cluster.clone(), minority.clone(), stop.clone());
     services.spawn(async move {
         keeping.await;
         Ok(())

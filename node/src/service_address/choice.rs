@@ -5,6 +5,8 @@ use std::net::Ipv4Addr;
 use muster_storage::{Mac, NodeId};
 use serde::{Deserialize, Serialize};
 
+use crate::gossip::Gossip;
+
 /// How good a holder a node is. The fields count in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Standing {
@@ -36,6 +38,10 @@ pub struct Claim {
     pub stranger: Option<Mac>,
     /// The files in its loader directory, if it is the holder and they are few.
     pub loaders: Option<Vec<String>>,
+}
+
+impl Gossip for Claim {
+    const TAG: u8 = 0xd8;
 }
 
 impl Claim {

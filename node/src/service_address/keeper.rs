@@ -13,15 +13,13 @@ use super::choice::{Claim, Standing, should_hold};
 use super::kernel::{self, Place};
 use super::link::{self, ASK, Link, Rival};
 use super::{FRESH, ServiceAddresses};
+use crate::minority::Minority;
 
 /// The time between two decisions, and between two claims.
 pub const TICK: Duration = Duration::from_millis(100);
 
 /// How often the holder renews the address, and how often a node looks at its interfaces.
 const RENEW: Duration = Duration::from_millis(250);
-
-/// A node that has had no quorum for this long is no longer waiting for an election.
-const ELECTION: Duration = Duration::from_secs(2);
 
 /// How often a holder announces the address. One without a quorum does it rarely, so the other side wins a split.
 const ANNOUNCE: Duration = Duration::from_secs(1);
@@ -40,6 +38,7 @@ pub struct Keeper {
     network: Ipv4Net,
     cluster: Cluster,
     all: ServiceAddresses,
+    minority: Minority,
     /// Why this node cannot hold the address.
     problem: Option<String>,
     link: Option<Link>,
@@ -47,22 +46,26 @@ pub struct Keeper {
     wanted_since: Option<Instant>,
     started: Instant,
     looked: Option<Instant>,
-    had_quorum: Option<Instant>,
 }
 
 impl Keeper {
-    pub fn new(network: Ipv4Net, cluster: &Cluster, all: &ServiceAddresses) -> Self {
+    pub fn new(
+        network: Ipv4Net,
+        cluster: &Cluster,
+        all: &ServiceAddresses,
+        minority: &Minority,
+    ) -> Self {
         Self {
             network,
             cluster: cluster.clone(),
             all: all.clone(),
+            minority: minority.clone(),
             problem: None,
             link: None,
             holding: None,
             wanted_since: None,
             started: Instant::now(),
             looked: None,
-            had_quorum: None,
         }
     }
 
@@ -112,10 +115,9 @@ impl Keeper {
                 Err(problem) => self.fail(problem).await,
             }
         }
-        self.had_quorum = has_quorum.then(Instant::now).or(self.had_quorum);
         let own = Standing {
             linked: self.link.as_ref().is_some_and(Link::hears_neighbours),
-            quorum: self.had_quorum.is_some_and(|it| it.elapsed() < ELECTION),
+            quorum: has_quorum || self.cluster.caught_up_once() && self.minority.since().is_none(),
             serving: !self.cluster.is_draining(),
             node: self.cluster.node_id(),
         };

@@ -18,6 +18,8 @@ use nix::net::if_::{InterfaceFlags, if_nametoindex};
 use nix::sys::socket::SockaddrStorage;
 use socket2::{Domain, Protocol, Socket, Type};
 
+use crate::dhcp::interfaces::name_of;
+
 /// The kernel removes an address that is not renewed for this long.
 pub const LIFETIME_SECS: u32 = 2;
 
@@ -59,14 +61,12 @@ pub fn look(address: Ipv4Addr) -> io::Result<Host> {
             continue;
         };
         host.has_it |= own == address;
-        // An alias is listed under its label, `eth0:1`.
-        let name = entry.interface_name.split(':').next().unwrap_or_default();
         if let Ok(network) = Ipv4Net::with_netmask(address, mask)
             && own != address
             && network.contains(&own)
             && entry.flags.contains(works)
         {
-            host.place = host.place.or(if_nametoindex(name)
+            host.place = host.place.or(if_nametoindex(name_of(&entry))
                 .ok()
                 .map(|index| Place { index, network }));
         }

@@ -19,6 +19,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::socket_for;
 use super::transfer::{ACTIVE_MAX, Active};
 use crate::boot::{Tree, metrics};
+use crate::gossip::Gossip as _;
 use crate::service_address::ServiceAddresses;
 use packet::{Packet, Request};
 use session::{Progress, Session, Start};
@@ -184,16 +185,7 @@ impl Server {
             );
         };
         let (acks, arriving) = mpsc::channel(ACKS_MAX);
-        let (socket, tree) = (Arc::clone(&self.socket), self.tree.clone());
-        let session = Session {
-            server: self.address,
-            client,
-            socket,
-            tree,
-            acks: arriving,
-            is_known: false,
-            is_guess: false,
-        };
+        let session = Session::new(self, client, arriving);
         let task = tokio::spawn(async move {
             session.run(start).await;
             drop(slot);

@@ -259,7 +259,7 @@ fn again(script: &mut String, heading: &Heading, nodes: &[NodeView], wait_secs: 
 /// Runs the script of the first node that sends one.
 fn read_again(script: &mut String, heading: &Heading, nodes: &[NodeView], names_build: bool) {
     let mac = match heading.mac {
-        Some(mac) => mac.to_string().replace(':', "-"),
+        Some(mac) => super::dashed(mac),
         // GRUB writes it with colons.
         None => "$net_default_mac".to_owned(),
     };

@@ -108,7 +108,7 @@ fn directory(heading: &Heading) -> &str {
 /// The name under which this configuration is read again.
 fn own_name(heading: &Heading) -> String {
     match heading.mac {
-        Some(mac) => format!("01-{}", mac.to_string().replace(':', "-")),
+        Some(mac) => format!("01-{}", super::dashed(mac)),
         None => "default".to_owned(),
     }
 }

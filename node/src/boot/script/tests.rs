@@ -379,7 +379,7 @@ fn this_node_comes_first_and_the_others_differ_by_machine() {
         .into();
     let second = |mac: u8| {
         let mut nodes = all.clone();
-        order(&mut nodes, 1, Some(Mac([mac; 6])));
+        order(&mut nodes[1..], Some(Mac([mac; 6])));
         assert_eq!(nodes[0].name, "c");
         nodes[1].name.clone()
     };

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::net::IpAddr;
-use std::time::UNIX_EPOCH;
 
 use muster_raft::Placement;
 use muster_render::{options, template};
@@ -71,7 +70,7 @@ impl Tree {
                 fitting: None,
             }
         });
-        script::order(&mut nodes, 1, heading.mac);
+        script::order(nodes.get_mut(1..).unwrap_or_default(), heading.mac);
         let task = Task::Identify;
         let text = script::render(Language::Ipxe, &heading, &task, &nodes);
         Ok(Content::of_text(text))
@@ -189,15 +188,9 @@ impl Tree {
                 };
             }
         };
-        let modified = metadata.modified().ok();
-        let modified = modified.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         Ok(Some(Content {
             length: metadata.len(),
-            etag: format!(
-                "{:x}-{:x}",
-                metadata.len(),
-                modified.unwrap_or_default().as_nanos()
-            ),
+            etag: self.tags.of(&path, &metadata).await?,
             media: OCTETS,
             source: Source::File(path),
             fact: None,

@@ -58,9 +58,9 @@ impl Tree {
                 .iter()
                 .filter(|it| it.live && !it.draining)
                 .count();
-            script::order(nodes.get_mut(..serving).unwrap_or_default(), 0, mac);
+            script::order(nodes.get_mut(..serving).unwrap_or_default(), mac);
         } else {
-            script::order(&mut nodes, 1, mac);
+            script::order(nodes.get_mut(1..).unwrap_or_default(), mac);
         }
         let mut heading = Heading {
             machine: None,

@@ -6,22 +6,19 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_raft::Cluster;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
+use super::Server;
 use super::packet::{self, Request};
 use crate::boot::{Content, Problem, Reader, Requester, Source, Tree, metrics};
+use crate::gossip::Gossip;
 use crate::spans::{Protocol, Visit};
 use crate::tftp::transfer::find;
 use crate::tftp::{RETRIES_MAX, RETRY};
-
-/// The first byte of a [`Progress`] among the messages of peers.
-const TAG: u8 = 0xd9;
 
 /// Peers hear of a transfer after this time, and at each multiple of so many blocks. One of these is where the
 /// numbers start again.
@@ -29,9 +26,6 @@ const TELL: (Duration, u64) = (Duration::from_millis(250), 4096);
 
 /// The longest text that peers are told. A message between them has at most 16 KiB.
 const TEXT_MAX: usize = 12 << 10;
-
-/// The longest loader that is known by its digest.
-const HASHED_MAX: u64 = 8 << 20;
 
 /// The pause after a guessed block was sent twice, and how many such pauses there are. tftp-hpa ignores an old block, and
 /// says how far it is only after 5 s of silence.
@@ -72,17 +66,10 @@ impl Progress {
             acknowledged: 0,
         }
     }
+}
 
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
-        serde_json::from_slice(bytes.strip_prefix(&[TAG])?).ok()
-    }
-
-    pub fn tell(&self, cluster: &Cluster) {
-        let mut message = vec![TAG];
-        if serde_json::to_writer(&mut message, self).is_ok() {
-            cluster.gossip(message.into());
-        }
-    }
+impl Gossip for Progress {
+    const TAG: u8 = 0xd9;
 }
 
 pub enum Start {
@@ -105,18 +92,30 @@ impl From<Problem> for End {
 }
 
 pub struct Session {
-    pub server: Ipv4Addr,
-    pub client: SocketAddr,
-    pub socket: Arc<UdpSocket>,
-    pub tree: Tree,
-    pub acks: mpsc::Receiver<u16>,
+    server: Ipv4Addr,
+    client: SocketAddr,
+    socket: Arc<UdpSocket>,
+    tree: Tree,
+    acks: mpsc::Receiver<u16>,
     /// Whether peers know of it.
-    pub is_known: bool,
+    is_known: bool,
     /// Whether it was taken over, and the client has not said yet how far it is.
-    pub is_guess: bool,
+    is_guess: bool,
 }
 
 impl Session {
+    pub fn new(server: &Server, client: SocketAddr, acks: mpsc::Receiver<u16>) -> Self {
+        Self {
+            server: server.address,
+            client,
+            socket: Arc::clone(&server.socket),
+            tree: server.tree.clone(),
+            acks,
+            is_known: false,
+            is_guess: false,
+        }
+    }
+
     pub async fn run(mut self, start: Start) {
         self.is_known = matches!(start, Start::Resumed(_));
         self.is_guess = self.is_known;
@@ -152,23 +151,7 @@ impl Session {
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),
         };
-        let mut content = find(&self.tree, client, path).await?;
-        // The tag of a file in the loader directory has its time, which differs between nodes.
-        if content.etag.contains('-')
-            && matches!(content.source, Source::File(_))
-            && content.length <= HASHED_MAX
-        {
-            let (mut reader, mut bytes) = (
-                content.clone().reader_from(self.tree.cluster(), 0).await?,
-                Vec::new(),
-            );
-            reader
-                .read_to_end(&mut bytes)
-                .await
-                .map_err(Problem::Disk)?;
-            content.etag = hex::encode(Sha256::digest(bytes));
-        }
-        Ok(content)
+        find(&self.tree, client, path).await
     }
 
     /// Opens the file, and agrees on the options.

@@ -126,11 +126,8 @@ fn what_a_release_stored_is_opened_and_restored_whole() {
             fs::write(&record, format!("{}\n", steady(&runs, version))).unwrap();
         }
         let before = serde_json::from_str(&read(&record)).unwrap();
-        // Soon after its start, a node seals old entries of the journal into one more file.
-        let is_sealing =
-            |it: &String| it.contains("audit/verify.streams") && it.contains("].files was");
         let now = opened_and_restored(version);
-        let gone: Vec<String> = lacks(&before, &now).filter(|it| !is_sealing(it)).collect();
+        let gone: Vec<String> = lacks(&before, &now).collect();
         assert!(
             gone.is_empty(),
             "{version} stored more:\n{}",

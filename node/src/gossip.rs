@@ -1,0 +1,24 @@
+//! Messages that nodes send each other as JSON, outside the log and without any promise.
+
+use muster_raft::Cluster;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+/// One kind of such messages.
+pub trait Gossip: Serialize + DeserializeOwned {
+    /// Its first byte, which no other kind has.
+    const TAG: u8;
+
+    /// Sends it to all peers.
+    fn tell(&self, cluster: &Cluster) {
+        let mut message = vec![Self::TAG];
+        if serde_json::to_writer(&mut message, self).is_ok() {
+            cluster.gossip(message.into());
+        }
+    }
+
+    /// None if the message is of another kind.
+    fn decode(message: &[u8]) -> Option<Self> {
+        serde_json::from_slice(message.strip_prefix(&[Self::TAG])?).ok()
+    }
+}
