@@ -270,6 +270,13 @@ async function anOperatorSignsOn(browser: Browser) {
   await tab.close();
 }
 
+async function seesTheHolder(tab: Tab) {
+  await api('PATCH', '/settings/cluster', { service_addresses: ['10.77.0.10/24'] });
+  await tab.go('/console/');
+  await tab.sees('holds 10.77.0.10');
+  await api('PATCH', '/settings/cluster', { service_addresses: [] });
+}
+
 await withBrowser(
   async (browser) => {
     const tab = await Tab.open(browser);
@@ -284,6 +291,7 @@ await withBrowser(
       runsAJob,
       acceptsMachines,
       installsByPower,
+      seesTheHolder,
       survivesItsNodes,
       cancelsAndLeaves,
     ]) {

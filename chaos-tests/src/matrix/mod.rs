@@ -174,6 +174,13 @@ impl Failure {
 }
 
 impl Case {
+    /// Whether the firmware has no way to go on: UEFI never resumes a download by HTTP, and gets no second try.
+    pub fn may_be_lost(self) -> bool {
+        self.service_address
+            && self.moment == Moment::Loader
+            && matches!(self.mode, Mode::UefiHttp | Mode::UefiHttpCurrent)
+    }
+
     /// Whether a boot in this mode has this moment.
     pub fn exists(self) -> bool {
         match self.moment {

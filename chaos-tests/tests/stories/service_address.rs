@@ -200,6 +200,39 @@ fn a_transfer_goes_on_at_the_next_holder() -> Result<()> {
 }
 
 #[test]
+fn tftp_hpa_goes_on_although_it_ignores_old_blocks() -> Result<()> {
+    on_site(3, |cluster| {
+        let (lab, mut bytes) = (cluster.lab(), vec![0_u8; 1_200_000]);
+        let (file, copy) = (lab.dir().join("file"), lab.dir().join("copy"));
+        StdRng::seed_from_u64(2).fill(&mut bytes[..]);
+        fs::write(&file, &bytes)?;
+        content::upload(cluster, &file, "file")?;
+        let (host, node) = (lab.host("client", Some(CLIENT))?, holder(cluster)?);
+        lab.slow(host.name(), 2)?;
+        let mut client = host
+            .command("tftp")
+            .args([
+                "-m",
+                "binary",
+                &ADDRESS.to_string(),
+                "-c",
+                "get",
+                "artifacts/file",
+            ])
+            .arg(&copy)
+            .spawn()?;
+        wait_until("the transfer to be under way", TIMEOUT, || {
+            Ok((fs::metadata(&copy)?.len() > 200_000).then_some(()))
+        })?;
+        cluster.node(node).kill()?;
+        ensure!(fs::read(&copy)? != bytes, "the transfer was over too early");
+        client.wait()?;
+        ensure!(fs::read(&copy)? == bytes, "other bytes have arrived");
+        Ok(())
+    })
+}
+
+#[test]
 fn firmware_is_sent_to_the_address_and_kernels_come_from_all_nodes() -> Result<()> {
     on_site(3, |cluster| {
         let macs = Vec::from_iter((0..12).map(|it| format!("52:54:00:00:01:{it:02x}")));
@@ -316,6 +349,22 @@ fn a_routed_address_is_served_by_each_host_that_has_it() -> Result<()> {
         ensure!(script.starts_with(b"#!ipxe"), "no script");
         Ok(())
     })
+}
+
+#[test]
+fn a_file_that_names_no_address_is_not_taken_for_a_change_by_others() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    let file = cluster.lab().dir().join("settings.yaml");
+    for addresses in ["[10.77.0.10/24]", "", "[10.77.0.10/24]"] {
+        fs::write(
+            &file,
+            format!("kind: settings\nname: cluster\nservice_addresses: {addresses}\n"),
+        )?;
+        let answer = cluster.cli(&["apply", "-f", &file.to_string_lossy()])?;
+        let said = answer.stdout + &answer.stderr;
+        ensure!(answer.code == 0 && !said.contains("others"), "{said}");
+    }
+    Ok(())
 }
 
 #[test]

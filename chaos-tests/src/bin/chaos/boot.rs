@@ -117,5 +117,7 @@ fn matrix(flags: &Matrix) -> Result<bool> {
         Output::Text => println!("{}", matrix::table(&ended)),
         Output::Json => println!("{}", serde_json::to_string_pretty(&ended)?),
     }
-    Ok(ended.iter().all(|ended| ended.up.is_some()))
+    Ok(ended
+        .iter()
+        .all(|ended| ended.up.is_some() || ended.case.may_be_lost()))
 }

@@ -42,6 +42,8 @@ pub struct World {
     /// Nodes that hold the bytes of all artifacts.
     pub holders: Vec<NodeId>,
     pub lacking: Vec<&'static str>,
+    /// The service address, and the loaders that its holder lacks.
+    pub service_address: Option<(Ipv4Addr, Vec<&'static str>)>,
     /// What is on offer to the client.
     pub offered: Option<Ipv4Addr>,
     /// What is on offer to others.
@@ -97,6 +99,7 @@ impl World {
             dead: None,
             holders: Vec::new(),
             lacking: Vec::new(),
+            service_address: None,
             offered: None,
             claimed: Vec::new(),
             claim: Claim::None,
@@ -199,8 +202,8 @@ impl World {
             node: self.node,
             identifier: self.identifier,
             address: NODE,
-            service_address: None,
-            holder_lacks: &|_| false,
+            service_address: self.service_address.as_ref().map(|it| it.0),
+            holder_lacks: &|name| self.service_address.iter().any(|it| it.1.contains(&name)),
             boot_port: 8091,
             quorum: self.quorum,
             caught_up: self.caught_up,
