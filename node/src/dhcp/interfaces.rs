@@ -5,10 +5,12 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
 use muster_storage::Mac;
-use nix::ifaddrs::{InterfaceAddress, getifaddrs};
+use nix::ifaddrs::getifaddrs;
 use nix::libc;
 use nix::net::if_::{InterfaceFlags, if_nametoindex};
 use nix::sys::socket::LinkAddr;
+
+use crate::ethernet::interface_of;
 
 /// Where the kernel describes the interfaces.
 const INTERFACES: &str = "/sys/class/net";
@@ -45,11 +47,6 @@ pub struct Routed {
     pub only_by: Option<BTreeSet<u32>>,
 }
 
-/// The interface of an address. An alias is listed under its label, `eth0:1`.
-pub fn name_of(entry: &InterfaceAddress) -> &str {
-    entry.interface_name.split(':').next().unwrap_or_default()
-}
-
 /// Whether an interface has no link and only holds host addresses: the loopback, or a dummy.
 fn has_no_link(flags: InterfaceFlags) -> bool {
     let silent = InterfaceFlags::IFF_BROADCAST | InterfaceFlags::IFF_NOARP;
@@ -78,7 +75,7 @@ pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
         let Some(address) = entry.address else {
             continue;
         };
-        let name = name_of(&entry);
+        let name = interface_of(&entry);
         if let Some(address) = address.as_sockaddr_in() {
             addressed.insert(name.to_owned());
             is_there |= address.ip() == own;
@@ -108,7 +105,7 @@ impl Interfaces {
             if !entry.flags.contains(InterfaceFlags::IFF_UP) {
                 continue;
             }
-            let name = name_of(&entry);
+            let name = interface_of(&entry);
             let no_link = has_no_link(entry.flags);
             if let Self::Named(names) = self
                 && names.iter().any(|wanted| wanted == name)
@@ -144,7 +141,7 @@ impl Interfaces {
     pub fn present(&self) -> nix::Result<BTreeMap<String, Interface>> {
         let mut found: BTreeMap<String, Interface> = BTreeMap::new();
         for entry in getifaddrs()? {
-            let name = name_of(&entry);
+            let name = interface_of(&entry);
             let up = entry.flags.contains(InterfaceFlags::IFF_UP);
             let address = entry
                 .address

@@ -18,7 +18,7 @@ use nix::net::if_::{InterfaceFlags, if_nametoindex};
 use nix::sys::socket::SockaddrStorage;
 use socket2::{Domain, Protocol, Socket, Type};
 
-use crate::dhcp::interfaces::name_of;
+use crate::ethernet::interface_of;
 
 /// The kernel removes an address that is not renewed for this long.
 pub const LIFETIME_SECS: u32 = 2;
@@ -66,7 +66,7 @@ pub fn look(address: Ipv4Addr) -> io::Result<Host> {
             && network.contains(&own)
             && entry.flags.contains(works)
         {
-            host.place = host.place.or(if_nametoindex(name_of(&entry))
+            host.place = host.place.or(if_nametoindex(interface_of(&entry))
                 .ok()
                 .map(|index| Place { index, network }));
         }
