@@ -107,6 +107,9 @@ pub struct Outcome {
     pub asked: usize,
     /// What went wrong.
     pub error: Option<String>,
+    /// Whether the machine came up or may be lost, and the cluster was whole afterwards.
+    #[serde(skip)]
+    pub has_passed: bool,
 }
 
 impl Moment {
@@ -175,7 +178,7 @@ impl Failure {
 
 impl Case {
     /// Whether the firmware has no way to go on: UEFI never resumes a download by HTTP, and gets no second try.
-    pub fn may_be_lost(self) -> bool {
+    fn may_be_lost(self) -> bool {
         self.service_address
             && self.moment == Moment::Loader
             && matches!(self.mode, Mode::UefiHttp | Mode::UefiHttpCurrent)
@@ -211,6 +214,7 @@ impl Outcome {
             since_death: None,
             asked: 0,
             error: Some(format!("the cluster: {error:#}")),
+            has_passed: false,
         }
     }
 }
@@ -312,6 +316,7 @@ pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome>
             .filter(|_| up.is_some())
             .map(|it| it.as_secs_f64()),
         asked: sniffer.traffic().asked,
+        has_passed: up.is_some() || case.may_be_lost(),
         error: ended.err().map(|error| format!("{error:#}")),
     };
     drop((sniffer, machine));

@@ -117,7 +117,5 @@ fn matrix(flags: &Matrix) -> Result<bool> {
         Output::Text => println!("{}", matrix::table(&ended)),
         Output::Json => println!("{}", serde_json::to_string_pretty(&ended)?),
     }
-    Ok(ended
-        .iter()
-        .all(|ended| ended.up.is_some() || ended.case.may_be_lost()))
+    Ok(ended.iter().all(|ended| ended.has_passed))
 }
