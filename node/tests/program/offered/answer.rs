@@ -186,7 +186,9 @@ fn compare(before: &Value, now: &Value, place: &str, gone: &mut Vec<String>) {
                 && now.starts_with("1.") => {}
         // Soon after its start, a node seals old entries of the journal into one more file.
         (Value::Number(before), Value::Number(now))
-            if place.ends_with("].files") && now.as_u64() > before.as_u64() => {}
+            if place.contains("audit/verify.streams")
+                && place.ends_with("].files")
+                && now.as_u64() > before.as_u64() => {}
         (Value::Object(before), Value::Object(now)) => {
             for (name, value) in before {
                 let place = format!("{place}.{name}");
