@@ -9,7 +9,7 @@ use axum::extract::{ConnectInfo, Request, State as Shared};
 use muster_api::server::Linger;
 use muster_render::template::{self, RenderContext, StepScript, nodes_for};
 use muster_storage::command::{JobCommand, StepReport};
-use muster_storage::model::{self, AgentProcess, RunPhase};
+use muster_storage::model::{self, AgentProcess};
 use muster_storage::state::Errand;
 use muster_storage::{Revision, State};
 use muster_types::agent::{Answer, Call, HOLD_SECS, PIECE_MAX, Program, Script, Ticket};
@@ -58,7 +58,7 @@ pub(super) async fn answer(
         return Ok(Json(Answer {
             stop,
             logged,
-            pause_millis: cluster.read(pause_millis),
+            pause_millis: cluster.read(State::running_steps) as u64 * 1000 / LOG_CALLS_MAX,
             ..Answer::default()
         }));
     }
@@ -110,15 +110,6 @@ pub(super) async fn answer(
         });
     }
     Ok(Json(news))
-}
-
-/// How long the agent of a running script is to wait before its next call.
-fn pause_millis(state: &State) -> u64 {
-    let open = state
-        .all_jobs()
-        .filter(|(_, status)| status.phase.is_open());
-    let running = open.map(|(job, _)| state.count_runs(job.id, |it| it == RunPhase::Running));
-    running.sum::<usize>() as u64 * 1000 / LOG_CALLS_MAX
 }
 
 /// What an agent with nothing to do is told: the nodes, and another build if there is one.

@@ -75,6 +75,11 @@ impl State {
             .sum()
     }
 
+    /// How many steps of all jobs are running.
+    pub fn running_steps(&self) -> usize {
+        self.jobs.running.len()
+    }
+
     /// The job that a machine is in.
     pub fn open_run(&self, machine: Uuid) -> Option<&Run> {
         let (_, job) = self
@@ -152,7 +157,10 @@ impl State {
                 machine,
                 step,
                 by,
-            } => self.start_step(context, (*job, *machine, *step), *by)?,
+            } => {
+                self.start_step(context, (*job, *machine, *step), *by)?;
+                self.move_on(context, *job);
+            }
             JobCommand::Appeared { machine, start, by } => {
                 self.agent_appeared(context, *machine, *start, by)
             }
@@ -193,12 +201,13 @@ impl State {
         self.changed(context, Action::Created, Subject::Job(status.clone()));
         self.put(RowKey::JobStatus(id), Some(Row::JobStatus(status)));
         for mut run in runs {
-            let first = job.steps_of(&run).next().map(|(step, _)| step);
-            (run.step, run.phase) =
-                first.map_or((0, RunPhase::Done), |step| (step, RunPhase::Later));
+            (run.step, run.phase) = match job.steps_of(&run).next() {
+                Some((step, first)) if first.group == 0 => (step, RunPhase::Queued),
+                Some((step, _)) => (step, RunPhase::Later),
+                None => (0, RunPhase::Done),
+            };
             self.put_run(run);
         }
-        self.open_group(&job, 0);
         self.move_on(context, id);
         Ok(id)
     }

@@ -48,15 +48,33 @@ pub fn run(flags: &Flags) -> Result<String> {
     let runtime = host.inside(|| Ok(Builder::new_multi_thread().enable_all().build()?))?;
     let agents = enroll(&setup.cluster, (&host, &runtime), flags.agents)?;
 
-    if !flags.parts.contains(&Part::Crowd) {
-        return work(&setup.cluster, &runtime, &agents);
+    let mut tables = Vec::new();
+    if flags.parts.contains(&Part::Waiting) {
+        tables.push(wait(
+            &setup.cluster,
+            &runtime,
+            &agents,
+            6.0 * flags.seconds,
+        )?);
+        tables.push(beside_dhcp(&mut setup, &runtime, &agents, flags)?);
     }
-    let waiting = wait(&setup.cluster, &runtime, &agents, 6.0 * flags.seconds)?;
+    if flags.parts.contains(&Part::Workflow) {
+        tables.push(work(&setup.cluster, &runtime, &agents)?);
+    }
+    Ok(tables.join("\n"))
+}
+
+fn beside_dhcp(
+    setup: &mut Setup,
+    runtime: &Runtime,
+    agents: &[Agent],
+    flags: &Flags,
+) -> Result<String> {
     let (mut with, mut without) = (Vec::new(), Vec::new());
     for round in 0..flags.rounds {
         wait_hung_up(&setup.cluster)?;
         without.push(setup.p99_ms(flags.seconds)?);
-        let _running = start(&runtime, &agents)?;
+        let _running = start(runtime, agents)?;
         with.push(setup.p99_ms(flags.seconds)?);
         progress(
             round,
@@ -71,16 +89,11 @@ pub fn run(flags: &Flags) -> Result<String> {
         median(without.clone()),
         ratios(with, without)
     );
-    Ok([
-        waiting,
-        table(
-            "DHCP beside agents that wait",
-            "agents | DHCP p99 ms | without them | ratio | rounds",
-            [dhcp],
-        ),
-        work(&setup.cluster, &runtime, &agents)?,
-    ]
-    .join("\n"))
+    Ok(table(
+        "DHCP beside agents that wait",
+        "agents | DHCP p99 ms | without them | ratio | rounds",
+        [dhcp],
+    ))
 }
 
 fn wait(cluster: &Cluster, runtime: &Runtime, agents: &[Agent], seconds: f64) -> Result<String> {

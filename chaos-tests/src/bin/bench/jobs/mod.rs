@@ -18,9 +18,9 @@ pub struct Flags {
     #[arg(long)]
     quick: bool,
     /// Only these parts.
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Crowd, Part::Ansible])]
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Waiting, Part::Workflow, Part::Ansible])]
     parts: Vec<Part>,
-    /// Simulated agents in the part `crowd`.
+    /// Simulated agents in the parts `waiting` and `workflow`.
     #[arg(long, default_value_t = 10_000)]
     agents: u32,
     /// Containers in the part `ansible`.
@@ -37,9 +37,9 @@ pub struct Flags {
 /// A part of the benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// Simulated agents wait, and then do a workflow
-    Crowd,
-    /// Only the workflow of `crowd`
+    /// Simulated agents wait, also beside DHCP clients
+    Waiting,
+    /// Simulated agents do a workflow
     Workflow,
     /// Containers do the same steps by real agents and by Ansible
     Ansible,
@@ -47,7 +47,8 @@ enum Part {
 
 pub fn run(mut flags: Flags) -> Result<()> {
     if flags.quick {
-        (flags.parts, flags.agents, flags.rounds, flags.seconds) = (vec![Part::Crowd], 150, 1, 1.0);
+        flags.parts.retain(|it| *it != Part::Ansible);
+        (flags.agents, flags.rounds, flags.seconds) = (150, 1, 1.0);
     }
     if flags.parts.iter().any(|it| *it != Part::Ansible) {
         println!("{}", crowd::run(&flags)?);

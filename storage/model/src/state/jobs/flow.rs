@@ -17,6 +17,10 @@ use crate::{
 /// How long an agent that should be running may take to ask for its step, in seconds.
 const AGENT_SECS: u32 = 180;
 
+/// While so many machines of a job wait for their agents, no further one gets a place. So no command writes many more
+/// steps than that, and none waits out its time because the nodes are busy with the others.
+const READY_MAX: usize = 1000;
+
 /// The most results that are kept for one machine in a job.
 const RESULTS_MAX: usize = 2 * Job::STEPS_MAX;
 
@@ -70,7 +74,7 @@ impl State {
     }
 
     /// Lets the machines of a group queue up.
-    pub(super) fn open_group(&mut self, job: &Job, group: usize) {
+    fn open_group(&mut self, job: &Job, group: usize) {
         if let Some(status) = self.jobs.statuses.get(&job.id).cloned() {
             self.put(
                 RowKey::JobStatus(job.id),
@@ -114,6 +118,7 @@ impl State {
                 .next()
                 .map(|it| Run::clone(it));
             match next {
+                Some(_) if self.count_runs(id, |it| it == RunPhase::Ready) >= READY_MAX => return,
                 Some(run) if u32::try_from(placed).is_ok_and(|it| it < *at_once) => {
                     self.begin(context, &job, run)
                 }

@@ -133,7 +133,9 @@ impl State {
     fn withdraw_orders(&mut self, context: Context<'_>, job: &Job, run: &mut Run, said: &str) {
         let order = run.order.take();
         // The step must not follow their end.
-        self.put_run(run.clone());
+        if order.is_some() {
+            self.put_run(run.clone());
+        }
         // After a restore the step no longer knows its order, but a machine in a job has no other install.
         if matches!(job.work(run.step), Some(Work::Install(_))) {
             let _ = self.cancel_install(context, run.machine);

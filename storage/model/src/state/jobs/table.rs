@@ -20,6 +20,8 @@ pub(in crate::state) struct JobTables {
     pub job_of: BTreeSet<(Uuid, u64)>,
     /// The machines of each job in each phase, in the order of their names.
     pub by_phase: BTreeMap<(u64, RunPhase), BTreeSet<(String, Uuid)>>,
+    /// The machines whose step is running.
+    pub running: BTreeSet<Uuid>,
     pub deadlines: BTreeSet<(Timestamp, Uuid)>,
     /// How many results have each log.
     pub logs: BTreeMap<Sha256, usize>,
@@ -86,6 +88,11 @@ impl JobTables {
         update(
             &mut self.job_of,
             run.phase.is_open().then_some((run.machine, run.job)),
+            comes,
+        );
+        update(
+            &mut self.running,
+            (run.phase == RunPhase::Running).then_some(run.machine),
             comes,
         );
         update(

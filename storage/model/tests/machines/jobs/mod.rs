@@ -55,7 +55,8 @@ fn site(machines: u16) -> World {
     }
     world.workflow("twice", json!([{"task": "once"}, {"task": "once"}]));
     for number in 1..=machines {
-        let (name, bmc) = (format!("m{number}"), bmc(&format!("10.0.1.{number}")));
+        let address = format!("10.0.{}.{}", 1 + number / 250, number % 250);
+        let (name, bmc) = (format!("m{number}"), bmc(&address));
         let params = json!({"install-agent": true, "erase-disks": ["D1"]});
         world.put(
             "machine",

@@ -1,5 +1,6 @@
 //! How many machines work at a time, and what people say about a job.
 
+use muster_model::RunPhase;
 use muster_model::command::PowerCommand;
 use muster_model::command::Steering::{Approve, Cancel, Pause, Resume, Retry, Skip};
 use muster_model::journal::{Body, JournalEntry, Stream};
@@ -25,6 +26,24 @@ fn what_reboots_goes_one_at_a_time_and_no_limit_of_a_workflow_is_raised() {
         world.run(world.order_with(name, |it| it.at_once = at_once));
         world.shows(phases);
     }
+}
+
+#[test]
+fn at_most_a_thousand_machines_wait_for_their_agents() {
+    let mut world = site(1002);
+    world.order("once");
+    for (machine, running, queued) in [("m1", 1, 1), ("m10", 2, 0)] {
+        world.script(machine, FIRST);
+        world.reload();
+        let count = |phase| world.state.count_runs(1, |it| it == phase);
+        assert_eq!(
+            (count(RunPhase::Ready), count(RunPhase::Queued)),
+            (1000, queued)
+        );
+        assert_eq!(world.state.running_steps(), running);
+    }
+    world.steer(Cancel, &[]);
+    assert_eq!(world.state.running_steps(), 0);
 }
 
 #[test]
