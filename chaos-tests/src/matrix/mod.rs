@@ -296,15 +296,7 @@ pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome>
         true => lead_by(cluster, service_address::set(cluster)?)?,
         false => lead_by(cluster, first_to_answer(cluster)?)?,
     }
-    let mut machine = Machine::with_card(
-        cluster.lab(),
-        case.mode.firmware(!case.service_address),
-        MAC,
-        &case.mode.card()?,
-        case.mode.arguments(!case.service_address),
-    )?;
-    let sniffer = Sniffer::new(machine.listen()?);
-    machine.slow_link(case.moment.link())?;
+    let (mut machine, sniffer) = switch_on(cluster, case)?;
     let mut dead = None;
     let ended = boot_with_failure(cluster, case, &mut machine, &sniffer, timeout, &mut dead);
     let since_death = dead.as_ref().map(|dead: &FailedNode| dead.at.elapsed());
@@ -325,6 +317,20 @@ pub fn boot(cluster: &Cluster, case: Case, timeout: Duration) -> Result<Outcome>
     }
     invariant::same_everywhere(cluster)?;
     Ok(ended)
+}
+
+/// Starts the machine of a case, and listens to its port.
+pub fn switch_on(cluster: &Cluster, case: Case) -> Result<(Machine, Sniffer)> {
+    let machine = Machine::with_card(
+        cluster.lab(),
+        case.mode.firmware(!case.service_address),
+        MAC,
+        &case.mode.card()?,
+        case.mode.arguments(!case.service_address),
+    )?;
+    let sniffer = Sniffer::new(machine.listen()?);
+    machine.slow_link(case.moment.link())?;
+    Ok((machine, sniffer))
 }
 
 /// The node that answers the machine first.
@@ -350,7 +356,7 @@ fn lead_by(cluster: &Cluster, first: usize) -> Result<()> {
 }
 
 /// A failed node.
-struct FailedNode {
+pub struct FailedNode {
     at: Instant,
     repair: Repair,
 }
@@ -426,7 +432,7 @@ fn boot_with_failure(
 }
 
 /// Waits for the moment, then makes the node that serves the machine fail.
-fn inject(
+pub fn inject(
     cluster: &Cluster,
     case: Case,
     machine: &mut Machine,

@@ -40,3 +40,58 @@ fn come_up(cases: &[(Mode, Moment, Failure)], service_address: bool) -> Result<(
     }
     Ok(())
 }
+
+mod long {
+    use muster_chaos::lab::controllers::Controllers;
+    use muster_chaos::lab::{content, service_address, wait_until};
+
+    use super::*;
+    use crate::power::{bmc_set, machines};
+    use crate::with_logs;
+
+    /// UEFI never resumes a download by HTTP, and this machine has no other boot entry.
+    #[test]
+    fn power_control_restarts_a_machine_that_has_lost_its_loader() -> Result<()> {
+        let case = Case {
+            mode: Mode::UefiHttp,
+            moment: Moment::Loader,
+            blow: Failure::Cut,
+            service_address: true,
+        };
+        let cluster = matrix::prepare()?;
+        let controllers = Controllers::start(cluster.lab(), 1)?;
+        let switched_on = |times: usize| {
+            wait_until("the controller to switch it on", 2 * BOOT, || {
+                let done = controllers.get(0).done.clone();
+                Ok((done.iter().filter(|it| **it == "on").count() == times).then_some(()))
+            })
+        };
+        with_logs(&cluster, || {
+            cluster.apply(&format!(
+                "{}installs: true\n---\nkind: settings\nname: cluster\nboot_stall_secs: 90\n",
+                content::BOOTENV
+            ))?;
+            service_address::set(&cluster)?;
+            let name_controller = bmc_set("m1", &controllers.url(0));
+            machines(&cluster, &format!("{name_controller} --accept-certificate"))?.ok()?;
+            machines(&cluster, "install m1 --bootenv lab --power --yes")?.ok()?;
+            switched_on(1)?;
+            let (mut machine, sniffer) = matrix::switch_on(&cluster, case)?;
+            let _dead = matrix::inject(&cluster, case, &mut machine, &sniffer, BOOT)?;
+
+            switched_on(2)?;
+            ensure!(machine.seen("iPXE").is_none(), "{}", machine.tail());
+            drop((sniffer, machine));
+            let (mut machine, _) = matrix::switch_on(
+                &cluster,
+                Case {
+                    moment: Moment::Never,
+                    ..case
+                },
+            )?;
+            machine
+                .wait_for("MUSTER-PAYLOAD hello m1 from", BOOT)
+                .map(drop)
+        })
+    }
+}
