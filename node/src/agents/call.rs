@@ -76,7 +76,7 @@ pub(super) async fn answer(
     let turn = match (has_work, was_expected) {
         (false, _) => None,
         (true, false) => agents.turns.take(),
-        (true, true) => Some(agents.turns.wait().await.ok_or_else(Refusal::busy)?),
+        (true, true) => agents.turns.wait_to_start().await,
     };
     let is_put_off = has_work && turn.is_none();
     if let Some(_turn) = turn
@@ -96,11 +96,15 @@ pub(super) async fn answer(
         // Agents that have come at the same moment drift apart.
         let hold = Duration::from_secs(HOLD_SECS).mul_f32(rand::random_range(0.8..1.0));
         let (stopping, turns) = (agents.stopping.clone(), Arc::clone(&agents.turns));
+        let cluster = cluster.clone();
         let due = async move {
             if !is_put_off {
                 woken.await;
             }
-            turns.queue(claim.machine).await;
+            // Without a quorum no turn is of use, and the agent must go to another node.
+            if cluster.has_quorum() {
+                turns.queue(claim.machine).await;
+            }
         };
         linger.until(async move {
             stopping

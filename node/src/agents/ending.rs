@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::Json;
+use axum::body::HttpBody as _;
 use axum::extract::{Request, State as Shared};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_api::param_schemas::Declared;
@@ -26,9 +27,20 @@ pub(super) async fn answer(
 ) -> Result<Json<Answer>, Refusal> {
     let (cluster, claim) = (&agents.cluster, Claim::of(request.headers())?);
     let environment = cluster.read(|state| claim.check(state))?;
+    let size = request
+        .body()
+        .size_hint()
+        .upper()
+        .and_then(|it| usize::try_from(it).ok());
+    let size = size.unwrap_or(MESSAGE_MAX).min(MESSAGE_MAX);
+    let _memory = agents
+        .turns
+        .wait_for_memory(size)
+        .await
+        .ok_or_else(Refusal::busy)?;
     let ending: Ending = read(request, MESSAGE_MAX).await?;
-    let _turn = agents.turns.wait().await.ok_or_else(Refusal::busy)?;
     agents.check_quorum()?;
+    let _turn = agents.turns.wait_to_end().await.ok_or_else(Refusal::busy)?;
     let (job, machine, start) = (
         ending.ticket.job,
         claim.machine,

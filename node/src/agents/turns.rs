@@ -12,8 +12,12 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
-/// The most calls that a node works on.
-const TURNS_MAX: usize = 32;
+/// The most steps that a node starts at once, and the most that it ends. Neither waits for the other.
+const TURNS_MAX: usize = 16;
+
+/// The memory for endings, in pieces of `PIECE` bytes. An ending that is smaller than a piece needs none.
+const PIECES_MAX: usize = 4096;
+const PIECE: usize = 64 << 10;
 
 /// The pause between two agents that are asked to call. Without it, all would be asked before the first one has come.
 const BETWEEN_AGENTS: Duration = Duration::from_millis(1);
@@ -22,7 +26,9 @@ const BETWEEN_AGENTS: Duration = Duration::from_millis(1);
 const PATIENCE: Duration = Duration::from_secs(8);
 
 pub(super) struct Turns {
-    free: Semaphore,
+    starts: Semaphore,
+    ends: Semaphore,
+    pieces: Semaphore,
     /// Held calls queue for this lock.
     door: tokio::sync::Mutex<()>,
     /// The machines whose last call has queued there.
@@ -32,7 +38,9 @@ pub(super) struct Turns {
 impl Default for Turns {
     fn default() -> Self {
         Self {
-            free: Semaphore::new(TURNS_MAX),
+            starts: Semaphore::new(TURNS_MAX),
+            ends: Semaphore::new(TURNS_MAX),
+            pieces: Semaphore::new(PIECES_MAX),
             door: tokio::sync::Mutex::default(),
             expected: Mutex::default(),
         }
@@ -40,9 +48,19 @@ impl Default for Turns {
 }
 
 impl Turns {
-    /// The next turn, unless that takes too long.
-    pub async fn wait(&self) -> Option<SemaphorePermit<'_>> {
-        timeout(PATIENCE, self.free.acquire()).await.ok()?.ok()
+    /// The next turn to start a step, unless that takes too long.
+    pub async fn wait_to_start(&self) -> Option<SemaphorePermit<'_>> {
+        wait(&self.starts, 1).await
+    }
+
+    /// The next turn to end a step, unless that takes too long.
+    pub async fn wait_to_end(&self) -> Option<SemaphorePermit<'_>> {
+        wait(&self.ends, 1).await
+    }
+
+    /// Memory for an ending of so many bytes, unless that takes too long.
+    pub async fn wait_for_memory(&self, octets: usize) -> Option<SemaphorePermit<'_>> {
+        wait(&self.pieces, u32::try_from(octets / PIECE).ok()?).await
     }
 
     /// Whether the last call of a machine has queued. Says so only once.
@@ -50,9 +68,9 @@ impl Turns {
         self.expected.lock().remove(&machine)
     }
 
-    /// A turn that is free now.
+    /// A turn to start a step, if one is free now.
     pub fn take(&self) -> Option<SemaphorePermit<'_>> {
-        self.free.try_acquire().ok()
+        self.starts.try_acquire().ok()
     }
 
     /// Waits until the agent of a machine should call again.
@@ -60,8 +78,12 @@ impl Turns {
         self.expected.lock().insert(machine);
         let _first = self.door.lock().await;
         sleep(BETWEEN_AGENTS).await;
-        drop(self.free.acquire().await);
+        drop(self.starts.acquire().await);
     }
+}
+
+async fn wait(free: &Semaphore, count: u32) -> Option<SemaphorePermit<'_>> {
+    timeout(PATIENCE, free.acquire_many(count)).await.ok()?.ok()
 }
 
 #[cfg(test)]
@@ -77,12 +99,24 @@ mod tests {
         assert_eq!(taken.len(), TURNS_MAX);
         let mut queued = std::pin::pin!(turns.queue(machine));
         assert!(timeout(PATIENCE, &mut queued).await.is_err());
-        assert!(turns.wait().await.is_none());
+        assert!(turns.wait_to_start().await.is_none());
+        assert!(turns.wait_to_end().await.is_some());
 
         taken.pop();
         assert!(turns.take().is_none(), "nobody passes those who queue");
         assert!(queued.now_or_never().is_some());
         assert!(turns.was_expected(machine) && !turns.was_expected(machine));
-        assert!(turns.wait().await.is_some());
+        assert!(turns.wait_to_start().await.is_some());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn large_logs_wait_for_memory_and_small_ones_pass_them() {
+        let turns = Turns::default();
+        let all = turns.wait_for_memory(PIECES_MAX * PIECE).await;
+        let mut large = std::pin::pin!(turns.wait_for_memory(PIECE));
+        assert!((&mut large).now_or_never().is_none());
+        assert!(turns.wait_for_memory(PIECE - 1).await.is_some());
+        drop(all);
+        assert!(large.await.is_some());
     }
 }

@@ -17,8 +17,8 @@ use crate::{
 /// How long an agent that should be running may take to ask for its step, in seconds.
 const AGENT_SECS: u32 = 180;
 
-/// While so many machines of a job wait for their agents, no further one gets a place. So no command writes many more
-/// steps than that, and none waits out its time because the nodes are busy with the others.
+/// While so many machines of a job wait for their agents, none leaves the queue or a pause. So an order or a resume begins
+/// few steps, and no step waits out its time because the nodes are busy with the others.
 const READY_MAX: usize = 1000;
 
 /// The most results that are kept for one machine in a job.
@@ -113,12 +113,13 @@ impl State {
             let Some(at_once) = job.at_once.get(group).filter(|_| self.is_running(id)) else {
                 return;
             };
-            let next = self
-                .runs_in(id, RunPhase::Queued)
-                .next()
-                .map(|it| Run::clone(it));
+            if self.count_runs(id, |it| it == RunPhase::Ready) >= READY_MAX {
+                return;
+            }
+            let first = |phase| self.runs_in(id, phase).next().map(|it| Run::clone(it));
+            let next = first(RunPhase::Paused).or_else(|| first(RunPhase::Queued));
             match next {
-                Some(_) if self.count_runs(id, |it| it == RunPhase::Ready) >= READY_MAX => return,
+                Some(run) if run.phase.has_place() => self.begin(context, &job, run),
                 Some(run) if u32::try_from(placed).is_ok_and(|it| it < *at_once) => {
                     self.begin(context, &job, run)
                 }
@@ -333,14 +334,9 @@ impl State {
         }
     }
 
-    pub(super) fn resume_job(&mut self, context: Context<'_>, job: &Job) {
-        self.set_job_phase(context, job.id, JobPhase::Running, false, String::new());
-        for run in Vec::from_iter(
-            self.runs_in(job.id, RunPhase::Paused)
-                .map(|it| Run::clone(it)),
-        ) {
-            self.begin(context, job, run);
-        }
+    /// The caller moves the job on.
+    pub(super) fn resume_job(&mut self, context: Context<'_>, job: u64) {
+        self.set_job_phase(context, job, JobPhase::Running, false, String::new());
     }
 
     /// Ends a pause for a failure when no failed machine is left, and moves on.
@@ -352,7 +348,7 @@ impl State {
             && self.count_runs(job.id, RunPhase::is_stuck) == 0
             && self.count_runs(job.id, RunPhase::is_open) > 0
         {
-            self.resume_job(context, job);
+            self.resume_job(context, job.id);
         }
         self.move_on(context, job.id);
     }

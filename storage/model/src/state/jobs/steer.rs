@@ -59,7 +59,7 @@ impl State {
             Steering::Pause => self.pause_job(context, id, true, said),
             Steering::Resume if self.is_paused() => return refuse(PAUSED.to_owned()),
             Steering::Resume if phase == JobPhase::Running => {}
-            Steering::Resume => self.resume_job(context, &job),
+            Steering::Resume => self.resume_job(context, id),
             _ => {
                 let chosen = self.chosen(id, how, machines)?;
                 if how == Steering::Cancel && chosen.len() == self.count_runs(id, RunPhase::is_open)

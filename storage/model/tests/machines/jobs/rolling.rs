@@ -7,7 +7,7 @@ use muster_model::journal::{Body, JournalEntry, Stream};
 use muster_model::state::Errand;
 use serde_json::json;
 
-use super::{FIRST, site};
+use super::{FIRST, World, site};
 use crate::machines::DAY;
 
 #[test]
@@ -44,6 +44,17 @@ fn at_most_a_thousand_machines_wait_for_their_agents() {
     }
     world.steer(Cancel, &[]);
     assert_eq!(world.state.running_steps(), 0);
+
+    // All have a place when the job pauses.
+    world.order("twice");
+    let reports = ["m1", "m10"].map(|it| world.script(it, FIRST));
+    world.steer(Pause, &[]);
+    reports.into_iter().for_each(|it| world.send(it));
+    world.steer(Resume, &[]);
+    let paused = |world: &World| world.state.count_runs(2, |it| it == RunPhase::Paused);
+    assert_eq!(paused(&world), 2);
+    world.script("m1", FIRST);
+    assert_eq!(paused(&world), 1);
 }
 
 #[test]
