@@ -68,10 +68,11 @@ mod long {
         };
         with_logs(&cluster, || {
             cluster.apply(&format!(
-                "{}installs: true\n---\nkind: settings\nname: cluster\nboot_stall_secs: 90\n",
-                content::BOOTENV
+                "{}installs: true\n---\nkind: settings\nname: cluster\nboot_stall_secs: 90\nservice_addresses: [{}/24]\n",
+                content::BOOTENV,
+                service_address::ADDRESS
             ))?;
-            service_address::set(&cluster)?;
+            service_address::holder(&cluster)?;
             let name_controller = bmc_set("m1", &controllers.url(0));
             machines(&cluster, &format!("{name_controller} --accept-certificate"))?.ok()?;
             machines(&cluster, "install m1 --bootenv lab --power --yes")?.ok()?;
