@@ -15,9 +15,16 @@ const WRITES_MAX: usize = 4;
 
 impl Cluster {
     /// What an agent is to do. It is never [`Errand::Propose`].
-    pub async fn errand(&self, machine: Uuid, by: &AgentProcess) -> Result<Errand, Error> {
+    ///
+    /// `seen` is what the state of this node has said. It may be out of date, as that state itself may be.
+    pub async fn errand(
+        &self,
+        machine: Uuid,
+        by: &AgentProcess,
+        seen: Errand,
+    ) -> Result<Errand, Error> {
         let errand = |state: &State| state.errand(machine, by);
-        let mut due = self.read(errand);
+        let mut due = seen;
         // This node may not know yet that the agent has done it.
         let is_in_doubt = matches!(due, Errand::Script(_) | Errand::Reboot);
         #[cfg(test)]

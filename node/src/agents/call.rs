@@ -72,15 +72,16 @@ pub(super) async fn answer(
     let woken = Arc::clone(&waker).notified_owned();
     agents.check_quorum()?;
     let was_expected = agents.turns.was_expected(claim.machine);
-    let has_work = cluster.read(|state| state.errand(claim.machine, &by)) != Errand::Wait;
+    let seen = cluster.read(|state| state.errand(claim.machine, &by));
+    let has_work = seen != Errand::Wait;
     let turn = match (has_work, was_expected) {
         (false, _) => None,
-        (true, false) => agents.turns.take(),
+        (true, false) => agents.turns.try_to_start(),
         (true, true) => agents.turns.wait_to_start().await,
     };
     let is_put_off = has_work && turn.is_none();
     if let Some(_turn) = turn
-        && let Some(answer) = find_work(&agents, claim, by, peer).await?
+        && let Some(answer) = find_work(&agents, claim, by, seen, peer).await?
     {
         return Ok(Json(answer));
     }
@@ -144,9 +145,10 @@ async fn find_work(
     agents: &Agents,
     claim: Claim,
     by: AgentProcess,
+    seen: Errand,
     peer: Option<IpAddr>,
 ) -> Result<Option<Answer>, Refusal> {
-    let errand = in_time(agents.cluster.errand(claim.machine, &by)).await?;
+    let errand = in_time(agents.cluster.errand(claim.machine, &by, seen)).await?;
     // The credential may have ended meanwhile.
     agents.cluster.read(|state| claim.check(state))?;
     let mut answer = Answer::default();

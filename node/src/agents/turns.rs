@@ -48,6 +48,11 @@ impl Default for Turns {
 }
 
 impl Turns {
+    /// A turn to start a step, if one is free now.
+    pub fn try_to_start(&self) -> Option<SemaphorePermit<'_>> {
+        self.starts.try_acquire().ok()
+    }
+
     /// The next turn to start a step, unless that takes too long.
     pub async fn wait_to_start(&self) -> Option<SemaphorePermit<'_>> {
         wait(&self.starts, 1).await
@@ -66,11 +71,6 @@ impl Turns {
     /// Whether the last call of a machine has queued. Says so only once.
     pub fn was_expected(&self, machine: Uuid) -> bool {
         self.expected.lock().remove(&machine)
-    }
-
-    /// A turn to start a step, if one is free now.
-    pub fn take(&self) -> Option<SemaphorePermit<'_>> {
-        self.starts.try_acquire().ok()
     }
 
     /// Waits until the agent of a machine should call again.
@@ -95,7 +95,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn agents_are_asked_to_call_only_when_a_turn_is_free() {
         let (turns, machine) = (Turns::default(), Uuid::max());
-        let mut taken = Vec::from_iter(std::iter::from_fn(|| turns.take()));
+        let mut taken = Vec::from_iter(std::iter::from_fn(|| turns.try_to_start()));
         assert_eq!(taken.len(), TURNS_MAX);
         let mut queued = std::pin::pin!(turns.queue(machine));
         assert!(timeout(PATIENCE, &mut queued).await.is_err());
@@ -103,7 +103,10 @@ mod tests {
         assert!(turns.wait_to_end().await.is_some());
 
         taken.pop();
-        assert!(turns.take().is_none(), "nobody passes those who queue");
+        assert!(
+            turns.try_to_start().is_none(),
+            "nobody passes those who queue"
+        );
         assert!(queued.now_or_never().is_some());
         assert!(turns.was_expected(machine) && !turns.was_expected(machine));
         assert!(turns.wait_to_start().await.is_some());

@@ -152,6 +152,8 @@ fn a_node_serves_the_agents_of_other_versions() -> Result<()> {
                 running["logged"] == 3 && running["stop"] == false,
                 "{running}"
             );
+            // All scripts of a site make 250 calls a second, and this is the only one.
+            ensure!(running["pause_millis"] == 4, "{running}");
             let ending = r#""done": true, "reboot": false, "again": false, "message": "as before", "log": "bTEK", "left_out": 0, "outputs": {}, "secrets": {}"#;
             post("ending", format!("{ticket}, {ending}"))?;
             has(&site.wait_for(job, "done")?.to_string(), "as before")?;

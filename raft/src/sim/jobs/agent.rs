@@ -127,7 +127,8 @@ async fn answer(
     }
     let is_rash = mutant == Some(Mutant::ScriptBeforeCommit);
     let patience = if is_rash { PATIENCE / 5 } else { PATIENCE };
-    let (script, _, start) = match timeout(patience, cluster.errand(machine, &by)).await {
+    let seen = cluster.read(|state| state.errand(machine, &by));
+    let (script, _, start) = match timeout(patience, cluster.errand(machine, &by, seen)).await {
         Ok(Ok(Errand::Reboot)) => return Some(Work::Reboot),
         Ok(Ok(Errand::Script(_))) => present()?,
         Ok(Ok(_)) => return None,

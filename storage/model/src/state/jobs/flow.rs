@@ -118,9 +118,9 @@ impl State {
             }
             let first = |phase| self.runs_in(id, phase).next().map(|it| Run::clone(it));
             let next = first(RunPhase::Paused).or_else(|| first(RunPhase::Queued));
+            let has_free_place = u32::try_from(placed).is_ok_and(|it| it < *at_once);
             match next {
-                Some(run) if run.phase.has_place() => self.begin(context, &job, run),
-                Some(run) if u32::try_from(placed).is_ok_and(|it| it < *at_once) => {
+                Some(run) if run.phase.has_place() || has_free_place => {
                     self.begin(context, &job, run)
                 }
                 None if placed == 0 => {
