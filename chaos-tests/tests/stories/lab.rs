@@ -77,11 +77,10 @@ fn faults_take_effect_and_heal() -> Result<()> {
     lab.plug("b", false)?;
     ensure!(!reaches(&a, &b, 5000)?, "an unplugged host hears");
     lab.plug("b", true)?;
-    ensure!(
-        reaches(&a, &b, 5000)?,
-        "a host that is plugged in again is deaf"
-    );
-    Ok(())
+    // The kernel tells the bridge of a new carrier later, by a worker that runs once a second.
+    wait_until("a host that is plugged in again to hear", TIMEOUT, || {
+        Ok(reaches(&a, &b, 5000)?.then_some(()))
+    })
 }
 
 #[test]
