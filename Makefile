@@ -168,10 +168,11 @@ sim: rocksdb
 	$(if $(SEED),MUSTER_SIM_SEED=$(SEED) MUSTER_SIM_ECHO=1,MUSTER_SIM_SEEDS=$(SEEDS) MUSTER_SIM_FIRST=$(FIRST)) \
 		$(run_tests) --lib --profile long --no-capture -E 'test(=sim::tests::$(if $(SEED),one_seed_holds,long::seeds_hold))'
 
-# Mutated DHCP packets, more of them than `make test` takes: `make fuzz ROUNDS=20000`.
+# Mutated DHCP packets, and damaged files of other servers, more of them than `make test` takes: `make fuzz ROUNDS=20000`.
 ROUNDS ?= 20000
 fuzz: rocksdb
 	MUSTER_FUZZ_ROUNDS=$(ROUNDS) cargo test $(workspace) --test dhcp fuzz::
+	PROPTEST_CASES=$(ROUNDS) $(run_tests) --lib -E 'test(/^(import|lease_files)::/)'
 
 # Real nodes under load while everything breaks that can; the report is left in target/chaos:
 # `make chaos MINUTES=60 NODES=5 SEED=7`, or with `CHAOS='--nemesis kill split'` less of it.
@@ -184,6 +185,9 @@ lint: rocksdb console
 	$(npm) run lint
 	$(console)/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 \
 		api/src/rest/page/*.js
+	@deploy/build/setup.sh api
+	tools=$$($(scripts)/python-tools.sh) && $$tools/ruff check --no-cache $(scripts)/*.py && \
+		$$tools/mypy --strict --ignore-missing-imports --cache-dir /dev/null $(scripts)/*.py
 	cargo fmt --all --check
 	$$(deploy/build/tool.sh cargo-deny) $(LOCKED) check --hide-inclusion-graph licenses bans sources
 	deploy/build/light-client.sh

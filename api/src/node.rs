@@ -7,6 +7,7 @@ use muster_raft::Error;
 use muster_storage::command::DhcpClient;
 use muster_storage::{Mac, NodeId, Timestamp};
 use muster_types::cluster::{Diagnosis, Failure};
+use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -68,6 +69,12 @@ pub trait Node: Send + Sync + 'static {
     fn explain<'a>(&'a self, about: About, clients: Vec<DhcpClient>) -> BoxFuture<'a, DhcpStory> {
         let _ = (about, clients);
         Box::pin(async { DhcpStory::default() })
+    }
+
+    /// What DHCP would answer differently from another server.
+    fn compare<'a>(&'a self, exchanges: &'a [Exchange]) -> BoxFuture<'a, Vec<ComparedClient>> {
+        let _ = exchanges;
+        Box::pin(async { Vec::new() })
     }
 
     /// What is wrong with the site: `findings`, and the facts behind them. With `probe`, the nodes first look for other

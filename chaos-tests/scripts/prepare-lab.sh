@@ -25,4 +25,5 @@ $deploy/media/discovery.sh "${XDG_CACHE_HOME:-$HOME/.cache}/muster/built/discove
 ./answer-validators.sh
 ./oidc-provider.sh
 ./redfish-emulator.sh
+./cobbler.sh
 wait $tools

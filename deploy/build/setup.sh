@@ -36,6 +36,11 @@ tests=(
     prometheus      # scrapes nodes of the tests; promtool checks deploy/monitoring
     tftp-hpa        # the TFTP client that most people have
     isc-dhcp-client # dhclient
+    isc-dhcp-server # servers whose leases Muster takes over, and gives back
+    kea-dhcp4-server
+    dnsmasq-base
+    tcpdump         # captures what they answer
+    bind9-dnsutils  # dig
     grub-common     # makes boot loaders: another one for networks, and those of images that are installed
     grub-efi-amd64-bin # the parts of such boot loaders
     grub-pc-bin
@@ -61,7 +66,7 @@ tests=(
     rsyslog-gnutls
     openipmi        # ipmi_sim, the controller of a machine
     ipmitool        # checks the controller that the tests bring for cipher suite 17
-    ansible-core    # upgrades them
+    ansible-core    # upgrades them, and reads the inventory
 )
 api=(
     iproute2        # gives the node a network of its own
@@ -127,7 +132,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd prometheus:prometheus etcd-server:etcd kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi

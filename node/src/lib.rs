@@ -4,6 +4,7 @@ pub mod agents;
 pub mod alert;
 pub mod boot;
 pub mod dhcp;
+pub mod dns;
 pub mod doctor;
 mod ethernet;
 pub mod event_log;

@@ -179,6 +179,12 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     };
     let recorder = Recorder::start(cluster.clone(), spans, stopping.clone());
     let dhcp = services::dhcp(&cluster, options, &settings, recorder.clone())?;
+    let dns = crate::dns::Server::new(cluster.clone(), options.dns_port);
+    tokio::spawn(
+        stopping
+            .clone()
+            .run_until_cancelled_owned(dns.clone().serve()),
+    );
     let minority = Minority::default();
     let agents = Agents::new(cluster.clone(), stopping.clone());
     let node_api = NodeApi {
@@ -190,6 +196,7 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         inspector: Inspector {
             cluster: cluster.clone(),
             dhcp: dhcp.clone(),
+            dns,
             data_dir: data_dir.to_owned(),
             options: options.clone(),
         },

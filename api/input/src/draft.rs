@@ -237,10 +237,12 @@ impl Draft {
 
     /// As [`Draft::parse`], but returns all problems.
     pub fn parse_all(mut self) -> Result<Object, Vec<Problem>> {
-        options_to_text(self.fields.get_mut("options"));
-        let classes = self.fields.get_mut("classes").and_then(Value::as_array_mut);
-        for class in classes.into_iter().flatten() {
-            options_to_text(class.get_mut("options"));
+        if let Some(fields) = with_options(self.kind, &mut self.fields) {
+            options_to_text(fields.get_mut("options"));
+            let classes = fields.get_mut("classes").and_then(Value::as_array_mut);
+            for class in classes.into_iter().flatten() {
+                options_to_text(class.get_mut("options"));
+            }
         }
         if self.kind == ObjectKind::Role {
             rules::read_limits(self.fields.get_mut("rules"))?;
@@ -257,6 +259,17 @@ impl Draft {
             *params.sealed = self.sealed;
         }
         Ok(object)
+    }
+}
+
+/// The map that has the `options` and `classes` of an object.
+fn with_options(
+    kind: ObjectKind,
+    fields: &mut Map<String, Value>,
+) -> Option<&mut Map<String, Value>> {
+    match kind {
+        ObjectKind::Settings => fields.get_mut("dhcp")?.as_object_mut(),
+        _ => Some(fields),
     }
 }
 

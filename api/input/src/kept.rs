@@ -55,19 +55,14 @@ impl Draft {
     /// came from.
     pub fn keep_newer_fields(&mut self, state: &State) -> Option<Revision> {
         let record = state.object(self.kind, self.key()?)?;
-        let name = match &record.object {
-            Object::Machine(it) if it.bmc.is_some() => "bmc",
-            Object::Subnet(it) if it.discovery => "discovery",
-            _ => return None,
-        };
-        let stored = record
-            .object
-            .clone()
-            .without_secrets(|_| false)
-            .fields()
-            .remove(name)?;
-        self.fields.entry(name).or_insert(stored);
-        Some(record.revision)
+        let names = Some(newer_fields(self.kind)).filter(|it| !it.is_empty())?;
+        let mut stored = record.object.clone().without_secrets(|_| false).fields();
+        stored.retain(|name, _| names.contains(&name.as_str()));
+        let revision = (!stored.is_empty()).then_some(record.revision);
+        for (name, value) in stored {
+            self.fields.entry(name).or_insert(value);
+        }
+        revision
     }
 
     /// A secret stays only with the address that it was given for.
@@ -109,6 +104,35 @@ impl Draft {
             None => self.fields.remove(field),
         };
         self.own_sealed = Some(sealed.clone());
+    }
+}
+
+/// The fields that programs of 0.3.0 cannot know.
+fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
+    match kind {
+        ObjectKind::Machine => &["bmc", "next_server"],
+        ObjectKind::Subnet => &["discovery", "boot_data_for_all"],
+        ObjectKind::Reservation => &["name", "lease_secs", "options", "next_server"],
+        ObjectKind::Settings => &["dhcp", "dns_forwarders"],
+        _ => &[],
+    }
+}
+
+/// Adds the empty value of each stored field that a PUT of `fields` would keep, so that it removes them.
+pub fn keep_nothing(
+    kind: ObjectKind,
+    stored: &Map<String, Value>,
+    fields: &mut Map<String, Value>,
+) {
+    for name in newer_fields(kind) {
+        let empty = match stored.get(*name) {
+            None => continue,
+            Some(Value::Bool(_)) => json!(false),
+            Some(Value::Array(_)) => json!([]),
+            Some(Value::Object(_)) if *name != "bmc" => json!({}),
+            Some(_) => Value::Null,
+        };
+        fields.entry(*name).or_insert(empty);
     }
 }
 

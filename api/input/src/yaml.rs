@@ -3,8 +3,10 @@
 
 use serde_json::Value;
 
-/// Words that some readers do not take for text.
-const WORDS: [&str; 9] = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
+/// Words that some readers or people do not take for text.
+const WORDS: [&str; 10] = [
+    "y", "n", "yes", "no", "on", "off", "true", "false", "null", "none",
+];
 
 /// A document.
 pub fn yaml(value: &Value) -> String {

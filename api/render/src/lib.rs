@@ -5,5 +5,4 @@
 pub mod agent;
 pub mod kernel;
 pub mod machine_token;
-pub mod options;
 pub mod template;

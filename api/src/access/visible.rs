@@ -134,6 +134,7 @@ fn reads_causes(rights: &Rights, kind: ObjectKind) -> bool {
         Profile => &[Param, Artifact],
         Medium | Subnet => &[Artifact],
         Reservation => &[Subnet, Machine],
+        ObjectKind::Zone => &[Subnet],
         _ => &[],
     };
     causes.iter().all(|kind| all(rights, *kind))

@@ -63,7 +63,7 @@ impl Target {
     /// None if the receiver no longer exists.
     pub fn of(state: &State, receiver: &Receiver) -> Option<Self> {
         match receiver {
-            Receiver::Syslog => state.settings().syslog.map(Self::Syslog),
+            Receiver::Syslog => state.settings().syslog.clone().map(Self::Syslog),
             Receiver::Webhook(name) => {
                 let created_at = state.object(ObjectKind::Webhook, name)?.created_at;
                 Some(Self::Webhook(

@@ -89,7 +89,7 @@ fn due(state: &State, stream: Stream, now: Timestamp) -> Vec<Arc<TailEntry>> {
     let (Some(oldest), Some(newest)) = (tail().next(), tail().next_back()) else {
         return Vec::new();
     };
-    let limits = state.settings().journal;
+    let limits = &state.settings().journal;
     let (entries, octets) = match stream {
         Stream::Audit | Stream::Refusals => (limits.audit_entries, limits.audit_bytes),
         Stream::Leases => (u64::MAX, limits.lease_bytes),

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use muster_input::merge::{Before, Digest, Fields, changes, edited, left, merge, remembered};
+use muster_input::options::code_of;
 use muster_input::{Draft, PASSWORD, PASSWORD_HASH, required};
-use muster_render::options::code_of;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{
@@ -403,6 +403,11 @@ pub fn editable(rights: &Rights, state: &State, object: &Object) -> Fields {
 
 /// Gives the options of a file the same names as the stored ones. An option by number and by name is the same.
 fn name_options_alike(file: &mut Fields, known: &Fields) {
+    if let (Some(Value::Object(file)), Some(Value::Object(known))) =
+        (file.get_mut("dhcp"), known.get("dhcp"))
+    {
+        name_options_alike(file, known);
+    }
     let known = known.get("options").and_then(Value::as_object);
     let file = file.get_mut("options").and_then(Value::as_object_mut);
     let Some((known, file)) = known.zip(file) else {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use muster_render::options;
+use muster_input::options;
 use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX};
 use muster_storage::State;
 use muster_storage::model::{Listed as _, Object, Param};
@@ -26,8 +26,7 @@ pub fn check_all(
     let objects = &*unpacked(objects);
     let has_templates = objects.iter().any(|object| match object {
         Object::Template(_) | Object::Bootenv(_) | Object::Subnet(_) | Object::Task(_) => true,
-        Object::Machine(machine) => !machine.options.is_empty(),
-        _ => false,
+        other => !options::written(other).is_empty(),
     });
     let sources = if has_templates {
         Sources::of(state)
@@ -131,8 +130,7 @@ fn check_templates(sources: &Sources, objects: &[Object]) -> Vec<Found> {
                 problem
             })]
         }
-        Object::Subnet(_) | Object::Machine(_) => options(object),
-        _ => Vec::new(),
+        _ => options(object),
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use muster_render::options::{self, Written};
+use muster_input::options::{self, Written};
 use muster_storage::State;
 use muster_storage::model::{LeaseState, Object, Subnet};
 use muster_storage::state::addresses_in;
@@ -11,14 +11,22 @@ use muster_storage::state::addresses_in;
 const ROUTER: u8 = 3;
 
 /// Warnings about `object`, which is stored or about to be.
-pub(super) fn warnings(_: &State, object: &Object) -> Vec<String> {
+pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
     let mut warnings = Vec::new();
     let written = options::written(object);
     for (place, key, value) in &written {
-        if is_host_name_option(key) && !may_be_host_name(value) {
+        if state.schema() < 5 && options::is_of_isc_alone(key) {
+            warnings.push(format!(
+                "{place}.{key}: nodes of 0.3.0 do not know this name, and leave the option out; use its number until the upgrade is finished"
+            ));
+        }
+        if is_host_name_option(key) && !value.is_empty() && !may_be_host_name(value) {
             let name = format!("`{value}` is not a valid host name");
             warnings.push(format!("{place}.{key}: {name}, so clients do not get it"));
-        } else if options::may_be_octets(key) && value.bytes().all(|it| it.is_ascii_digit()) {
+        } else if options::may_be_octets(key)
+            && !value.is_empty()
+            && value.bytes().all(|it| it.is_ascii_digit())
+        {
             warnings.push(format!(
                 "{place}.{key}: clients get `{value}` as text; to send bytes, write them as 0x01040a or 01:04:0a"
             ));
@@ -164,7 +172,7 @@ pub(super) fn withheld(object: &Object) -> Option<String> {
             .then(|| "options".to_owned())
             .into_iter()
             .collect(),
-        Object::Subnet(subnet) => {
+        Object::Subnet(subnet) if !subnet.boot_data_for_all => {
             let classes = subnet.classes.iter().enumerate().filter(|(_, class)| {
                 let has_boot_data =
                     class.next_server.is_some() || options::has_boot_data(&class.options);
@@ -184,7 +192,8 @@ pub(super) fn withheld(object: &Object) -> Option<String> {
     (!places.is_empty()).then(|| {
         format!(
             "{}: only PXE firmware, HTTP boot and iPXE always get this boot server and file; a switch or a U-Boot board needs \
-             a class that names it in `vendor_classes` or `user_classes`, and gets those of that class or of its machine",
+             a class that names it in `vendor_classes`, `user_classes` or `macs`, and gets those of that class or of its machine; \
+             or set `boot_data_for_all` in the subnet",
             places.join(", ")
         )
     })

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use muster_input::options::{self, code_of};
 use muster_input::{lacking, no_value};
-use muster_render::options::{self, code_of};
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, Mac, Object};
 use muster_types::{Problem, bearer};
@@ -77,18 +77,14 @@ fn odd_fields(object: &Object) -> Vec<Odd> {
         {
             vec![("default".to_owned(), no_value())]
         }
-        Object::Reservation(reservation) => {
-            odd_macs(reservation.mac.as_slice(), |_| "mac".to_owned())
-        }
-        Object::Subnet(subnet) => {
-            let classes = subnet.classes.iter().enumerate();
-            let classes = classes.flat_map(|(index, class)| {
-                same_options(&format!("classes[{index}].options"), &class.options)
-            });
-            same_options("options", &subnet.options)
-                .into_iter()
-                .chain(classes)
-                .collect()
+        Object::Reservation(reservation) => [
+            odd_macs(reservation.mac.as_slice(), |_| "mac".to_owned()),
+            same_options("options", &reservation.options),
+        ]
+        .concat(),
+        Object::Subnet(subnet) => same_options_in("", &subnet.options, &subnet.classes),
+        Object::Settings(settings) => {
+            same_options_in("dhcp.", &settings.dhcp.options, &settings.dhcp.classes)
         }
         Object::Bootenv(bootenv) => {
             let paths = bootenv.files.iter().map(|file| file.path.as_str());
@@ -127,6 +123,21 @@ fn odd_macs(macs: &[Mac], field: impl Fn(usize) -> String) -> Vec<Odd> {
         (field(index), what)
     });
     of_no_card.chain(twice).collect()
+}
+
+fn same_options_in(
+    field: &str,
+    own: &BTreeMap<String, String>,
+    classes: &[muster_storage::model::Class],
+) -> Vec<Odd> {
+    let classes = classes.iter().enumerate();
+    let classes = classes.flat_map(|(at, class)| {
+        same_options(&format!("{field}classes[{at}].options"), &class.options)
+    });
+    same_options(&format!("{field}options"), own)
+        .into_iter()
+        .chain(classes)
+        .collect()
 }
 
 /// Options that are set twice, under different names.

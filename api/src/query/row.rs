@@ -252,7 +252,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
     let uuid = machine.uuid;
     let leases = || {
         state
-            .bound_leases(machine)
+            .leases_on_cards(machine)
             .filter_map(|it| state.lease(it.address))
     };
     let value = match name {

@@ -1,5 +1,7 @@
-//! Leases. They can be read, explained and ended.
+//! Leases. They can be read, explained, ended and imported.
 
+mod compare;
+mod import;
 mod kept;
 mod why;
 
@@ -25,6 +27,8 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_LEASE, get_one);
     handlers.on(&api::DELETE_LEASE, end);
     handlers.on(&api::EXPLAIN_LEASE, why::get);
+    handlers.on(&api::IMPORT_LEASES, import::take_over);
+    handlers.on(&muster_types::dhcp::COMPARE_DHCP, compare::with_old_server);
 }
 
 fn address(key: &str) -> Result<Ipv4Addr, Problem> {

@@ -3,6 +3,7 @@
 pub mod boot;
 pub mod boots;
 pub mod discovered;
+pub mod hosts;
 pub mod import;
 pub mod installs;
 pub mod power;

@@ -74,6 +74,7 @@ fn handlers() -> Handlers {
         machines::boot::bind,
         machines::boots::bind,
         machines::discovered::bind,
+        machines::hosts::bind,
         machines::import::bind,
         machines::installs::bind,
         machines::power::bind,

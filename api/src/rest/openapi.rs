@@ -117,7 +117,9 @@ fn tag(route: &Route) -> &str {
     match subject(&route.path) {
         _ if !route.is_versioned => "service",
         "apply" => "sets",
-        "boot" | "boots" | "discovered" | "import" => "machines",
+        "import" if route.path.ends_with("/leases") => "leases",
+        "dhcp" => "leases",
+        "boot" | "boots" | "discovered" | "hosts" | "import" => "machines",
         "built-in" => "content",
         "diagnosis" => "cluster",
         "watch" => "events",

@@ -64,3 +64,29 @@ async fn a_lease_has_a_story() {
     let nobody = api.get("/api/v1/leases/10.77.0.101/why").await.expect(200);
     assert_eq!(nobody.json()["history"], json!([]));
 }
+
+#[tokio::test]
+async fn an_import_needs_the_right_to_write_all_leases_and_leaves_those_of_the_cluster() {
+    let api = Api::with_machines(1).await;
+    api.lease(1, 100).await;
+    let lease = |host: u8| json!({"address": format!("10.77.0.{host}"), "mac": "52:54:00:99:00:01", "until_secs": u32::MAX});
+    let body = json!({"leases": [lease(100), lease(101)]});
+    let rule = json!({"verbs": ["read", "write"], "kinds": ["leases"], "selector": {"rack": "r1"}});
+    let robot = api.robot("rack", json!([rule])).await;
+    for path in ["/dry-run/import/leases", "/import/leases"] {
+        api.by(&robot, &format!("POST {path}"), body.clone())
+            .await
+            .expect(403);
+        let answer = api
+            .post(&format!("/api/v1{path}"), &body)
+            .await
+            .expect(200)
+            .json();
+        assert_eq!(
+            [&answer["items"][0]["result"], &answer["items"][1]["result"]],
+            ["taken", "new"]
+        );
+    }
+    let many = json!({"leases": vec![lease(102); 1001]});
+    api.post("/api/v1/import/leases", &many).await.expect(422);
+}

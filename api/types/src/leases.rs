@@ -1,9 +1,15 @@
 //! Leases: who has an address, who had it, and why.
 
-use muster_model::access::Verb::{Delete, Read};
+use muster_model::access::Scope;
+use muster_model::access::Verb::{Delete, Read, Write};
+use muster_model::command::OldLease;
+use muster_model::state::Adoption;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
 
-use crate::endpoint::Needs::OfKind;
-use crate::endpoint::{Dry, Endpoint, delete, get};
+use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::objects::{ETAG, Stored};
 use crate::query::Paging;
 use crate::values::{ADDRESS, Done, Fields, MAC, Page, REVISION, Time};
@@ -20,6 +26,27 @@ endpoints! {
     pub const EXPLAIN_LEASE: Endpoint<LeaseStory> = get("/leases/{key}/why", OfKind(Read));
     /// Who had an address at a time.
     pub const GET_PAST_LEASE: Endpoint<PastAddress, (), When> = get("/leases/{key}/at", OfKind(Read)).refuses(&[409, 410]);
+    /// Take over leases of another DHCP server. No client loses an address that Muster has given to it.
+    pub const IMPORT_LEASES: Endpoint<LeaseImport, OldLeases> =
+        post("/import/leases", Right(Write, Scope::Leases)).dry(Dry::OwnAnswer);
+}
+
+/// Leases to import.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"leases": [{"address": "10.77.0.150", "mac": "52:54:00:00:00:96", "until_secs": u32::MAX}]}))]
+#[serde(deny_unknown_fields)]
+pub struct OldLeases {
+    /// Of two leases of a client, the later one comes first.
+    #[schemars(length(max = OldLease::AT_ONCE_MAX))]
+    pub leases: Vec<OldLease>,
+}
+
+words! {
+    /// What an import does with a lease.
+    pub enum ImportResult from Adoption {
+        New = "new", Changed = "changed", Extended = "extended", Known = "known", Ended = "ended", Taken = "taken",
+        NoSubnet = "no_subnet", NoClient = "no_client",
+    }
 }
 
 queries! {
@@ -38,6 +65,22 @@ words! {
 }
 
 answers! {
+    /// What an import of leases has done, or would do.
+    pub struct LeaseImport {
+        /// One item for each lease, in their order.
+        pub items: Vec<ImportedLease>,
+    }
+
+    /// What an import does with one lease.
+    pub struct ImportedLease {
+        /// The address.
+        pub address: String = ADDRESS,
+        /// With `taken`, `no_subnet` and `no_client`, the lease is left out although it has not ended.
+        pub result: ImportResult,
+        /// Why the client will get another address when it next asks.
+        pub moves?: Option<String> = "no pool gives out the address",
+    }
+
     /// An address, and the client that has it or had it last.
     pub struct Lease {
         /// What it is.

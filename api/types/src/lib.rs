@@ -17,6 +17,7 @@ pub mod audit;
 pub mod bearer;
 pub mod bulk;
 pub mod cluster;
+pub mod dhcp;
 pub mod discovery;
 pub mod events;
 pub mod fields;

@@ -42,6 +42,8 @@ endpoints! {
     pub const LIST_BOOTS: Endpoint<Page<Boot>, (), BootsQuery> = get("/boots", Right(Read, Scope::MACHINES));
     /// The params of a machine, each with its value and where that is set.
     pub const GET_MACHINE_PARAMS: Endpoint<Page<EffectiveParam>> = get("/machines/{key}/params", OfKind(Read));
+    /// Machines with their addresses and all their params but the secure ones, for tools such as Ansible.
+    pub const LIST_HOSTS: Endpoint<Page<InventoryHost>, (), HostsQuery> = get("/hosts", Right(Read, Scope::MACHINES));
     /// The values of a machine's secure params.
     pub const GET_MACHINE_SECRETS: Endpoint<Page<Secret>, (), SecretQuery> = get("/machines/{key}/secrets", OfKind(Secrets));
     /// Render a template for a machine.
@@ -66,6 +68,16 @@ queries! {
     pub struct BootsQuery {
         /// How many seconds to look back. Default: 3600. A boot that has not ended is listed however old it is.
         pub within_secs: Option<u64>,
+        /// Return at most this many items.
+        pub limit: Option<usize>,
+        /// Start after this item: `next` of the previous page.
+        pub after: Option<String>,
+    }
+
+    /// Which machines.
+    pub struct HostsQuery {
+        /// Only items that meet this condition, as in `labels.rack in (r1, r2) and not locked`.
+        pub r#where: Option<String> = "revision > 0",
         /// Return at most this many items.
         pub limit: Option<usize>,
         /// Start after this item: `next` of the previous page.
@@ -158,6 +170,24 @@ words! {
 }
 
 answers! {
+    /// A machine as other tools need it. What you may not read is empty.
+    pub struct InventoryHost {
+        /// Its name.
+        pub name: String = "m1",
+        /// Its UUID.
+        pub uuid: String = UUID,
+        /// The address of its latest lease, or else the one that is reserved for it.
+        pub address: Option<String> = ADDRESS,
+        /// The MACs of its network cards.
+        pub macs: Vec<String> = [MAC],
+        /// The names of its profiles.
+        pub profiles: Vec<String> = ["web"],
+        /// Its labels.
+        pub labels: BTreeMap<String, String> = json!({"rack": "r1"}),
+        /// Its params, also those from profiles and defaults.
+        pub params: Fields = json!({"timezone": "Europe/Paris"}),
+    }
+
     /// An order to install a machine, and its progress.
     pub struct Install {
         /// Name of the machine.

@@ -8,8 +8,8 @@ use crate::endpoint::{Declaration, Described, Dry, Needs};
 use crate::query::{Force, Freshness, Parameter, Query as _};
 use crate::resource::Resource;
 use crate::{
-    access, apply, audit, bulk, cluster, discovery, events, jobs, leases, machines, objects, power,
-    service, uploads,
+    access, apply, audit, bulk, cluster, dhcp, discovery, events, jobs, leases, machines, objects,
+    power, service, uploads,
 };
 
 /// The path prefix of the API.
@@ -42,6 +42,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         events::ENDPOINTS,
         jobs::ENDPOINTS,
         leases::ENDPOINTS,
+        dhcp::ENDPOINTS,
         machines::ENDPOINTS,
         objects::ENDPOINTS,
         power::ENDPOINTS,

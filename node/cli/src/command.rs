@@ -6,6 +6,7 @@ use clap::error::ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcomma
 use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use super::ansible::InventoryOptions;
 use super::audit::AuditVerb;
 use super::backup::BackupOptions;
 use super::certificates::CertificateVerb;
@@ -14,11 +15,13 @@ use super::completion::CompletionOptions;
 use super::connection::Connection;
 use super::content::ContentVerb;
 use super::contexts::ContextCommand;
+use super::dhcp::DhcpVerb;
 use super::doctor::DoctorOptions;
 use super::help;
 use super::hints::Hints;
 use super::history::{HistoryOptions, RevertOptions, UndeleteOptions};
 use super::host::HostCommand;
+use super::import::ImportOptions;
 use super::jobs::JobVerb;
 use super::jobs::agent::AgentVerb;
 use super::jobs::run::RunOptions;
@@ -128,6 +131,14 @@ pub enum Command {
         /// Write a file for each kind into this directory [default: print all objects].
         dir: Option<PathBuf>,
     },
+    /// Turn the configuration of another server into site files, and a report.
+    ///
+    /// The command needs no cluster and changes none. All that the files do not carry over is named in DIR/REPORT.md,
+    /// with file and line. Their subnets are off. Passwords go to a file beside DIR.
+    Import(ImportOptions),
+    /// Check DHCP against the server that Muster replaces.
+    #[command(subcommand)]
+    Dhcp(DhcpVerb),
     /// Show which objects belong to which `muster apply --set`.
     #[command(subcommand)]
     Sets(SetVerb),
@@ -189,6 +200,11 @@ pub enum Command {
     /// Manage the agent: the program that does the steps of jobs on machines.
     #[command(subcommand)]
     Agent(AgentVerb),
+    /// Print the machines as an inventory for Ansible.
+    ///
+    /// Hosts have `ansible_host`, and params without secrets. Labels and profiles become groups. Ansible evaluates no
+    /// text of it as a template.
+    AnsibleInventory(InventoryOptions),
     /// Manage media: the ISOs and boot files of operating systems.
     #[command(subcommand)]
     Media(MediaVerb),

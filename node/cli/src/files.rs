@@ -20,7 +20,7 @@ use serde_json::Value;
 
 use super::{Context, Error};
 pub use listing::{Choice, Contents};
-pub use text::{bytes, secret, text};
+pub use text::{any_text, bytes, name, secret, text};
 
 /// Fields that may stand beside `items` in a page of a list, as this API and other programs write
 /// it.

@@ -2,6 +2,7 @@
 //!
 //! This crate has no code of a node, so it builds without RocksDB. [`host`] has the commands that need such code.
 
+mod ansible;
 mod audit;
 pub mod backup;
 mod certificates;
@@ -12,6 +13,7 @@ mod confirm;
 mod connection;
 mod content;
 mod contexts;
+mod dhcp;
 mod doctor;
 mod drill;
 mod duration;
@@ -22,7 +24,9 @@ mod help;
 mod hints;
 mod history;
 pub mod host;
+mod import;
 mod jobs;
+mod lease_files;
 mod login;
 mod manual;
 mod media;
@@ -128,7 +132,7 @@ pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
         },
         hints,
     ) = Cli::read();
-    let is_diff = matches!(command, Command::Diff(_));
+    let is_diff = matches!(command, Command::Diff(_) | Command::Dhcp(_));
     let printer = Printer::new(connection.output);
     let result = match (command, host) {
         (Command::Host(command), Some(host)) => host.run(printer, &connection.data_dir, command),
@@ -201,6 +205,7 @@ fn execute(
         Command::Host(_) => return Err(host::missing()),
         Command::Explain { path } => return explain::run(printer, path.as_deref()),
         Command::Backup(options) if options.check => return backup::check(printer, host, &options),
+        Command::Import(options) => return import::run(printer, &options),
         Command::Manual { dir } => return Ok(manual::write(&dir)?),
         Command::Completion(options) => return completion::run(printer, &options),
         Command::Context(command) => return contexts::run(printer, connection, &command),
@@ -281,6 +286,8 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Run(options) => jobs::run::run(context, options).await,
         Command::Jobs(verb) => jobs::run(context, verb).await,
         Command::Agent(verb) => jobs::agent::run(context, verb).await,
+        Command::AnsibleInventory(options) => ansible::run(context, &options).await,
+        Command::Dhcp(verb) => dhcp::run(context, verb).await,
         Command::Media(verb) => media::run(context, verb).await,
         Command::Content(verb) => content::run(context, verb).await,
         Command::Params(verb) => resource::params::run(context, verb).await,
@@ -301,6 +308,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Events(verb) => resource::run_events(context, verb).await,
         Command::Backup(options) => backup::make(context, &options).await,
         Command::Host(_)
+        | Command::Import(_)
         | Command::Login(_)
         | Command::Context(_)
         | Command::Completion(_)

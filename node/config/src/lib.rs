@@ -90,6 +90,14 @@ pub struct ServeOptions {
         default_value_t = 4011
     )]
     pub proxy_dhcp_port: u16,
+    /// Serve DNS on this port, once the site has a zone or forwarders.
+    #[arg(
+        long,
+        value_name = "PORT",
+        env = "MUSTER_DNS_PORT",
+        default_value_t = 53
+    )]
+    pub dns_port: u16,
     /// Serve the first-stage loaders in this directory: undionly.kpxe, snponly.efi, ipxe.efi.
     #[arg(
         long,

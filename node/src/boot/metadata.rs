@@ -2,7 +2,7 @@
 //! (`meta-data`, `user-data`, `vendor-data`, `network-config`), Ignition (`ignition.json`), and its params
 //! (`params.json`).
 
-use muster_render::options;
+use muster_input::options;
 use muster_storage::State;
 use muster_storage::model::Machine;
 use serde_json::{Map, Value, json};

@@ -103,6 +103,9 @@ pub fn decide(state: &State, request: &Request, view: &PeerView<'_>, now: Timest
     if subnet.mode == SubnetMode::Off {
         return Action::Silent(Reason::Off);
     }
+    if state.ignores(&request.client, subnet) {
+        return Action::Silent(Reason::Ignored);
+    }
     let Some(own) = own_identifier(request, view) else {
         return Action::Silent(Reason::NoIdentifier);
     };

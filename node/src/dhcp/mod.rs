@@ -3,6 +3,7 @@
 //! [`request`] parses a packet, [`decide`] chooses an action, and [`reply`] encodes the answer. These three are pure.
 //! `service` does the I/O around them, and [`serve`] runs it.
 
+pub mod compare;
 mod conflict;
 pub mod decide;
 pub mod firmware;

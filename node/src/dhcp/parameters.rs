@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use muster_render::options::{self, BadOption, is_template};
+use muster_input::options::{self, BadOption, is_template};
 use muster_storage::State;
-use muster_storage::model::{Class, Member, Sha256, Subnet};
-use muster_storage::state::{SignedLoader, UsualLoader};
+use muster_storage::model::{Member, Sha256, Subnet};
+use muster_storage::state::{Layer, LayerSource, SignedLoader, UsualLoader};
 
 use super::decide::PeerView;
 use super::firmware::{self, Boot, Overrides};
@@ -24,8 +24,7 @@ const ROUTES: [u8; 2] = [121, 249];
 /// The vendor class of Debian's installer. It takes a boot file for its preseed.
 const DEBIAN_INSTALLER: &str = "d-i";
 
-/// Boot data, with what the subnet, the client's classes and its machine override; only for firmware, and for devices
-/// that a class names.
+/// Boot data, with what the site has set for the client; only for firmware, and for devices that are meant to get it.
 pub fn boot(
     state: &State,
     request: &Request,
@@ -33,89 +32,124 @@ pub fn boot(
     view: &PeerView<'_>,
     proxy: bool,
 ) -> Option<Boot> {
-    if request.firmware.is_none() {
-        return for_device(state, request, subnet, view).filter(|_| !proxy);
-    }
     let client = &request.client;
-    let is = |code: u8| move |(key, _): &(&str, &str)| options::code_of(key) == Ok(code);
-    let text = |code: u8| {
-        let (_, value) = state.options_of(client, subnet).filter(is(code)).last()?;
-        rendered(code, value, view).ok()
+    let mut layers = state.layers_of(client, subnet);
+    // Option 43 of the subnet and of the site is meant for other devices, not for PXE ROMs.
+    let vendor_options = request.firmware.and_then(|_| {
+        let special = layers
+            .iter()
+            .filter(|it| !matches!(it.source, LayerSource::Subnet | LayerSource::Site));
+        let (key, value) = option(special, VENDOR_OPTIONS)?;
+        Some(written(key, value, view).ok()?.1)
+    });
+    if layers
+        .first()
+        .is_some_and(|it| matches!(it.source, LayerSource::Machine(it) if it.boots_from_muster()))
+    {
+        layers.truncate(1);
+    }
+    if request.firmware.is_none() {
+        return for_device(request, subnet, view, layers).filter(|_| !proxy);
+    }
+    let mut overrides = Overrides {
+        script_by_tftp: view.service_address.is_some(),
+        vendor_options,
+        ..configured(&layers, view)
     };
-    // Option 43 of the subnet itself is meant for other devices, not for PXE ROMs.
-    let vendor_options = || {
-        let special = state.special_options_of(client, subnet);
-        let (key, value) = special.filter(is(VENDOR_OPTIONS)).last()?;
-        written(key, value, view).ok().map(|(_, value)| value)
-    };
+    // The client goes on to its disk, or to a proxyDHCP server.
+    if overrides.file.as_deref() == Some("") {
+        return plain(overrides, None).filter(|_| !proxy);
+    }
     let chosen = firmware::platform_of(request)
         .and_then(|platform| state.loader(client.mac, subnet, platform));
     let signed = signed_loader(state, request, subnet, view, chosen.is_some());
     let in_medium = signed.as_ref().and_then(|signed| signed.sha256);
-    let overrides = Overrides {
-        next_server: state.next_server_of(client, subnet),
-        server_name: text(BOOT_SERVER_NAME),
-        file: text(BOOT_FILE),
-        loader: signed.map(|it| it.loader).or_else(|| chosen.cloned()),
-        script_by_tftp: view.service_address.is_some(),
-        vendor_options: vendor_options(),
-    };
+    overrides.loader = signed.map(|it| it.loader).or_else(|| chosen.cloned());
     let (address, boot_port) =
         loader_server(state, request, subnet, view, &overrides, in_medium.as_ref());
     firmware::boot(request, address, boot_port, &overrides, proxy)
 }
 
-/// Boot data for a switch, a phone or a U-Boot board. It comes from the classes that name the client, and the options
-/// of its machine override theirs.
+/// The name and the value of an option, from the first layer that has it.
+fn option<'a>(
+    layers: impl IntoIterator<Item = &'a Layer<'a>>,
+    code: u8,
+) -> Option<(&'a String, &'a String)> {
+    let mut all = layers.into_iter().flat_map(|it| it.options.iter().rev());
+    all.find(|(key, _)| options::code_of(key) == Ok(code))
+}
+
+/// The boot server and the file that layers name.
+fn configured(layers: &[Layer<'_>], view: &PeerView<'_>) -> Overrides {
+    let text = |code| {
+        let text = rendered(code, option(layers, code)?.1, view).ok()?;
+        String::from_utf8(options::encode(code, &text).ok()?).ok()
+    };
+    Overrides {
+        next_server: layers.iter().find_map(|it| it.next_server),
+        server_name: text(BOOT_SERVER_NAME).filter(|it| !it.is_empty()),
+        file: text(BOOT_FILE),
+        ..Overrides::default()
+    }
+}
+
+/// Boot data for a switch, a phone or a U-Boot board. It comes from its reservation and from the classes that name it,
+/// and the options of its machine override theirs.
 fn for_device(
-    state: &State,
     request: &Request,
     subnet: &Subnet,
     view: &PeerView<'_>,
+    mut layers: Vec<Layer<'_>>,
 ) -> Option<Boot> {
-    let client = &request.client;
-    let is_installer = client.traits.vendor_class.as_deref() == Some(DEBIAN_INSTALLER);
-    let is_meant = |class: &&Class| match is_installer {
-        true => class
+    let is_installer = request.client.traits.vendor_class.as_deref() == Some(DEBIAN_INSTALLER);
+    let names_it = |layer: &Layer<'_>| match layer.source {
+        _ if subnet.boot_data_for_all => true,
+        LayerSource::Reservation(_) => {
+            let has = |code| option([layer], code).is_some();
+            layer.next_server.is_some() || has(BOOT_SERVER_NAME) || has(BOOT_FILE)
+        }
+        LayerSource::Class(class) if is_installer => class
             .condition
             .vendor_classes
             .iter()
             .any(|it| it == DEBIAN_INSTALLER),
-        false => class.names_its_clients(),
+        LayerSource::Class(class) => class.names_its_clients(),
+        LayerSource::Machine(_) | LayerSource::Subnet | LayerSource::Site => false,
     };
-    let classes = state.classes_of(client, subnet).map(|(_, class)| class);
-    let has_boot_data =
-        |class: &&Class| class.next_server.is_some() || options::has_boot_data(&class.options);
-    let classes: Vec<&Class> = classes.filter(is_meant).collect();
-    classes.first()?;
-    let machine = client.mac.and_then(|mac| state.machine_with_mac(mac));
-    let own = machine.filter(|_| !is_installer).map(|it| &it.options);
-    if !classes.iter().any(has_boot_data) && !own.is_some_and(options::has_boot_data) {
+    if !layers.iter().any(names_it) {
         return None;
     }
-    let text = |code: u8| {
-        let mut all = own
-            .into_iter()
-            .chain(classes.iter().map(|it| &it.options))
-            .flatten();
-        let (_, value) = all.find(|(key, _)| options::code_of(key) == Ok(code))?;
-        rendered(code, value, view).ok()
-    };
-    let (server_name, file) = (text(BOOT_SERVER_NAME), text(BOOT_FILE).unwrap_or_default());
+    layers
+        .retain(|it| names_it(it) || matches!(it.source, LayerSource::Machine(_)) && !is_installer);
+    let usual = subnet
+        .next_server
+        .or(view.service_address)
+        .unwrap_or(view.address);
+    plain(configured(&layers, view), Some(usual))
+}
+
+/// Boot data as it is configured, with nothing for firmware. `usual` is the server of a file that names none.
+fn plain(
+    Overrides {
+        next_server,
+        server_name,
+        file,
+        ..
+    }: Overrides,
+    usual: Option<Ipv4Addr>,
+) -> Option<Boot> {
+    let file = file.unwrap_or_default();
     let needs_server = !file.is_empty() && !file.contains("://") && server_name.is_none();
-    let server = classes.iter().find_map(|it| it.next_server);
-    let server = server.or_else(|| server_name.as_deref()?.parse().ok());
+    let server = next_server
+        .or_else(|| server_name.as_deref()?.parse().ok())
+        .or(usual.filter(|_| needs_server));
     Some(Boot {
-        server: server.or(needs_server.then(|| {
-            subnet
-                .next_server
-                .or(view.service_address)
-                .unwrap_or(view.address)
-        })),
+        server,
         server_name,
         file,
         options: Vec::new(),
     })
+    .filter(|it| *it != Boot::default())
 }
 
 /// The shim or GRUB of a medium, if the client is to load that.
@@ -203,33 +237,49 @@ pub fn network(
     subnet: &Subnet,
     view: &PeerView<'_>,
 ) -> BTreeMap<u8, Vec<u8>> {
-    let addresses = |list: &[Ipv4Addr]| -> Vec<u8> {
-        list.iter().flat_map(|address| address.octets()).collect()
-    };
-    let domain = subnet.domain_name.clone().unwrap_or_default();
+    let addresses = |list: &[Ipv4Addr]| Vec::from_iter(list.iter().flat_map(Ipv4Addr::octets));
     let mut parameters = BTreeMap::from([
         (1, subnet.cidr.netmask().octets().to_vec()),
-        (3, addresses(&subnet.routers)),
-        (6, addresses(&subnet.dns_servers)),
-        (15, domain.into_bytes()),
         (28, subnet.cidr.broadcast().octets().to_vec()),
     ]);
-    let machine = request
-        .client
-        .mac
-        .and_then(|mac| state.machine_with_mac(mac));
-    if let Some(machine) = machine {
-        parameters.insert(HOST_NAME, machine.name.clone().into_bytes());
-    }
-    for (key, value) in state.options_of(&request.client, subnet) {
-        match written(key, value, view) {
-            // Boot data, which not every client gets.
-            Ok((BOOT_SERVER_NAME | BOOT_FILE, _)) => {}
-            Ok((code, value)) => {
-                parameters.insert(code, value);
+    let layers = state.layers_of(&request.client, subnet);
+    for layer in layers.iter().rev() {
+        let fields = match layer.source {
+            LayerSource::Subnet => {
+                let machine = request
+                    .client
+                    .mac
+                    .and_then(|mac| state.machine_with_mac(mac));
+                vec![
+                    (ROUTERS, addresses(&subnet.routers)),
+                    (6, addresses(&subnet.dns_servers)),
+                    (
+                        15,
+                        subnet.domain_name.clone().unwrap_or_default().into_bytes(),
+                    ),
+                    (
+                        HOST_NAME,
+                        machine
+                            .map(|it| it.name.clone())
+                            .unwrap_or_default()
+                            .into_bytes(),
+                    ),
+                ]
             }
-            Err(problem) => {
-                tracing::debug!(subnet = subnet.name, error = %problem, "a DHCP option cannot be sent and is left out");
+            LayerSource::Reservation(it) => {
+                vec![(HOST_NAME, it.name.clone().unwrap_or_default().into_bytes())]
+            }
+            LayerSource::Machine(_) | LayerSource::Class(_) | LayerSource::Site => Vec::new(),
+        };
+        parameters.extend(fields.into_iter().filter(|(_, value)| !value.is_empty()));
+        for (key, value) in layer.options {
+            match written(key, value, view) {
+                // Boot data, which not every client gets.
+                Ok((BOOT_SERVER_NAME | BOOT_FILE, _)) => {}
+                Ok((code, value)) => drop(parameters.insert(code, value)),
+                Err(problem) => {
+                    tracing::debug!(subnet = subnet.name, error = %problem, "a DHCP option cannot be sent and is left out");
+                }
             }
         }
     }

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use muster_input::options::is_template;
 use muster_raft::Cluster;
-use muster_render::options::is_template;
 use muster_render::template::{self, Job, RenderContext};
 use muster_storage::State;
 
@@ -50,7 +50,8 @@ pub async fn render(cluster: &Cluster, request: &Request) -> Rendered {
 fn templates<'a>(state: &'a State, request: &'a Request) -> impl Iterator<Item = &'a str> {
     state
         .subnets_of_link(&request.client.link)
-        .flat_map(move |subnet| state.options_of(&request.client, subnet))
-        .map(|(_, value)| value)
+        .flat_map(move |subnet| state.layers_of(&request.client, subnet))
+        .flat_map(|layer| layer.options.values())
+        .map(String::as_str)
         .filter(|value| is_template(value))
 }

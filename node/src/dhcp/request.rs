@@ -442,11 +442,11 @@ impl Relay {
 
 /// Options by code. Repeated options are concatenated (RFC 3396 §7).
 #[derive(Debug, Default)]
-struct RawOptions<'a>(BTreeMap<u8, Cow<'a, [u8]>>);
+pub(super) struct RawOptions<'a>(pub BTreeMap<u8, Cow<'a, [u8]>>);
 
 impl<'a> RawOptions<'a> {
     /// Reads the options field, then `file` and `sname` as option 52 says (RFC 2132 §9.3).
-    fn read(bytes: &'a [u8]) -> Result<Self, Malformed> {
+    pub fn read(bytes: &'a [u8]) -> Result<Self, Malformed> {
         let mut fields = Self::default();
         fields.walk(bytes.get(HEADER..).unwrap_or_default())?;
         let overload = fields.octet(OptionCode::OptionOverload)?.unwrap_or(0);
@@ -499,11 +499,11 @@ impl<'a> RawOptions<'a> {
         Ok(self.sized(code)?.map(u16::from_be_bytes))
     }
 
-    fn long(&self, code: OptionCode) -> Result<Option<u32>, Malformed> {
+    pub fn long(&self, code: OptionCode) -> Result<Option<u32>, Malformed> {
         Ok(self.sized(code)?.map(u32::from_be_bytes))
     }
 
-    fn address(&self, code: OptionCode) -> Result<Option<Ipv4Addr>, Malformed> {
+    pub fn address(&self, code: OptionCode) -> Result<Option<Ipv4Addr>, Malformed> {
         Ok(self.sized::<4>(code)?.map(Ipv4Addr::from))
     }
 }

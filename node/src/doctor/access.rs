@@ -59,7 +59,7 @@ impl Access {
             Self {
                 now,
                 roles_are_off: !state.has_roles(),
-                settings: state.settings(),
+                settings: state.settings().clone(),
                 covered: certificates::coverage(state, now),
                 unused_certificates: unused.collect(),
                 keyless_providers: keyless.map(|it| it.name.clone()).collect(),

@@ -162,6 +162,9 @@ pub struct Node {
     pub certificate_days: Option<i64>,
     /// Its links.
     pub links: Links,
+    /// Where it cannot serve DNS, and why.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub dns_problems: Vec<String>,
     /// The machine that it runs on.
     pub host: Host,
     /// How it was started.

@@ -45,6 +45,8 @@ pub struct Inspector {
     pub cluster: Cluster,
     /// The DHCP service of this node.
     pub dhcp: dhcp::Server,
+    /// Its DNS service.
+    pub dns: crate::dns::Server,
     /// The data directory of this node.
     pub data_dir: PathBuf,
     /// How this node was started.
@@ -71,6 +73,7 @@ impl Inspector {
             }),
             certificate_days: end.map(|end| days(now, end)),
             links,
+            dns_problems: self.dns.problems(),
             host: match host {
                 Ok(host) => self.with_artifacts(host.unwrap_or_default()),
                 Err(_) => Host {

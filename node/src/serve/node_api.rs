@@ -8,6 +8,7 @@ use muster_raft::{Answerer, Cluster, Error};
 use muster_storage::command::DhcpClient;
 use muster_storage::{NodeId, Timestamp};
 use muster_types::cluster::{Diagnosis, NodeFacts, ServiceAddress};
+use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
 use muster_types::values::Fields;
 use serde_json::Value;
@@ -80,6 +81,10 @@ impl Node for NodeApi {
 
     fn explain<'a>(&'a self, about: About, clients: Vec<DhcpClient>) -> BoxFuture<'a, DhcpStory> {
         Box::pin(async move { self.inspector.dhcp.explain(about, &clients).await })
+    }
+
+    fn compare<'a>(&'a self, exchanges: &'a [Exchange]) -> BoxFuture<'a, Vec<ComparedClient>> {
+        Box::pin(crate::dhcp::compare::compare(&self.cluster, exchanges))
     }
 
     fn diagnose(&self, probe: bool) -> BoxFuture<'_, Diagnosis> {

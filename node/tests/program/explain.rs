@@ -187,7 +187,10 @@ impl Sample<'_> {
             let path = format!("{path}.{name}");
             let text = explain(&path);
             self.check_absent(name, &text, schema);
-            self.check_present(&path, name, &text, &schema["properties"][name]);
+            // Only the classes of a subnet can have pools.
+            if path != "settings.dhcp.classes.pools" {
+                self.check_present(&path, name, &text, &schema["properties"][name]);
+            }
         }
     }
 

@@ -161,6 +161,16 @@ fn an_export_rebuilds_the_site_on_an_empty_cluster() {
 }
 
 #[test]
+fn an_edit_removes_a_field_that_a_put_would_keep() {
+    let (user, _site) = logged_in();
+    user.done("machines patch a-1 -p {\"next_server\":\"muster\"}");
+    let mut edit = user.command("machines edit a-1");
+    let edit = edit.env("EDITOR", "sed -i /^next_server/d").output();
+    assert!(edit.unwrap().status.success());
+    assert!(!user.done("machines get a-1").contains("next_server"));
+}
+
+#[test]
 fn an_edit_keeps_what_was_typed_and_what_others_wrote() {
     let (user, _site) = logged_in();
     user.done("machines label a-1 rack=r1");

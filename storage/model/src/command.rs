@@ -2,10 +2,12 @@
 
 mod jobs;
 mod machines;
+mod old_lease;
 mod outcome;
 
 pub use jobs::{Admission, JobCommand, JobOrder, Steering, StepReport};
 pub use machines::{Claimant, DiscoveryCommand, PowerCommand};
+pub use old_lease::OldLease;
 pub use outcome::{Effect, Outcome, Rejection, TokenUse};
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -410,6 +412,13 @@ pub enum Command {
     Discovery(Box<DiscoveryCommand>),
     /// A write about a job or an agent.
     Job(Box<JobCommand>),
+    /// Takes over leases of another DHCP server. Leaves out those that would take an address from a client of this cluster.
+    ImportLeases {
+        /// The node that got them.
+        node: NodeId,
+        /// At most [`OldLease::AT_ONCE_MAX`].
+        leases: Vec<OldLease>,
+    },
 }
 
 impl From<JobCommand> for Command {

@@ -29,6 +29,7 @@ mod template;
 mod user;
 mod webhook;
 mod workflow;
+mod zone;
 
 pub use artifact::Artifact;
 pub use bootenv::{Bootenv, LOCAL, RenderedFile};
@@ -45,13 +46,14 @@ pub use reference::Reference;
 pub use reservation::Reservation;
 pub use role::Role;
 pub use secrets::{HIDDEN, Params, ParamsMut, SecretField};
-pub use settings::{ArtifactSettings, JournalSettings, Settings, Syslog};
+pub use settings::{ArtifactSettings, JournalSettings, Settings, SiteDhcp, Syslog};
 pub use subnet::{ConflictDetection, Match, Subnet, SubnetMode};
 pub use task::{Environment, Task};
 pub use template::Template;
 pub use user::{Identity, User};
 pub use webhook::{Webhook, WebhookFormat};
 pub use workflow::{Workflow, WorkflowStep};
+pub use zone::{RecordType, RecordValue, Zone, ZoneRecord};
 
 use std::fmt;
 use std::str::FromStr;
@@ -363,6 +365,7 @@ kinds! {
     Workflow(Workflow),
     DiscoveryRule(Box<DiscoveryRule>),
     Expected(Expected),
+    Zone(Zone),
 }
 
 impl ObjectKind {

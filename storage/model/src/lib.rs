@@ -23,9 +23,9 @@ pub use kinds::{
     Artifact, ArtifactSettings, BootFiles, Bootenv, Certificate, ConflictDetection, Content,
     DiscoveryRule, Environment, Expected, HIDDEN, HardwareMatch, Identity, JournalSettings, Kind,
     LOCAL, Listed, Machine, Match, Medium, Object, ObjectKind, Param, Params, ParamsMut, Profile,
-    Provider, Reference, RenderedFile, Reservation, Role, SecretField, Settings, Subnet,
-    SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook, WebhookFormat, Workflow,
-    WorkflowStep, schema_of,
+    Provider, RecordType, RecordValue, Reference, RenderedFile, Reservation, Role, SecretField,
+    Settings, SiteDhcp, Subnet, SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook,
+    WebhookFormat, Workflow, WorkflowStep, Zone, ZoneRecord, schema_of,
 };
 pub use records::{
     AgentProcess, Agents, Alert, Applied, AppliedBootenv, AppliedField, AppliedFields, Attempt,
@@ -38,9 +38,11 @@ pub use records::{
     Served, Session, SetName, Sighting, Start, Status, Step, StepOutcome, StepResult, Tally,
     Timeline, Token, Trouble, Turn, UnderWay, Verdict, Work, printable, real_serial, real_uuid,
 };
+pub use rules::is_host_name;
 pub use state::State;
 pub use values::{
-    Arch, BadLoader, BadLoaders, BadMac, BadPool, BadSha256, Bmc, BmcAddress, BmcHost, BmcProtocol,
-    Class, Condition, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Mac, NodeId, Octets, Platform,
-    Pool, Revision, Sha256, TextOctets, Timestamp, UnknownArch,
+    Arch, BadLoader, BadLoaders, BadMac, BadMacPattern, BadPool, BadSha256, Bmc, BmcAddress,
+    BmcHost, BmcProtocol, Class, Condition, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Mac,
+    MacPattern, NextServer, NodeId, Octets, Platform, Pool, Revision, Sha256, TextOctets,
+    Timestamp, UnknownArch,
 };

@@ -119,3 +119,22 @@ pub fn check_timeout(field: &str, secs: Option<u32>) -> Result<(), Rejection> {
         )),
     }
 }
+
+/// Whether a name is a valid host name (RFC 952, RFC 1123): parts between dots, each with 1 to 63 letters,
+/// digits, and hyphens that are not at its ends. Underscores are not part of the standard, but they are
+/// common and clients accept them. An IP address is not a host name.
+pub fn is_host_name(name: &str) -> bool {
+    let inner = |octet: &u8| octet.is_ascii_alphanumeric() || matches!(octet, b'-' | b'_');
+    let part = |part: &str| {
+        let octets = part.as_bytes();
+        let ends = [octets.first(), octets.last()];
+        octets.len() <= 63
+            && octets.iter().all(inner)
+            && ends
+                .iter()
+                .all(|end| end.is_some_and(u8::is_ascii_alphanumeric))
+    };
+    let digits = |part: &str| part.bytes().all(|octet| octet.is_ascii_digit());
+    let address = name.contains('.') && name.split('.').all(digits);
+    name.len() <= 253 && name.split('.').all(part) && !address
+}

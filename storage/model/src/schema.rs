@@ -13,7 +13,7 @@
 //! 3. The cluster remembers which fields each set applied to an object. A machine cannot be deleted while an address is
 //!    reserved for it. Steps of boots are events.
 //! 4. Roles, named tokens, providers, certificates, webhooks and the journal.
-//! 5. Power, discovery, jobs, and setting the time back.
+//! 5. Power, discovery, jobs, setting the time back, imported leases, zones, and DHCP options of reservations and the site.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

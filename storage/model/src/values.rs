@@ -6,6 +6,8 @@ mod bmc;
 mod class;
 mod ids;
 mod loaders;
+mod mac_pattern;
+mod next_server;
 mod pool;
 
 pub use arch::{Arch, UnknownArch};
@@ -13,4 +15,6 @@ pub use bmc::{Bmc, BmcAddress, BmcHost, BmcProtocol};
 pub use class::{Class, Condition};
 pub use ids::{BadMac, BadSha256, Mac, NodeId, Octets, Revision, Sha256, TextOctets, Timestamp};
 pub use loaders::{BadLoader, BadLoaders, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Platform};
+pub use mac_pattern::{BadMacPattern, MacPattern};
+pub use next_server::NextServer;
 pub use pool::{BadPool, Pool};

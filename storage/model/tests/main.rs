@@ -12,6 +12,7 @@ mod golden;
 mod identity;
 mod installs;
 mod labels;
+mod lease_import;
 mod leases;
 mod machines;
 mod members;

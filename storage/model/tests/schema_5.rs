@@ -8,7 +8,7 @@ use muster_model::{
 use crate::lease_world::{World, ip};
 use crate::site::{Site, member};
 
-fn world(schema: u16) -> World {
+pub fn world(schema: u16) -> World {
     let mut world = World::new(10);
     world.state = Site::founded(member(1, schema), 1).state;
     world

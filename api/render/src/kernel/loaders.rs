@@ -7,7 +7,7 @@ use muster_storage::model::{Bootenv, Machine, Sha256, Subnet};
 
 use super::{Language, Line, loaded};
 use crate::machine_token::as_long;
-use crate::options;
+use muster_input::options;
 
 /// What decides whether a machine is held because of its kernel arguments.
 #[derive(Debug)]
@@ -44,14 +44,16 @@ impl Loaders {
 /// Whether the machine may get a loader other than iPXE, because somebody chose one: for the machine, or on the
 /// subnets where it has been. If it was on none, all subnets count.
 fn may_have_another_loader(state: &State, machine: &Machine) -> bool {
-    let sends =
-        |subnet: &Subnet| !subnet.loaders.is_empty() || options::subnet_names_boot_file(subnet);
+    let sends = |subnet: &Subnet| {
+        !subnet.loaders.is_empty()
+            || !machine.boots_from_muster() && options::subnet_names_boot_file(state, subnet)
+    };
     let mut macs = machine.macs.iter();
     let leased = state.bound_leases(machine).map(|lease| lease.address);
     let own = leased.chain(state.kept_for(machine));
     let mut own = own.filter_map(|it| state.subnet_with(&[it], it)).peekable();
     let mut subnets = state.all::<Subnet>();
-    options::names_boot_file(&machine.options)
+    options::machine_names_boot_file(state, machine)
         || macs.any(|mac| !state.chosen_loaders(*mac, None).is_empty())
         || match own.peek() {
             Some(_) => own.any(sends),

@@ -18,7 +18,7 @@ use super::context::MEDIUM;
 use super::{Job, NodeView, Problem, RenderContext, Sources};
 use crate::kernel::Loaders;
 use crate::machine_token;
-use crate::options::{code_of, is_template};
+use muster_input::options::{code_of, is_template};
 
 /// How long the trial of a write may take.
 const BUDGET: Duration = Duration::from_millis(1500);

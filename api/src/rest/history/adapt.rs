@@ -1,6 +1,6 @@
 //! Turns an earlier version of an object into what is written now. Secrets and installs do not go back in time.
 
-use muster_input::PASSWORD_HASH;
+use muster_input::{PASSWORD_HASH, keep_nothing};
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, LOCAL, Listed as _, Machine, Object, Param};
 use muster_types::Problem;
@@ -54,6 +54,9 @@ pub fn adapt(
     });
     let mut fields = object.fields();
     fields.remove(PASSWORD_HASH);
+    if let Some(present) = present {
+        keep_nothing(object.kind(), &present.fields(), &mut fields);
+    }
     Ok(Adapted {
         document: fields.into(),
         warnings,

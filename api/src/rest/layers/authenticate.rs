@@ -56,7 +56,8 @@ fn without_token(path: &str) -> &str {
 fn writes(method: &Method, path: &str) -> bool {
     let only_shows = |path: &str| {
         path.starts_with(DRY_RUN)
-            || method == Method::POST && (path == "/apply/preview" || path.ends_with("/render"))
+            || method == Method::POST
+                && (matches!(path, "/apply/preview" | "/dhcp/compare") || path.ends_with("/render"))
     };
     !method.is_safe() && !path.strip_prefix(ROOT).is_none_or(only_shows)
 }

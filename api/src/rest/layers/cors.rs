@@ -74,7 +74,7 @@ fn is_allowed(state: &State, origin: &str) -> bool {
         })
     });
     // Browsers write an origin in lower case, and without its default port.
-    own.chain(state.settings().browser_origins)
+    own.chain(state.settings().browser_origins.clone())
         .filter_map(|allowed| Url::parse(&allowed).ok())
         .any(|allowed| allowed.origin().ascii_serialization() == origin)
 }

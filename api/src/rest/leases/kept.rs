@@ -14,7 +14,10 @@ pub(super) fn of(
     let lease = &record.object;
     let why = match lease.state {
         _ if lease.free => return None,
-        LeaseState::Bound | LeaseState::Expired => return None,
+        LeaseState::Bound => return None,
+        LeaseState::Expired => {
+            vec!["another server gave it to a client that also has a later lease".to_owned()]
+        }
         LeaseState::Declined => vec!["another device was found to use the address".to_owned()],
         LeaseState::Released => returned(state, record, vouched),
     };

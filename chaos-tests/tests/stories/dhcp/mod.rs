@@ -8,6 +8,7 @@ mod lease_history;
 mod load_tool;
 mod mass_start;
 mod minority;
+mod old_server;
 mod protocol;
 mod race;
 mod real_clients;

@@ -70,7 +70,23 @@ pub fn secret(path: &Path) -> Result<String, Error> {
 /// A text from a file or standard input.
 pub fn text(path: &Path) -> Result<String, Error> {
     let bytes = bytes(path, BODY_MAX)?;
-    let text = read::text(&bytes).map_err(|fault| {
+    decoded(path, &bytes)
+}
+
+/// A text that another server reads or writes. Its comments and host names may be in any encoding.
+pub fn any_text(path: &Path, limit: usize) -> Result<String, Error> {
+    let bytes = bytes(path, limit)?;
+    decoded(path, &bytes).or_else(|error| match bytes.contains(&0) {
+        true => Err(error),
+        false => Ok(String::from_iter(bytes.utf8_chunks().flat_map(|it| {
+            let latin_1 = it.invalid().iter().copied().map(char::from);
+            it.valid().chars().chain(latin_1)
+        }))),
+    })
+}
+
+fn decoded(path: &Path, bytes: &[u8]) -> Result<String, Error> {
+    let text = read::text(bytes).map_err(|fault| {
         Error::Usage(format!("{}:{}: {}", name(path), fault.line, fault.problem))
     })?;
     Ok(text.into_owned())

@@ -140,6 +140,7 @@ impl Session<'_> {
                     .body(&PatchBody(merged.into()))
                     .cast()
             } else {
+                muster_input::keep_nothing(kind, &self.base, &mut merged);
                 Call::to(&PUT_OBJECT, &path).body(&ObjectBody(merged.into()))
             };
             let answer = match context

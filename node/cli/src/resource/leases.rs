@@ -1,5 +1,8 @@
 //! `muster leases`, with `why`, which explains them, and `at`, which looks back.
 
+mod export;
+mod import;
+
 use std::net::Ipv4Addr;
 
 use clap::Subcommand;
@@ -14,6 +17,8 @@ use super::Look;
 use crate::audit::moment;
 use crate::output::{plain, shown, table};
 use crate::{Context, Error};
+use export::ExportOptions;
+use import::ImportOptions;
 
 /// What can be done with leases.
 #[derive(Debug, Subcommand)]
@@ -41,12 +46,23 @@ pub enum LeaseVerb {
         /// IPv4 address.
         address: String,
     },
+    /// Take over the leases of ISC dhcpd, Kea or dnsmasq.
+    ///
+    /// You can repeat this at any time, also while Muster serves. No client loses an address that Muster has given to
+    /// it. The exit code is 6 if a lease was left out, or a part of a file could not be read.
+    Import(ImportOptions),
+    /// Print the leases as a lease file of ISC dhcpd, Kea or dnsmasq.
+    ///
+    /// Each lease has its committed end. Switch the subnets off first, so that Muster gives no more leases.
+    Export(ExportOptions),
 }
 
 /// A verb on leases.
 pub async fn run(context: &Context, verb: LeaseVerb) -> Result<(), Error> {
     match verb {
         LeaseVerb::Look(verb) => super::look(context, "leases", verb).await,
+        LeaseVerb::Import(options) => import::run(context, &options).await,
+        LeaseVerb::Export(options) => export::run(context, &options).await,
         LeaseVerb::At { time, address } => at(context, [time, vec![address]].concat()).await,
         LeaseVerb::Why { key } => {
             let ask = |key: &str| {

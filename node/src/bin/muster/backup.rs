@@ -79,7 +79,7 @@ fn removals_of_receivers(state: &State) -> Vec<Command> {
         kind: ObjectKind::Webhook,
         key: it.name.clone(),
     });
-    let mut settings = state.settings();
+    let mut settings = state.settings().clone();
     let syslog = settings.syslog.take().map(|_| Command::Put {
         object: Object::Settings(settings),
         mode: PutMode::Apply,

@@ -3,8 +3,9 @@
 use std::io;
 use std::net::IpAddr;
 
+use muster_input::options;
 use muster_raft::Placement;
-use muster_render::{options, template};
+use muster_render::template;
 use muster_storage::State;
 use muster_storage::model::{LocalBoot, Mac, Platform};
 use muster_storage::state::{BootClient, BootTarget};
@@ -219,8 +220,9 @@ fn sends_ipxe_elsewhere(state: &State, mac: Option<Mac>, address: IpAddr) -> boo
         loaders.any(|loader| !loader.restarts_ipxe())
     });
     by_loader
-        || machine.is_some_and(|machine| options::names_boot_file(&machine.options))
-        || subnet.is_some_and(options::subnet_names_boot_file)
+        || machine.is_some_and(|machine| options::machine_names_boot_file(state, machine))
+        || !machine.is_some_and(|it| it.boots_from_muster())
+            && subnet.is_some_and(|it| options::subnet_names_boot_file(state, it))
 }
 
 /// The builds of iPXE that were chosen for the client, its subnet or all machines. The iPXE of a client loads the

@@ -23,7 +23,14 @@ impl Case<'_> {
     pub(super) fn confirmable(&self, address: Ipv4Addr) -> Confirmable<'_> {
         let client = &self.request.client;
         let found = if self.view.quorum {
-            self.state.confirmable(client, address, self.now)
+            // DNS takes the name of a client from its lease.
+            let is_renamed = |lease: &Lease| {
+                client.hostname.is_some()
+                    && client.hostname != lease.hostname
+                    && self.state.serves_dns()
+            };
+            let found = self.state.confirmable(client, address, self.now);
+            found.filter(|(lease, _)| !is_renamed(lease))
         } else {
             let left = self
                 .state

@@ -7,6 +7,8 @@ pub enum Reason {
     UnknownSubnet,
     /// The subnet's mode is `off`.
     Off,
+    /// A class of the client has `ignore`.
+    Ignored,
     /// This node has no registered address on the client's link.
     NoIdentifier,
     /// No address is free for the client.
@@ -56,6 +58,7 @@ impl Reason {
         match self {
             Self::UnknownSubnet => "unknown_subnet",
             Self::Off => "subnet_off",
+            Self::Ignored => "ignored",
             Self::NoIdentifier => "no_identifier",
             Self::NoAddress | Self::NoReservation => "no_address",
             Self::ForeignServer => "foreign_server",
@@ -85,6 +88,7 @@ impl Reason {
                 "no subnet contains the client's network; create one, or check the relay's address"
             }
             Self::Off => "the subnet's mode is `off`",
+            Self::Ignored => "the client is in a class that has `ignore`",
             Self::NoIdentifier => "this node has no address in the client's network",
             Self::NoAddress => "no address is free for this client; add a pool to the subnet",
             Self::NoReservation => {

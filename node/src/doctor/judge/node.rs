@@ -26,6 +26,15 @@ pub fn findings(node: &Node) -> Vec<Finding> {
     findings.extend(loaders::findings(&node.host));
     findings.extend(files(&node.host));
     findings.extend(links(node));
+    findings.extend(node.dns_problems.iter().map(|problem| {
+        found(
+            Severity::Warning,
+            "dns",
+            format!("cannot serve DNS at {problem}"),
+            "clients that ask this address get no answer from Muster",
+            "stop the program that has the port (`ss -lnp sport 53`), and run the node with CAP_NET_BIND_SERVICE",
+        )
+    }));
     for finding in &mut findings {
         finding.node = Some(node.name.clone()).filter(|name| !name.is_empty());
     }

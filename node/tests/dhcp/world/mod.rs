@@ -10,7 +10,8 @@ use muster_node::dhcp::reply::Reply;
 use muster_node::dhcp::request::{Arrival, Malformed, Request};
 use muster_storage::command::{Founding, PutMode};
 use muster_storage::model::{
-    Lease, Machine, Member, NodeId, Object, Octets, Reservation, Settings, Sha256, Subnet,
+    Lease, Machine, Member, NodeId, Object, ObjectKind, Octets, Reservation, Settings, Sha256,
+    Subnet,
 };
 use muster_storage::state::Claim;
 use muster_storage::{
@@ -63,7 +64,7 @@ pub fn subnet() -> Subnet {
     .unwrap()
 }
 
-fn member(name: &str, address: Ipv4Addr) -> Member {
+fn member(name: &str, address: Ipv4Addr, max_schema: u16) -> Member {
     Member {
         id: NodeId(0),
         name: name.to_owned(),
@@ -73,7 +74,7 @@ fn member(name: &str, address: Ipv4Addr) -> Member {
         boot_port: 8091,
         version: "0".to_owned(),
         min_schema: 1,
-        max_schema: 1,
+        max_schema,
         key_hash: Sha256([0; 32]),
         identifiers: vec![address],
         macs: Vec::new(),
@@ -88,6 +89,40 @@ impl World {
 
     /// The subnet `lab`, changed.
     pub fn with(change: impl FnOnce(&mut Subnet)) -> Self {
+        Self::with_schema(1, change)
+    }
+
+    /// A cluster with the newest schema, the subnet `lab`, and the objects of a YAML list.
+    pub fn of(objects: &str) -> Self {
+        let mut world = Self::with_schema(muster_storage::model::schema::CURRENT, |_| {});
+        world.write(objects);
+        world
+    }
+
+    /// Writes the objects of a YAML list.
+    pub fn write(&mut self, objects: &str) {
+        for mut fields in
+            serde_yaml_ng::from_str::<Vec<serde_json::Map<String, serde_json::Value>>>(objects)
+                .unwrap()
+        {
+            let kind: ObjectKind = fields
+                .remove("kind")
+                .unwrap()
+                .as_str()
+                .unwrap()
+                .parse()
+                .unwrap();
+            if kind == ObjectKind::Machine {
+                fields.insert(
+                    "uuid".into(),
+                    uuid::Uuid::from_u128(self.index.into()).to_string().into(),
+                );
+            }
+            self.put(kind.read(serde_json::Value::Object(fields)).unwrap());
+        }
+    }
+
+    fn with_schema(schema: u16, change: impl FnOnce(&mut Subnet)) -> Self {
         let mut world = Self {
             state: State::default(),
             now: START,
@@ -112,11 +147,11 @@ impl World {
             ca_key_sealed: Octets::default(),
             keyring: Vec::new(),
             admin_password_hash: String::new(),
-            member: member("a", NODE),
+            member: member("a", NODE, schema),
         })));
         world.node = world.state.member_named("a").unwrap().id;
         world.apply(Command::AddMember {
-            member: Box::new(member("b", PEER)),
+            member: Box::new(member("b", PEER, schema)),
             token: None,
         });
         let mut lab = subnet();
@@ -188,7 +223,7 @@ impl World {
     }
 
     pub fn settings(&mut self, change: impl FnOnce(&mut Settings)) {
-        let mut settings = self.state.settings();
+        let mut settings = self.state.settings().clone();
         change(&mut settings);
         self.put(Object::Settings(settings));
     }

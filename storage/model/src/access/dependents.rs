@@ -69,7 +69,11 @@ impl<'a> Dependents<'a> {
                     continue;
                 }
                 Object::Profile(it) if it.name == GLOBAL => return None,
-                Object::Param(_) | Object::Content(_) | Object::Settings(_) | Object::Subnet(_) => {
+                Object::Param(_)
+                | Object::Content(_)
+                | Object::Settings(_)
+                | Object::Subnet(_)
+                | Object::Reservation(_) => {
                     return None;
                 }
                 Object::Medium(it) => (ObjectKind::Medium, it.system.clone().unwrap_or_default()),

@@ -204,7 +204,8 @@ impl Rule {
                 ObjectKind::DiscoveryRule
                 | ObjectKind::Expected
                 | ObjectKind::Task
-                | ObjectKind::Workflow,
+                | ObjectKind::Workflow
+                | ObjectKind::Zone,
             )) => schema >= 5,
             other => other.is_some() || word == "*",
         };

@@ -150,6 +150,9 @@ impl<'a> Check<'a> {
                 _ => Ok(()),
             },
             Command::ExpectLock { machine, .. } => self.machine(*machine).map(drop),
+            Command::ImportLeases { .. } => {
+                rights.require(Verb::Write, &Target::all(Scope::Leases))
+            }
             Command::EndLease { address } => {
                 rights.require(Verb::Delete, &Target::any(Scope::Leases))?;
                 let lease = state

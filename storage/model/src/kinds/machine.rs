@@ -10,7 +10,7 @@ use crate::command::Rejection;
 use crate::records::Sealed;
 use crate::rules::{against_labels, check_name, invalid};
 use crate::state::State;
-use crate::values::{Bmc, Loaders, LocalBoot, Mac};
+use crate::values::{Bmc, Loaders, LocalBoot, Mac, NextServer};
 
 /// A server that Muster provisions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -68,9 +68,19 @@ pub struct Machine {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [Machine::bmc_example()]))]
     pub bmc: Option<Box<Bmc>>,
+    /// The server from which it loads its boot file. With `muster` it boots from this cluster, whatever boot server and
+    /// file its reservation, classes and subnet name. A PUT that leaves this out keeps it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["muster"]))]
+    pub next_server: Option<NextServer>,
 }
 
 impl Machine {
+    /// Whether it has `next_server: muster`.
+    pub fn boots_from_muster(&self) -> bool {
+        self.next_server == Some(NextServer::Muster)
+    }
+
     /// Says that it has no controller, and how to name one.
     pub fn lacks_bmc(&self) -> String {
         format!(
@@ -104,6 +114,7 @@ impl Default for Machine {
             local_boot: None,
             labels: BTreeMap::new(),
             bmc: None,
+            next_server: None,
         }
     }
 }

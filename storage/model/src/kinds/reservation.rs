@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use schemars::JsonSchema;
@@ -6,7 +7,7 @@ use uuid::Uuid;
 
 use super::{Kind, ObjectKind, Reference};
 use crate::command::Rejection;
-use crate::rules::invalid;
+use crate::rules::{invalid, is_host_name};
 use crate::state::State;
 use crate::values::{Mac, Octets, TextOctets, address};
 
@@ -49,6 +50,27 @@ pub struct Reservation {
     #[serde(default)]
     #[schemars(extend("examples" = ["switch-1"]))]
     pub remote_id: Option<TextOctets>,
+    /// The host name of the client (DHCP option 12), and its name in DNS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["leaf1"]))]
+    pub name: Option<String>,
+    /// Lease time in seconds. Default: that of its classes or its subnet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [86400]))]
+    pub lease_secs: Option<u32>,
+    /// DHCP options, by number or name. They override those of its classes and its subnet. Any client gets a boot file
+    /// (67) that is set here.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("examples" = [{"67": "leaf1.cfg"}]))]
+    pub options: BTreeMap<String, String>,
+    /// The server from which the client loads its boot file.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "address::maybe"
+    )]
+    #[schemars(extend("examples" = ["10.77.0.9"]))]
+    pub next_server: Option<Ipv4Addr>,
 }
 
 impl Default for Reservation {
@@ -62,6 +84,10 @@ impl Default for Reservation {
             uuid: None,
             circuit_id: None,
             remote_id: None,
+            name: None,
+            lease_secs: None,
+            options: BTreeMap::new(),
+            next_server: None,
         }
     }
 }
@@ -80,6 +106,7 @@ impl Kind for Reservation {
         "circuit_id",
         "remote_id",
         "available",
+        "name",
     ];
 
     fn key(&self) -> String {
@@ -108,6 +135,15 @@ impl Kind for Reservation {
                 "a reservation has exactly one of mac, client_id, machine, uuid, or circuit_id \
                  with or without remote_id",
             )];
+        }
+        if let Some(name) = self.name.as_ref().filter(|it| !is_host_name(it)) {
+            return vec![invalid(
+                "name",
+                &format!("`{name}` is not a host name; use letters, digits and `-`"),
+            )];
+        }
+        if self.lease_secs == Some(0) {
+            return vec![invalid("lease_secs", "must be at least 1")];
         }
         // What was written before there was this rule may be written again. It has no effect.
         let key = self.key();

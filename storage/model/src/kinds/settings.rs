@@ -1,18 +1,21 @@
+mod dhcp;
 mod journal;
 
+pub use dhcp::SiteDhcp;
 pub use journal::{JournalSettings, Syslog};
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use ipnet::{IpNet, Ipv4Net};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::bootenv::HOLD;
-use super::{Kind, Reference, Role};
+use super::{Kind, Reference, Role, Zone};
 use crate::command::Rejection;
 use crate::rules::{check_attempts, invalid, is_host};
 use crate::state::State;
+use crate::values::Class;
 
 /// The most names of a site, and the most balancers. Each connection is compared with them.
 const HOSTS_MAX: usize = 100;
@@ -103,6 +106,19 @@ pub struct Settings {
     )]
     #[schemars(with = "Option<Vec<String>>", extend("examples" = [["10.77.0.10/24"]]))]
     pub service_addresses: Option<Vec<Ipv4Net>>,
+    /// DHCP options and classes for all subnets. A PUT that leaves this out keeps it.
+    #[serde(default, skip_serializing_if = "SiteDhcp::is_empty")]
+    #[schemars(extend("examples" = [{"options": {"ntp-servers": "10.77.0.1"}}]))]
+    pub dhcp: SiteDhcp,
+    /// The DNS servers that nodes ask for names outside the zones, for clients in the subnets. A PUT that leaves this
+    /// out keeps it.
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        deserialize_with = "crate::values::address::addresses"
+    )]
+    #[schemars(extend("examples" = [["192.0.2.53"]]))]
+    pub dns_forwarders: Vec<Ipv4Addr>,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -253,6 +269,8 @@ impl Default for Settings {
             journal: JournalSettings::default(),
             syslog: None,
             service_addresses: None,
+            dhcp: SiteDhcp::default(),
+            dns_forwarders: Vec::new(),
         }
     }
 }
@@ -301,6 +319,14 @@ impl Kind for Settings {
             .chain(Reference::to_roles(self.default_roles.iter().flatten()))
     }
 
+    fn problems(&self, state: &State) -> Vec<String> {
+        let (classes, forwarders) = (
+            Class::missing_in(&self.dhcp.classes, &[]),
+            Zone::loops(state, &self.dns_forwarders),
+        );
+        [state.broken(self.references()), classes, forwarders].concat()
+    }
+
     fn against(&self, state: &State) -> Vec<Rejection> {
         let at_least_1 =
             |field: &str, value: u32| (value == 0).then(|| invalid(field, "must be at least 1"));
@@ -322,6 +348,11 @@ impl Kind for Settings {
             .flatten()
             .chain(wrong)
             .chain(self.against_access(state))
+            .chain(self.dhcp.against())
+            .chain(Zone::against_forwarders(
+                "dns_forwarders",
+                &self.dns_forwarders,
+            ))
             .chain(
                 state.against_service_addresses(
                     self.service_addresses.as_deref().unwrap_or_default(),

@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
@@ -103,6 +103,11 @@ pub struct Subnet {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub discovery: bool,
+    /// Whether all clients get `next_server` and options 66 and 67, as from other DHCP servers. Otherwise only firmware
+    /// and boot loaders get them, and clients that a class or a reservation names.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub boot_data_for_all: bool,
 }
 
 /// Which clients DHCP serves on a subnet.
@@ -183,17 +188,7 @@ impl Kind for Subnet {
             let why = format!("cidr {} overlaps subnet `{other}`", self.cidr);
             Rejection::Conflict(why)
         }));
-        let mut names = BTreeSet::new();
-        for class in &self.classes {
-            found.extend(check_name("classes.name", &class.name).err());
-            if !names.insert(&class.name) {
-                let problem = format!("two classes have the name `{}`", class.name);
-                found.push(invalid("classes", &problem));
-            }
-            if class.lease_secs == Some(0) {
-                found.push(invalid("classes.lease_secs", "must be at least 1"));
-            }
-        }
+        found.extend(Class::against_all("classes", &self.classes));
         if let Some(name) = &self.shared_network {
             found.extend(check_name("shared_network", name).err());
         }
@@ -206,7 +201,12 @@ impl Kind for Subnet {
 
     fn problems(&self, state: &State) -> Vec<String> {
         // A class that names a missing bootenv only matches no client.
-        state.broken(self.references().filter(|it| it.loader_of.is_some()))
+        let loaders = state.broken(self.references().filter(|it| it.loader_of.is_some()));
+        [
+            loaders,
+            Class::missing_in(&self.classes, &state.site_dhcp().classes),
+        ]
+        .concat()
     }
 }
 

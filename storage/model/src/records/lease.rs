@@ -81,7 +81,8 @@ impl Lease {
     }
 }
 
-/// The rule by which a client got its address (RFC 2131 §4.3.1, reservations first). A renewal does not change it.
+/// The rule by which a client got its address (RFC 2131 §4.3.1, reservations first). A renewal changes only
+/// `Imported`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LeaseRule {
@@ -93,6 +94,8 @@ pub enum LeaseRule {
     Pool,
     /// The address was free in the pools of the class with this name.
     ClassPool(String),
+    /// Another DHCP server gave it, and the client has not asked this cluster yet. Since schema 5.
+    Imported,
 }
 
 impl fmt::Display for LeaseRule {
@@ -102,6 +105,7 @@ impl fmt::Display for LeaseRule {
             Self::Previous => f.write_str("previous address"),
             Self::Pool => f.write_str("pool"),
             Self::ClassPool(class) => write!(f, "pool of class {class}"),
+            Self::Imported => f.write_str("imported"),
         }
     }
 }

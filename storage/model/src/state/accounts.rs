@@ -8,7 +8,7 @@ use crate::journal::{Proof, Receiver, Stream};
 use crate::schema;
 use crate::{
     Command, Listed as _, Machine, Object, ObjectKind, Record, Rejection, Role, Session, Settings,
-    Token, User, Webhook,
+    SiteDhcp, Token, User, Webhook,
 };
 
 impl State {
@@ -25,8 +25,10 @@ impl State {
             _ if !self.has_roles() => {}
             Object::User(user) => {
                 let known = self.user(&user.name);
-                let roles =
-                    known.map_or_else(|| self.settings().default_roles, |it| it.roles.clone());
+                let roles = known.map_or_else(
+                    || self.settings().default_roles.clone(),
+                    |it| it.roles.clone(),
+                );
                 // Programs that know no roles create no robots.
                 let roles = roles.filter(|_| known.is_some() || user.has_password());
                 user.disabled |= user.roles.is_none() && known.is_some_and(|it| it.disabled);
@@ -34,9 +36,15 @@ impl State {
                 user.identity = known.and_then(|it| it.identity.clone());
             }
             Object::Settings(settings) => {
-                let known = self.settings();
+                let known = self.settings().clone();
                 // Whoever has read these settings and knows schema 4 sends `default_roles` back.
-                if known.default_roles.is_some() && schema::needs(settings) < SCHEMA {
+                // The API puts back `dhcp` and `dns_forwarders` for everybody, so they do not tell.
+                let sent = Settings {
+                    dhcp: SiteDhcp::default(),
+                    dns_forwarders: Vec::new(),
+                    ..settings.clone()
+                };
+                if known.default_roles.is_some() && schema::needs(&sent) < SCHEMA {
                     (settings.site_names, settings.balancers) = (known.site_names, known.balancers);
                     (settings.journal, settings.syslog) = (known.journal, known.syslog);
                 }
@@ -66,7 +74,7 @@ impl State {
                 user.roles.get_or_insert_default();
             }
             Object::Settings(settings) => {
-                let known = self.settings();
+                let known = self.settings().clone();
                 settings.default_roles = settings
                     .default_roles
                     .take()
@@ -114,7 +122,7 @@ impl State {
         let settings = Settings {
             default_roles: roles,
             password_min_length: Some(1),
-            ..self.settings()
+            ..self.settings().clone()
         };
         self.write_object(context, Object::Settings(settings));
     }

@@ -131,6 +131,9 @@ impl State {
             Command::CorrectTime { to } => Ok(self.correct_time(context, *to)),
             Command::SetTimeBack { to } => Ok(self.set_time_back(context, *to)),
             Command::EndLease { address } => self.end_lease(context, *address),
+            Command::ImportLeases { node, leases } => {
+                Ok(self.import_leases(context, *node, leases))
+            }
             Command::AddMember { member, token } => self.add_member(context, member, *token),
             Command::UpdateMember(member) => self.update_member(context, member),
             Command::RemoveMember { node } => self.remove_member(context, *node),

@@ -9,7 +9,7 @@ impl State {
     /// Checks whether an artifact of this size can be stored at this path.
     pub fn check_artifact(&self, path: &str, size: u64) -> Result<(), Rejection> {
         check_name("path", path)?;
-        let limits = self.settings().artifacts;
+        let limits = &self.settings().artifacts;
         if size > limits.max_bytes {
             return Err(Rejection::TooLarge {
                 limit: limits.max_bytes,
@@ -30,7 +30,7 @@ impl State {
 
     /// The largest size that an artifact at this path can have now.
     pub fn artifact_room(&self, path: &str) -> u64 {
-        let limits = self.settings().artifacts;
+        let limits = &self.settings().artifacts;
         let (own, others) = self.artifact_bytes(path);
         let left = limits
             .quota_bytes

@@ -121,6 +121,10 @@ impl State {
                 _ => return None,
             },
             Command::Job(it) => return self.act_of_job_command(context, it),
+            Command::ImportLeases { .. } => Act {
+                detail: format!("{} changes", self.changes.len()),
+                ..context.act("imported", "lease", "")
+            },
             Command::EndLease { address } => {
                 let labels = self
                     .lease(*address)

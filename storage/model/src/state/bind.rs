@@ -79,7 +79,7 @@ impl State {
             node: bind.node,
             rule: match owed {
                 Some((_, Grant::Reservation)) => LeaseRule::Reservation,
-                _ => match (running, own) {
+                _ => match (running.filter(|it| it.rule != LeaseRule::Imported), own) {
                     (Some(running), _) => running.rule.clone(),
                     (None, Some(_)) => LeaseRule::Previous,
                     (None, None) => self.pool_rule(client, subnet),
@@ -166,7 +166,10 @@ impl State {
             let lease = record.object.clone();
             self.put(RowKey::Lease(address), None);
             self.changed(context, Action::Deleted, Subject::Lease(lease));
-        } else if record.object.state == LeaseState::Bound {
+        } else if record.object.state == LeaseState::Bound
+            // An import holds the earlier addresses of a client in this way.
+            || record.object.state == LeaseState::Expired && record.object.rule == LeaseRule::Imported
+        {
             self.give_back(context, address);
         }
         Ok(Effect::Ended(1))
@@ -392,7 +395,7 @@ impl State {
         self.write_lease(context, lease, record.created_at, Action::Updated);
     }
 
-    fn write_lease(
+    pub(super) fn write_lease(
         &mut self,
         context: Context<'_>,
         lease: Lease,

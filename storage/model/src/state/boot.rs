@@ -135,7 +135,7 @@ impl State {
                 format!("`discovery` of subnet `{}`", subnet.name),
             ),
             None => (
-                self.settings().unknown_bootenv,
+                self.settings().unknown_bootenv.clone(),
                 "setting `unknown_bootenv`".to_owned(),
             ),
         };

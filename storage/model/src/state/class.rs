@@ -1,77 +1,135 @@
 //! Finds the classes of a DHCP client, and what the client gets because of them.
 
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use uuid::Uuid;
 
 use super::table::State;
 use crate::command::DhcpClient;
-use crate::{Class, Condition, Lease, Machine, Octets, Subnet};
+use crate::{Class, Condition, Lease, Machine, NextServer, Octets, Reservation, SiteDhcp, Subnet};
 
 /// Sub-options of option 82 (RFC 3046 §2.0).
 const CIRCUIT_ID: u8 = 1;
 const REMOTE_ID: u8 = 2;
 
+/// Something that gives a client options and a boot server: its machine, its reservation, a class, its subnet or the site.
+#[derive(Clone, Copy, Debug)]
+pub struct Layer<'a> {
+    /// What it is.
+    pub source: LayerSource<'a>,
+    /// Its options.
+    pub options: &'a BTreeMap<String, String>,
+    /// Its boot server.
+    pub next_server: Option<Ipv4Addr>,
+}
+
+/// What a [`Layer`] is.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum LayerSource<'a> {
+    /// The client's machine.
+    Machine(&'a Machine),
+    /// Its reservation.
+    Reservation(&'a Reservation),
+    /// A class of the subnet or of the site.
+    Class(&'a Class),
+    /// The subnet.
+    Subnet,
+    /// The settings.
+    Site,
+}
+
 impl State {
-    /// The classes of `subnet` that match a client, in their order, each with its position.
+    /// The options and classes for all subnets.
+    pub fn site_dhcp(&self) -> &SiteDhcp {
+        &self.settings().dhcp
+    }
+
+    /// The classes of a client in the order in which they count: those of the subnet, each with its position, then those
+    /// of the site.
     pub fn classes_of<'a>(
         &'a self,
-        client: &'a DhcpClient,
+        client: &DhcpClient,
         subnet: &'a Subnet,
-    ) -> impl Iterator<Item = (usize, &'a Class)> {
-        let classes = subnet.classes.iter().enumerate();
-        classes.filter(move |(_, class)| self.meets(client, subnet, &class.condition))
+    ) -> Vec<(Option<usize>, &'a Class)> {
+        // Those of the site are decided first, because the others may name them.
+        let of_site = self.site_dhcp().classes.iter().map(|it| (None, it));
+        let of_subnet = subnet
+            .classes
+            .iter()
+            .enumerate()
+            .map(|(place, it)| (Some(place), it));
+        let mut found: Vec<(Option<usize>, &Class)> = Vec::new();
+        for (place, class) in of_site.chain(of_subnet) {
+            let is_in = |name: &String| found.iter().any(|(_, it)| it.name == *name);
+            let condition = &class.condition;
+            if fits(&condition.classes, is_in)
+                && !condition.not_classes.iter().any(is_in)
+                && self.meets(client, subnet, condition)
+            {
+                found.push((place, class));
+            }
+        }
+        found.sort_by_key(|(place, _)| place.is_none());
+        found
     }
 
     /// The class from whose pools a client gets new addresses. None means the pools of the subnet itself.
     pub(super) fn pool_class(&self, client: &DhcpClient, subnet: &Subnet) -> Option<usize> {
-        self.classes_of(client, subnet)
-            .find(|(_, class)| !class.pools.is_empty())
-            .map(|(place, _)| place)
+        let mut classes = self.classes_of(client, subnet).into_iter();
+        classes.find(|(_, class)| !class.pools.is_empty())?.0
     }
 
-    /// Whether any subnet in the client's network has classes.
+    /// Whether the site or any subnet in the client's network has classes.
     pub fn has_classes(&self, link: &[Ipv4Addr]) -> bool {
-        self.subnets_of_link(link)
-            .any(|subnet| !subnet.classes.is_empty())
+        !self.site_dhcp().classes.is_empty()
+            || self
+                .subnets_of_link(link)
+                .any(|subnet| !subnet.classes.is_empty())
     }
 
-    /// The DHCP options for a client: from the subnet, then from its classes, then from the machine. If an option
-    /// occurs several times, the last one counts.
-    pub fn options_of<'a>(
-        &'a self,
-        client: &'a DhcpClient,
-        subnet: &'a Subnet,
-    ) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let own = subnet.options.iter();
-        own.map(|(key, value)| (key.as_str(), value.as_str()))
-            .chain(self.special_options_of(client, subnet))
-    }
-
-    /// Like [`State::options_of`], but without the options that the subnet has for all clients.
-    pub fn special_options_of<'a>(
-        &'a self,
-        client: &'a DhcpClient,
-        subnet: &'a Subnet,
-    ) -> impl Iterator<Item = (&'a str, &'a str)> {
-        // Reversed, so that the first class counts if several have the same option.
-        let classes: Vec<&Class> = self.classes_of(client, subnet).map(|(_, it)| it).collect();
-        let classes = classes.into_iter().rev();
-        classes
-            .flat_map(|class| &class.options)
-            .chain(
-                self.machine_of(client)
-                    .into_iter()
-                    .flat_map(|machine| &machine.options),
-            )
-            .map(|(key, value)| (key.as_str(), value.as_str()))
-    }
-
-    /// The next server (`siaddr`) for a client: from the first class that has one, or from the subnet.
-    pub fn next_server_of(&self, client: &DhcpClient, subnet: &Subnet) -> Option<Ipv4Addr> {
+    /// Whether a class says that the client gets no answer.
+    pub fn ignores(&self, client: &DhcpClient, subnet: &Subnet) -> bool {
         self.classes_of(client, subnet)
-            .find_map(|(_, class)| class.next_server)
-            .or(subnet.next_server)
+            .iter()
+            .any(|(_, class)| class.ignore)
+    }
+
+    /// The reservation of a client in a subnet.
+    pub fn reservation_of(&self, client: &DhcpClient, subnet: &Subnet) -> Option<&Reservation> {
+        self.get(&self.reserved_for(client, subnet).next()?.to_string())
+    }
+
+    /// All that gives a client options and a boot server. The first that sets something counts.
+    pub fn layers_of<'a>(&'a self, client: &DhcpClient, subnet: &'a Subnet) -> Vec<Layer<'a>> {
+        let layer = |source, options, next_server| Layer {
+            source,
+            options,
+            next_server,
+        };
+        let machine = self.machine_of(client).map(|it| {
+            let next_server = match it.next_server {
+                Some(NextServer::At(address)) => Some(address),
+                Some(NextServer::Muster) | None => None,
+            };
+            layer(LayerSource::Machine(it), &it.options, next_server)
+        });
+        let reservation = self.reservation_of(client, subnet);
+        let classes = self.classes_of(client, subnet).into_iter();
+        machine
+            .into_iter()
+            .chain(
+                reservation
+                    .map(|it| layer(LayerSource::Reservation(it), &it.options, it.next_server)),
+            )
+            .chain(
+                classes.map(|(_, it)| layer(LayerSource::Class(it), &it.options, it.next_server)),
+            )
+            .chain([
+                layer(LayerSource::Subnet, &subnet.options, subnet.next_server),
+                layer(LayerSource::Site, &self.site_dhcp().options, None),
+            ])
+            .collect()
     }
 
     fn machine_of(&self, client: &DhcpClient) -> Option<&Machine> {
@@ -99,6 +157,12 @@ impl State {
                 self.agent_id(client, subnet, REMOTE_ID) == Some(wanted.0.as_slice())
             })
             && fits(&condition.bootenvs, |wanted| bootenv() == Some(wanted))
+            && fits(&condition.macs, |wanted| {
+                client.mac.is_some_and(|mac| wanted.fits(mac))
+            })
+            && condition
+                .reserved
+                .is_none_or(|wanted| wanted == self.reserved_for(client, subnet).next().is_some())
             && condition
                 .known
                 .is_none_or(|known| known == self.machine_of(client).is_some())

@@ -1,6 +1,7 @@
 //! Fixed addresses: those of the site's own nodes, routers and servers. DHCP clients do not get them, in whatever order
 //! the nodes, subnets and reservations were written. All of this since schema 3.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use smallvec::SmallVec;
 
 use super::table::State;
 use crate::command::DhcpClient;
-use crate::{Lease, LeaseState, Mac, Member, Record, Reservation, Subnet};
+use crate::{Class, Lease, LeaseState, Mac, Member, Record, Reservation, Subnet};
 
 /// Why an address is fixed.
 #[derive(Clone, Copy, Debug)]
@@ -97,7 +98,7 @@ impl State {
         let link = [subnet.cidr.network()];
         let router = self
             .subnets_of_link(&link)
-            .find(|subnet| routers(subnet).any(|router| router == address));
+            .find(|subnet| routers(subnet, self.schema()).any(|router| router == address));
         Some(match router {
             Some(subnet) => Fixed::Router(subnet),
             None => Fixed::Server(self.subnet_that_names(address).unwrap_or(subnet)),
@@ -113,6 +114,11 @@ impl State {
     pub fn node_with(&self, address: Ipv4Addr) -> Option<&Member> {
         let mut nodes = self.of_nodes();
         nodes.find_map(|(own, member)| (own == address).then_some(member))
+    }
+
+    /// Whether an address is that of a node, or a service address.
+    pub fn is_own_address(&self, address: Ipv4Addr) -> bool {
+        self.node_with(address).is_some() || self.is_service_address(address)
     }
 
     /// The addresses of all nodes, in all networks.
@@ -174,10 +180,14 @@ impl State {
     }
 }
 
-/// The DHCP options of a subnet and of its classes, by name.
-fn options(subnet: &Subnet) -> impl Iterator<Item = (&str, &str)> {
-    let classes = subnet.classes.iter().flat_map(|class| &class.options);
-    let all = subnet.options.iter().chain(classes);
+/// The DHCP options of a subnet or of the site, and of its classes, by name.
+fn options<'a>(
+    own: &'a BTreeMap<String, String>,
+    classes: &'a [Class],
+) -> impl Iterator<Item = (&'a str, &'a str)> {
+    let all = own
+        .iter()
+        .chain(classes.iter().flat_map(|class| &class.options));
     all.map(|(name, value)| (name.as_str(), value.as_str()))
 }
 
@@ -188,12 +198,15 @@ pub fn addresses_in(value: &str) -> impl Iterator<Item = Ipv4Addr> {
 }
 
 /// The routers of a subnet, from its field `routers` and from DHCP option 3.
-fn routers(subnet: &Subnet) -> impl Iterator<Item = Ipv4Addr> {
-    let is_router = |name: &str| {
+fn routers(subnet: &Subnet, schema: u16) -> impl Iterator<Item = Ipv4Addr> {
+    let is_router = move |name: &str| {
         let name = name.trim();
-        name.parse() == Ok(3_u8) || name.eq_ignore_ascii_case("router")
+        name.parse() == Ok(3_u8)
+            || name.eq_ignore_ascii_case("router")
+            || schema >= 5 && name.eq_ignore_ascii_case("routers")
     };
-    let options = options(subnet).filter(move |(name, _)| is_router(name));
+    let options =
+        options(&subnet.options, &subnet.classes).filter(move |(name, _)| is_router(name));
     let options = options.flat_map(|(_, value)| addresses_in(value));
     subnet.routers.iter().copied().chain(options)
 }
@@ -202,11 +215,18 @@ fn routers(subnet: &Subnet) -> impl Iterator<Item = Ipv4Addr> {
 /// that come from templates are not known here.
 pub(super) fn named(subnet: &Subnet) -> impl Iterator<Item = Ipv4Addr> {
     let lists = subnet.routers.iter().chain(&subnet.dns_servers);
-    let classes = subnet.classes.iter();
     lists
         .chain(&subnet.foreign_servers)
         .chain(&subnet.next_server)
-        .chain(classes.flat_map(|class| &class.next_server))
         .copied()
-        .chain(options(subnet).flat_map(|(_, value)| addresses_in(value)))
+        .chain(named_in(&subnet.options, &subnet.classes))
+}
+
+/// The addresses in options and classes.
+pub(super) fn named_in<'a>(
+    own: &'a BTreeMap<String, String>,
+    classes: &'a [Class],
+) -> impl Iterator<Item = Ipv4Addr> + 'a {
+    let servers = classes.iter().flat_map(|class| class.next_server);
+    servers.chain(options(own, classes).flat_map(|(_, value)| addresses_in(value)))
 }

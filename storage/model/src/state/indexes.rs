@@ -4,7 +4,9 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use super::State;
-use crate::{Expected, Lease, Listed as _, Mark, Object, ObjectKind, Record};
+use crate::{
+    ClientKey, Expected, Lease, LeaseState, Listed as _, Mark, Object, ObjectKind, Record,
+};
 
 impl State {
     pub(super) fn index_object(
@@ -55,6 +57,11 @@ impl State {
             };
             self.pools.set_subnet(key, subnet, &self.leases);
         }
+        if kind == ObjectKind::Settings {
+            let site = self.site_dhcp().clone();
+            self.pools.set_site(&site);
+        }
+        self.host_names.index_object(before, after);
         if kind == ObjectKind::Reservation {
             if let Some(Object::Reservation(reservation)) = before {
                 self.reservations.remove(reservation);
@@ -110,8 +117,22 @@ impl State {
                 }
             }
         }
+        let [before, after] = [&old, &new].map(|record| {
+            let lease = &record.as_ref()?.object;
+            let counts =
+                lease.state == LeaseState::Bound && matches!(lease.client, ClientKey::Id(_));
+            Some((lease.mac.filter(|_| counts)?, address))
+        });
+        if before != after {
+            update(&mut self.identified_by_mac, before, false);
+            update(&mut self.identified_by_mac, after, true);
+        }
         let free = new.as_ref().is_none_or(|record| record.object.free);
         self.pools.set_leased(address, !free);
+        self.host_names.index_lease(
+            old.as_ref().map(|it| &it.object),
+            new.as_ref().map(|it| &it.object),
+        );
         self.count_bound(old.as_deref(), new.as_deref());
         old
     }

@@ -155,7 +155,7 @@ impl State {
     /// The files that the settings no longer keep at this time. The file with the newest entry stays, because the next
     /// entry needs its digest.
     pub fn outdated_journal_files(&self, now: Timestamp) -> Vec<JournalFile> {
-        let limits = self.settings().journal;
+        let limits = &self.settings().journal;
         let counts_age = self.journal_respite(now).is_none();
         let mut outdated = Vec::new();
         for stream in Stream::ALL {

@@ -9,8 +9,8 @@ use super::pool::Networks;
 use super::table::State;
 use crate::command::{DhcpClient, Rejection};
 use crate::{
-    ClientKey, Lease, LeaseState, Mac, Machine, Match, Octets, Pool, Record, Subnet, SubnetMode,
-    Timestamp,
+    ClientKey, Lease, LeaseRule, LeaseState, Mac, Machine, Match, Octets, Pool, Record, Subnet,
+    SubnetMode, Timestamp,
 };
 
 /// The shortest lease that a client can ask for, in seconds. Shorter ones would cause too many writes.
@@ -216,6 +216,16 @@ impl State {
             .filter(|lease| lease.state == LeaseState::Bound)
     }
 
+    /// Its [bound leases](Self::bound_leases), and those that its cards have under a client identifier.
+    pub fn leases_on_cards<'a>(&'a self, machine: &'a Machine) -> impl Iterator<Item = &'a Lease> {
+        let others = machine.macs.iter().flat_map(|mac| {
+            let all = (*mac, Ipv4Addr::UNSPECIFIED)..=(*mac, Ipv4Addr::BROADCAST);
+            self.identified_by_mac.range(all)
+        });
+        let others = others.filter_map(|(_, address)| Some(&self.leases.get(address)?.object));
+        self.bound_leases(machine).chain(others)
+    }
+
     /// An address that is reserved for a MAC.
     pub fn reserved_for_mac(&self, mac: crate::Mac) -> Option<Ipv4Addr> {
         self.reservations.of_mac(mac).next()
@@ -327,7 +337,7 @@ impl State {
 
     /// The addresses in `subnet` that are reserved for the client. First those by machine, then by MAC, by client
     /// identifier, by the UUID of its firmware, and by the switch port.
-    fn reserved_for<'a>(
+    pub(super) fn reserved_for<'a>(
         &'a self,
         client: &'a DhcpClient,
         subnet: &'a Subnet,
@@ -462,10 +472,13 @@ impl State {
     /// the client asks for (option 51), within limits.
     pub fn promise(&self, client: &DhcpClient, subnet: &Subnet) -> u32 {
         let by_class = || {
-            let mut classes = self.classes_of(client, subnet);
+            let mut classes = self.classes_of(client, subnet).into_iter();
             classes.find_map(|(_, class)| class.lease_secs)
         };
-        let longest = by_class()
+        let longest = self
+            .reservation_of(client, subnet)
+            .and_then(|it| it.lease_secs)
+            .or_else(by_class)
             .or(subnet.lease_secs)
             .unwrap_or_else(|| self.settings().lease_secs);
         match client.lease_secs {
@@ -491,6 +504,8 @@ impl State {
             && lease.client == key
             && lease.state == LeaseState::Bound
             && lease.subnet == subnet.name
+            // A later import may give the address to another client, unless a write says that this one has asked.
+            && lease.rule != LeaseRule::Imported
             // These fields of the lease cannot change without a write.
             && lease.boots >= client.boots
             && (client.traits.uuid.is_none() || client.traits.uuid == lease.uuid);

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use ipnet::Ipv4Net;
 use smallvec::SmallVec;
 
-use super::fixed::named;
+use super::fixed::{named, named_in};
 use super::offer::Claim;
-use crate::{Lease, Mac, Octets, Pool, Record, Reservation, Subnet, TextOctets};
+use crate::{Lease, Mac, Octets, Pool, Record, Reservation, SiteDhcp, Subnet, TextOctets};
 use uuid::Uuid;
 
 /// The number of bits in a word of the bitmap.
@@ -22,8 +22,10 @@ pub(super) struct Pools {
     networks: BTreeMap<Ipv4Addr, Network>,
     /// The networks with the same `shared_network`, by this name.
     shared: BTreeMap<String, BTreeSet<Ipv4Addr>>,
-    /// The addresses of routers and servers that are listed in any subnet.
+    /// The addresses of routers and servers that are listed in any subnet or in the settings.
     named: BTreeSet<Ipv4Addr>,
+    /// Those of them that the settings list.
+    named_by_site: Vec<Ipv4Addr>,
     reserved: BTreeSet<Ipv4Addr>,
 }
 
@@ -293,10 +295,15 @@ impl Pools {
         self.index();
     }
 
+    pub fn set_site(&mut self, site: &SiteDhcp) {
+        self.named_by_site = named_in(&site.options, &site.classes).collect();
+        self.index();
+    }
+
     /// Rebuilds the lists that are used for all networks together.
     fn index(&mut self) {
         self.shared.clear();
-        self.named.clear();
+        self.named = self.named_by_site.iter().copied().collect();
         for (address, network) in &self.networks {
             self.named.extend(&network.named);
             if let Some(name) = &network.shared {

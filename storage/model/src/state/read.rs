@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use uuid::Uuid;
 
@@ -126,8 +126,9 @@ impl State {
     }
 
     /// The settings of the cluster, or the default settings if there are none.
-    pub fn settings(&self) -> Settings {
-        self.get(Settings::NAME).cloned().unwrap_or_default()
+    pub fn settings(&self) -> &Settings {
+        static DEFAULT: LazyLock<Settings> = LazyLock::new(Settings::default);
+        self.get(Settings::NAME).unwrap_or(&DEFAULT)
     }
 
     /// A machine by name, UUID or MAC, with its record.

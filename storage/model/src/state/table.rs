@@ -9,6 +9,7 @@ use smallvec::SmallVec;
 use uuid::Uuid;
 
 use super::discovery::DiscoveryTables;
+use super::host_names::HostNames;
 use super::jobs::JobTables;
 use super::journal::Journal;
 use super::pool::{Pools, Reservations};
@@ -61,6 +62,8 @@ pub struct State {
     pub(crate) machines_by_uuid: BTreeMap<Uuid, String>,
     /// The addresses that each client has or had, in order. Most clients have one.
     pub(super) leases_by_client: BTreeMap<ClientKey, SmallVec<[Ipv4Addr; 4]>>,
+    /// The bound leases whose clients are known by an identifier, by their MACs.
+    pub(super) identified_by_mac: BTreeSet<(Mac, Ipv4Addr)>,
     /// Addresses that are not free, in the order in which they become free (without the margin).
     pub(super) leases_due: BTreeSet<(Timestamp, Ipv4Addr)>,
     /// The number of bound leases in each subnet.
@@ -71,6 +74,7 @@ pub struct State {
     pub(super) boots_under_way: BTreeSet<(Timestamp, Uuid)>,
     pub(super) pools: Pools,
     pub(super) reservations: Reservations,
+    pub(super) host_names: HostNames,
     digest: Digest,
     // What the present entry has changed so far.
     pending: Vec<RowWrite>,

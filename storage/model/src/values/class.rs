@@ -1,19 +1,21 @@
-//! Classes: groups of clients of a subnet that get other settings.
+//! Classes: groups of clients that get other settings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Pool, TextOctets, address};
+use super::{MacPattern, Pool, TextOctets, address};
+use crate::command::Rejection;
+use crate::rules::{check_name, invalid};
 
-/// A group of clients of a subnet that get other settings. A client may be in several classes. If two of them have
+/// A group of clients that get other settings. A client may be in several classes. If two of them have
 /// the same setting, the first one counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Class {
-    /// Unique in its subnet.
+    /// Unique in its list.
     #[schemars(extend("examples" = ["firmware"]))]
     pub name: String,
     /// Which clients are in the class. A client has to meet every condition that is set here. If a condition is a list,
@@ -37,14 +39,65 @@ pub struct Class {
     #[serde(default, deserialize_with = "address::maybe")]
     #[schemars(extend("examples" = ["10.77.0.9"]))]
     pub next_server: Option<Ipv4Addr>,
+    /// Whether its clients get no answer at all.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub ignore: bool,
 }
 
 impl Class {
-    /// Whether it is for clients of a vendor class or a user class that it names.
+    /// Whether it is for clients of a vendor class or a user class that it names, or with MACs that it names.
     pub fn names_its_clients(&self) -> bool {
         let names =
             |patterns: &[String]| !patterns.is_empty() && patterns.iter().all(|it| it != "*");
-        names(&self.condition.vendor_classes) || names(&self.condition.user_classes)
+        names(&self.condition.vendor_classes)
+            || names(&self.condition.user_classes)
+            || !self.condition.macs.is_empty()
+    }
+
+    /// The reasons not to write a list of classes as this field.
+    pub(crate) fn against_all(field: &str, classes: &[Self]) -> Vec<Rejection> {
+        let (mut found, mut earlier) = (Vec::new(), BTreeSet::new());
+        let all = BTreeSet::from_iter(classes.iter().map(|it| &it.name));
+        for class in classes {
+            found.extend(check_name(&format!("{field}.name"), &class.name).err());
+            let later = class
+                .condition
+                .named_classes()
+                .filter(|it| all.contains(it) && !earlier.contains(it));
+            found.extend(later.map(|other| {
+                invalid(
+                    field,
+                    &format!(
+                        "class `{}` names `{other}`, which must stand before it",
+                        class.name
+                    ),
+                )
+            }));
+            if !earlier.insert(&class.name) {
+                found.push(invalid(
+                    field,
+                    &format!("two classes have the name `{}`", class.name),
+                ));
+            }
+            if class.lease_secs == Some(0) {
+                found.push(invalid(
+                    &format!("{field}.lease_secs"),
+                    "must be at least 1",
+                ));
+            }
+        }
+        found
+    }
+
+    /// The classes that a list names, and that neither it nor the site has. No client is in them.
+    pub(crate) fn missing_in(classes: &[Self], of_site: &[Self]) -> Vec<String> {
+        let all = BTreeSet::from_iter(classes.iter().chain(of_site).map(|it| &it.name));
+        let named = classes.iter().flat_map(|it| it.condition.named_classes());
+        named
+            .filter(|it| !all.contains(it))
+            .map(|it| format!("class `{it}` does not exist"))
+            .collect()
     }
 }
 
@@ -89,4 +142,26 @@ pub struct Condition {
     #[serde(default)]
     #[schemars(extend("examples" = [true]))]
     pub known: Option<bool>,
+    /// The MAC. A `*` stands for any byte, and at the end for all that follow.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["52:54:00:*"]]))]
+    pub macs: Vec<MacPattern>,
+    /// `true`: only clients that have a reservation in the subnet. `false`: only those that have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [false]))]
+    pub reserved: Option<bool>,
+    /// The client is in one of these classes. They are classes of the site, or stand before this one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["firmware", "boards"]]))]
+    pub classes: Vec<String>,
+    /// The client is in none of these classes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["ipxe"]]))]
+    pub not_classes: Vec<String>,
+}
+
+impl Condition {
+    fn named_classes(&self) -> impl Iterator<Item = &String> {
+        self.classes.iter().chain(&self.not_classes)
+    }
 }

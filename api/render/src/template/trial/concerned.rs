@@ -9,7 +9,7 @@ use muster_storage::state::GLOBAL;
 use serde_json::Value;
 
 use super::Overlay;
-use crate::options::is_template;
+use muster_input::options::is_template;
 
 /// Machines for which a write is tried out at most.
 const MACHINES_MAX: usize = 50;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use muster_render::options;
+use muster_input::options;
 use muster_render::template::trial::Tried;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};

@@ -5,7 +5,7 @@ use crate::access::dependents::Dependents;
 use crate::access::texts::{computed_names, rendered, template_names};
 use crate::access::{Rights, Scope, Target, Verb};
 use crate::command::PutMode;
-use crate::{Agents, Machine, Object, ObjectKind, Reference, Settings, State, Task};
+use crate::{Agents, Machine, Object, ObjectKind, Reference, Reservation, Settings, State, Task};
 
 impl Rights {
     /// Checks what a change of these fields of a stored object needs, besides the verb on the object itself.
@@ -87,6 +87,19 @@ impl Check<'_> {
                 )?;
             }
         }
+        if let Object::Reservation(reservation) = new {
+            self.boot_of(reservation)?;
+            // DNS would give the reserved address for the name of that machine.
+            let name = reservation
+                .name
+                .iter()
+                .filter(|_| old.is_none() || fields.iter().any(|it| it == "name"));
+            for machine in name.flat_map(|it| state.machines_named(it)) {
+                let seen = Some(Target::machine(machine)).filter(|it| rights.sees(it));
+                let target = seen.unwrap_or_else(|| Target::all(Scope::MACHINES));
+                rights.require(Verb::Write, &target.any_field())?;
+            }
+        }
         if let Object::Content(content) = new {
             content
                 .objects()
@@ -111,6 +124,23 @@ impl Check<'_> {
                 .account(Verb::Delete, object)
                 .and_then(|()| self.machines_of(object, &[])),
         }
+    }
+
+    /// The options and the boot server of a reservation decide what a machine boots, as its own options do.
+    fn boot_of(&self, reservation: &Reservation) -> Result<(), Denied> {
+        if reservation.options.is_empty() && reservation.next_server.is_none() {
+            return Ok(());
+        }
+        let machine = match (reservation.machine, reservation.mac) {
+            (Some(uuid), _) => self.state.machine_with_uuid(uuid),
+            (None, mac) => mac.and_then(|it| self.state.machine_with_mac(it)),
+        };
+        // Any other client may be a machine, or become one.
+        let machine = machine
+            .map(Target::machine)
+            .filter(|it| self.rights.sees(it));
+        let target = machine.unwrap_or_else(|| Target::all(Scope::MACHINES));
+        self.rights.require(Verb::Write, &target.field("options"))
     }
 
     fn labels(&self, machine: &Target<'_>, fields: &[String]) -> Result<(), Denied> {

@@ -1,14 +1,17 @@
-//! DHCP options as people write them in a subnet, by number or name. Values are encoded by the registered
+//! DHCP options as people write them, by number or name. Values are encoded by the registered
 //! type of the option (RFC 2132 and the IANA registry).
+
+mod names;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use std::sync::LazyLock;
 
 use dhcproto::Name;
-use dhcproto::v4::{DhcpOption, OptionCode};
-use dhcproto::{Encodable, Encoder};
-use muster_storage::model::{Loader, Object, Subnet};
+use dhcproto::v4::DhcpOption;
+use dhcproto::{Decodable, Decoder, Encodable, Encoder};
+pub use muster_model::is_host_name;
+use muster_model::{Loader, Machine, Object, Reservation, State, Subnet};
+pub use names::{is_of_isc_alone, name_of, number_of};
 
 /// The option with the name of the file that firmware loads.
 const BOOT_FILE: u8 = 67;
@@ -121,10 +124,7 @@ pub fn code_of(key: &str) -> Result<u8, BadOption> {
     let unknown = || BadOption::Unknown(key.to_owned());
     let code = match key.trim().parse::<u8>() {
         Ok(code) => code,
-        Err(_) => {
-            let wanted = plain(key);
-            NAMES.get(&wanted).copied().ok_or_else(unknown)?
-        }
+        Err(_) => number_of(key).ok_or_else(unknown)?,
     };
     match code {
         0 | 255 => Err(unknown()),
@@ -133,40 +133,41 @@ pub fn code_of(key: &str) -> Result<u8, BadOption> {
     }
 }
 
-/// Codes by plain name.
-static NAMES: LazyLock<BTreeMap<String, u8>> = LazyLock::new(|| {
-    let name = |code| plain(&format!("{:?}", OptionCode::from(code)));
-    // If two options have the same name, the lower code wins.
-    (1..=254).rev().map(|code| (name(code), code)).collect()
-});
-
-fn plain(name: &str) -> String {
-    name.chars()
-        .filter(char::is_ascii_alphanumeric)
-        .map(|c| c.to_ascii_lowercase())
-        .collect()
-}
-
 /// Whether options name a boot server (66) or a boot file (67).
 pub fn has_boot_data(options: &std::collections::BTreeMap<String, String>) -> bool {
     options
-        .keys()
-        .any(|key| matches!(code_of(key), Ok(66 | 67)))
+        .iter()
+        .any(|(key, value)| matches!(code_of(key), Ok(66 | 67)) && !value.is_empty())
 }
 
 /// Whether these options make iPXE load something other than the script of Muster.
-pub fn names_boot_file(options: &BTreeMap<String, String>) -> bool {
+fn names_boot_file(options: &BTreeMap<String, String>) -> bool {
     options
         .iter()
         .any(|(option, file)| code_of(option) == Ok(BOOT_FILE) && !Loader::is_ipxe(file))
 }
 
-/// Whether the options of a subnet, or of one of its classes, say what clients load.
-pub fn subnet_names_boot_file(subnet: &Subnet) -> bool {
-    let classes = subnet.classes.iter().map(|class| &class.options);
-    std::iter::once(&subnet.options)
+/// Whether the options of a subnet or of the site, or of one of their classes, say what clients load.
+pub fn subnet_names_boot_file(state: &State, subnet: &Subnet) -> bool {
+    let site = state.site_dhcp();
+    let classes = subnet
+        .classes
+        .iter()
+        .chain(&site.classes)
+        .map(|class| &class.options);
+    [&subnet.options, &site.options]
+        .into_iter()
         .chain(classes)
         .any(names_boot_file)
+}
+
+/// Whether the options of a machine, or of one of its reservations, say what it loads.
+pub fn machine_names_boot_file(state: &State, machine: &Machine) -> bool {
+    let mut kept = state
+        .kept_for(machine)
+        .filter_map(|it| state.get::<Reservation>(&it.to_string()));
+    names_boot_file(&machine.options)
+        || !machine.boots_from_muster() && kept.any(|it| names_boot_file(&it.options))
 }
 
 /// An option as people wrote it: the field that contains it, its name, its value.
@@ -174,14 +175,21 @@ pub type Written<'a> = (String, &'a str, &'a str);
 
 /// The options that people wrote into an object.
 pub fn written(object: &Object) -> Vec<Written<'_>> {
-    let (own, classes) = match object {
-        Object::Subnet(subnet) => (&subnet.options, subnet.classes.as_slice()),
-        Object::Machine(machine) => (&machine.options, &[][..]),
+    let (field, own, classes) = match object {
+        Object::Subnet(subnet) => ("", &subnet.options, subnet.classes.as_slice()),
+        Object::Settings(settings) => (
+            "dhcp.",
+            &settings.dhcp.options,
+            settings.dhcp.classes.as_slice(),
+        ),
+        Object::Machine(machine) => ("", &machine.options, &[][..]),
+        Object::Reservation(reservation) => ("", &reservation.options, &[][..]),
         _ => return Vec::new(),
     };
     let places = classes.iter().zip(0..);
-    let places = places.map(|(class, at)| (format!("classes[{at}].options"), &class.options));
-    std::iter::once(("options".to_owned(), own))
+    let places =
+        places.map(|(class, at)| (format!("{field}classes[{at}].options"), &class.options));
+    std::iter::once((format!("{field}options"), own))
         .chain(places)
         .flat_map(|(place, options)| {
             let each = options.iter();
@@ -229,6 +237,10 @@ fn may_mean_octets(text: &str) -> bool {
 /// Encodes a value. `0x…` gives the bytes as written, everything else is encoded by the type of the option.
 pub fn encode(code: u8, text: &str) -> Result<Vec<u8>, BadOption> {
     let text = text.trim();
+    // An empty value takes the option away.
+    if text.is_empty() {
+        return Ok(Vec::new());
+    }
     let bad = |wanted| BadOption::Value {
         code,
         value: text.to_owned(),
@@ -293,6 +305,78 @@ pub fn encode(code: u8, text: &str) -> Result<Vec<u8>, BadOption> {
     }
 }
 
+/// Whether an option has a list of addresses.
+pub fn has_addresses(code: u8) -> bool {
+    type_of(code) == Type::Addresses
+}
+
+/// Whether an option always has a text.
+pub fn has_text(code: u8) -> bool {
+    type_of(code) == Type::PlainText
+}
+
+/// A value as people would write it. [`encode`] makes the same bytes of it, but for the compression of domain names.
+pub fn decode(code: u8, bytes: &[u8]) -> String {
+    fn list<const N: usize, T: ToString>(
+        bytes: &[u8],
+        read: impl Fn([u8; N]) -> T,
+    ) -> Option<String> {
+        Some(Vec::from_iter(bytes.as_chunks().0.iter().map(|it| read(*it).to_string())).join(", "))
+    }
+    let text = match type_of(code) {
+        Type::Addresses => list(bytes, <Ipv4Addr as From<[u8; 4]>>::from),
+        Type::Bool => list(bytes, |[it]| it != 0),
+        Type::U8 => list(bytes, u8::from_be_bytes),
+        Type::U16 => list(bytes, u16::from_be_bytes),
+        Type::U32 => list(bytes, u32::from_be_bytes),
+        Type::I32 => list(bytes, i32::from_be_bytes),
+        Type::Domains => read_domains(bytes),
+        Type::Routes => read_routes(bytes),
+        Type::Vendors => None,
+        Type::Text | Type::Octets | Type::PlainText => String::from_utf8(bytes.to_vec())
+            .ok()
+            .filter(|it| !it.contains(char::is_control) && !is_template(it)),
+    };
+    let is_same = |text: &String| {
+        encode(code, text).is_ok_and(|it| it == bytes || type_of(code) == Type::Domains)
+    };
+    text.filter(is_same)
+        .unwrap_or_else(|| format!("0x{}", hex::encode(bytes)))
+}
+
+fn read_domains(bytes: &[u8]) -> Option<String> {
+    let parts = bytes
+        .chunks(255)
+        .flat_map(|it| [&[119, it.len() as u8], it].concat());
+    let DhcpOption::DomainSearch(names) =
+        DhcpOption::decode(&mut Decoder::new(&Vec::from_iter(parts))).ok()?
+    else {
+        return None;
+    };
+    let names = Vec::from_iter(
+        names
+            .iter()
+            .map(|it| it.to_ascii().trim_end_matches('.').to_owned()),
+    );
+    (!names.is_empty()).then(|| names.join(", "))
+}
+
+fn read_routes(mut bytes: &[u8]) -> Option<String> {
+    let mut routes = Vec::new();
+    while let [width, rest @ ..] = bytes {
+        let (significant, rest) = rest.split_at_checked(usize::from(width.div_ceil(8)))?;
+        let router;
+        (router, bytes) = rest.split_first_chunk::<4>()?;
+        let network = *[significant, &[0; 4]].concat().first_chunk::<4>()?;
+        routes.push(format!(
+            "{}/{width} {}",
+            Ipv4Addr::from(network),
+            Ipv4Addr::from(*router)
+        ));
+    }
+    Some(routes.join(", "))
+}
+
 /// RFC 3397: names in DNS form, compressed.
 fn domains<'a>(items: impl Iterator<Item = &'a str>) -> Option<Vec<u8>> {
     let names = items
@@ -341,25 +425,6 @@ pub fn has_default_route(mut routes: &[u8]) -> Option<bool> {
     Some(false)
 }
 
-/// Whether a name is a valid host name (RFC 952, RFC 1123): parts between dots, each with 1 to 63 letters,
-/// digits, and hyphens that are not at its ends. Underscores are not part of the standard, but they are
-/// common and clients accept them. An IP address is not a host name.
-pub fn is_host_name(name: &str) -> bool {
-    let inner = |octet: &u8| octet.is_ascii_alphanumeric() || matches!(octet, b'-' | b'_');
-    let part = |part: &str| {
-        let octets = part.as_bytes();
-        let ends = [octets.first(), octets.last()];
-        octets.len() <= 63
-            && octets.iter().all(inner)
-            && ends
-                .iter()
-                .all(|end| end.is_some_and(u8::is_ascii_alphanumeric))
-    };
-    let digits = |part: &str| part.bytes().all(|octet| octet.is_ascii_digit());
-    let address = name.contains('.') && name.split('.').all(digits);
-    name.len() <= 253 && name.split('.').all(part) && !address
-}
-
 /// RFC 3925 §3 and §4: enterprise number, length, and what that enterprise defines: text, or octets
 /// after `0x`.
 fn vendors<'a>(items: impl Iterator<Item = &'a str>) -> Option<Vec<u8>> {
@@ -390,7 +455,20 @@ mod tests {
         for key in ["42", "ntp-servers", "ntp_servers", "NtpServers"] {
             assert_eq!(code_of(key), Ok(42), "{key}");
         }
-        assert_eq!(code_of("bootfile-name"), Ok(67));
+        for (name, code) in [
+            ("bootfile-name", 67),
+            ("routers", 3),
+            ("domain-name-servers", 6),
+            ("log-servers", 7),
+        ] {
+            assert_eq!(code_of(name), Ok(code));
+        }
+        for code in 1..=254 {
+            assert_eq!(
+                name_of(code).parse().ok().or(number_of(&name_of(code))),
+                Some(code)
+            );
+        }
         assert_eq!(
             code_of("lease-time"),
             Err(BadOption::Unknown("lease-time".into()))
@@ -440,6 +518,12 @@ mod tests {
         ];
         for (code, text, expected) in rows {
             assert_eq!(encode(code, text).unwrap(), expected, "{code} {text}");
+            assert_eq!(
+                encode(code, &decode(code, expected)).unwrap(),
+                expected,
+                "{code} {text}"
+            );
+            assert_eq!(decode(code, expected) == text, code != 125, "{code} {text}");
         }
         // As other servers write octets, where they can be meant.
         let octets: [(u8, &str, &[u8]); 17] = [

@@ -1,0 +1,40 @@
+//! Compares the answers of another DHCP server with those that this node would give.
+
+use axum::Json;
+use axum::extract::State;
+use muster_storage::access::{Scope, Target, Verb};
+use muster_storage::model::ObjectKind::{Machine, Reservation, Settings, Subnet};
+use muster_types::Problem;
+use muster_types::dhcp::{Comparison, Exchanges};
+
+use crate::Shared;
+use crate::access::Access;
+use crate::rest::request::body::Document;
+
+pub(super) async fn with_old_server(
+    State(app): State<Shared>,
+    access: Access,
+    body: Document<Exchanges>,
+) -> Result<Json<Comparison>, Problem> {
+    // An answer shows parts of all these, for any client.
+    for scope in [
+        Scope::Leases,
+        Subnet.into(),
+        Reservation.into(),
+        Machine.into(),
+        Settings.into(),
+    ] {
+        access.rights.require(Verb::Read, &Target::all(scope))?;
+    }
+    let Exchanges { exchanges } = body.read()?;
+    if exchanges.len() > Exchanges::MAX {
+        let problem = format!(
+            "can have at most {} items; send the others in further requests",
+            Exchanges::MAX
+        );
+        return Err(Problem::invalid("exchanges", &problem));
+    }
+    Ok(Json(Comparison {
+        items: app.node.compare(&exchanges).await,
+    }))
+}

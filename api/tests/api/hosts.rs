@@ -1,0 +1,49 @@
+//! Machines as other tools get them.
+
+use serde_json::{Value, json};
+
+use crate::common::Api;
+use crate::common::rack::{column, mac};
+
+#[tokio::test]
+async fn hosts_come_in_pages_with_what_their_reader_may_read() {
+    let api = Api::new().await;
+    let objects = json!([
+        {"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24"},
+        {"kind": "param", "name": "key", "secure": true},
+        {"kind": "profile", "name": "web", "params": {"port": 80, "key": "seven-green-herons"}},
+        {"kind": "machine", "name": "a", "macs": [mac(1)], "profiles": ["web"], "params": {"own": 1}, "labels": {"rack": "r1"}},
+        {"kind": "machine", "name": "b", "macs": [mac(2)]},
+        {"kind": "reservation", "address": "10.77.0.50", "machine": "a"},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let page = api.get("/api/v1/hosts?limit=1").await.expect(200).json();
+    assert_eq!(page["items"][0]["params"], json!({"own": 1, "port": 80}));
+    assert_eq!(
+        (&page["items"][0]["address"], &page["next"]),
+        (&json!("10.77.0.50"), &json!("a"))
+    );
+    let page = api
+        .get("/api/v1/hosts?limit=1&after=a")
+        .await
+        .expect(200)
+        .json();
+    assert_eq!(
+        (column(&page, "name").as_str(), &page["next"]),
+        ("b", &Value::Null)
+    );
+
+    let rule = json!({"verbs": ["read"], "kinds": ["machines"], "selector": {"rack": "r1"}, "fields": ["params.*"]});
+    let robot = api.robot("narrow", json!([rule])).await;
+    let page = api
+        .by(&robot, "GET /hosts", Value::Null)
+        .await
+        .expect(200)
+        .json();
+    let (host, none) = (&page["items"][0], json!({}));
+    assert_eq!(column(&page, "name"), "a");
+    assert_eq!(
+        (&host["params"], &host["labels"], &host["address"]),
+        (&json!({"own": 1}), &none, &Value::Null)
+    );
+}

@@ -1,0 +1,80 @@
+//! The answers of another DHCP server, compared with those of this cluster.
+
+use std::net::Ipv4Addr;
+
+use muster_model::Octets;
+use muster_model::access::Scope;
+use muster_model::access::Verb::Read;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::endpoint::Needs::Right;
+use crate::endpoint::{Endpoint, post};
+use crate::values::MAC;
+
+endpoints! {
+    /// Compare what another DHCP server has answered with what this cluster would answer. Subnets that are off count as
+    /// on. Nothing is sent or written.
+    pub const COMPARE_DHCP: Endpoint<Comparison, Exchanges> = post("/dhcp/compare", Right(Read, Scope::Leases));
+}
+
+/// Requests of clients, with the answers of another server.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"exchanges": []}))]
+#[serde(deny_unknown_fields)]
+pub struct Exchanges {
+    /// One for each client.
+    #[schemars(length(max = Exchanges::MAX))]
+    pub exchanges: Vec<Exchange>,
+}
+
+impl Exchanges {
+    /// The most of one request.
+    pub const MAX: usize = 1000;
+}
+
+/// A request, and its answer.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Exchange {
+    /// The DISCOVER, REQUEST or INFORM, in hexadecimal, without its UDP header.
+    #[schemars(extend("examples" = ["010106"]))]
+    pub request: Octets,
+    /// The OFFER or ACK, if there was one.
+    #[serde(default)]
+    #[schemars(extend("examples" = ["020106"]))]
+    pub reply: Option<Octets>,
+    /// An address in the client's network. It counts if no relay and no reply names one.
+    #[serde(default)]
+    #[schemars(extend("examples" = ["10.77.0.1"]))]
+    pub link: Option<Ipv4Addr>,
+}
+
+answers! {
+    /// What this cluster would answer differently.
+    pub struct Comparison {
+        /// One item for each exchange, in their order.
+        pub items: Vec<ComparedClient>,
+    }
+
+    /// What differs for one client.
+    pub struct ComparedClient {
+        /// Its MAC or its identifier, if the request can be read.
+        pub client: Option<String> = MAC,
+        /// Its vendor class (option 60).
+        pub vendor_class: Option<String> = "PXEClient",
+        /// The differences that matter.
+        pub differences: Vec<Difference>,
+    }
+
+    /// One thing that a client would get differently.
+    pub struct Difference {
+        /// What differs, or why.
+        pub cause: String = "option 6 (domain-name-servers)",
+        /// What the other server gave.
+        pub old: Option<String> = "10.77.0.2",
+        /// What this cluster would give.
+        pub new: Option<String> = "10.77.0.3",
+    }
+}

@@ -1,0 +1,140 @@
+//! `muster ansible-inventory`: the machines, as Ansible wants them from an inventory script.
+//!
+//! Whoever writes a label or a param must not get to run code where Ansible runs. So no text is a template, and no param
+//! becomes a variable of its own, such as `ansible_ssh_common_args`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use clap::{ArgGroup, Args};
+use muster_client::Call;
+use muster_types::machines::{InventoryHost, LIST_HOSTS};
+use muster_types::selector::quoted;
+use serde_json::{Map, Value, json};
+
+use crate::resource::{Selector, pages, read};
+use crate::{Context, Error};
+
+/// The labels of which Cobbler's plugin makes groups.
+const COBBLER_LABELS: [&str; 3] = ["mgmt_classes", "owners", "status"];
+
+/// What `ansible-inventory` takes.
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("what").required(true))]
+pub struct InventoryOptions {
+    /// Print all groups and hosts, with their variables.
+    #[arg(long, group = "what")]
+    list: bool,
+    /// Print only the variables of this machine.
+    #[arg(long, value_name = "NAME", group = "what", conflicts_with = "selector")]
+    host: Option<String>,
+    /// Also make the groups of Cobbler's plugin: `cobbler`, and `cobbler_NAME` for profiles and for the labels
+    /// `mgmt_classes`, `owners` and `status`.
+    #[arg(long)]
+    cobbler_groups: bool,
+    #[command(flatten)]
+    selector: Selector,
+}
+
+pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Error> {
+    let condition = match &options.host {
+        Some(name) => Some(format!("name={}", quoted(name))),
+        None => options.selector.condition()?,
+    };
+    let call = Call::to(&LIST_HOSTS, &[]).newer();
+    let call = condition
+        .into_iter()
+        .fold(call, |call, it| call.query("where", it));
+    let hosts = pages(context, call, None)
+        .await?
+        .into_iter()
+        .map(|it| read(&it));
+    let hosts: Vec<InventoryHost> = hosts.collect::<Result<_, _>>()?;
+    let answer = match (&options.host, hosts.first()) {
+        (None, first) => {
+            if first.is_none() {
+                eprintln!(
+                    "muster: warning: no machine matches; reservations are not in the inventory"
+                );
+            }
+            inventory(&hosts, options.cobbler_groups)
+        }
+        (Some(_), Some(host)) => variables(host),
+        (Some(name), None) => {
+            return Err(Error::NotFound(format!("machine `{name}` does not exist")));
+        }
+    };
+    context.printer.text(&format!("{answer}\n"))
+}
+
+fn inventory(hosts: &[InventoryHost], has_cobbler_groups: bool) -> Value {
+    let mut groups = BTreeMap::<String, BTreeSet<&str>>::new();
+    for host in hosts {
+        let profiles = host.profiles.iter().map(|it| format!("profile_{it}"));
+        let labels = host
+            .labels
+            .iter()
+            .map(|(name, value)| match value.as_str() {
+                "" => format!("label_{name}"),
+                value => format!("label_{name}_{value}"),
+            });
+        let mut names = Vec::from_iter(profiles.chain(labels).chain(["muster".to_owned()]));
+        if has_cobbler_groups {
+            let labels = COBBLER_LABELS.iter().filter_map(|it| host.labels.get(*it));
+            let values = labels
+                .flat_map(|it| it.split(','))
+                .chain(host.profiles.iter().map(String::as_str));
+            let values = values
+                .map(|it| it.to_lowercase().replace(' ', ""))
+                .filter(|it| !it.is_empty());
+            names.extend(
+                values
+                    .map(|it| format!("cobbler_{it}"))
+                    .chain(["cobbler".to_owned()]),
+            );
+        }
+        for name in names {
+            let name = name.replace(|c: char| !c.is_alphanumeric(), "_");
+            groups.entry(name).or_default().insert(&host.name);
+        }
+    }
+    let hostvars = Map::from_iter(hosts.iter().map(|it| (it.name.clone(), variables(it))));
+    let groups = groups
+        .into_iter()
+        .map(|(name, hosts)| (name, json!({"hosts": hosts})));
+    let meta = Value::from_iter([("hostvars", hostvars)]);
+    groups.chain([("_meta".to_owned(), meta)]).collect()
+}
+
+fn variables(host: &InventoryHost) -> Value {
+    let mut variables = Map::from_iter(
+        host.address
+            .iter()
+            .map(|it| ("ansible_host".to_owned(), json!(it))),
+    );
+    for (name, value) in [
+        ("uuid", json!(host.uuid)),
+        ("macs", json!(host.macs)),
+        ("profiles", json!(host.profiles)),
+        ("labels", json!(host.labels)),
+        ("params", host.params.0.clone()),
+    ] {
+        variables.insert(format!("muster_{name}"), as_text(value));
+    }
+    variables.into()
+}
+
+/// Marks all texts, so that Ansible does not evaluate them. A key cannot be marked. So those are left out that could be
+/// a part of a template, or a mark of Ansible's own.
+fn as_text(value: Value) -> Value {
+    match value {
+        Value::String(text) => Value::from_iter([("__ansible_unsafe", text)]),
+        Value::Array(items) => items.into_iter().map(as_text).collect(),
+        Value::Object(fields) => {
+            let plain = fields.into_iter().filter(|(key, _)| {
+                !key.contains('{') && !key.starts_with("__ansible") && !key.starts_with("#jinja2")
+            });
+            plain.map(|(key, value)| (key, as_text(value))).collect()
+        }
+        other => other,
+    }
+}

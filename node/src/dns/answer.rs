@@ -1,0 +1,267 @@
+//! Decides the answer to a query. It does no I/O.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use hickory_proto::op::{Edns, Header, Message, MessageType, OpCode, Query, ResponseCode};
+use hickory_proto::rr::rdata::{CNAME, MX, NS, PTR, SOA, SRV, TXT};
+use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
+use hickory_proto::serialize::binary::BinDecodable as _;
+use ipnet::{IpNet, Ipv4Net};
+use muster_storage::model::{RecordValue, Subnet, Zone};
+use muster_storage::{State, Timestamp};
+
+/// The longest answer by UDP, in bytes. It fits into one packet on all usual links.
+pub const UDP_MAX: u16 = 1232;
+
+/// The most aliases that are followed for one query.
+const ALIASES_MAX: usize = 8;
+
+/// What to do about a packet.
+#[derive(Debug)]
+pub enum Answer {
+    /// Nothing: it is no query.
+    Drop,
+    /// Send the response. By UDP the client takes so many bytes.
+    Send(Box<Message>, u16),
+    /// Ask these servers the query, and add what they say to the response.
+    Forward(Box<Message>, u16, Box<Message>, Vec<Ipv4Addr>),
+}
+
+/// The answer to a packet from `client`.
+pub fn answer(state: &State, packet: &[u8], client: IpAddr, now: Timestamp) -> Answer {
+    let Some(header) = Header::from_bytes(packet)
+        .ok()
+        .filter(|it| it.metadata.message_type == MessageType::Query)
+    else {
+        return Answer::Drop;
+    };
+    let mut response = Message::response(header.metadata.id, header.metadata.op_code);
+    response.metadata.recursion_desired = header.metadata.recursion_desired;
+    let Ok(mut request) = Message::from_vec(packet) else {
+        response.metadata.response_code = ResponseCode::FormErr;
+        return Answer::Send(Box::new(response), 512);
+    };
+    let limit = request.max_payload().min(UDP_MAX);
+    if request.edns.is_some() {
+        response.set_edns(Edns::new().set_max_payload(UDP_MAX).clone());
+    }
+    let near = match client.to_canonical() {
+        IpAddr::V4(address) => state.subnet_with(&[address], address),
+        IpAddr::V6(_) => None,
+    };
+    let lookup = Lookup {
+        state,
+        near,
+        is_inside: near.is_some() || client.is_loopback(),
+        now,
+    };
+    let usual = lookup.usable(state.dns_forwarders());
+    response.metadata.recursion_available = !usual.is_empty();
+    response.queries.extend(request.queries.first().cloned());
+    response.metadata.response_code = match &mut request.queries[..] {
+        _ if header.metadata.op_code != OpCode::Query => ResponseCode::NotImp,
+        _ if request.edns.as_ref().is_some_and(|it| it.version() > 0) => ResponseCode::BADVERS,
+        [query]
+            if query.query_class != DNSClass::IN
+                || matches!(query.query_type, RecordType::AXFR | RecordType::IXFR) =>
+        {
+            ResponseCode::Refused
+        }
+        [query] => match lookup.resolve(query, &mut response) {
+            Ok(code) => code,
+            Err(servers) if !servers.is_empty() && request.metadata.recursion_desired => {
+                return Answer::Forward(Box::new(response), limit, Box::new(request), servers);
+            }
+            // The client follows the alias by itself.
+            Err(_) if !response.answers.is_empty() => ResponseCode::NoError,
+            Err(_) => ResponseCode::Refused,
+        },
+        _ => ResponseCode::FormErr,
+    };
+    Answer::Send(Box::new(response), limit)
+}
+
+struct Lookup<'a> {
+    state: &'a State,
+    /// The client's subnet.
+    near: Option<&'a Subnet>,
+    /// Whether queries are forwarded for the client.
+    is_inside: bool,
+    now: Timestamp,
+}
+
+/// What the site knows of a name that it answers for.
+struct Known<'a> {
+    zone: &'a Zone,
+    /// The name of the zone, or of the reverse zone.
+    apex: Name,
+    /// None if the name does not exist.
+    data: Option<Vec<RData>>,
+}
+
+impl Lookup<'_> {
+    /// Adds the records to a response. Fails with the servers to ask if the site does not have the name. After an alias,
+    /// `query` is then for the name that it leads to.
+    fn resolve(
+        &self,
+        query: &mut Query,
+        response: &mut Message,
+    ) -> Result<ResponseCode, Vec<Ipv4Addr>> {
+        for _ in 0..ALIASES_MAX {
+            let known = match self.forward_zone(&query.name) {
+                Some(known) if known.data.is_some() => Some(known),
+                other => self.reverse_zone(&query.name).or(other),
+            };
+            let Known { zone, apex, data } =
+                known.ok_or_else(|| self.usable(self.state.dns_forwarders()))?;
+            let is_apex = query.name == apex;
+            // Other servers have the rest of such a zone, and its SOA and NS records.
+            let is_shared =
+                !zone.forwarders.is_empty() && apex.to_ascii().trim_end_matches('.') == zone.name;
+            if is_shared && data.as_ref().is_none_or(Vec::is_empty) {
+                return Err(self.usable(&zone.forwarders));
+            }
+            response.metadata.authoritative = true;
+            let servers = Vec::from_iter(
+                self.state
+                    .members()
+                    .filter_map(|it| name(&zone.name_of_node(it))),
+            );
+            let (first, contact) = (
+                servers.first().unwrap_or(&apex).clone(),
+                name(&format!("hostmaster.{}", zone.name)),
+            );
+            // The serial wraps, as RFC 1982 allows. No server copies the zone, so the other times have no effect.
+            let serial = (self.state.revision().0 >> 8) as u32;
+            let soa = RData::SOA(SOA::new(
+                first,
+                contact.unwrap_or_else(Name::root),
+                serial,
+                3600,
+                600,
+                86400,
+                zone.ttl(),
+            ));
+            let code = if data.is_some() {
+                ResponseCode::NoError
+            } else {
+                ResponseCode::NXDomain
+            };
+            let mut data = data.unwrap_or_default();
+            if is_apex {
+                data.extend(
+                    servers
+                        .into_iter()
+                        .map(|it| RData::NS(NS(it)))
+                        .chain([soa.clone()]),
+                );
+            }
+            let wants_alias = matches!(query.query_type, RecordType::CNAME | RecordType::ANY);
+            data.retain(|it| {
+                matches!(it, RData::CNAME(_))
+                    || [it.record_type(), RecordType::ANY].contains(&query.query_type)
+            });
+            response.add_answers(
+                data.iter()
+                    .map(|it| Record::from_rdata(query.name.clone(), zone.ttl(), it.clone())),
+            );
+            match data.pop() {
+                Some(RData::CNAME(CNAME(target))) if !wants_alias => query.name = target,
+                Some(_) => return Ok(code),
+                None => {
+                    response.add_authority(Record::from_rdata(apex, zone.ttl(), soa));
+                    return Ok(code);
+                }
+            }
+        }
+        Ok(ResponseCode::ServFail)
+    }
+
+    fn usable(&self, forwarders: &[Ipv4Addr]) -> Vec<Ipv4Addr> {
+        forwarders
+            .iter()
+            .copied()
+            .filter(|it| self.is_inside && !self.state.is_own_address(*it))
+            .collect()
+    }
+
+    fn forward_zone(&self, asked: &Name) -> Option<Known<'_>> {
+        // A dot inside a part is no dot between parts.
+        let plain = |byte: &u8| {
+            if *byte == b'.' {
+                '?'
+            } else {
+                char::from(byte.to_ascii_lowercase())
+            }
+        };
+        let text = Vec::from_iter(
+            asked
+                .iter()
+                .map(|it| String::from_iter(it.iter().map(plain))),
+        )
+        .join(".");
+        let zone = self.state.zone_of(&text)?;
+        let records = self.state.records_of(zone, &text, self.near, self.now);
+        Some(Known {
+            zone,
+            apex: name(&zone.name)?,
+            data: records.map(|it| it.into_iter().filter_map(data_of).collect()),
+        })
+    }
+
+    /// A reverse zone ends at a byte of the address. So a subnet has several, or a part of one.
+    fn reverse_zone(&self, asked: &Name) -> Option<Known<'_>> {
+        // Names below that of a network do not exist. macOS asks for `lb._dns-sd._udp` there.
+        let parts = asked.iter().count();
+        let mut ends = (3..=parts.min(6)).rev();
+        let (count, IpNet::V4(network)) =
+            ends.find_map(|it| Some((it, asked.trim_to(it).parse_arpa_name().ok()?)))?
+        else {
+            return None;
+        };
+        let bytes_of = |subnet: &Subnet| subnet.cidr.prefix_len().div_ceil(8).clamp(1, 3);
+        let is_in = |subnet: &&Subnet| {
+            network.prefix_len() >= bytes_of(subnet) * 8 && overlap(subnet.cidr, network)
+        };
+        let subnet = match network.prefix_len() {
+            32 => self.state.subnet_with(&[network.addr()], network.addr()),
+            _ => self.state.all::<Subnet>().find(is_in),
+        }?;
+        let zone = self.state.zone_of_subnet(subnet)?;
+        let data = match network.prefix_len() {
+            _ if count < parts => None,
+            32 => self
+                .state
+                .name_of_address(zone, network.addr(), self.now)
+                .and_then(|it| Some(vec![RData::PTR(PTR(name(&it)?))])),
+            _ => Some(Vec::new()),
+        };
+        Some(Known {
+            zone,
+            apex: asked.trim_to(usize::from(bytes_of(subnet)) + 2),
+            data,
+        })
+    }
+}
+
+fn overlap(one: Ipv4Net, other: Ipv4Net) -> bool {
+    one.contains(&other) || other.contains(&one)
+}
+
+fn name(text: &str) -> Option<Name> {
+    Name::from_labels(text.split('.').map(str::as_bytes)).ok()
+}
+
+fn data_of(value: RecordValue) -> Option<RData> {
+    Some(match value {
+        RecordValue::A(address) => RData::A(address.into()),
+        RecordValue::Aaaa(address) => RData::AAAA(address.into()),
+        RecordValue::Cname(target) => RData::CNAME(CNAME(name(&target)?)),
+        RecordValue::Mx(preference, host) => RData::MX(MX::new(preference, name(&host)?)),
+        RecordValue::Srv([priority, weight, port], host) => {
+            RData::SRV(SRV::new(priority, weight, port, name(&host)?))
+        }
+        RecordValue::Txt(text) if text.is_empty() => RData::TXT(TXT::try_from(text).ok()?),
+        RecordValue::Txt(text) => RData::TXT(TXT::try_new(text.as_bytes().chunks(255)).ok()?),
+    })
+}

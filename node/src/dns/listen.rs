@@ -1,0 +1,170 @@
+//! Receives queries at one address, by UDP and TCP, and sends the responses.
+
+use std::collections::VecDeque;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::Either;
+use hickory_proto::op::{Message, ResponseCode};
+use socket2::{Domain, Socket, Type};
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::answer::Answer;
+use super::{Server, count, forward};
+
+/// The most connections at one address. A new one ends the oldest.
+const CONNECTIONS_MAX: usize = 256;
+
+/// How long a connection may take for a query or a response (RFC 7766 §6.2.3).
+const IDLE: Duration = Duration::from_secs(10);
+
+/// The pause after an error of a socket, such as too many open files.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Serves until it is dropped.
+pub struct Listener {
+    _tasks: [AbortOnDropHandle<()>; 2],
+}
+
+impl Listener {
+    pub fn open(address: SocketAddr, server: &Server) -> io::Result<Self> {
+        let bound = |kind| -> io::Result<Socket> {
+            let socket = Socket::new(Domain::for_address(address), kind, None)?;
+            socket.set_nonblocking(true)?;
+            socket.set_freebind_v4(true)?;
+            socket.set_reuse_address(kind == Type::STREAM)?;
+            socket.bind(&address.into())?;
+            Ok(socket)
+        };
+        let (udp, tcp) = (bound(Type::DGRAM)?, bound(Type::STREAM)?);
+        tcp.listen(128)?;
+        let (udp, tcp) = (
+            UdpSocket::from_std(udp.into())?,
+            TcpListener::from_std(tcp.into())?,
+        );
+        let tasks = [
+            tokio::spawn(datagrams(udp, server.clone())),
+            tokio::spawn(connections(tcp, server.clone())),
+        ];
+        Ok(Self {
+            _tasks: tasks.map(AbortOnDropHandle::new),
+        })
+    }
+}
+
+async fn datagrams(socket: UdpSocket, server: Server) {
+    let (socket, mut buffer) = (Arc::new(socket), vec![0; 4096]);
+    loop {
+        let Ok((length, client)) = socket.recv_from(&mut buffer).await else {
+            tokio::time::sleep(PAUSE).await;
+            continue;
+        };
+        // A client whose response is lost asks again.
+        match respond(
+            &server,
+            buffer.get(..length).unwrap_or_default(),
+            client.ip(),
+            false,
+        ) {
+            Some(Either::Left(response)) => drop(socket.send_to(&response, client).await),
+            Some(Either::Right(forwarded)) => {
+                let socket = Arc::clone(&socket);
+                tokio::spawn(async move { socket.send_to(&forwarded.await, client).await });
+            }
+            None => {}
+        }
+    }
+}
+
+async fn connections(listener: TcpListener, server: Server) {
+    let mut open = VecDeque::<AbortOnDropHandle<_>>::new();
+    loop {
+        let Ok((stream, client)) = listener.accept().await else {
+            tokio::time::sleep(PAUSE).await;
+            continue;
+        };
+        open.retain(|it| !it.is_finished());
+        if open.len() == CONNECTIONS_MAX {
+            open.pop_front();
+        }
+        open.push_back(AbortOnDropHandle::new(tokio::spawn(connection(
+            stream,
+            client.ip(),
+            server.clone(),
+        ))));
+    }
+}
+
+async fn connection(mut stream: TcpStream, client: IpAddr, server: Server) -> io::Result<()> {
+    loop {
+        let query = timeout(IDLE, forward::receive(&mut stream)).await??;
+        let response = match respond(&server, &query, client, true) {
+            Some(Either::Left(response)) => response,
+            Some(Either::Right(forwarded)) => forwarded.await,
+            None => return Ok(()),
+        };
+        timeout(IDLE, forward::send(&mut stream, &response)).await??;
+    }
+}
+
+/// The response to a packet: at once, or when a forwarder has answered.
+fn respond(
+    server: &Server,
+    packet: &[u8],
+    client: IpAddr,
+    by_tcp: bool,
+) -> Option<Either<Vec<u8>, impl Future<Output = Vec<u8>> + use<>>> {
+    let encode = move |response: &Message, limit: u16| {
+        let whole = response
+            .to_vec()
+            .ok()
+            .filter(|it| by_tcp || it.len() <= limit.into());
+        whole
+            .or_else(|| response.truncate().to_vec().ok())
+            .unwrap_or_default()
+    };
+    match server.answer(packet, client) {
+        Answer::Drop => {
+            count("malformed");
+            None
+        }
+        Answer::Send(response, limit) => {
+            count(match response.metadata.response_code {
+                ResponseCode::NoError => "answered",
+                ResponseCode::NXDomain => "no_such_name",
+                ResponseCode::FormErr => "malformed",
+                _ => "refused",
+            });
+            Some(Either::Left(encode(&response, limit)))
+        }
+        Answer::Forward(mut response, limit, query, servers) => {
+            let Ok(permit) = Arc::clone(&server.forwards).try_acquire_owned() else {
+                count("overload");
+                return None;
+            };
+            Some(Either::Right(async move {
+                let found = forward::ask(&servers, *query).await;
+                drop(permit);
+                count(if found.is_some() {
+                    "forwarded"
+                } else {
+                    "forward_failed"
+                });
+                response.metadata.recursion_available = true;
+                response.metadata.response_code = ResponseCode::ServFail;
+                if let Some(found) = found {
+                    response.metadata.response_code = found.metadata.response_code;
+                    response
+                        .add_answers(found.answers)
+                        .add_authorities(found.authorities)
+                        .add_additionals(found.additionals);
+                }
+                encode(&response, limit)
+            }))
+        }
+    }
+}

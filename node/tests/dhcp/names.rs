@@ -1,0 +1,424 @@
+//! What DNS answers, query by query.
+
+use std::net::Ipv4Addr;
+
+use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query, ResponseCode};
+use hickory_proto::rr::{Name, Record, RecordType};
+use muster_node::dns::answer::{Answer, answer};
+use rand::rngs::StdRng;
+use rand::{RngExt as _, SeedableRng as _};
+
+use crate::world::{MAC, OTHER, Packet, World, ip, release};
+
+const INSIDE: &str = "10.77.0.200";
+const OUTSIDE: &str = "192.0.2.200";
+
+const SITE: &str = "
+- kind: zone
+  name: lab.example
+  records:
+  - {name: ntp, value: 10.77.0.9}
+  - {name: ntp, type: AAAA, value: '2001:db8::9'}
+  - {name: time, type: CNAME, value: ntp}
+  - {name: gone, type: CNAME, value: nothing}
+  - {name: away, type: CNAME, value: www.example.org}
+  - {name: circle, type: CNAME, value: circle}
+  - {name: '@', type: MX, value: 10 web1}
+  - {name: _ldap._tcp, type: SRV, value: 0 0 389 web1}
+  - {name: '*.apps', value: 10.77.0.8}
+  - {name: db.apps, type: TXT, value: taken}
+- {kind: machine, name: Web1, macs: ['52:54:00:00:01:01']}
+- {kind: machine, name: off1, macs: ['52:54:00:00:01:02']}
+- {kind: machine, name: n1.rack.lab.example, macs: ['52:54:00:00:01:03']}
+- {kind: reservation, address: 10.77.0.51, mac: '52:54:00:00:01:01'}
+- {kind: reservation, address: 10.77.0.53, mac: '52:54:00:00:01:03'}
+- {kind: reservation, address: 10.77.0.60, mac: '52:54:00:00:01:04', name: leaf1}
+";
+
+/// The query for `NAME TYPE`, or for the name of an address.
+fn query(question: &str) -> Message {
+    let (name, kind) = match question.split_once(' ') {
+        Some((name, kind)) => (
+            Name::from_ascii(format!("{name}.")).unwrap(),
+            kind.parse().unwrap(),
+        ),
+        None => (ip(question).into(), RecordType::PTR),
+    };
+    let mut message = Message::new(7, MessageType::Query, OpCode::Query);
+    message.metadata.recursion_desired = true;
+    message.add_query(Query::query(name, kind));
+    message
+}
+
+fn send(world: &World, client: &str, query: &Message) -> Answer {
+    answer(
+        &world.state,
+        &query.to_vec().unwrap(),
+        ip(client).into(),
+        world.now,
+    )
+}
+
+/// The response as a client reads it.
+fn response(world: &World, query: &Message) -> (Message, u16) {
+    let Answer::Send(response, limit) = send(world, INSIDE, query) else {
+        panic!("no response")
+    };
+    (
+        Message::from_vec(&response.to_vec().unwrap()).unwrap(),
+        limit,
+    )
+}
+
+/// The records of the answer, the zone of a SOA beside them, and the code of an error.
+fn ask_from(world: &World, client: &str, question: &str) -> String {
+    let response = match send(world, client, &query(question)) {
+        Answer::Send(response, _) => Message::from_vec(&response.to_vec().unwrap()).unwrap(),
+        Answer::Forward(_, _, query, servers) => {
+            return format!("ask {servers:?} for {}", query.queries[0].name);
+        }
+        Answer::Drop => panic!("dropped"),
+    };
+    let code = Some(response.metadata.response_code).filter(|it| *it != ResponseCode::NoError);
+    let zone = |it: &Record| format!("{} {}", it.record_type(), it.name);
+    let parts = response
+        .answers
+        .iter()
+        .map(|it| it.data.to_string())
+        .chain(response.authorities.iter().map(zone));
+    Vec::from_iter(parts.chain(code.map(|it| format!("{it:?}")))).join(", ")
+}
+
+fn ask(world: &World, question: &str) -> String {
+    ask_from(world, INSIDE, question)
+}
+
+#[track_caller]
+fn check(world: &World, rows: &[(&str, &str)]) {
+    let found = Vec::from_iter(
+        rows.iter()
+            .map(|(question, _)| (*question, ask(world, question))),
+    );
+    let wrong = Vec::from_iter(
+        found
+            .iter()
+            .zip(rows)
+            .filter(|(found, row)| found.1 != row.1),
+    );
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+fn lease_as(world: &mut World, mac: [u8; 6], name: &str) -> Ipv4Addr {
+    let address = world.reply(&Packet::discover(mac)).yiaddr;
+    world
+        .reply(&Packet::select(mac, address).option(12, name.as_bytes()))
+        .yiaddr
+}
+
+const NO_DATA: &str = "SOA lab.example.";
+const NO_NAME: &str = "SOA lab.example., NXDomain";
+const NO_ADDRESS: &str = "SOA 0.77.10.in-addr.arpa., NXDomain";
+
+#[test]
+fn machines_reservations_nodes_and_records_have_names() {
+    check(
+        &World::of(SITE),
+        &[
+            ("web1.lab.example A", "10.77.0.51"),
+            ("n1.rack.lab.example A", "10.77.0.53"),
+            ("leaf1.lab.example A", "10.77.0.60"),
+            ("b.lab.example A", "10.77.0.2"),
+            ("ntp.lab.example AAAA", "2001:db8::9"),
+            ("lab.example NS", "a.lab.example., b.lab.example."),
+            ("lab.example MX", "10 web1.lab.example."),
+            ("_ldap._tcp.lab.example SRV", "0 0 389 web1.lab.example."),
+            ("10.77.0.51", "web1.lab.example."),
+            ("10.77.0.53", "n1.rack.lab.example."),
+            ("10.77.0.60", "leaf1.lab.example."),
+            ("10.77.0.2", "b.lab.example."),
+            ("10.77.0.9", "ntp.lab.example."),
+        ],
+    );
+}
+
+#[test]
+fn a_name_without_the_type_differs_from_no_name() {
+    check(
+        &World::of(SITE),
+        &[
+            ("web1.lab.example AAAA", NO_DATA),
+            ("off1.lab.example A", NO_DATA),
+            ("lab.example A", NO_DATA),
+            ("rack.lab.example A", NO_DATA),
+            ("_tcp.lab.example A", NO_DATA),
+            ("n1.lab.example A", NO_NAME),
+            ("x.web1.lab.example A", NO_NAME),
+            ("n1\\.rack.lab.example A", NO_NAME),
+            ("10.77.0.70", NO_ADDRESS),
+            ("lb._dns-sd._udp.0.0.77.10.in-addr.arpa PTR", NO_ADDRESS),
+            ("_udp.0.77.10.in-addr.arpa PTR", NO_ADDRESS),
+            ("xlab.example A", "Refused"),
+            ("lab.example AXFR", "Refused"),
+            ("192.0.2.1", "Refused"),
+        ],
+    );
+}
+
+#[test]
+fn aliases_are_followed_and_wildcards_fill_only_what_does_not_exist() {
+    let world = World::of(SITE);
+    check(
+        &world,
+        &[
+            ("time.lab.example A", "ntp.lab.example., 10.77.0.9"),
+            ("time.lab.example CNAME", "ntp.lab.example."),
+            (
+                "gone.lab.example A",
+                "nothing.lab.example., SOA lab.example., NXDomain",
+            ),
+            ("away.lab.example A", "www.example.org."),
+            ("x.apps.lab.example A", "10.77.0.8"),
+            ("x.y.apps.lab.example A", "10.77.0.8"),
+            ("apps.lab.example A", NO_DATA),
+            ("db.apps.lab.example A", NO_DATA),
+            ("x.db.apps.lab.example A", NO_NAME),
+        ],
+    );
+    assert!(ask(&world, "circle.lab.example A").ends_with("ServFail"));
+}
+
+#[test]
+fn a_client_has_its_name_while_it_has_its_lease() {
+    let mut world = World::of(SITE);
+    let first = lease_as(&mut world, MAC, "Laptop.elsewhere.org");
+    world.pass(10);
+    let second = lease_as(&mut world, OTHER, "laptop");
+    let [a, b] = [first, second].map(|it| it.to_string());
+    check(
+        &world,
+        &[
+            ("laptop.lab.example A", &a),
+            (&a, "laptop.lab.example."),
+            (&b, NO_ADDRESS),
+        ],
+    );
+    world.answer(&release(MAC, first)).unwrap();
+    check(
+        &world,
+        &[
+            ("laptop.lab.example A", &b),
+            (&b, "laptop.lab.example."),
+            (&a, NO_ADDRESS),
+        ],
+    );
+    // No write is needed for that.
+    world.now = world.bound(second).unwrap().expires_at;
+    check(
+        &world,
+        &[("laptop.lab.example A", NO_NAME), (&b, NO_ADDRESS)],
+    );
+}
+
+#[test]
+fn a_new_name_counts_at_once() {
+    let mut world = World::of(SITE);
+    let address = lease_as(&mut world, MAC, "first").to_string();
+    world.pass(1);
+    lease_as(&mut world, MAC, "second");
+    check(
+        &world,
+        &[
+            ("second.lab.example A", &address),
+            ("first.lab.example A", NO_NAME),
+        ],
+    );
+}
+
+#[test]
+fn a_machine_has_the_address_that_its_card_got_under_an_identifier() {
+    let mut world = World::of(SITE);
+    let identified = |packet: Packet| packet.option(61, b"\0other");
+    let address = world.reply(&identified(Packet::discover(MAC))).yiaddr;
+    world.reply(&identified(Packet::select(MAC, address)));
+    world.machine("late", MAC);
+    check(&world, &[("late.lab.example A", &address.to_string())]);
+}
+
+#[test]
+fn a_client_takes_no_name_that_the_site_uses() {
+    let mut world = World::of(SITE);
+    for (name, last) in [
+        "WEB1", "off1", "leaf1", "a", "ntp", "time", "apps", "rack", "wpad", "*",
+    ]
+    .into_iter()
+    .zip(0..)
+    {
+        let question = format!("{name}.lab.example A");
+        let before = ask(&world, &question);
+        let address = lease_as(&mut world, [2, 0, 0, 0, 0, last], name).to_string();
+        check(&world, &[(&question, &before), (&address, NO_ADDRESS)]);
+    }
+}
+
+#[test]
+fn a_machine_takes_its_name_from_a_client_and_has_no_other() {
+    let mut world = World::of(SITE);
+    lease_as(&mut world, OTHER, "db1");
+    world.write("- {kind: machine, name: db1, macs: ['52:54:00:00:00:50']}");
+    check(&world, &[("db1.lab.example A", NO_DATA)]);
+    let own = lease_as(&mut world, MAC, "debian").to_string();
+    check(
+        &world,
+        &[
+            ("db1.lab.example A", &own),
+            (&own, "db1.lab.example."),
+            ("debian.lab.example A", NO_NAME),
+        ],
+    );
+}
+
+#[test]
+fn reverse_zones_end_at_a_byte_and_cover_only_the_subnets() {
+    let world = World::of(
+        "
+- {kind: subnet, name: wide, cidr: 10.78.4.0/22}
+- {kind: subnet, name: narrow, cidr: 10.79.0.64/26}
+- {kind: zone, name: wide.example, subnets: [wide]}
+- {kind: zone, name: narrow.example, subnets: [narrow]}
+- {kind: zone, name: fixed.example, subnets: []}
+- {kind: reservation, address: 10.78.7.1, mac: '52:54:00:00:01:01', name: w}
+- {kind: reservation, address: 10.79.0.65, mac: '52:54:00:00:01:02', name: n}",
+    );
+    check(
+        &world,
+        &[
+            ("10.78.7.1", "w.wide.example."),
+            ("10.78.5.1", "SOA 5.78.10.in-addr.arpa., NXDomain"),
+            ("10.78.8.1", "Refused"),
+            (
+                "6.78.10.in-addr.arpa NS",
+                "a.wide.example., b.wide.example.",
+            ),
+            ("78.10.in-addr.arpa NS", "Refused"),
+            ("10.79.0.65", "n.narrow.example."),
+            ("10.79.0.66", "SOA 0.79.10.in-addr.arpa., NXDomain"),
+            ("10.79.0.1", "Refused"),
+            ("10.77.0.1", "Refused"),
+            ("w.wide.example A", "10.78.7.1"),
+            ("w.narrow.example A", "SOA narrow.example."),
+            ("w.fixed.example A", "SOA fixed.example., NXDomain"),
+        ],
+    );
+}
+
+#[test]
+fn a_response_repeats_the_spelling_and_follows_edns() {
+    let world = World::of(SITE);
+    let mut asked = query("wEb1.LAB.example A");
+    let (plain, limit) = response(&world, &asked);
+    assert_eq!(
+        [&plain.queries[0].name, &plain.answers[0].name].map(Name::to_ascii),
+        ["wEb1.LAB.example."; 2]
+    );
+    assert_eq!(
+        (plain.metadata.id, plain.answers[0].ttl, limit),
+        (asked.metadata.id, 60, 512)
+    );
+    assert!(
+        plain.metadata.authoritative && !plain.metadata.recursion_available && plain.edns.is_none()
+    );
+    for (size, expected) in [(100, 512), (800, 800), (4096, 1232)] {
+        asked.set_edns(Edns::new().set_max_payload(size).clone());
+        let (response, limit) = response(&world, &asked);
+        assert_eq!((response.edns.is_some(), limit), (true, expected));
+    }
+    asked.set_edns(Edns::new().set_version(1).clone());
+    assert_eq!(
+        u16::from(response(&world, &asked).0.metadata.response_code),
+        16
+    );
+    asked.metadata.op_code = OpCode::Update;
+    assert_eq!(
+        response(&world, &asked).0.metadata.response_code,
+        ResponseCode::NotImp
+    );
+}
+
+#[test]
+fn only_clients_in_the_subnets_have_their_queries_forwarded() {
+    let mut world = World::of(SITE);
+    world.write(
+        "
+- {kind: settings, name: cluster, dns_forwarders: [10.77.0.2, 192.0.2.53]}
+- {kind: zone, name: corp.example, forwarders: [192.0.2.54]}",
+    );
+    for (question, inside, outside) in [
+        (
+            "example.org A",
+            "ask [192.0.2.53] for example.org.",
+            "Refused",
+        ),
+        (
+            "192.0.2.1",
+            "ask [192.0.2.53] for 1.2.0.192.in-addr.arpa.",
+            "Refused",
+        ),
+        (
+            "away.lab.example A",
+            "ask [192.0.2.53] for www.example.org.",
+            "www.example.org.",
+        ),
+        (
+            "mail.corp.example A",
+            "ask [192.0.2.54] for mail.corp.example.",
+            "Refused",
+        ),
+        ("web1.corp.example A", "10.77.0.51", "10.77.0.51"),
+        ("mail.lab.example A", NO_NAME, NO_NAME),
+    ] {
+        assert_eq!(
+            [INSIDE, OUTSIDE].map(|client| ask_from(&world, client, question)),
+            [inside, outside]
+        );
+    }
+    let mut asked = query("example.org A");
+    asked.metadata.recursion_desired = false;
+    assert_eq!(
+        response(&world, &asked).0.metadata.response_code,
+        ResponseCode::Refused
+    );
+}
+
+#[test]
+fn a_damaged_query_gets_a_whole_response_or_none() {
+    let (world, mut random) = (World::of(SITE), StdRng::seed_from_u64(37));
+    let queries = [
+        "time.lab.example A",
+        "x.apps.lab.example ANY",
+        "lab.example SOA",
+        "10.77.0.51",
+    ]
+    .map(|it| query(it).set_edns(Edns::new()).to_vec().unwrap());
+    for round in 0..20_000 {
+        let mut packet = queries[round % queries.len()].clone();
+        for _ in 0..random.random_range(1..4) {
+            let at = random.random_range(0..packet.len());
+            match random.random_range(0..8) {
+                0 => packet.truncate(at + 1),
+                1 => packet.insert(at, random.random()),
+                _ => packet[at] = random.random(),
+            }
+        }
+        match answer(&world.state, &packet, ip(INSIDE).into(), world.now) {
+            Answer::Send(response, _) => {
+                let bytes = response.to_vec().unwrap();
+                assert!(
+                    packet[2] < 0x80 && bytes[..2] == packet[..2],
+                    "{packet:02x?}"
+                );
+            }
+            Answer::Drop => {}
+            Answer::Forward(..) => panic!("{packet:02x?}"),
+        }
+    }
+}
