@@ -83,12 +83,26 @@ impl Sample<'_> {
             // The step may name the workflow of the example, which cannot run itself.
             object["name"] = "outer".into();
         }
+        if self.pointer == "/classes/0/match" {
+            // Nor can a class name itself.
+            object["classes"][0]["name"] = "own".into();
+        }
         let fields = object
             .pointer_mut(&self.pointer)
             .unwrap()
             .as_object_mut()
             .unwrap();
-        if self.kind == ObjectKind::Reservation && !["address", "description"].contains(&name) {
+        if self.kind == ObjectKind::Reservation
+            && [
+                "mac",
+                "client_id",
+                "machine",
+                "uuid",
+                "circuit_id",
+                "remote_id",
+            ]
+            .contains(&name)
+        {
             // It needs exactly one client.
             fields.remove("machine");
             if value.is_null() {
@@ -115,6 +129,16 @@ impl Sample<'_> {
                     "rescue".into(),
                 );
             }
+        }
+        if (self.kind, name) == (ObjectKind::Zone, "type") {
+            let fitting = match value.as_str() {
+                Some("AAAA") => "2001:db8::1",
+                Some("CNAME") => "web",
+                Some("MX") => "10 web",
+                Some("SRV") => "0 0 389 web",
+                _ => "10.77.0.1",
+            };
+            fields.insert("value".to_owned(), fitting.into());
         }
         if self.kind == ObjectKind::User && name == "password" {
             // Without one it is a robot, which needs roles.
