@@ -216,8 +216,8 @@ async function cancelsAndLeaves(tab: Tab) {
   assert.equal(await tab.page.getByRole('button', { name: /read audit/ }).count(), 1);
   const token = await tab.page.evaluate(() => sessionStorage.getItem('muster-token'));
   await tab.press('admin');
-  // The page may be reading the record while its token is revoked.
-  tab.expected = /401.*\/audit/;
+  // The page may be reading the record, or the machine that has just changed, while its token is revoked.
+  tab.expected = /401.*\/(audit|search\/machines)/;
   await tab.press('Sign out');
   await tab.sees('Sign in to Muster');
   assert.equal((await fetch(`${HOME}/api/v1/whoami`, { headers: { authorization: `Bearer ${token}` } })).status, 401);
