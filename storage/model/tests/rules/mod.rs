@@ -8,6 +8,7 @@
 mod cases;
 pub mod chance;
 mod schema_4;
+mod schema_5;
 
 use std::fmt::Write as _;
 
@@ -22,8 +23,9 @@ const BEGIN: Timestamp = Timestamp(1_800_000_000_000);
 /// After how many entries of a long log its result is kept.
 const STRIDE: usize = 100;
 
-/// Fills in what a node takes from its state: the revision that an apply has read, and the file that it seals.
+/// Fills in what a node takes from its state: the revision that an apply has read, the file that it seals, and blanks.
 fn completed(state: &State, mut command: Value) -> Value {
+    schema_5::blanks::fill(state, Uuid::nil(), &mut command);
     if let Some(apply) = command.get_mut("apply").filter(|it| it["read"].is_null()) {
         let object: muster_model::Object = from_value(apply["object"].clone()).unwrap();
         let known = state.object(object.kind(), &object.key());
@@ -131,6 +133,16 @@ fn founded_with(schema: u16, mut cases: Vec<Case>) -> Vec<Case> {
     cases
 }
 
+/// The same log without the templates that fill the history. They take minutes in a build that is not optimised.
+fn with_small_templates(mut cases: Vec<Case>) -> Vec<Case> {
+    for Case { command, .. } in &mut cases {
+        if let Some(contents) = command.pointer_mut("/put/object/template/contents") {
+            *contents = "small".into();
+        }
+    }
+    cases
+}
+
 #[test]
 fn up_to_schema_2_every_rule_is_that_of_0_2_0() {
     check(
@@ -150,4 +162,18 @@ fn up_to_schema_4_every_rule_is_that_of_0_3_0() {
         told += &results(founded_with(schema, log), STRIDE);
     }
     check("0.3.0", 4, schema_4::upgrade, &told);
+}
+
+#[test]
+fn up_to_schema_5_every_rule_is_that_of_0_4_0() {
+    let mut told = results(founded_with(5, cases::cases()), 10);
+    let log = schema_4::mixed(with_small_templates(chance::log(5, 1100)));
+    told += &results(founded_with(5, log), STRIDE);
+    for scene in schema_5::scenes() {
+        told += &results(scene, 1);
+    }
+    for seed in [1, 2] {
+        told += &results(schema_5::mixed(seed, 800), STRIDE);
+    }
+    check("0.4.0", 5, schema_5::upgrade, &told);
 }

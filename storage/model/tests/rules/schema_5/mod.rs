@@ -1,0 +1,228 @@
+//! Logs with the commands of schema 5. They are made of scenes, each of which leaves no job or order open.
+//!
+//! The scenes also hold what is surprising or wrong in 0.4.0: a correction must leave schema 5 as it is.
+
+mod agents;
+pub mod blanks;
+mod chance;
+mod discovery;
+mod jobs;
+mod limits;
+mod network;
+mod power;
+
+pub use chance::mixed;
+
+use serde_json::{Value, json};
+
+use super::cases::{Case, artifact, case, delete, founding, mac, member, put, uuid};
+use super::founded_with;
+
+/// The numbers of the machines that the site has from its beginning.
+const MACHINES: [u8; 4] = [1, 2, 3, 4];
+
+const HOUR: u64 = 3600;
+const DAY: u64 = 24 * HOUR;
+
+/// A log that is being written.
+#[derive(Default)]
+struct Log(Vec<Case>);
+
+impl Log {
+    /// Adds commands, one each second.
+    fn send(&mut self, commands: impl IntoIterator<Item = Value>) {
+        self.0.extend(commands.into_iter().map(|it| case(1, it)));
+    }
+
+    /// Adds a command after so many seconds.
+    fn after(&mut self, secs: u64, command: Value) {
+        self.0.push(case(secs, command));
+    }
+
+    /// Sets the time forward. The entries after that have the new time.
+    fn skip_an_hour(&mut self) {
+        self.send([json!({"correct_time": {"to": blanks::IN_AN_HOUR}})]);
+        self.after(HOUR, json!("expire"));
+    }
+
+    /// Adds a command of a user who has signed on.
+    fn by(&mut self, user: &'static str, command: Value) {
+        let origin = json!({"proof": "password", "node": "n1", "address": "10.77.0.9"});
+        self.0.push(Case {
+            by: Some((user, origin)),
+            ..case(1, command)
+        });
+    }
+}
+
+/// A cluster of schema 4 that is raised to 5, and is then sent every new command.
+pub fn upgrade() -> Vec<Case> {
+    let mut log = Log(founded_with(4, vec![case(1, founding())]));
+    let raise = json!({"raise_schema": {"to": 5}});
+    // Schema 4 refuses what is new, and does not remember a deleted machine.
+    log.send([
+        put("machine", machine(9)),
+        jobs::task("early", json!({})),
+        put("machine", json!({"name": "old", "macs": [mac(0x20)]})),
+        delete("machine", "old"),
+        raise.clone(),
+        json!({"update_member": node("n1", "10.77.0.11")}),
+        raise,
+    ]);
+    site(&mut log);
+    let scenes = [
+        network::imports,
+        network::zones,
+        network::service_addresses,
+        power::turns,
+        power::batches,
+        discovery::by_hand,
+        discovery::by_rules,
+        agents::invitations,
+        jobs::nested_groups,
+        jobs::failures,
+        jobs::reboots,
+        jobs::outputs,
+        jobs::time_outs,
+        jobs::boots,
+        jobs::installs,
+        jobs::refusals,
+        time_is_corrected,
+        restore,
+        a_month_passes,
+    ];
+    for scene in scenes {
+        scene(&mut log);
+    }
+    log.0
+}
+
+/// Further scenes, each in a new cluster. The record has room only for their results.
+pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
+    let scenes = [
+        network::names_of_clients,
+        network::changes_that_hurt,
+        power::controllers,
+        power::netboots,
+        discovery::likenesses,
+        discovery::workflows,
+        agents::rights_end,
+        jobs::neighbours_of_a_failure,
+        jobs::dropped_machines,
+        jobs::lost_scripts,
+        jobs::power_steps,
+        jobs::params_of_orders,
+        limits::large_jobs,
+        limits::many_strangers,
+    ];
+    scenes.into_iter().map(|scene| {
+        let mut log = founded();
+        scene(&mut log);
+        log.0
+    })
+}
+
+/// The site, in a cluster that was founded with schema 5.
+fn founded() -> Log {
+    let mut log = Log(founded_with(5, vec![case(1, founding())]));
+    site(&mut log);
+    log
+}
+
+/// A subnet, two bootenvs, some tasks, and machines with controllers and agents.
+fn site(log: &mut Log) {
+    log.send([
+        json!({"many": [
+            artifact("k"),
+            network::lab(json!({})),
+            put("bootenv", json!({"name": "deb", "kernel": "k", "installs": true})),
+            put("bootenv", json!({"name": "live", "kernel": "k"})),
+            put("profile", json!({"name": "global", "params": {"install-agent": true}})),
+        ]}),
+        json!({"many": MACHINES.map(|it| put("machine", machine(it)))}),
+        json!({"many": jobs::tasks()}),
+    ]);
+    for number in MACHINES {
+        log.send([
+            agents::invite(number, number),
+            agents::accept(number, number),
+        ]);
+    }
+}
+
+/// Machines 1 and 2 have the role `web`, and the others `db`.
+fn machine(number: u8) -> Value {
+    let role = if number <= 2 { "web" } else { "db" };
+    json!({"uuid": uuid(number), "name": format!("m{number}"), "macs": [mac(number)],
+        "labels": {"role": role}, "bmc": power::controller(&power::address(number))})
+}
+
+/// A node whose binary is 0.4.0's.
+fn node(name: &str, address: &str) -> Value {
+    let binary = json!({"version": "0.4.0", "max_schema": 5});
+    with(member(name, address), binary)
+}
+
+/// An object with further or other fields.
+fn with(mut object: Value, more: Value) -> Value {
+    if let (Some(object), Value::Object(more)) = (object.as_object_mut(), more) {
+        object.extend(more);
+    }
+    object
+}
+
+fn hash(number: u8) -> String {
+    format!("{number:02x}").repeat(32)
+}
+
+fn sealed() -> Value {
+    json!({"key": 1, "octets": "0102"})
+}
+
+fn lock(machine: u8) -> Value {
+    json!({"lock_machine": {"machine": uuid(machine), "reason": "db"}})
+}
+
+fn unlock(machine: u8) -> Value {
+    json!({"unlock_machine": {"machine": uuid(machine)}})
+}
+
+/// Turns, deadlines and invitations keep the time that they have left.
+fn time_is_corrected(log: &mut Log) {
+    log.send([
+        power::order(1, "off"),
+        power::take(1, "off"),
+        agents::invite(2, 0x40),
+        jobs::order("hello", &[2], json!({})),
+        json!({"set_time_back": {"to": blanks::IN_AN_HOUR}}),
+        json!({"set_time_back": {"to": blanks::AN_HOUR_AGO}}),
+        power::take_as_rival(1, "off"),
+    ]);
+    log.skip_an_hour();
+    log.send([power::take_as_rival(1, "off"), jobs::tidy()]);
+    log.after(180, jobs::tidy());
+    log.send([power::report(1, "done"), jobs::steer("cancel", &[])]);
+}
+
+/// A restored cluster acts on no machine until somebody says so.
+fn restore(log: &mut Log) {
+    log.send([
+        power::order(1, "on"),
+        jobs::order("hello", &[2], json!({})),
+        json!({"refound": {"cluster_id": uuid(0xc2), "ca_key_sealed": "04",
+            "keyring": [{"id": 1, "key": "0809"}], "member": node("n1", "10.77.0.11")}}),
+        power::order(1, "on"),
+        jobs::steer("resume", &[]),
+        json!({"power": "resume"}),
+        jobs::steer("resume", &[]),
+        jobs::steer("skip", &[]),
+    ]);
+}
+
+/// Old jobs, invitations and discovered machines end.
+fn a_month_passes(log: &mut Log) {
+    log.after(29 * DAY, jobs::tidy());
+    log.send([json!({"discovery": "expire"}), agents::accept(2, 0x40)]);
+    log.after(2 * DAY, jobs::tidy());
+    log.send([json!({"discovery": "expire"}), jobs::tidy()]);
+}
