@@ -5,7 +5,7 @@ SHELL := /bin/bash
 # Cargo's own directory may be elsewhere.
 cargo_target := $(abspath $(or $(CARGO_TARGET_DIR),target))
 # `make test LOCKED=--locked` refuses a Cargo.lock that is out of date.
-LOCKED ?=
+export LOCKED ?=
 # Cargo picks the features of dependencies by the selected packages. Selecting all keeps one set of features.
 workspace := $(LOCKED) --workspace
 
@@ -19,22 +19,24 @@ timed := @deploy/build/timed.sh
 scripts := chaos-tests/scripts
 nextest = $$(deploy/build/tool.sh cargo-nextest) nextest
 run_tests = $(nextest) run $(workspace)
+suites := python3 -B $(scripts)/suites
 
-.PHONY: build build-chaos build-bench deb release demo demo-stop test test-long test-api test-package test-upgrade \
-	test-firmware test-systems e2e-debian proof rules sim chaos fuzz bench bench-dhcp bench-boot bench-jobs lint fmt clean \
-	agent console console-pictures \
-	rocksdb setup previous payload
+.PHONY: build build-chaos build-bench deb release agent console console-pictures demo demo-release demo-stop \
+	check test test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
+	test-long test-content test-api test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
+	chaos fuzz bench bench-dhcp bench-boot bench-jobs lint lint-licences fmt clean \
+	rocksdb setup previous payload compile-tests package-lab
 
 # Building
 
-# Each program takes minutes to link, so a target builds only the one that it needs.
-define build_release
-	cargo build $(workspace) --release --bin $(1)
-	install -D -m 755 -t target/bin $(cargo_target)/release/$(1)
+# $(call build_program,PROFILE,NAME). A program takes minutes to build, so a target builds only the one that it needs.
+define build_program
+	cargo build $(workspace) --profile $(1) --bin $(2)
+	install -D -m 755 -t target/bin $(cargo_target)/$(1)/$(2)
 endef
 
 build: rocksdb console agent
-	$(call build_release,muster)
+	$(call build_program,release,muster)
 
 # The agent: a static program, for the discovery system. Only its own crate needs the flag.
 agent:
@@ -56,11 +58,11 @@ $(console)/dist/site/index.html: $(console)/node_modules/.package-lock.json docs
 
 # The tools that load and break a staging network.
 build-chaos: build
-	$(call build_release,muster-chaos)
+	$(call build_program,measured,muster-chaos)
 
-build-bench: build
+build-bench: rocksdb $(if $(SHORT),,build)
 	@deploy/build/setup.sh bench
-	$(call build_release,muster-bench)
+	$(call build_program,measured,muster-bench)
 
 # The Debian package, at target/package.
 deb: build
@@ -68,14 +70,15 @@ deb: build
 	deploy/deb/build.sh $(released) target/package
 
 # What is published of a release, at target/release-artifacts: package, binary, agent, SBOM, licences, checksums.
-release: build
+release: no-suite-due
+	$(MAKE) build
 	rm -rf target/release-artifacts
 	deploy/build/release.sh $(released) target/release-artifacts
 
 # The demo
 
 # With an example among the targets, cargo picks the same features as for the tests.
-build_checked = cargo build $(workspace) --bin muster --example demo
+build_checked = cargo build $(workspace) --bin muster --bin muster-agent --example demo
 
 # Three nodes provision a machine, lose their leader, and provision again. `make demo KEEP=1` leaves them running, and
 # says how to reach them; `make demo-stop` ends them. `make demo RELEASE=1` runs the binary of `make build`.
@@ -88,24 +91,67 @@ demo: rocksdb console $(if $(RELEASE),build)
 		deploy/build/timed.sh compile $(build_checked); built=$$?; wait $$lab && exit $$built
 	@$(cargo_target)/debug/examples/demo $(if $(KEEP),--keep)
 
+# The demo on the release binary, which is left running and then stopped.
+demo-release:
+	$(MAKE) demo KEEP=1 RELEASE=1; passed=$$?; $(MAKE) demo-stop && exit $$passed
+
 demo-stop:
 	@$(scripts)/demo-stop.sh
 
-# Tests
+# The gate (docs/testing.md)
 
-# All but the long tests. `make test TESTS='apply:: --no-capture'` passes filters and flags to nextest.
+# The demo, the tests, one upgrade, the package and the lints.
+check:
+	@$(scripts)/check.sh
+
+# The tests of the gate. `make test TESTS='apply:: --no-capture'` passes filters and flags to nextest, and finds the
+# tests of suites too. Some of those need `make payload previous` first.
 TESTS ?=
-test: test_profile := default
-test-long: test_profile := long
-test test-long: payload previous console
-	$(timed) "compile the tests" cargo test $(workspace) --no-run --quiet
+test: compile-tests
 ifeq ($(TESTS),)
-	@# The tests of content share one rendering of everything, so they run in one process.
-	$(timed) "test the content" cargo test $(workspace) --test content
 	$(timed) "test the logic of the console" $(npm) test
+	$(timed) "test the runner of suites" python3 -B -m unittest discover --start-directory $(scripts)/suites
+	@$(suites) gate test
+else
+	$(run_tests) $(TESTS)
 endif
-	$(timed) "run the tests" $(run_tests) --profile $(test_profile) $(or $(TESTS),-E 'not binary(content)')
-	@[ $@ != test ] || $(scripts)/left-out.sh $(nextest) list $(workspace)
+
+# One upgrade from the last release, and the package in a clean Debian.
+test-delivery: compile-tests package-lab previous
+	@$(suites) gate delivery
+
+# The tests of the gate that read docs.
+test-docs: compile-tests package-lab
+	@$(suites) gate docs
+
+# Suites (chaos-tests/suites.toml)
+
+# One suite, now and in this clone: `make suite NAME=cluster`.
+suite: rocksdb
+	@$(suites) one $(NAME)
+
+# The suites that are due, on the last commit and in the background. `make suites ALL=1` runs all, also the long ones.
+suites: rocksdb
+	@$(suites) start $(if $(ALL),--all)
+
+suites-status:
+	@$(suites) status
+
+suites-stop:
+	@$(suites) stop
+
+no-suite-due:
+	@$(suites) require-passed
+
+# Other tests
+
+# The tests of the gate and of the suites, and the long ones but for the installs of Debian.
+test-long: payload previous compile-tests $(if $(TESTS),,test-content)
+	$(timed) "run the tests" $(run_tests) --profile long $(or $(TESTS),-E 'not binary(content)')
+
+# The tests of content share one rendering of everything, so they run in one process.
+test-content: payload
+	cargo test $(workspace) --test content
 
 # The OpenAPI document alone, with a generated client and schemathesis. Longer: `make test-api EXAMPLES=100 SEED=7`.
 test-api: rocksdb
@@ -150,8 +196,10 @@ test-firmware: payload build-chaos
 
 # Writes the table in docs/operate/systems.md. First it adds what emulated machines have shown since the last time to
 # chaos-tests/proof.txt. Remove a line there when it is no longer true.
+proof_of_suites := $${XDG_CACHE_HOME:-$$HOME/.cache}/muster/suites/checkout/target/proof.txt
 proof: payload
 	mkdir -p target && touch target/proof.txt
+	[ ! -e $(proof_of_suites) ] || { cat $(proof_of_suites) >>target/proof.txt && rm $(proof_of_suites); }
 	LC_ALL=C sort -u -o chaos-tests/proof.txt chaos-tests/proof.txt target/proof.txt && rm target/proof.txt
 	MUSTER_REWRITE=1 cargo test $(workspace) --test content -- proof:: validators::
 
@@ -186,12 +234,14 @@ lint: rocksdb console
 	$(console)/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 \
 		api/src/rest/page/*.js
 	@deploy/build/setup.sh api
-	tools=$$($(scripts)/python-tools.sh) && $$tools/ruff check --no-cache $(scripts)/*.py && \
-		$$tools/mypy --strict --ignore-missing-imports --cache-dir /dev/null $(scripts)/*.py
+	tools=$$($(scripts)/python-tools.sh) && $$tools/ruff check --no-cache $(scripts) && \
+		$$tools/mypy --strict --ignore-missing-imports --cache-dir /dev/null $(scripts)/*.py $(scripts)/suites/*.py
 	cargo fmt --all --check
-	$$(deploy/build/tool.sh cargo-deny) $(LOCKED) check --hide-inclusion-graph licenses bans sources
 	deploy/build/light-client.sh
 	cargo clippy $(workspace) --all-targets -- -D warnings
+
+lint-licences:
+	$$(deploy/build/tool.sh cargo-deny) $(LOCKED) check --hide-inclusion-graph licenses bans sources
 
 fmt: console
 	cargo fmt --all
@@ -208,11 +258,21 @@ benchmark = MUSTER_BIN=$(released) target/bin/muster-bench
 # Beside etcd, then the parts alone.
 bench: build-bench
 	$(benchmark) cluster $(BENCH)
-	cargo bench $(workspace) --benches
+	cargo bench $(workspace) --profile measured --benches
 
 # DHCP beside Kea, alone and as a pair, in network namespaces.
-bench-dhcp: build-bench
+#
+# `make bench-dhcp SHORT=1` measures for two minutes whether a change has cost speed. Its nodes are built without
+# link-time optimisation. Each run keeps their binary as target/bin/muster-COMMIT, and BEFORE=COMMIT measures beside it.
+bench-dhcp: build-bench $(if $(SHORT),console)
+ifeq ($(SHORT),)
 	$(benchmark) dhcp $(BENCH)
+else
+	cargo build $(workspace) --profile measured --bin muster
+	install -m 755 $(cargo_target)/measured/muster target/bin/muster-$$(git describe --always --dirty --abbrev=10 --exclude '*')
+	MUSTER_BIN=$(cargo_target)/measured/muster target/bin/muster-bench dhcp --short $(BENCH) \
+		$(if $(BEFORE),--before target/bin/muster-$$(git rev-parse --short=10 $(BEFORE)))
+endif
 
 # What machines fetch: HTTP beside nginx, TFTP beside tftpd-hpa and dnsmasq, and boot scripts.
 bench-boot: build-bench
@@ -236,3 +296,14 @@ previous: rocksdb
 
 payload: setup agent
 	$(timed) "prepare the lab" $(scripts)/prepare-lab.sh
+
+compile-tests: rocksdb console
+	@# The packages that tests call are installed meanwhile.
+	@deploy/build/setup.sh gate & packages=$$!; \
+		deploy/build/timed.sh "compile the tests" cargo test $(workspace) --no-run --quiet; \
+		built=$$?; wait $$packages && exit $$built
+
+package-lab: compile-tests
+	$(build_checked) --quiet
+	@$(scripts)/clean-debian.sh & debian=$$!; \
+		deploy/build/timed.sh "build cargo-deb" deploy/build/tool.sh cargo-deb; built=$$?; wait $$debian && exit $$built

@@ -39,7 +39,7 @@ mkdir -p "$work/disk"/{boot,etc}
 cp "$kernel" "$work/disk/boot/vmlinuz"
 cp "$work/initrd.img" "$work/disk/boot/initrd.img"
 echo nobody >"$work/disk/etc/hostname"
-"$(dirname "$0")/../../deploy/media/image.sh" "$work/disk" 60 console=ttyS0 "$work/disk.img"
+"$(dirname "$0")/../../deploy/media/image.sh" "$work/disk" 60 "no_timer_check console=ttyS0" "$work/disk.img"
 gzip -1n "$work/disk.img"
 finish disk.img.gz
 echo "disk: $dir has an image of $(stat -c %s "$dir/disk.img.gz") octets, compressed"

@@ -4,23 +4,36 @@
 # Then boots a machine and removes a node. Needs root, debootstrap, systemd-nspawn, the cgroups of systemd, Ansible and
 # QEMU.
 #
-#   test-package.sh OLD NEW   the binaries of both versions
+#   test-package.sh OLD NEW             the binaries of both versions
+#   test-package.sh --alone NEW AGENT   only installs one node with this binary and this agent, and removes it
 #
 # Everything is in namespaces that end with this script.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster
 
-outside() {
+prepare() {
     "$here/clean-debian.sh"
-    "$here/boot-payload.sh"
     work=$(mktemp -d -p "${TMPDIR:-/var/tmp}" muster-package.XXXXXX)
     trap 'clear_up' EXIT
+}
+
+# isolated ARGUMENT…: runs this script again, in namespaces of its own.
+isolated() { unshare --mount --net --pid --fork --kill-child --mount-proc "${BASH_SOURCE[0]}" "$@"; }
+
+outside() {
+    prepare
+    "$here/boot-payload.sh"
     old=$(version "$1") new=$(version "$2")
     "$here/../../deploy/deb/build.sh" "$1" "$work/old" --fast --deb-version "$old-1" >/dev/null
     "$here/../../deploy/deb/build.sh" "$2" "$work/new" --fast --deb-version "$new-1" >/dev/null
-    unshare --mount --net --pid --fork --kill-child --mount-proc \
-        "${BASH_SOURCE[0]}" --inside "$work" "$old" "$new"
+    isolated --inside "$work" "$old" "$new"
+}
+
+outside_alone() {
+    prepare
+    MUSTER_AGENT=$2 "$here/../../deploy/deb/build.sh" "$1" "$work/new" --fast >/dev/null
+    isolated --inside-alone "$work"
 }
 
 version() { "$1" --version | cut -d ' ' -f 2; }
@@ -61,12 +74,12 @@ on() {
         env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C.UTF-8 bash -c "cd && $2"
 }
 
-# Makes a root for a node and puts the package into it.
+# unpack NODE old|new: makes a root for a node and puts that package into it.
 unpack() {
     mkdir -p "$work/$1"/{upper,work,root}
     mount -t overlay overlay -o "lowerdir=$cache/clean-root/root,upperdir=$work/$1/upper,workdir=$work/$1/work" \
         "$work/$1/root"
-    cp "$work/old"/*.deb "$work/$1/root/root/"
+    cp "$work/$2"/*.deb "$work/$1/root/root/"
     echo "$1" >"$work/$1/root/etc/hostname"
 }
 
@@ -162,7 +175,7 @@ check_process() {
     equal "the filter of system calls" "$(awk '/^Seccomp:/ { print $2 }' <<<"$status")" 2
 }
 
-inside() {
+make_network() {
     declare -gA leader
     mount --make-rprivate /
     # nspawn keeps notes there.
@@ -172,15 +185,29 @@ inside() {
     ip link set lan up
     # The playbook is run from this address.
     ip address add 192.0.2.1/24 dev lan
+}
 
-    unpack bare
+inside_alone() {
+    make_network
+    unpack node1 new
+    start node1 192.0.2.11
+    follow node1 1
+    check_files node1
+    check_process node1
+    ready node1 || fail "the node does not serve"
+    purge node1
+}
+
+inside() {
+    make_network
+    unpack bare old
     chroot "$work/bare/root" sh -c 'apt-get install /root/muster_*.deb' >"$work/said" 2>&1 </dev/null ||
         fail "it cannot be installed where nothing runs"
     say "installs where no systemd runs"
 
     local node
     for node in 1 2 3; do
-        unpack "node$node"
+        unpack "node$node" old
         start "node$node" "192.0.2.1$node"
     done
 
@@ -209,7 +236,8 @@ inside() {
     for node in 1 2 3; do on "node$node" 'muster context remove elsewhere' >/dev/null; done
     boot
     hang
-    purge
+    purge node3
+    ready node1 || fail "the others do not go on"
 }
 
 # take NODE [SETTING]: upgrades the node with the new package.
@@ -285,7 +313,7 @@ kind: bootenv
 name: lab
 kernel: lab/vmlinuz
 initrds: [lab/initrd.img]
-kernel_args: console=ttyS0 lab.report={{ machine.url }}/report
+kernel_args: no_timer_check console=ttyS0 lab.report={{ machine.url }}/report
 files: [{path: hello.cfg, template: hello}]
 ---
 {kind: machine, name: m1, macs: ["52:54:00:00:00:50"], bootenv: lab}
@@ -316,16 +344,15 @@ hang() {
 }
 
 purge() {
-    on node3 'apt-get purge muster' >"$work/said" 2>&1 </dev/null || fail "purge"
-    on node3 'test -d /var/lib/muster/log -o -d /var/lib/muster/state && test ! -e /etc/muster/muster.env' ||
+    on "$1" 'apt-get purge muster' >"$work/said" 2>&1 </dev/null || fail "purge"
+    on "$1" 'test -d /var/lib/muster/log -o -d /var/lib/muster/state && test ! -e /etc/muster/muster.env' ||
         fail "purge removed too much, or too little"
-    ready node1 || fail "the others do not go on"
     say "a node is removed, and its data kept"
 }
 
-if [ "$1" = --inside ]; then
-    work=$2 old=$3 new=$4
-    inside
-else
-    outside "$1" "$2"
-fi
+case $1 in
+    --inside) work=$2 old=$3 new=$4; inside ;;
+    --inside-alone) work=$2; inside_alone ;;
+    --alone) outside_alone "$2" "$3" ;;
+    *) outside "$1" "$2" ;;
+esac

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the last released version, which upgrades are proved from, with the checks that a released
+# Builds the last released version, which upgrades are tested from, with the checks that a released
 # binary leaves out; prints the path of its binary, which is kept outside the clone.
 #
 # With --kept it builds nothing, and fails when it is not there.
@@ -10,7 +10,7 @@ read -r version commit < <(grep -v '^#' deploy/releases | tail -n 1)
 kept="${XDG_CACHE_HOME:-$HOME/.cache}/muster/releases/$commit"
 binary="$kept/muster"
 if [ ! -x "$binary" ] && [ "${1:-}" = --kept ]; then
-    echo "previous: $version is not built; run deploy/build/previous.sh, as \`make test\` does" >&2
+    echo "previous: $version is not built; run \`make previous\`" >&2
     exit 1
 fi
 if [ ! -x "$binary" ]; then
@@ -29,9 +29,11 @@ if [ ! -x "$binary" ]; then
     cp Cargo.lock "$source"
     sed -i '/^\[profile/,$d' "$source/Cargo.toml"
     sed -n '/^\[profile/,$p' Cargo.toml >>"$source/Cargo.toml"
-    # Cargo tells packages of one target directory apart by their versions, and this one's is always the same.
-    sed -i '/^name = "async-io"$/{n;s/"$/+released"/}' "$source/Cargo.lock"
-    sed -i 's/^version = ".*[^"]/&+released/' "$(find "$source/node" -path '*/async-io/Cargo.toml')"
+    # The patches are dependencies too. Cargo cannot tell two versions of one apart in one target directory.
+    for patches in node/patches raft/patches; do
+        rm -rf "${source:?}/$patches"
+        cp -a $patches "$source/$patches"
+    done
     mkdir -p "$source/node/examples"
     echo 'fn main() {}' >"$source/node/examples/nothing.rs"
     target=$(realpath -m "${CARGO_TARGET_DIR:-target}")

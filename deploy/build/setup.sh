@@ -2,15 +2,17 @@
 # Installs what building, the demo and the tests need on Debian 12 beside git, make and Rust.
 #
 # Says what apt-get will do before it does it, and does nothing when all is there.
-# `setup.sh build` installs only what compiling needs, `setup.sh demo` also what the demo needs, `setup.sh`
-# what the tests need besides; `setup.sh bench` what compiling needs and what Muster is measured beside.
-# `setup.sh api` adds to `build` what `make test-api` needs.
+# `setup.sh build` installs only what compiling needs, `setup.sh demo` also what the demo needs, `setup.sh gate`
+# also what `make check` needs, and `setup.sh` what all tests need. `setup.sh bench` adds to `build` what Muster is
+# measured beside, and `setup.sh api` what `make test-api` needs.
 set -euo pipefail
 
 build=(
     g++             # RocksDB is C++
     libclang-dev    # bindgen reads RocksDB's C header with it
     xz-utils        # packs the package
+    python3         # runs the suites
+    rsync           # copies a build for them
 )
 demo=(
     qemu-system-x86 # the machines that boot
@@ -20,21 +22,39 @@ demo=(
     iproute2        # namespaces, bridge, taps
     curl            # an HTTP and TFTP client
 )
-tests=(
+gate=(
+    nftables        # faults: cut links, silenced services
+    wget            # fetches secrets as installers do
+    atftp           # a TFTP client that negotiates block and window size
+    netbase         # /etc/services, without which atftp does not know its port
+    tftp-hpa        # the TFTP client that most people have
+    dosfstools      # EFI system partitions of images
+    mtools
+    xorriso         # make the ISOs that tests serve
+    genisoimage
+    gpg             # sign the mirrors of the tests
+    gpg-agent
+    gpgv            # check those signatures
+    sqv
+    debootstrap     # clean Debians to install the package in, or to install on machines
+    openssh-client  # reaches them
+    systemd-container # starts them
+    jq              # the examples of the API use it
+    openssl         # prints the fingerprint that a login must show
+    zsh             # shells whose completion is tested
+    fish
+    ipmitool        # checks the controller that the tests bring for cipher suite 17
+)
+suites=(
     qemu-system-arm # arm64 machines, and their firmware
     qemu-efi-aarch64
     pxelinux        # another loader for BIOS, and the modules that it loads
     syslinux-common
     grub-efi-amd64-signed # another loader for UEFI, as it is
-    nftables        # faults: cut links, silenced services
     libfaketime     # faults: wall clocks of nodes that jump
-    wget            # fetches secrets as installers do
     chromium        # opens the console
     fonts-inter     # the type in its pictures
-    atftp           # a TFTP client that negotiates block and window size
-    netbase         # /etc/services, without which atftp does not know its port
     prometheus      # scrapes nodes of the tests; promtool checks deploy/monitoring
-    tftp-hpa        # the TFTP client that most people have
     isc-dhcp-client # dhclient
     isc-dhcp-server # servers whose leases Muster takes over, and gives back
     kea-dhcp4-server
@@ -44,29 +64,13 @@ tests=(
     grub-common     # makes boot loaders: another one for networks, and those of images that are installed
     grub-efi-amd64-bin # the parts of such boot loaders
     grub-pc-bin
-    dosfstools      # EFI system partitions of such images
-    mtools
-    xorriso         # make the ISOs that tests serve
-    genisoimage
-    gpg             # sign the mirrors of the tests
-    gpg-agent
-    gpgv            # check those signatures
-    sqv
     fdisk           # partitions an image of the tests
     squashfs-tools  # packs the rescue system
     qemu-utils      # converts images
-    debootstrap     # clean Debians to install the package in, or to install on machines
-    openssh-client  # reaches them
-    systemd-container # starts them
-    jq              # the examples of the API use it
-    openssl         # prints the fingerprint that a login must show
-    zsh             # shells whose completion is tested
-    fish
     rsyslog         # receives the audit record
     rsyslog-gnutls
     openipmi        # ipmi_sim, the controller of a machine
-    ipmitool        # checks the controller that the tests bring for cipher suite 17
-    ansible-core    # upgrades them, and reads the inventory
+    ansible-core    # upgrades nodes, and reads the inventory
 )
 api=(
     iproute2        # gives the node a network of its own
@@ -91,8 +95,9 @@ case "${1:-all}" in
     bench) wanted=("${build[@]}" "${bench[@]}") ;;
     api) wanted=("${build[@]}" "${api[@]}") ;;
     demo) wanted=("${build[@]}" "${demo[@]}") ;;
-    all) wanted=("${build[@]}" "${demo[@]}" "${tests[@]}" "${api[@]}") ;;
-    *) echo "usage: $0 [build|api|demo|bench|all]" >&2; exit 2 ;;
+    gate) wanted=("${build[@]}" "${demo[@]}" "${gate[@]}" "${api[@]}") ;;
+    all) wanted=("${build[@]}" "${demo[@]}" "${gate[@]}" "${api[@]}" "${suites[@]}") ;;
+    *) echo "usage: $0 [build|api|demo|gate|bench|all]" >&2; exit 2 ;;
 esac
 
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }

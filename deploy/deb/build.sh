@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the Debian package muster_VERSION_ARCHITECTURE.deb from a binary that was built before, and the agent of
-# `make agent`.
+# `make agent`, or the one that MUSTER_AGENT names.
 #
 #   build.sh BINARY DIR [ARGUMENT…]   writes the package to DIR and prints its path. The arguments go to
 #                                     cargo-deb (`--deb-version 1.2.3`, `--fast`).
@@ -16,7 +16,7 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 mkdir "$stage/release"
 cp "$binary" "$stage/release/muster"
-cp target/bin/muster-agent "$stage/release"
+cp "${MUSTER_AGENT:-target/bin/muster-agent}" "$stage/release/muster-agent"
 
 for shell in bash zsh fish; do
     "$binary" completion "$shell" >"$stage/release/completion.$shell"

@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# The steps of the gate: `make check`. A step that fails does not stop the later ones.
+#
+# If only docs have changed since the gate has passed in this clone, it runs only the tests that read docs. With ALL=1 it
+# runs everything all the same.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+gate=${XDG_CACHE_HOME:-$HOME/.cache}/muster/gate
+passed=target/checked
+
+# Prints a checksum of the compiler's version and of all files but the docs, committed or not.
+code() {
+    local GIT_INDEX_FILE
+    GIT_INDEX_FILE=$(mktemp --dry-run)
+    export GIT_INDEX_FILE
+    git add --all
+    {
+        rustc --version
+        git ls-files --stage -- ':!chaos-tests/verdicts.txt' ':(exclude,glob)'{'*.md','docs/**/*.md','docs/**/*.png'}
+    } | sha256sum
+    rm "$GIT_INDEX_FILE"
+}
+
+# Suites in the background pause while this lock is held.
+mkdir -p "$gate" target
+exec 8>"$gate/running.lock"
+flock --nonblock 8 || { echo "check: waiting for another \`make check\` on this host"; flock 8; }
+
+checked=$(code)
+steps=(demo test test-delivery lint)
+if [ -z "${ALL:-}" ] && [ "$checked" = "$(cat $passed 2>/dev/null)" ]; then
+    echo "check: this code has passed here, so only the docs are tested; \`make check ALL=1\` runs everything"
+    steps=(test-docs)
+else
+    rm -f $passed
+fi
+
+failed=()
+for step in "${steps[@]}"; do
+    echo "check: make $step"
+    deploy/build/timed.sh "make $step" make --no-print-directory "$step" </dev/null 8>&- || failed+=("make $step")
+done
+[ . -ef "$gate/checkout" ] || pwd >"$gate/checked-in"
+
+took="$((SECONDS / 60)) min $((SECONDS % 60)) s"
+if [ ${#failed[@]} -gt 0 ]; then
+    printf "check: FAILED: %s\n" "${failed[@]}" >&2
+    echo "check: failed after $took" >&2
+    exit 1
+fi
+[ "$(code)" != "$checked" ] || echo "$checked" >$passed
+echo "check: passed in $took"

@@ -1,0 +1,157 @@
+"""The tests of the gate, and the suites. The Makefile calls this at the top of a checkout: docs/testing.md."""
+
+import argparse
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import background
+import history
+import nextest
+import plan
+import runner
+import verdicts
+from plan import Plan, Problem, Suite
+from verdicts import WHOLE, Judge, Verdict, Verdicts
+
+
+def gate(layout: Plan, known: Verdicts, part: str) -> bool:
+    """Runs a part of the gate, after a check that each test has its place."""
+    tests = nextest.Tests()
+    mistakes = layout.mistakes(tests.all(), history.files("--cached"))
+    chosen = {test for test in tests.all() if layout.is_in_gate(test, part)}
+    others = set(tests.all()) - chosen
+    # The length of an argument is limited, so the shorter list is named.
+    expression = tests.filterset(chosen) if len(chosen) < len(others) else f"not ({tests.filterset(others)})"
+    profile = "default" if part == "test" else "suite"
+    status = subprocess.run(nextest.command("run", "--profile", profile, "-E", expression), check=False).returncode
+    for mistake in mistakes:
+        print(f"error: {plan.FILE}: {mistake}", flush=True)
+    if part == "test":
+        name_left_out(layout, known, others)
+    return status == 0 and not mistakes
+
+
+def name_left_out(layout: Plan, known: Verdicts, left_out: set[str]) -> None:
+    judge = Judge(layout)
+    print("These suites were left out. `make suites` runs the due ones, and with ALL=1 the long ones too.")
+    for suite in layout.suites:
+        count = sum(map(suite.has, left_out)) + len(suite.targets)
+        notes = ["long"] * suite.long + ["due"] * judge.is_due(suite, known)
+        print(f"  {suite.name:9}{count:4} tests  {', '.join(notes)}".rstrip())
+
+
+def run_suite(suite: Suite, known: Verdicts | None, passed: list[Verdict]) -> bool:
+    """Runs the tests of a suite that have not passed. Without `known` it keeps no verdicts."""
+    print(f"suites: {suite.name} begins", flush=True)
+    commit = history.head()
+    results = {verdict.test: verdict for verdict in passed}
+
+    def tell(test: str, has_passed: bool, seconds: float) -> None:
+        results[test] = Verdict(suite.name, has_passed, commit, round(seconds), test)
+        if known:
+            known.add(suite, results[test])
+
+    is_prepared, seconds = runner.make("compile-tests", *suite.needs)
+    if not is_prepared:
+        tell("its preparation", False, seconds)
+        return False
+    tests = nextest.Tests()
+    items = runner.items_of(suite, tests)
+    runner.run(items - results.keys(), tests, tell)
+
+    # Tests that do not exist any more lose their verdicts.
+    kept = [results[item] for item in items]
+    failed = [verdict.test for verdict in kept if not verdict.passed]
+    if not failed:
+        whole = Verdict(suite.name, True, commit, sum(verdict.seconds for verdict in kept), WHOLE)
+        kept = [whole, *kept] if suite.long else [whole]
+    if known:
+        known.replace(suite, kept)
+    print(f"suites: {suite.name}: {len(items) - len(failed)} passed, {len(failed)} failed", flush=True)
+    return not failed
+
+
+def one(layout: Plan, known: Verdicts, name: str) -> bool:
+    """Runs all tests of a suite, here and now."""
+    suite = layout.suite(name)
+    is_committed = not any(map(layout.is_code, history.changed_since("HEAD") or []))
+    if not is_committed:
+        print("suites: there are changes that are not committed, so the verdicts are not kept", flush=True)
+    return run_suite(suite, known if is_committed else None, passed=[])
+
+
+def due(layout: Plan, known: Verdicts, everything: bool) -> bool:
+    judge = Judge(layout, strict=everything)
+    results = []
+    for suite in layout.suites:
+        # A long suite may have got new tests, and runs only those.
+        if everything if suite.long else judge.is_due(suite, known):
+            results.append(run_suite(suite, known, judge.passed(suite, known)))
+    print("suites: all have passed" if all(results) else "suites: some have FAILED", flush=True)
+    return all(results)
+
+
+def start(layout: Plan, known: Verdicts, everything: bool) -> bool:
+    judge = Judge(layout)
+    if not everything and not any(judge.is_due(suite, known) for suite in layout.suites if not suite.long):
+        print("suites: no short suite is due")
+        return True
+    background.start(["--all"] * everything)
+    print(f"suites: running on {history.head()}; see `make suites-status`, and {background.LOG}")
+    return True
+
+
+def status(layout: Plan, known: Verdicts) -> bool:
+    judge = Judge(layout)
+    for suite in layout.suites:
+        print(judge.describe(suite, known))
+    if background.running():
+        print(f"Suites are running. Their output is in {background.LOG}")
+    return True
+
+
+def require_passed(layout: Plan, known: Verdicts) -> bool:
+    judge = Judge(layout)
+    names = [suite.name for suite in layout.suites if judge.is_due(suite, known)]
+    if names:
+        raise Problem(f"these suites are due: {', '.join(names)}; run `make suites ALL=1` first")
+    return True
+
+
+def stop() -> bool:
+    print("suites: stopped; `make suites` goes on with them" if background.stop() else "suites: none are running")
+    return True
+
+
+def main() -> bool:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--verdicts", type=Path, default=verdicts.FILE)
+    parser.add_argument("action", choices=["gate", "one", "due", "start", "stop", "status", "require-passed"])
+    parser.add_argument("name", nargs="?", default="", help="a part of the gate, or a suite")
+    parser.add_argument("--all", action="store_true")
+    arguments = parser.parse_args()
+    layout = plan.read()
+    known = Verdicts(arguments.verdicts)
+    actions = {
+        "gate": lambda: gate(layout, known, arguments.name),
+        "one": lambda: one(layout, known, arguments.name),
+        "due": lambda: due(layout, known, arguments.all),
+        "start": lambda: start(layout, known, arguments.all),
+        "stop": stop,
+        "status": lambda: status(layout, known),
+        "require-passed": lambda: require_passed(layout, known),
+    }
+    return actions[arguments.action]()
+
+
+if __name__ == "__main__":
+    # The running command is then ended, as after Ctrl-C.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        sys.exit(0 if main() else 1)
+    except Problem as problem:
+        sys.exit(f"suites: {problem}")
+    except KeyboardInterrupt:
+        sys.exit("suites: cut off")

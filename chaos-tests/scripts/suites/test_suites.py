@@ -1,0 +1,96 @@
+"""The rules for what is due and where a test belongs, in a repository of their own."""
+
+import contextlib
+import tempfile
+import unittest
+from pathlib import Path
+
+import history
+import plan
+from verdicts import WHOLE, Judge, Verdict, Verdicts
+
+SUITES = """
+gate = {test = ["stories cluster::restart"]}
+paths = {for_no_suite = ["docs/", "verdicts.txt"]}
+[suites]
+cluster = {tests = ["stories cluster::"], paths = ["raft/"]}
+api = {tests = ["program sign_on::"], paths = ["api/", "docs/api.md"]}
+long = {long = true, tests = [""]}
+"""
+TESTS = ["stories cluster::restart", "stories cluster::join", "program sign_on::a", "program apply::a"]
+
+
+class Suites(unittest.TestCase):
+    def setUp(self) -> None:
+        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
+        history.git("init")
+        self.commit({str(plan.FILE): SUITES, "Cargo.toml": 'version = "1.0.0"', "verdicts.txt": ""})
+        self.plan = plan.read()
+        self.known = Verdicts(Path("verdicts.txt"))
+        self.pass_all()
+
+    def commit(self, files: dict[str, str]) -> None:
+        for path, text in files.items():
+            Path(path).parent.mkdir(parents=True, exist_ok=True)
+            Path(path).write_text(text)
+        history.git("add", "--all")
+        history.git("-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "--message", "change")
+
+    def pass_all(self) -> None:
+        for suite in self.plan.suites:
+            self.known.add(suite, Verdict(suite.name, True, history.head(), 1, WHOLE))
+
+    def due(self, strict: bool = False) -> list[str]:
+        judge = Judge(self.plan, strict)
+        return [suite.name for suite in self.plan.suites if judge.is_due(suite, self.known)]
+
+    def test_a_change_makes_the_suites_due_that_name_it_or_else_all_short_ones(self) -> None:
+        cases = {"raft/a.rs": ["cluster"], "docs/api.md": ["api"], "docs/b.md": [], "model/a.rs": ["cluster", "api"]}
+        for path, due in cases.items():
+            self.commit({path: "changed"})
+            self.assertEqual(self.due(), due, path)
+            self.pass_all()
+
+    def test_a_file_that_is_not_committed_counts(self) -> None:
+        Path("new.rs").touch()
+        self.assertEqual(self.due(), ["cluster", "api"])
+
+    def test_a_run_of_all_minds_each_change_of_code(self) -> None:
+        self.commit({"docs/b.md": "changed"})
+        self.assertEqual(self.due(strict=True), [])
+        self.commit({"raft/a.rs": "changed"})
+        self.assertEqual(self.due(strict=True), ["cluster", "api"])
+
+    def test_a_long_suite_is_due_with_each_version(self) -> None:
+        self.commit({"Cargo.toml": 'version = "1.1.0"'})
+        self.assertEqual(self.due(), ["cluster", "api", "long"])
+
+    def test_a_verdict_on_an_unknown_commit_does_not_count(self) -> None:
+        self.known.add(self.plan.suite("api"), Verdict("api", True, "0123456789", 1, WHOLE))
+        self.assertEqual(self.due(), ["api"])
+
+    def test_a_failure_makes_its_suite_due_and_is_shown(self) -> None:
+        suite = self.plan.suite("cluster")
+        self.known.add(suite, Verdict("cluster", True, history.head(), 1, "stories cluster::restart"))
+        self.known.add(suite, Verdict("cluster", False, history.head(), 1, "stories cluster::join"))
+        judge = Judge(self.plan)
+        self.assertEqual(self.due(), ["cluster"])
+        self.assertEqual([verdict.test for verdict in judge.passed(suite, self.known)], ["stories cluster::restart"])
+        self.assertIn(f"failed on {history.head()}: stories cluster::join", judge.describe(suite, self.known))
+
+    def test_the_gate_has_the_cheap_tests_and_the_stories_that_it_names(self) -> None:
+        tests = [*TESTS, "program long::a", "stories cluster::restart::long::a"]
+        chosen = [test for test in tests if self.plan.is_in_gate(test, "test")]
+        self.assertEqual(chosen, ["stories cluster::restart", "program apply::a"])
+
+    def test_a_test_without_a_place_and_an_entry_without_a_test_are_mistakes(self) -> None:
+        files = ["raft/a.rs", "api/a.rs", "docs/api.md", "verdicts.txt"]
+        self.assertEqual(self.plan.mistakes(TESTS, files), [])
+        self.assertEqual(
+            self.plan.mistakes([*TESTS[1:], "stories new::a"], files[1:]),
+            [
+                "the test `stories new::a` belongs nowhere; add it to a suite",
+                "no test begins with `stories cluster::restart`",
+                "no file begins with `raft/`",
+            ],
+        )
