@@ -43,7 +43,8 @@ impl Cluster {
         Self::found_by(lab, size, None)
     }
 
-    fn found_by(lab: Lab, size: u8, binary: Option<&Path>) -> Result<Self> {
+    /// As [`Cluster::found_in`], with another binary if there is one.
+    pub fn found_by(lab: Lab, size: u8, binary: Option<&Path>) -> Result<Self> {
         let mut cluster = Self::empty(lab);
         cluster.binary = binary.map(Path::to_owned);
         cluster.add_founder()?;

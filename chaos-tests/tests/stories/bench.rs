@@ -5,7 +5,9 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::{Lab, run};
 
-const BENCH: &str = env!("CARGO_BIN_EXE_muster-bench");
+use crate::built;
+
+const BENCH: &str = "muster-bench";
 
 /// Runs a benchmark and returns its output. Each row must have a figure above 0: (title, start of the row, column).
 fn fills(command: &mut Command, figures: &[(&str, &str, usize)]) -> Result<String> {
@@ -26,7 +28,7 @@ fn fills(command: &mut Command, figures: &[(&str, &str, usize)]) -> Result<Strin
 fn cluster() -> Result<()> {
     // On a loopback of its own, no other test can take its ports.
     let lab = Lab::new()?;
-    let mut command = lab.on_switch(BENCH);
+    let mut command = lab.on_switch(built(BENCH)?);
     let mut figures = vec![("First write after the leader's SIGKILL", "Muster, ", 3)];
     for title in [
         "Writes over the peers' gRPC",
@@ -46,10 +48,21 @@ fn dhcp() -> Result<()> {
         ("New clients, DISCOVER to ACK", "8 |", 3),
         ("Renewals", "8 |", 3),
     ];
-    let text = fills(Command::new(BENCH).arg("dhcp"), &figures)?;
+    let text = fills(Command::new(built(BENCH)?).arg("dhcp"), &figures)?;
     let rows = text.lines().filter(|line| line.contains("| **")).count();
     ensure!(rows == 6, "pools, leases, searches and consoles: {text}");
     Ok(())
+}
+
+#[test]
+fn dhcp_beside_the_binary_before_a_change() -> Result<()> {
+    let mut command = Command::new(built(BENCH)?);
+    command.args(["dhcp", "--short", "--before"]);
+    let figures = [
+        ("New clients, DISCOVER to ACK", "8 | Muster |", 3),
+        ("New clients, DISCOVER to ACK", "8 | Muster before |", 3),
+    ];
+    fills(command.arg(built("muster")?), &figures).map(drop)
 }
 
 #[test]
@@ -58,7 +71,7 @@ fn jobs() -> Result<()> {
         ("DHCP beside agents", "150 |", 2),
         ("A workflow on all agents", "150 |", 3),
     ];
-    fills(Command::new(BENCH).arg("jobs"), &figures).map(drop)
+    fills(Command::new(built(BENCH)?).arg("jobs"), &figures).map(drop)
 }
 
 #[test]
@@ -80,5 +93,5 @@ fn boot() -> Result<()> {
         ("Scripts", "rendered files | 8 |", 3),
         ("50 packages", "4 clients | Muster |", 3),
     ];
-    fills(Command::new(BENCH).arg("boot"), &figures).map(drop)
+    fills(Command::new(built(BENCH)?).arg("boot"), &figures).map(drop)
 }

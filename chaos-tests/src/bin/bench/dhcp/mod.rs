@@ -8,6 +8,7 @@ mod scale;
 mod search;
 mod site;
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
@@ -31,6 +32,12 @@ pub struct Flags {
     /// A run of seconds with Muster alone, to test the benchmark.
     #[arg(long)]
     quick: bool,
+    /// A run of two minutes beside Kea's pair, to see whether a change has cost speed.
+    #[arg(long, conflicts_with_all = ["parts", "sites", "rounds", "seconds", "in_flight"])]
+    short: bool,
+    /// Also measure three nodes of this binary, for example the one before a change.
+    #[arg(long, value_name = "BINARY")]
+    before: Option<PathBuf>,
     /// Only these parts.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = [Part::Sites, Part::Scale, Part::Search, Part::Consoles])]
     parts: Vec<Part>,
@@ -69,6 +76,13 @@ enum Part {
 
 impl Flags {
     fn shortened(mut self) -> Self {
+        if self.short {
+            self.parts = vec![Part::Sites];
+            self.sites = vec![Kind::Muster, Kind::KeaHa];
+            self.rounds = 3;
+            self.seconds = 2.0;
+            self.in_flight = vec![1, 64];
+        }
         if self.quick {
             self.sites = vec![Kind::Muster];
             self.rounds = 1;
@@ -76,6 +90,9 @@ impl Flags {
             self.in_flight = vec![8];
             self.leases = 2000;
             self.machines = 200;
+        }
+        if self.before.is_some() {
+            self.sites.push(Kind::Before);
         }
         self
     }
@@ -109,6 +126,13 @@ struct Cell {
 }
 
 pub fn run(flags: Flags) -> Result<()> {
+    if let Some(binary) = &flags.before {
+        anyhow::ensure!(
+            binary.is_file(),
+            "{} is not there; run `make bench-dhcp SHORT=1` on that commit first",
+            binary.display()
+        );
+    }
     let flags = flags.shortened();
     if flags.parts.contains(&Part::Sites) {
         sites(&flags)?;
@@ -128,7 +152,8 @@ pub fn run(flags: Flags) -> Result<()> {
 fn sites(flags: &Flags) -> Result<()> {
     let mut sites = Vec::new();
     for kind in &flags.sites {
-        sites.push(Site::start(*kind)?);
+        let binary = flags.before.as_deref().filter(|_| *kind == Kind::Before);
+        sites.push(Site::start_with(*kind, binary)?);
     }
     let mut cells = Vec::new();
     for round in 0..flags.rounds {

@@ -1,6 +1,7 @@
 //! One contender: its servers, and the relay of its clients.
 
 use std::net::Ipv4Addr;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -31,10 +32,13 @@ pub enum Kind {
     KeaHa,
     /// One server of Kea, multi-threaded
     Kea,
+    /// Three nodes of the binary that `--before` names
+    #[value(skip)]
+    Before,
 }
 
 impl Kind {
-    /// All.
+    /// All that are measured unless flags say otherwise.
     pub const ALL: [Self; 3] = [Self::Muster, Self::KeaHa, Self::Kea];
 
     /// In tables.
@@ -43,6 +47,7 @@ impl Kind {
             Self::Muster => "Muster",
             Self::KeaHa => "Kea HA",
             Self::Kea => "Kea alone",
+            Self::Before => "Muster before",
         }
     }
 }
@@ -66,11 +71,16 @@ enum Servers {
 impl Site {
     /// Starts the servers and waits until they serve.
     pub fn start(kind: Kind) -> Result<Self> {
+        Self::start_with(kind, None)
+    }
+
+    /// The same. Nodes of Muster run this binary, if there is one.
+    pub fn start_with(kind: Kind, binary: Option<&Path>) -> Result<Self> {
         let lab = Lab::new()?;
         let relay = lab.host("relay", Some(RELAY))?;
         let (servers, addresses) = match kind {
-            Kind::Muster => {
-                let cluster = Cluster::found_in(lab, 3)?;
+            Kind::Muster | Kind::Before => {
+                let cluster = Cluster::found_by(lab, 3, binary)?;
                 cluster.apply(&subnet())?;
                 let nodes = cluster.nodes().iter();
                 let addresses = nodes.map(|node| node.address()).collect::<Vec<_>>();
