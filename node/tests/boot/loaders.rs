@@ -1,8 +1,7 @@
 //! What loaders and firmware fetch by names that they were built with, by HTTP and by TFTP, on a
 //! cluster of one.
 
-use std::time::{Duration, Instant};
-
+use crate::support::quorum::Questions;
 use crate::support::tftp::{Client, Packet, serve};
 use crate::support::{MAC, Site, UUID};
 use serde_json::json;
@@ -305,6 +304,7 @@ async fn each_loader_is_told_how_to_boot_the_disk() {
 #[tokio::test]
 async fn what_loaders_look_for_in_vain_is_refused_at_once() {
     let site = Site::new().await;
+    let questions = Questions::count_from_now();
     for path in [
         "/revocations_sku.efi",
         "/grub/x86_64-efi/command.lst",
@@ -313,10 +313,11 @@ async fn what_loaders_look_for_in_vain_is_refused_at_once() {
         "/pxelinux.cfg/33221100-5544-7766-8899-525400770001",
         "/EFI/BOOT/grub.cfg-0A4D",
     ] {
-        let asked = Instant::now();
         assert_eq!(site.get(path).await.status, 404, "{path}");
-        assert!(asked.elapsed() < Duration::from_millis(200), "{path}");
+        assert!(!questions.any(), "{path}");
     }
+    assert_eq!(site.get("/artifacts/maybe-new").await.status, 404);
+    assert!(questions.any(), "questions are not counted");
 }
 
 /// iPXE in a ROM loads the one that was chosen, which must not load itself again.

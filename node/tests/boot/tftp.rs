@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use crate::support::quorum::Questions;
 use crate::support::tftp::{Client, Packet, serve};
 use crate::support::{MAC, Site, UUID};
 use muster_node::tftp;
@@ -54,6 +55,7 @@ async fn what_is_not_there_is_refused_at_once() {
     let site = Site::new().await;
     let server = serve(&site).await;
     let report = format!("/machines/{UUID}/report");
+    let questions = Questions::count_from_now();
     for path in [
         "revocations_sku.efi",
         "shim_certificate_0.efi",
@@ -68,11 +70,13 @@ async fn what_is_not_there_is_refused_at_once() {
         report.as_str(),
     ] {
         let mut client = Client::new(server).await;
-        let asked = Instant::now();
         client.request(1, path, "tsize 0 blksize 1468").await;
         assert_eq!(client.receive().await, Packet::Error(1), "{path}");
-        assert!(asked.elapsed() < Duration::from_millis(500), "{path}");
+        assert!(!questions.any(), "{path}");
     }
+    let mut client = Client::new(server).await;
+    assert_eq!(client.read("artifacts/maybe-new", "", NONE).await, Err(1));
+    assert!(questions.any(), "questions are not counted");
 }
 
 #[tokio::test]

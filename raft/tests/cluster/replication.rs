@@ -211,13 +211,15 @@ async fn a_minority_says_so_soon() {
         three.nodes[i].stop().await;
     }
     until("it has no quorum", || !three.nodes[left].has_quorum()).await;
-    tokio::time::sleep(Duration::from_millis(2500)).await;
-    let started = std::time::Instant::now();
-    let refused = three.nodes[left].propose(put("a")).await;
+    // A read waits for a quorum until the deadline of all requests. A write that begins later ends sooner.
+    let refused = tokio::select! {
+        biased;
+        read = three.nodes[left].read_linear(|_| ()) => panic!("the write outlasts a read: {read:?}"),
+        refused = three.nodes[left].propose(put("a")) => refused,
+    };
     assert!(
         matches!(refused, Err(Error::NoLeader | Error::Timeout)),
         "{refused:?}"
     );
-    assert!(started.elapsed() < Duration::from_secs(2));
     three.nodes[left].stop().await;
 }

@@ -5,6 +5,7 @@
 pub mod http;
 pub mod iso;
 pub mod pcap;
+pub mod quorum;
 pub mod tftp;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
