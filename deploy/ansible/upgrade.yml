@@ -1,6 +1,6 @@
 # Upgrades a cluster, one node at a time, the leader last:
 #
-#   ansible-playbook -i hosts.ini upgrade.yml -e version=0.4.0 -e package=./muster_0.4.0_amd64.deb
+#   ansible-playbook -i hosts.ini upgrade.yml -e version=0.5.0 -e package=./muster_0.5.0_amd64.deb
 #
 # The hosts of the group `muster` are named as their nodes are. It can be run again at any time: nodes
 # that have the version are left alone, and one that was left draining is the next. It stops at the

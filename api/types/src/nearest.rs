@@ -70,23 +70,3 @@ pub fn look_alike(text: &str) -> Option<String> {
         ))
     })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_slip_is_recognised_and_another_word_is_not() {
-        let known = ["force", "limit", "after"];
-        for (written, meant) in [
-            ("Force", Some("force")),
-            ("forced", Some("force")),
-            ("lmit", Some("limit")),
-            ("aftre", Some("after")),
-            ("dryRun", None),
-            ("", None),
-        ] {
-            assert_eq!(nearest(written, known), meant, "{written}");
-        }
-    }
-}

@@ -7,6 +7,7 @@ mod site;
 
 mod access;
 mod applied;
+mod artifacts;
 mod fixed;
 mod golden;
 mod identity;
@@ -23,6 +24,7 @@ mod promises;
 mod remember;
 mod rules;
 mod upgrade;
+mod values;
 
 /// Whether `RECORD` asks for the records of this version. Only a checkout of the version may write them.
 fn is_recorded_now(version: &str) -> bool {

@@ -10,11 +10,12 @@ use super::CURRENT;
 /// that has fields, and then lists its members.
 ///
 /// Add the names of a schema here when it is released. `tests/names` prints them.
-const FROZEN: [(u16, &str); 4] = [
+const FROZEN: [(u16, &str); 5] = [
     (1, include_str!("names/1.txt")),
     (2, include_str!("names/2.txt")),
     (3, include_str!("names/3.txt")),
     (4, include_str!("names/4.txt")),
+    (5, include_str!("names/5.txt")),
 ];
 
 /// The name of a type, field or variant. `since` is the first schema that has it.

@@ -35,7 +35,7 @@ impl State {
         all.find(|address| self.subnet_with(link, *address).is_some())
     }
 
-    /// What stands against a new list.
+    /// What blocks a new list.
     pub(crate) fn against_service_addresses(&self, all: &[Ipv4Net]) -> Vec<Rejection> {
         let refuse = |problem: String| invalid("service_addresses", &problem);
         if all.len() > ADDRESSES_MAX {

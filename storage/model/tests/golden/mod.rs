@@ -93,9 +93,7 @@ fn remember(name: &str) -> Option<Remember> {
 }
 
 fn frozen(file: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/golden")
-        .join(file);
+    let path = Path::new("golden").join(file);
     std::fs::read_to_string(&path).expect("read the sample")
 }
 

@@ -1,6 +1,7 @@
 //! What is stored is told by its names: those that a released version wrote stay, and what is new needs a newer
 //! schema by itself.
 
+mod unknown;
 mod used;
 mod walk;
 
@@ -15,11 +16,12 @@ use used::{Used, used_in};
 use walk::{Names, names_in};
 
 /// As in `src/schema/names`: a type or a variant, and what is in it.
-const RELEASED: [&str; 4] = [
+const RELEASED: [&str; 5] = [
     include_str!("../../src/schema/names/1.txt"),
     include_str!("../../src/schema/names/2.txt"),
     include_str!("../../src/schema/names/3.txt"),
     include_str!("../../src/schema/names/4.txt"),
+    include_str!("../../src/schema/names/5.txt"),
 ];
 
 /// Everything that an entry or a row can hold.
@@ -84,7 +86,11 @@ fn what_is_new_has_a_sample() {
 }
 
 /// The samples of each released schema. Schemas 1 and 2 have theirs in `golden`.
-const SAMPLES: [(u16, &str); 2] = [(3, include_str!("3.jsonl")), (4, include_str!("4.jsonl"))];
+const SAMPLES: [(u16, &str); 3] = [
+    (3, include_str!("3.jsonl")),
+    (4, include_str!("4.jsonl")),
+    (5, include_str!("5.jsonl")),
+];
 
 /// Whether stored bytes are read as a sample, and the bytes that it is stored as.
 fn stored_form(sample: &str, bytes: &[u8]) -> (bool, Vec<u8>) {
@@ -107,8 +113,7 @@ fn stored_form(sample: &str, bytes: &[u8]) -> (bool, Vec<u8>) {
 #[test]
 fn samples_of_released_schemas_keep_their_bytes() {
     for (number, samples) in SAMPLES {
-        let tests = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
-        let path = format!("{tests}/golden/schema-{number}-samples.txt");
+        let path = format!("golden/schema-{number}-samples.txt");
         if crate::is_recorded_now(env!("CARGO_PKG_VERSION")) {
             let mut lines = String::new();
             for sample in samples.lines() {

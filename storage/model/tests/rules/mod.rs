@@ -90,7 +90,7 @@ fn results(cases: Vec<Case>, stride: usize) -> String {
 
 /// Compares with the record of a version: its whole log, which ends in its schema, and the results of other logs.
 fn check(version: &str, schema: u16, whole: fn() -> Vec<Case>, results: &str) {
-    let path = format!("{}/tests/rules/{version}.txt", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("rules/{version}.txt");
     if crate::is_recorded_now(version) {
         let mut told = String::new();
         run(whole(), |_, entry, result| {

@@ -160,7 +160,7 @@ impl State {
         let (phase, secs) = match &step.work {
             Work::Approve(_) => (RunPhase::Asking, None),
             Work::Task(_) | Work::Reboot => {
-                // The machine may be booting after the step before, or because a person has mended it.
+                // The machine may be booting after the step before, or because a person has fixed it.
                 let last = run
                     .results
                     .last()

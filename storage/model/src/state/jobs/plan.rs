@@ -1,4 +1,4 @@
-//! Makes a job of an order: its steps, its groups and their machines. Finds all that stands against it.
+//! Makes a job of an order: its steps, its groups and their machines. Finds all that blocks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +39,7 @@ pub struct Plan {
     pub workflows: BTreeSet<String>,
     /// The params that name steps.
     pub step_params: BTreeSet<String>,
-    /// All that stands against it, each with the machines that it is about.
+    /// All that blocks it, each with the machines that it is about.
     pub obstacles: BTreeMap<String, Vec<String>>,
 }
 

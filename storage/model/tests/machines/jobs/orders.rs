@@ -1,4 +1,4 @@
-//! What an order fixes, what stands against it, and what its steps leave.
+//! What an order fixes, what blocks it, and what its steps leave.
 
 use muster_model::command::JobOrder;
 use muster_model::{Command, Disk, Hardware, ObjectKind, OutputValue};

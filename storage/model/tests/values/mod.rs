@@ -1,0 +1,6 @@
+//! Values are read as people and devices write them.
+
+mod addresses;
+mod ids;
+mod loaders;
+mod pools;
