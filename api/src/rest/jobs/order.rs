@@ -46,7 +46,7 @@ async fn order(
     let order = read(&app, &caller, &keyring, body.read()?)?;
     let command = Command::from(JobCommand::Order(order.clone()));
     let (mut preview, mut warnings) = (Vec::new(), Vec::new());
-    // The job of the first try would stand against a second one.
+    // The job of the first try would block a second one.
     if !caller.repeats(&app) {
         permit::command(&app, caller.rights(), &command)?;
         let mut plan = app.cluster.read(|state| {

@@ -237,7 +237,7 @@ impl Walk {
             Ok(_) => (!is_hidden || self.has_objects(path)).then_some(Entry::File),
             Err(error) => Some(Entry::Unreadable(match path.read_link() {
                 Ok(to) => format!(
-                    "this link leads to {}: {error}; mend or remove it",
+                    "this link leads to {}: {error}; fix or remove it",
                     to.display()
                 ),
                 Err(_) => format!("this cannot be read: {error}"),

@@ -24,7 +24,7 @@
       'error',
       'failed to install',
       'such a machine boots from its own disk',
-      'read its report, mend the cause, and order the install again',
+      'read its report, fix the cause, and order the install again',
     ],
     [
       'late',

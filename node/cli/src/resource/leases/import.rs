@@ -83,7 +83,7 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
     match (left_out, contents.faults.len()) {
         (0, 0) => Ok(()),
         (left_out, faults) => Err(Error::PartlyDone(format!(
-            "not all leases are kept (left out: {left_out}, unreadable: {faults}); mend the causes, and import again"
+            "not all leases are kept (left out: {left_out}, unreadable: {faults}); fix the causes, and import again"
         ))),
     }
 }
