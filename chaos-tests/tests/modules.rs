@@ -186,7 +186,7 @@ fn in_circles(
 
 #[test]
 fn modules_form_no_circle() {
-    let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let project = Path::new("..");
     for source in ROOTS {
         let modules = modules(&project.join(source));
         assert!(

@@ -1,4 +1,4 @@
-//! What must hold after a test, and the record of what tests have proved.
+//! What must hold after a test, and the record of what tests have shown.
 
 pub mod invariant;
 pub mod proof;

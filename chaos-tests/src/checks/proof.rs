@@ -1,4 +1,4 @@
-//! Records how far a test has proved a system. `make proof` makes the table in `docs/operate/systems.md` from this.
+//! Records how far a system is tested. `make proof` makes the table in `docs/operate/systems.md` from this.
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -6,8 +6,7 @@ use std::io::Write as _;
 use anyhow::{Context as _, Result};
 pub use muster_model::Arch;
 
-/// The directory of the file `proof.txt`, which has the records until `make proof` takes them.
-const TARGET: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../target");
+use crate::project;
 
 /// How the machine has booted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,9 +41,10 @@ pub fn record(system: &str, arch: Arch, firmware: Firmware, degree: Degree) -> R
     };
     // One write, so that tests which run at the same time do not mix their lines.
     let line = format!("{system} {arch} {firmware} {degree}\n");
-    let path = format!("{TARGET}/proof.txt");
-    fs::create_dir_all(TARGET)
+    // The file has the records until `make proof` takes them.
+    let path = project::file("target/proof.txt");
+    fs::create_dir_all(project::file("target"))
         .and_then(|()| File::options().create(true).append(true).open(&path))
         .and_then(|mut file| file.write_all(line.as_bytes()))
-        .with_context(|| format!("cannot write {path}"))
+        .with_context(|| format!("cannot write {}", path.display()))
 }

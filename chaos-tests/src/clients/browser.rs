@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs the script of this name to its end. It gets the console of the first node.
 pub fn run(cluster: &Cluster, script: &str) -> Result<()> {
-    let console = Path::new(env!("CARGO_MANIFEST_DIR")).join("../api/console");
+    let console = crate::project::file("api/console");
     let desk = cluster.lab().host("desk", Some([10, 77, 0, 3].into()))?;
     let first = cluster.node(0);
     let mut child = desk

@@ -45,11 +45,13 @@ contents: "hello {{ machine.name }} from {{ node.name }} param {{ params.color }
 "#;
 
 /// The payload's kernel and initrd, told where to call back and whom else to ask.
+///
+/// Without `no_timer_check`, a kernel on a busy host takes its emulated timer for broken, and panics.
 pub const BOOTENV: &str = r#"kind: bootenv
 name: lab
 kernel: lab/vmlinuz
 initrds: [lab/initrd.img]
-kernel_args: 'console=ttyS0 lab.report={{ machine.url }}/report lab.urls={{ machine.urls | join(sep=",") }}'
+kernel_args: 'no_timer_check console=ttyS0 lab.report={{ machine.url }}/report lab.urls={{ machine.urls | join(sep=",") }}'
 files: [{path: hello.cfg, template: hello.cfg}]
 "#;
 
@@ -102,7 +104,7 @@ pub fn installer(cluster: &Cluster, image: &Path, files: &[(&str, &str)]) -> Res
     }
     documents.push(format!(
         "kind: bootenv\nname: install\nkernel: installer/vmlinuz\ninitrds: [installer/initrd.img]\n\
-         kernel_args: 'console=ttyS0 quiet muster.image=images/disk.img.gz \
+         kernel_args: 'no_timer_check console=ttyS0 quiet muster.image=images/disk.img.gz \
          muster.urls={{{{ machine.urls | join(sep=\",\") }}}} muster.token={{{{ machine.token }}}} \
          muster.files={}'\nfiles: [{}]\ninstalls: true\n",
         paths.join(","),

@@ -17,6 +17,7 @@ use serde_json::Value;
 
 use crate::lab::socket::Call;
 use crate::lab::{Host, wait_until};
+use crate::project;
 
 /// How long the kernel may take to stop a process.
 const FREEZE: Duration = Duration::from_secs(10);
@@ -478,15 +479,8 @@ pub fn binary() -> Result<PathBuf> {
     if let Some(path) = std::env::var_os("MUSTER_BIN") {
         return Ok(PathBuf::from(path));
     }
-    let program = std::env::current_exe().context("finding this program")?;
-    let beside = program
-        .ancestors()
-        .skip(1)
-        .take(2)
-        .map(|dir| dir.join("muster"));
-    let built = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/bin/muster");
-    beside
-        .chain([built])
-        .find(|path| path.is_file())
+    let released = project::file("target/bin/muster");
+    project::built("muster")
+        .or(released.is_file().then_some(released))
         .context("no muster binary: run `make build`, or set MUSTER_BIN")
 }

@@ -6,6 +6,7 @@ use std::process::Command;
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::lab::run;
+use crate::project;
 
 /// The kernel and initrd that lab machines boot, and the busybox that clients are made of.
 #[derive(Clone, Debug)]
@@ -123,8 +124,7 @@ pub fn clean_debian() -> Result<PathBuf> {
 
 /// The agent, as `make agent` leaves it.
 pub fn agent() -> Result<PathBuf> {
-    let agent = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/bin/muster-agent");
-    agent
+    project::file("target/bin/muster-agent")
         .canonicalize()
         .context("the agent is not there; run `make agent`")
 }
@@ -147,7 +147,7 @@ fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> 
         "udebs" => "scripts/stand-in-udebs.sh".to_owned(),
         shipped => format!("../deploy/media/{shipped}.sh"),
     };
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(script);
+    let script = project::file("chaos-tests").join(script);
     run(Command::new(&script).args(options).arg(dir))
         .with_context(|| format!("assembling the {name}"))?;
     for file in files {

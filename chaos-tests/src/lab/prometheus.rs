@@ -19,7 +19,7 @@ pub const CLUSTER: &str = "lab";
 
 /// Files that a site would copy.
 pub fn files() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/monitoring")
+    crate::project::file("deploy/monitoring")
 }
 
 /// A Prometheus that runs until it is dropped.

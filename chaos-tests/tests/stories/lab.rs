@@ -122,7 +122,7 @@ fn nothing_stays_behind() -> Result<()> {
 /// As when a test runner ends a test that takes too long.
 #[test]
 fn nothing_stays_behind_a_killed_process() -> Result<()> {
-    let mut tool = Command::new(env!("CARGO_BIN_EXE_muster-chaos"))
+    let mut tool = Command::new(crate::built("muster-chaos")?)
         .args(["dhcp", "failover", "--lab", "kill-leader"])
         .stdout(Stdio::null())
         .spawn()?;

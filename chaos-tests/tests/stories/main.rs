@@ -1,7 +1,7 @@
 //! Stories: what must hold when things break. Each has nodes of its own, and retries only what a real client would.
 //!
-//! The path of a story says how to run it: `emulated::` needs QEMU, `alone::` needs an idle host, and `make test`
-//! leaves out those with `long::`.
+//! The path of a story says how to run it: `emulated::` needs QEMU, `alone::` needs an idle host, and `long::` takes
+//! long. `suites.toml` says which stories are in the gate, and which in a suite.
 
 /// Declares one test for each case, so that each can be chosen by its name.
 macro_rules! cases {
@@ -24,17 +24,19 @@ mod emulated;
 mod jobs;
 mod lab;
 mod monitoring;
+mod package;
 mod power;
 mod service_address;
 mod upgrade;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, wait_until};
+use muster_chaos::project;
 
 /// Long enough for a busy host; never a limit that a story proves.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -49,10 +51,15 @@ fn with_logs<T>(cluster: &Cluster, story: impl FnOnce() -> Result<T>) -> Result<
     story().with_context(|| cluster.logs())
 }
 
+/// A program of the workspace, as it was built with the stories.
+fn built(name: &str) -> Result<PathBuf> {
+    project::built(name).with_context(|| format!("{name} is not built; run `make test`"))
+}
+
 /// Runs a story that is a script in `chaos-tests/scripts`. What it prints is the output of the test.
-fn run_script(name: &str, binaries: &[PathBuf]) -> Result<()> {
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
-    let status = Command::new(scripts.join(name)).args(binaries).status()?;
+fn run_script(name: &str, arguments: &[PathBuf]) -> Result<()> {
+    let scripts = project::file("chaos-tests/scripts");
+    let status = Command::new(scripts.join(name)).args(arguments).status()?;
     ensure!(status.success(), "{name}: {status}");
     Ok(())
 }

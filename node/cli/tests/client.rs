@@ -2,11 +2,14 @@
 
 #![allow(clippy::unwrap_used, missing_docs)]
 
+#[path = "../../tests/common/built.rs"]
+mod built;
+
 use std::process::Command;
 
 fn run(words: &str) -> (Option<i32>, String) {
     let dir = tempfile::tempdir().unwrap();
-    let mut client = Command::new(env!("CARGO_BIN_EXE_muster-client"));
+    let mut client = Command::new(built::program("muster-client"));
     client.env_clear().env("MUSTER_DATA_DIR", dir.path());
     let output = client.args(words.split(' ')).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat());

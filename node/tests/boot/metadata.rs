@@ -142,10 +142,7 @@ fn readers() -> PathBuf {
         (_, home) => PathBuf::from(home.unwrap()).join(".cache"),
     };
     let dir = cache.join("muster/readers");
-    let script = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../chaos-tests/scripts/metadata-readers.sh"
-    );
+    let script = "../chaos-tests/scripts/metadata-readers.sh";
     let unpacked = process::Command::new(script).arg(&dir).status().unwrap();
     assert!(unpacked.success());
     dir.join("bookworm/usr")
@@ -183,10 +180,7 @@ async fn those_who_read_it_understand_it() {
         file
     };
     let mut cloud_init = process::Command::new("/usr/bin/python3");
-    let script = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/boot/support/read_metadata.py"
-    );
+    let script = std::path::absolute("tests/boot/support/read_metadata.py").unwrap();
     let url = format!("http://{}{}", site.address, path(&token, ""));
     cloud_init
         .arg(script)

@@ -25,8 +25,8 @@ pub struct Values {
     pub wrong: BTreeMap<String, Vec<Value>>,
 }
 
-pub fn repository() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
+pub fn repository() -> PathBuf {
+    Path::new("..").canonicalize().unwrap()
 }
 
 pub fn folder(path: &str) -> PathBuf {

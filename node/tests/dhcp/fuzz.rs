@@ -37,8 +37,8 @@ const CODES: [u8; 24] = [
 ];
 
 fn corpus() -> Vec<Vec<u8>> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus/dhcp");
-    let mut files: Vec<_> = std::fs::read_dir(&folder)
+    let folder = Path::new("tests/corpus/dhcp");
+    let mut files: Vec<_> = std::fs::read_dir(folder)
         .unwrap_or_else(|problem| panic!("{folder:?}: {problem}"))
         .map(|entry| entry.unwrap().path())
         .collect();

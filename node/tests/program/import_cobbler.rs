@@ -126,7 +126,7 @@ fn assert_reports(desk: &Workstation, answers: &str) {
 }
 
 fn run_cobbler(desk: &Workstation) {
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../chaos-tests/scripts");
+    let scripts = fs::canonicalize("../chaos-tests/scripts").unwrap();
     let home = || Path::new(&std::env::var_os("HOME").unwrap()).join(".cache");
     let dir = std::env::var_os("XDG_CACHE_HOME")
         .map_or_else(home, PathBuf::from)

@@ -6,7 +6,7 @@ const LEVELS: [&str; 5] = ["error", "warn", "info", "debug", "trace"];
 
 #[test]
 fn every_field_is_in_the_table() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/logs.md");
+    let page = Path::new("../docs/reference/logs.md");
     let page = std::fs::read_to_string(page).expect("docs/reference/logs.md");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `"));
     let known: BTreeSet<String> = rows

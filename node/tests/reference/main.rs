@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+#[path = "../common/built.rs"]
+mod built;
 mod sources;
 
 mod logs;

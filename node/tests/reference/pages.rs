@@ -6,7 +6,7 @@ use std::process::Command;
 /// The pages as the program writes them, by their file names.
 fn pages() -> BTreeMap<String, String> {
     let dir = tempfile::tempdir().expect("a directory");
-    let mut program = Command::new(env!("CARGO_BIN_EXE_muster"));
+    let mut program = Command::new(crate::built::program("muster"));
     let status = program
         .args(["reference", "--dir"])
         .arg(dir.path())
@@ -24,7 +24,7 @@ fn pages() -> BTreeMap<String, String> {
 
 #[test]
 fn the_reference_is_not_stale() {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference");
+    let dir = Path::new("../docs/reference");
     for (name, text) in pages() {
         let kept = std::fs::read_to_string(dir.join(&name)).unwrap_or_default();
         assert!(

@@ -29,7 +29,7 @@ fn a_staging_network_is_loaded_and_audited() -> Result<()> {
             .map(|node| node.address().to_string())
             .collect();
         let output = relay
-            .command(env!("CARGO_BIN_EXE_muster-chaos"))
+            .command(crate::built("muster-chaos")?)
             .env("MUSTER_DATA_DIR", cluster.node(0).data_dir())
             .args(["dhcp", "load", "--relay", "10.77.0.2", "--servers"])
             .arg(servers.join(","))

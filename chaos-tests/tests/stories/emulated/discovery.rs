@@ -97,6 +97,7 @@ impl Site {
             "--agent",
             &agent.display().to_string(),
         ])?;
+        site.muster(&["params", "set", "kernel-args", "no_timer_check"])?;
         site.muster(&["params", "set", "console", "ttyS0,115200n8"])?;
         with_logs(&site.cluster, || story(&site))
     }

@@ -148,7 +148,7 @@ fn alerts_can_be_evaluated(prometheus: &Prometheus) -> Result<()> {
 
 /// The names in the catalogue, with those that a histogram has.
 fn catalogue() -> Result<BTreeSet<String>> {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/metrics.md");
+    let file = Path::new("../docs/reference/metrics.md");
     let text = fs::read_to_string(file).context("the catalogue")?;
     let mut names = BTreeSet::new();
     for line in text.lines().filter_map(|line| line.strip_prefix("| `")) {

@@ -14,7 +14,7 @@ use crate::TIMEOUT;
 
 /// The binaries of both versions.
 pub struct Binaries {
-    /// The last released version, which `make test` has built.
+    /// The last released version, which `make previous` has built.
     pub old: PathBuf,
     /// The present one.
     pub new: PathBuf,
@@ -22,7 +22,7 @@ pub struct Binaries {
 
 impl Binaries {
     pub fn both() -> Result<Self> {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/build/previous.sh");
+        let script = Path::new("../deploy/build/previous.sh");
         let old = run(Command::new(script).arg("--kept")).context("finding the last release")?;
         Ok(Self {
             old: old.trim().into(),

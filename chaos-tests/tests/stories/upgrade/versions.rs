@@ -58,14 +58,7 @@ const CALLS: &[(&str, &str)] = &[
     ),
     ("reservations delete 192.0.2.9", ""),
     ("render m1 t", ""),
-    (
-        concat!(
-            "artifacts upload ",
-            env!("CARGO_MANIFEST_DIR"),
-            "/Cargo.toml --path lab/file"
-        ),
-        "",
-    ),
+    ("artifacts upload /etc/os-release --path lab/file", ""),
     ("artifacts delete lab/file", ""),
     ("boot explain 52:54:00:00:00:50", ""),
     ("settings get cluster", ""),

@@ -32,9 +32,7 @@ pub fn heads(capture: &str) -> Vec<Vec<u8>> {
 
 /// What IP carries in each frame, by protocol.
 fn packets(capture: &str) -> Vec<(u8, Vec<u8>)> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../chaos-tests/fixtures/pcaps")
-        .join(capture);
+    let path = Path::new("../chaos-tests/fixtures/pcaps").join(capture);
     let file = std::fs::read(&path).unwrap_or_else(|problem| panic!("{path:?}: {problem}"));
     let word = |at: usize| u32::from_le_bytes(file[at..at + 4].try_into().unwrap());
     assert_eq!((word(0), word(20)), (0xa1b2_c3d4, 1), "pcap of Ethernet");

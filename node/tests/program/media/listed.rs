@@ -213,7 +213,8 @@ fn a_system_of_the_user_needs_no_code() {
 #[test]
 fn shipped_keys_are_named_after_their_fingerprints() {
     let lab = Lab::new();
-    let content = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/content");
+    let content = std::fs::canonicalize("../deploy/content").unwrap();
+    let content = content.display();
     for file in lab.shell(&format!("ls '{content}'/*/keys/*")).lines() {
         let shown = format!(
             "gpg --show-keys --with-colons '{file}' | grep -A1 ^pub | grep ^fpr | cut -d: -f10"

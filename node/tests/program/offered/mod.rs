@@ -28,7 +28,7 @@ fn releases(first: &'static str) -> impl Iterator<Item = &'static str> {
 
 /// A file in the folder of a version.
 pub fn kept(version: &str, name: &str) -> PathBuf {
-    let offered = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/program/offered");
+    let offered = Path::new("tests/program/offered");
     offered.join(version).join(name)
 }
 

@@ -1,6 +1,8 @@
 //! The program as processes.
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used)]
 
+#[path = "../../common/built.rs"]
+mod built;
 pub mod workstation;
 
 use std::fs::{self, File};
@@ -73,7 +75,7 @@ fn reserve_block() -> Range<u16> {
 /// The program, or another version of it that `PROGRAM` names, whatever else is set where the test runs.
 pub fn muster() -> Command {
     let program = std::env::var_os("PROGRAM");
-    let mut command = Command::new(program.unwrap_or(env!("CARGO_BIN_EXE_muster").into()));
+    let mut command = Command::new(program.unwrap_or(built::program("muster").into()));
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("MUSTER_")) {
         command.env_remove(name);
     }

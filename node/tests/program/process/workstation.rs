@@ -52,7 +52,7 @@ impl Workstation {
 
     /// The same with the last released version.
     pub fn old_site(&self, name: &str) -> Site {
-        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/build/previous.sh");
+        let script = "../deploy/build/previous.sh";
         let kept = Command::new(script).arg("--kept").output().unwrap();
         assert!(kept.status.success(), "{}", said(&kept));
         let mut old = self.program(said(&kept).trim());

@@ -33,11 +33,7 @@ fn installed() -> PathBuf {
             PathBuf::from,
         )
         .join("muster/provider");
-    run(Command::new(concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../chaos-tests/scripts/oidc-provider.sh"
-    ))
-    .arg(&dir));
+    run(Command::new("../chaos-tests/scripts/oidc-provider.sh").arg(&dir));
     dir
 }
 

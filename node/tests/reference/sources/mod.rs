@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 /// The sources of what runs, with their paths.
 pub fn all() -> Vec<(PathBuf, String)> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = Path::new("..");
     let mut found = Vec::new();
     for part in [
         "storage/src",

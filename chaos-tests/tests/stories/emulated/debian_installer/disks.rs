@@ -152,8 +152,6 @@ fn is_untouched(site: &Site, serial: &str) -> Result<()> {
 }
 
 fn fixture(name: &str) -> Result<String> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("fixtures/debian")
-        .join(name);
+    let path = Path::new("fixtures/debian").join(name);
     fs::read_to_string(&path).with_context(|| format!("reading {}", path.display()))
 }

@@ -65,7 +65,7 @@ mod long {
                 ("timezone", "Europe/Oslo"),
                 ("keyboard", "de"),
                 ("ntp-servers", "[10.77.0.1]"),
-                ("kernel-args", "iommu=pt"),
+                ("kernel-args", "no_timer_check iommu=pt"),
                 ("install-late", "late"),
             ] {
                 site.set(param, value)?;

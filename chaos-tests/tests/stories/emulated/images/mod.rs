@@ -62,6 +62,7 @@ impl Site {
             "params set ssh_authorized_keys -f {}",
             key.display()
         ))?;
+        self.set("kernel-args", "no_timer_check")?;
         self.set("console", "ttyS0,115200n8")
     }
 
