@@ -53,7 +53,8 @@ $(console)/node_modules/.package-lock.json: $(console)/package-lock.json
 	$(npm) ci --ignore-scripts
 
 $(console)/dist/site/index.html: $(console)/node_modules/.package-lock.json docs/reference/openapi.json \
-		$(console)/index.html $(console)/vite.config.ts $(shell find $(console)/src -type f ! -name schema.d.ts)
+		$(console)/index.html $(console)/vite.config.ts $(console)/package.json $(console)/tsconfig.json \
+		$(shell find $(console)/src -type f ! -name schema.d.ts)
 	$(timed) "build the console" $(npm) run build -- --logLevel warn
 
 # The tools that load and break a staging network.
@@ -92,8 +93,10 @@ demo: rocksdb console $(if $(RELEASE),build)
 	@$(cargo_target)/debug/examples/demo $(if $(KEEP),--keep)
 
 # The demo on the release binary, which is left running and then stopped.
+keeper := /run/muster-demo/keeper.pid
 demo-release:
-	$(MAKE) demo KEEP=1 RELEASE=1; passed=$$?; $(MAKE) demo-stop && exit $$passed
+	@[ ! -e $(keeper) ] || flock --nonblock $(keeper) true || { echo 'A demo runs; `make demo-stop` ends it.' >&2; exit 1; }
+	trap $(scripts)/demo-stop.sh EXIT; $(MAKE) demo KEEP=1 RELEASE=1
 
 demo-stop:
 	@$(scripts)/demo-stop.sh
@@ -131,7 +134,7 @@ suite: rocksdb
 	@$(suites) one $(NAME)
 
 # The suites that are due, on the last commit and in the background. `make suites ALL=1` runs all, also the long ones.
-suites: rocksdb
+suites: setup
 	@$(suites) start $(if $(ALL),--all)
 
 suites-status:
@@ -238,6 +241,8 @@ lint: rocksdb console
 		$$tools/mypy --strict --ignore-missing-imports --cache-dir /dev/null $(scripts)/*.py $(scripts)/suites/*.py
 	cargo fmt --all --check
 	deploy/build/light-client.sh
+	@! git grep --untracked -lE '#\[(tokio::)?test' -- storage/model/src api/types/src ':(glob)raft/tests/*.rs' || \
+		{ echo "lint: nothing compiles the tests in these files; move them into a test program" >&2; exit 1; }
 	cargo clippy $(workspace) --all-targets -- -D warnings
 
 lint-licences:
@@ -302,8 +307,8 @@ compile-tests: rocksdb console
 	@deploy/build/setup.sh gate & packages=$$!; \
 		deploy/build/timed.sh "compile the tests" cargo test $(workspace) --no-run --quiet; \
 		built=$$?; wait $$packages && exit $$built
+	@$(build_checked) --quiet
 
 package-lab: compile-tests
-	$(build_checked) --quiet
 	@$(scripts)/clean-debian.sh & debian=$$!; \
 		deploy/build/timed.sh "build cargo-deb" deploy/build/tool.sh cargo-deb; built=$$?; wait $$debian && exit $$built

@@ -7,6 +7,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 gate=${XDG_CACHE_HOME:-$HOME/.cache}/muster/gate
 passed=target/checked
+# Nothing may narrow the steps, or give them another binary.
+unset MAKEFLAGS TESTS KEEP RELEASE MUSTER_BIN PROGRAM
 
 # Prints a checksum of the compiler's version and of all files but the docs, committed or not.
 code() {
@@ -40,7 +42,7 @@ for step in "${steps[@]}"; do
     echo "check: make $step"
     deploy/build/timed.sh "make $step" make --no-print-directory "$step" </dev/null 8>&- || failed+=("make $step")
 done
-[ . -ef "$gate/checkout" ] || pwd >"$gate/checked-in"
+[ . -ef "$gate/checkout" ] || realpath . "${CARGO_TARGET_DIR:-target}" >"$gate/checked-in"
 
 took="$((SECONDS / 60)) min $((SECONDS % 60)) s"
 if [ ${#failed[@]} -gt 0 ]; then

@@ -2,19 +2,30 @@
 # Makes a checkout of the last commit that nobody edits, for the gate and the suites. Cargo compiles there only what
 # differs from the build that the checkout has.
 #
-#   freeze.sh CLONE CHECKOUT [BUILT]     BUILT is a clone whose build replaces that of the checkout
+#   freeze.sh CLONE CHECKOUT [BUILT TARGET]     the build of the clone BUILT, in TARGET, replaces that of the checkout
 set -euo pipefail
-clone=$(realpath "$1") checkout=$2 built=${3:-}
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+clone=$(realpath "$1") checkout=$2 built=${3:-} target=${4:-}
 mkdir -p "$checkout"
 cd "$checkout"
 
-if [ -d "$built/target/debug" ] && [ ! "$built" -ef . ]; then
+# Cargo compares the times of sources and results, so both are copied, while it writes nothing. The compiler does not use
+# its incremental cache in another place.
+copy_build() {
     echo "freeze: copying the build of $built"
-    # Cargo compares the times of sources and results, so both are copied, while it writes nothing. The compiler does
-    # not use its incremental cache in another place.
-    flock "$built/target/debug/.cargo-lock" rsync --archive --hard-links --delete \
-        --exclude /.git --exclude /target/checked --exclude /target/proof.txt --filter 'hide /target/*/incremental' \
-        "$built/" . || { rm -rf target; exit 1; }
+    touch .copying
+    flock 7
+    rsync --archive --delete --exclude /.git --exclude /target --exclude /.copying "$built/" .
+    rsync --archive --hard-links --delete --exclude /checked --exclude /proof.txt --filter 'hide /*/incremental' \
+        "$target/" target
+    python3 "$here/relocate.py" "$built"
+    rm .copying
+}
+
+# Half a copy could pass for a build of other sources.
+[ ! -e .copying ] || rm -rf target .copying
+if [ -d "$built" ] && [ -d "$target/debug" ]; then
+    copy_build 7>>"$target/debug/.cargo-lock"
 fi
 
 [ -z "$(git -C "$clone" status --porcelain)" ] || echo "freeze: changes that are not committed are not tested"

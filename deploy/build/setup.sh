@@ -23,6 +23,7 @@ demo=(
     curl            # an HTTP and TFTP client
 )
 gate=(
+    isc-dhcp-client # dhclient
     nftables        # faults: cut links, silenced services
     wget            # fetches secrets as installers do
     atftp           # a TFTP client that negotiates block and window size
@@ -55,7 +56,6 @@ suites=(
     chromium        # opens the console
     fonts-inter     # the type in its pictures
     prometheus      # scrapes nodes of the tests; promtool checks deploy/monitoring
-    isc-dhcp-client # dhclient
     isc-dhcp-server # servers whose leases Muster takes over, and gives back
     kea-dhcp4-server
     dnsmasq-base

@@ -4,6 +4,7 @@ import argparse
 import signal
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import background
@@ -98,7 +99,7 @@ def start(layout: Plan, known: Verdicts, everything: bool) -> bool:
     if not everything and not any(judge.is_due(suite, known) for suite in layout.suites if not suite.long):
         print("suites: no short suite is due")
         return True
-    background.start(["--all"] * everything)
+    background.start(layout, ["--all"] * everything)
     print(f"suites: running on {history.head()}; see `make suites-status`, and {background.LOG}")
     return True
 
@@ -134,7 +135,7 @@ def main() -> bool:
     arguments = parser.parse_args()
     layout = plan.read()
     known = Verdicts(arguments.verdicts)
-    actions = {
+    actions: dict[str, Callable[[], bool]] = {
         "gate": lambda: gate(layout, known, arguments.name),
         "one": lambda: one(layout, known, arguments.name),
         "due": lambda: due(layout, known, arguments.all),

@@ -5,11 +5,10 @@ import os
 import signal
 import subprocess
 import sys
-from pathlib import Path
 
 import history
 import verdicts
-from plan import Problem
+from plan import Plan, Problem
 from runner import CACHE
 
 HOME = CACHE / "suites"
@@ -31,17 +30,19 @@ def running() -> int | None:
         return None
 
 
-def freeze() -> None:
-    """After a cut the checkout keeps its build, which may be further than that of the clone."""
+def freeze(layout: Plan) -> None:
+    """With the same code the checkout keeps its build, which may be further than that of the clone."""
     frozen = HOME / "commit"
-    is_same_commit = frozen.exists() and frozen.read_text() == history.head()
-    built = "" if is_same_commit else str(Path.cwd())
-    if subprocess.run(["chaos-tests/scripts/freeze.sh", ".", CHECKOUT, built], check=False).returncode != 0:
+    changed = history.changed_since(frozen.read_text(), "HEAD") if frozen.exists() else None
+    command = ["chaos-tests/scripts/freeze.sh", ".", str(CHECKOUT)]
+    if changed is None or any(map(layout.is_code, changed)):
+        command += [os.getcwd(), os.path.abspath(os.environ.get("CARGO_TARGET_DIR") or "target")]
+    if subprocess.run(command, check=False).returncode != 0:
         raise Problem("the last commit could not be copied")
     frozen.write_text(history.head())
 
 
-def start(flags: list[str]) -> None:
+def start(layout: Plan, flags: list[str]) -> None:
     """Starts `due` with these flags in the frozen checkout. It writes its verdicts to this clone."""
     HOME.mkdir(parents=True, exist_ok=True)
     with LOCK.open("a") as lock, LOG.open("a") as log:
@@ -51,9 +52,9 @@ def start(flags: list[str]) -> None:
             raise Problem("suites are running already; `make suites-stop` ends them") from None
         lock.truncate(0)
         log.truncate(0)
-        freeze()
+        freeze(layout)
         # The checkout has its own build, and the variables of this `make` are not for the ones there.
-        foreign = ("CARGO_TARGET_DIR", "MAKEFLAGS", "MAKELEVEL", "TESTS")
+        foreign = ("CARGO_TARGET_DIR", "MAKEFLAGS", "MAKELEVEL", "TESTS", "MUSTER_BIN", "PROGRAM")
         process = subprocess.Popen(
             [sys.executable, "-B", "chaos-tests/scripts/suites", "--verdicts", verdicts.FILE.resolve(), "due", *flags],
             cwd=CHECKOUT,

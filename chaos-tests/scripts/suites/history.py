@@ -17,12 +17,13 @@ def files(*which: str) -> list[str]:
     return git("ls-files", "-z", "--others", "--exclude-standard", *which).split("\0")[:-1]
 
 
-def changed_since(commit: str) -> list[str] | None:
-    """The files that differ from a commit, committed or not. None if this clone does not have the commit."""
+def changed_since(commit: str, *until: str) -> list[str] | None:
+    """The files that differ from a commit, now or in the commit `until`. None if this clone does not have the commit."""
     try:
-        return git("diff", "--name-only", "--no-renames", "-z", commit, "--").split("\0")[:-1] + files()
+        changed = git("diff", "--name-only", "--no-renames", "-z", commit, *until, "--").split("\0")[:-1]
     except subprocess.CalledProcessError:
         return None
+    return changed if until else changed + files()
 
 
 def version(commit: str) -> str:

@@ -3,7 +3,6 @@
 //! The script prints a wish as a line, such as `lab kill n1`, and waits for the line `done`.
 
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 

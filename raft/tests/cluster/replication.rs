@@ -1,7 +1,5 @@
 //! Entries reach every node, and what was acknowledged outlives the loss of nodes.
 
-use std::time::Duration;
-
 use muster_raft::{Cluster, Error, Limits};
 use muster_storage::model::ObjectKind;
 

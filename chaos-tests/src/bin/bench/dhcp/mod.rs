@@ -153,7 +153,7 @@ fn sites(flags: &Flags) -> Result<()> {
     let mut sites = Vec::new();
     for kind in &flags.sites {
         let binary = flags.before.as_deref().filter(|_| *kind == Kind::Before);
-        sites.push(Site::start_with(*kind, binary)?);
+        sites.push(Site::start(*kind, binary)?);
     }
     let mut cells = Vec::new();
     for round in 0..flags.rounds {

@@ -69,13 +69,8 @@ enum Servers {
 }
 
 impl Site {
-    /// Starts the servers and waits until they serve.
-    pub fn start(kind: Kind) -> Result<Self> {
-        Self::start_with(kind, None)
-    }
-
-    /// The same. Nodes of Muster run this binary, if there is one.
-    pub fn start_with(kind: Kind, binary: Option<&Path>) -> Result<Self> {
+    /// Starts the servers and waits until they serve. Nodes of Muster run this binary, if there is one.
+    pub fn start(kind: Kind, binary: Option<&Path>) -> Result<Self> {
         let lab = Lab::new()?;
         let relay = lab.host("relay", Some(RELAY))?;
         let (servers, addresses) = match kind {
