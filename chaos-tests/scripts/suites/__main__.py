@@ -13,8 +13,9 @@ import nextest
 import plan
 import runner
 import verdicts
-from plan import Plan, Problem, Suite
-from verdicts import WHOLE, Judge, Verdict, Verdicts
+from plan import Plan, Problem
+from suite_run import SuiteRun
+from verdicts import Judge, Verdicts
 
 
 def gate(layout: Plan, known: Verdicts, part: str) -> bool:
@@ -43,35 +44,28 @@ def name_left_out(layout: Plan, known: Verdicts, left_out: set[str]) -> None:
         print(f"  {suite.name:9}{count:4} tests  {', '.join(notes)}".rstrip())
 
 
-def run_suite(suite: Suite, known: Verdicts | None, passed: list[Verdict]) -> bool:
-    """Runs the tests of a suite that have not passed. Without `known` it keeps no verdicts."""
-    print(f"suites: {suite.name} begins", flush=True)
-    commit = history.head()
-    results = {verdict.test: verdict for verdict in passed}
+def run_together(runs: list[SuiteRun]) -> bool:
+    """Runs the tests of suites that have not passed. They run side by side, because some wait while others compute."""
+    if not runs:
+        return True
+    print(f"suites: running {', '.join(run.suite.name for run in runs)}", flush=True)
+    needs = sorted({target for run in runs for target in run.suite.needs})
+    is_prepared, seconds = runner.make("compile-tests", *needs)
+    if not is_prepared:
+        for run in runs:
+            run.record("its preparation", False, seconds)
+        return False
 
     def tell(test: str, has_passed: bool, seconds: float) -> None:
-        results[test] = Verdict(suite.name, has_passed, commit, round(seconds), test)
-        if known:
-            known.add(suite, results[test])
+        for run in runs:
+            if test in run.left():
+                run.record(test, has_passed, seconds)
 
-    is_prepared, seconds = runner.make("compile-tests", *suite.needs)
-    if not is_prepared:
-        tell("its preparation", False, seconds)
-        return False
     tests = nextest.Tests()
-    items = runner.items_of(suite, tests)
-    runner.run(items - results.keys(), tests, tell)
-
-    # Tests that do not exist any more lose their verdicts.
-    kept = [results[item] for item in items]
-    failed = [verdict.test for verdict in kept if not verdict.passed]
-    if not failed:
-        whole = Verdict(suite.name, True, commit, sum(verdict.seconds for verdict in kept), WHOLE)
-        kept = [whole, *kept] if suite.long else [whole]
-    if known:
-        known.replace(suite, kept)
-    print(f"suites: {suite.name}: {len(items) - len(failed)} passed, {len(failed)} failed", flush=True)
-    return not failed
+    for run in runs:
+        run.begin(runner.items_of(run.suite, tests))
+    runner.run({test for run in runs for test in run.left()}, tests, tell)
+    return not any(run.failed() for run in runs)
 
 
 def one(layout: Plan, known: Verdicts, name: str) -> bool:
@@ -80,16 +74,16 @@ def one(layout: Plan, known: Verdicts, name: str) -> bool:
     is_committed = not any(map(layout.is_code, history.changed_since("HEAD") or []))
     if not is_committed:
         print("suites: there are changes that are not committed, so the verdicts are not kept", flush=True)
-    return run_suite(suite, known if is_committed else None, passed=[])
+    return run_together([SuiteRun(suite, known if is_committed else None, passed=[])])
 
 
 def due(layout: Plan, known: Verdicts, everything: bool) -> bool:
     judge = Judge(layout, strict=everything)
-    results = []
-    for suite in layout.suites:
-        # A long suite may have got new tests, and runs only those.
-        if everything if suite.long else judge.is_due(suite, known):
-            results.append(run_suite(suite, known, judge.passed(suite, known)))
+    runs = [SuiteRun(suite, known, judge.passed(suite, known)) for suite in layout.suites]
+    results = [run_together([run for run in runs if not run.suite.long and judge.is_due(run.suite, known)])]
+    if everything:
+        # A long suite that has passed may have got new tests, and runs only those.
+        results += [run_together([run]) for run in runs if run.suite.long]
     print("suites: all have passed" if all(results) else "suites: some have FAILED", flush=True)
     return all(results)
 

@@ -1,12 +1,14 @@
 """The rules for what is due and where a test belongs, in a repository of their own."""
 
 import contextlib
+import io
 import tempfile
 import unittest
 from pathlib import Path
 
 import history
 import plan
+from suite_run import SuiteRun
 from verdicts import WHOLE, Judge, Verdict, Verdicts
 
 SUITES = """
@@ -77,6 +79,24 @@ class Suites(unittest.TestCase):
         self.assertEqual(self.due(), ["cluster"])
         self.assertEqual([verdict.test for verdict in judge.passed(suite, self.known)], ["stories cluster::restart"])
         self.assertIn(f"failed on {history.head()}: stories cluster::join", judge.describe(suite, self.known))
+
+    def test_a_run_goes_on_with_the_tests_that_have_not_passed(self) -> None:
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.commit({"raft/a.rs": "changed"})
+        suite = self.plan.suite("cluster")
+        cut = SuiteRun(suite, self.known, Judge(self.plan).passed(suite, self.known))
+        cut.begin({"a", "b", "c"})
+        cut.record("a", True, 1)
+        cut.record("b", False, 1)
+
+        self.commit({"docs/b.md": "changed"})
+        again = SuiteRun(suite, self.known, Judge(self.plan).passed(suite, self.known))
+        again.begin({"a", "b", "c"})
+        self.assertEqual(again.left(), {"b", "c"})
+        again.record("b", True, 2)
+        self.assertEqual(self.due(), ["cluster"])
+        again.record("c", True, 3)
+        self.assertEqual(self.known.of(suite), [Verdict("cluster", True, history.head(), 6, WHOLE)])
 
     def test_the_gate_has_the_cheap_tests_and_the_stories_that_it_names(self) -> None:
         tests = [*TESTS, "program long::a", "stories cluster::restart::long::a"]
