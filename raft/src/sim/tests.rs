@@ -162,10 +162,10 @@ fn seeds_hold(seeds: Range<u64>) {
     );
 }
 
-/// The last seed that `make test` runs without a mutant.
+/// The last seed that the gate or the suite `cluster` runs without a mutant.
 const LAST_ORDINARY: u64 = 40;
 
-/// The seeds of `make test`, in parts that can run side by side.
+/// The ordinary seeds, in parts that can run side by side.
 mod seeds_hold {
     macro_rules! parts {
         ($($name:ident: $seeds:expr,)*) => {$(
