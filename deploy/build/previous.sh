@@ -35,7 +35,7 @@ if [ ! -x "$binary" ]; then
         cp -a $patches "$source/$patches"
     done
     mkdir -p "$source/node/examples"
-    echo 'fn main() {}' >"$source/node/examples/nothing.rs"
+    printf '//! Nothing.\nfn main() {}\n' >"$source/node/examples/nothing.rs"
     target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
     CARGO_INCREMENTAL=0 cargo build --quiet --manifest-path "$source/Cargo.toml" --target-dir "$target" --workspace \
         --bin muster --example nothing >&2
