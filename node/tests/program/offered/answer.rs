@@ -53,13 +53,32 @@ const FREE: &[&str] = &[
 
 /// Members that a few runs on one host may agree on by chance. A new record leaves them open.
 const BY_CHANCE: &[&str] = &[
+    "attempt",
     "entries",
     "first",
+    "head",
     "host",
     "id",
     "last",
     "last_used_at",
     "login",
+    "start",
+    "unable",
+];
+
+/// More members that people read, and the pace of agents. A new record leaves them open, also that of what is stored.
+const NO_PROMISE: &[&str] = &[
+    "about",
+    "again_secs",
+    "command",
+    "detail",
+    "message",
+    "notes",
+    "pause_millis",
+    "problem",
+    "say",
+    "warnings",
+    "why",
 ];
 
 /// What a program makes of an answer: JSON or YAML, the names and labels of metrics, or a text.
@@ -99,8 +118,13 @@ fn leave_open(answer: &mut Value, names: &[&str]) {
     match answer {
         Value::Object(members) => {
             for (name, value) in members {
-                // `after` is a revision, but in a dry run it is the object.
-                match names.contains(&name.as_str()) && !(name == "after" && value.is_object()) {
+                // Both are revisions. But in a dry run `after` is the object, and an install counts its attempts.
+                let is_no_revision = match name.as_str() {
+                    "after" => value.is_object(),
+                    "attempt" => value.as_u64().is_some_and(|it| it < 256),
+                    _ => false,
+                };
+                match names.contains(&name.as_str()) && !is_no_revision {
                     true => *value = ANY.into(),
                     false => leave_open(value, names),
                 }
@@ -118,6 +142,7 @@ pub fn steady<'a>(runs: impl IntoIterator<Item = &'a Value>, version: &str) -> V
     let later = serde_json::from_str(&first.to_string().replace(version, "later")).unwrap();
     let mut common = runs.fold(merged(first.clone(), &later), merged);
     leave_open(&mut common, BY_CHANCE);
+    leave_open(&mut common, NO_PROMISE);
     common
 }
 

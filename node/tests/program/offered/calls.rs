@@ -15,8 +15,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::answer::{beyond, for_programs, lacks, parsed, steady};
-use super::{is_recorded_now, kept, openapi, read, releases, three_runs};
-use crate::process::{Node, muster, said, serve, started};
+use super::{is_recorded_now, kept, openapi, read, releases, serve, three_runs};
+use crate::process::{Node, muster, said, started};
 
 /// A node of one, and what its callers remember.
 struct Site {
@@ -75,6 +75,7 @@ impl Site {
             }
             ("follow", request) => self.follow(request),
             ("boot", request) => exchange(TcpStream::connect(&self.boot).unwrap(), request),
+            ("agent", request) => self.agent(request),
             _ => panic!("{call}"),
         }
     }
@@ -102,6 +103,25 @@ impl Site {
         });
         let events: Value = events.take(count.parse().unwrap()).collect();
         json!({"body": events})
+    }
+
+    /// `PATH [HEADER: VALUE] BODY`: what an agent posts to the TLS port.
+    fn agent(&self, request: &str) -> Value {
+        let (path, mut body) = request.split_once(' ').unwrap();
+        let mut curl = Command::new("curl");
+        curl.args(["-sS", "--http1.1", "--noproxy", "*", "-w", "%{http_code}"]);
+        curl.arg("--cacert").arg(self.dir.join("ca.pem"));
+        if let Some((header, rest)) = body.strip_prefix('[').and_then(|it| it.split_once("] ")) {
+            curl.args(["-H", header]);
+            body = rest;
+        }
+        curl.arg(format!("{}{path}", self.names["endpoint"]));
+        let output = curl.args(["-d", body]).output().unwrap();
+        assert!(output.status.success(), "{request}: {}", said(&output));
+        let answer = String::from_utf8(output.stdout).unwrap();
+        let (text, code) = answer.split_at(answer.len() - 3);
+        let body: Value = serde_json::from_str(text).unwrap_or_else(|_| json!({"text": text}));
+        json!({"code": code, "body": body})
     }
 
     fn shell(&self, script: &str) {

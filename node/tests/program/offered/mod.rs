@@ -15,8 +15,9 @@ mod package;
 pub mod stored;
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use crate::process::{muster, said};
+use crate::process::{self, free_port, muster, said};
 
 /// The released versions from this one on, oldest first.
 fn releases(first: &'static str) -> impl Iterator<Item = &'static str> {
@@ -34,6 +35,13 @@ pub fn kept(version: &str, name: &str) -> PathBuf {
 
 fn read(path: &Path) -> String {
     std::fs::read_to_string(path).unwrap_or_else(|why| panic!("{}: {why}", path.display()))
+}
+
+/// A node that leaves port 53 of the host alone. Versions before 0.4.0 would refuse the flag for that.
+fn serve(dir: &Path) -> Command {
+    let mut command = process::serve(dir);
+    command.env("MUSTER_DNS_PORT", free_port());
+    command
 }
 
 /// Whether the records of this version are to be written. Only the version itself may do that.

@@ -6,6 +6,7 @@ use std::process::Command;
 
 const FILES: &[&str] = &[
     "usr/bin/muster",
+    "usr/lib/muster/muster-agent",
     "usr/lib/systemd/system/muster.service",
     "usr/lib/sysusers.d/muster.conf",
     "usr/share/muster/muster.env",
@@ -16,12 +17,19 @@ const FILES: &[&str] = &[
     "usr/share/muster/assemble.sh",
     "usr/share/muster/bootstrap.sh",
     "usr/share/muster/netboot.sh",
+    "usr/share/bash-completion/completions/muster",
+    "usr/share/zsh/vendor-completions/_muster",
+    "usr/share/fish/vendor_completions.d/muster.fish",
+    "usr/share/man/man1/*.1.gz",
 ];
 
 /// Arguments of the kernel that the installer reads.
 const ARGUMENTS: &[&str] = &[
     "image", "urls", "token", "disk", "root", "files", "script", "seed",
 ];
+
+/// Those that the discovery system reads.
+const DISCOVERY_ARGUMENTS: &[&str] = &["image", "urls", "nodes", "ca", "token"];
 
 fn read(path: &str) -> String {
     fs::read_to_string(path).unwrap()
@@ -47,14 +55,16 @@ fn the_package_has_its_files() {
 }
 
 #[test]
-fn the_installer_takes_its_arguments() {
-    let installer = read("../deploy/media/installer.sh");
-    for name in ARGUMENTS {
-        let reads = format!("$(argument muster.{name}");
-        assert!(
-            installer.contains(&reads),
-            "the installer does not read muster.{name}"
-        );
+fn the_systems_take_their_arguments() {
+    for (system, names) in [("installer", ARGUMENTS), ("discovery", DISCOVERY_ARGUMENTS)] {
+        let script = read(&format!("../deploy/media/{system}.sh"));
+        for name in names {
+            let reads = format!("$(argument muster.{name}");
+            assert!(
+                script.contains(&reads),
+                "{system}.sh does not read muster.{name}"
+            );
+        }
     }
 }
 

@@ -26,6 +26,22 @@ call() { "$muster" --data-dir "$work/data" "$@" >/dev/null; }
 since() { printf '%s\n' "$1" "$version" | sort -CV; }
 # Version 0.1.0 has no labels.
 site() { if since 0.2.0; then cat; else sed '/^labels:/d; s/, labels: {a: b}//'; fi | call apply -f -; }
+# agent PATH BODY [MACHINE]: posts as the agent of the machine whose UUID ends so.
+agent() {
+    curl -fsS --noproxy '*' --interface 127.0.0.1 --cacert "$work/data/ca.pem" -d "$2" \
+        -H "Authorization: Bearer 00000000-0000-4000-8000-0000000000${3:-00}:secret" "https://10.88.0.1:8092/agent/v1/$1"
+}
+# report NUMBER HARDWARE: a discovered machine reports, and again to be judged.
+report() {
+    for _ in 1 2; do agent report "{\"mac\": \"52:54:00:00:02:0$1\", \"secret\": \"s$1\", \"hardware\": $2}" >/dev/null; done
+}
+# step MACHINE ENDING: an agent takes its script, and says how that has ended.
+step() {
+    local id='"00000000-0000-4000-8000-0000000000b1"' ticket
+    ticket=$(agent call "{\"boot\": $id, \"process\": $id}" "$1" | jq -ce .script.ticket)
+    agent ending "{\"ticket\": $ticket, $2}" "$1" >/dev/null
+}
+invitation() { "$muster" --data-dir "$work/data" machines enroll "$1" 2>/dev/null | grep -o 'men_[0-9a-f]*'; }
 
 serve --found
 printf octets >"$work/file"
@@ -83,6 +99,74 @@ SITE
     echo '{name: own, version: 1.0.0}' >"$work/own/content.yaml"
     echo '{kind: param, name: own-color, default: blue}' >"$work/own/params.yaml"
     call content install -f "$work/own"
+fi
+if since 0.4.0; then
+    # A node never puts a routed service address on its host, and asks a forwarder only for a client.
+    call settings patch cluster --patch '{service_addresses: [198.51.100.10/32], dns_forwarders: [198.51.100.53],
+        dhcp: {options: {"42": 10.88.0.9}, classes: [{name: phones, match: {macs: ["52:54:01:*"]}, lease_secs: 600}]}}'
+    # The MACs of the controllers have no lease, so there is no address to ask.
+    call apply -f - <<'SITE'
+- {kind: subnet, name: lo, cidr: 127.0.0.0/24, mode: proxy, discovery: true}
+- {kind: subnet, name: old, cidr: 10.78.0.0/24, mode: "off", pools: [10.78.0.100-10.78.0.199], boot_data_for_all: true,
+   classes: [{name: strangers, ignore: true, match: {reserved: false, not_classes: [phones]}},
+     {name: desks, match: {classes: [phones]}}]}
+- {kind: reservation, address: 10.78.0.5, mac: "52:54:00:00:00:78", name: printer, lease_secs: 600,
+   next_server: 10.78.0.9, options: {"67": printer.cfg}}
+- {kind: zone, name: lab.test, ttl_secs: 30, subnets: [lab], forwarders: [198.51.100.53],
+   records: [{name: ntp, value: 10.77.0.1}, {name: "@", type: MX, value: 10 m1}]}
+- {kind: bootenv, name: discovery, kernel: lab/vmlinuz}
+- {kind: param, name: key, secure: true}
+- {kind: machine, name: w1, uuid: 00000000-0000-4000-8000-000000000021, macs: ["52:54:00:00:00:21"], next_server: muster}
+- {kind: machine, name: w2, uuid: 00000000-0000-4000-8000-000000000022, macs: ["52:54:00:00:00:22"]}
+- {kind: task, name: hello, script: "echo {{ machine.name | shell }}", needs: [color], keeps: [made, key], timeout_secs: 600}
+- {kind: task, name: wipe, script: "true", runs_in: memory, destroys: true, reboots: true, repeatable: true, unstoppable: true}
+- {kind: workflow, name: ask, steps: [{task: hello}, {approve: "Go on?"}]}
+- {kind: workflow, name: all, steps: [{boot: live, one: true}, {task: wipe, on: {a: b}, at_once: 2},
+    {install: debian, timeout_secs: 600}, {reboot: true}, {power: cycle}, {workflow: ask}]}
+- {kind: rule, name: accepts, match: {model: R750, min_memory_gb: 256}, machine_name: "found-{n}", profiles: [rack],
+   labels: {port: "{port}"}}
+- {kind: rule, name: installs, match: {vendor: Other, switch: tor-r13}, bootenv: debian, overwrite: true, installs_per_hour: 5}
+- {kind: rule, name: runs, match: {serial: "9*", max_disk_gb: 2000}, workflow: all}
+- {kind: role, name: jobs, rules: [{verbs: [power, run], kinds: [machines]}, {verbs: [use], kinds: [tasks, workflows]}]}
+SITE
+    call expected create -f - <<<'{name: e1, serial: 7XK2Q59, address: 10.77.0.69, labels: {a: b}, profiles: [rack],
+        bmc: {address: "52:54:00:00:01:69", user: root, password: correct horse}}'
+    call webhooks create -f - <<<'{name: slack, url: "https://hooks.invalid/", events: [install.failed], format: slack,
+        secret: correct horse battery staple}'
+    call certificates set logs --chain "$work/site.pem" --key "$work/site.key" --for-syslog
+    mkdir "$work/steps"
+    echo '{name: steps, version: 1.0.0}' >"$work/steps/content.yaml"
+    echo '{kind: task, name: steps-one, script: "true"}' >"$work/steps/tasks.yaml"
+    echo '{kind: workflow, name: steps-all, steps: [{task: steps-one}]}' >"$work/steps/workflows.yaml"
+    call content install -f "$work/steps"
+    call leases import - <<<'4000000000 52:54:00:00:04:50 10.78.0.150 scanner 01:52:54:00:00:04:50'
+
+    call machines bmc set w1 --address 52:54:00:00:01:21 --user root --password-file "$work/file" --protocol ipmi
+    call machines power on w1 --no-wait
+    call machines wait w1 --for power.order.phase=failed --timeout 30s
+
+    # A rule accepts the first, which then gets another card. The third is ignored, and the fourth waits.
+    parts='"vendor": "Acme", "model": "R750", "serial": "7XK2Q51", "memory_gb": 512, "firmware": "uefi",
+        "modules": [{"slot": "A1", "size_mb": 32768}], "disks": [{"name": "sda", "size_mb": 960000, "serial": "S4EVNX0A"}]'
+    for card in 1 2; do
+        report $card "{$parts, \"cards\": [{\"mac\": \"52:54:00:00:02:0$card\", \"switch\": \"tor-r12\", \"port\": \"7\"}]}"
+    done
+    call machines accept 52:54:00:00:02:02 --same-as found-1
+    report 3 '{"serial": "7XK2Q53"}'
+    call machines ignore 7XK2Q53
+    report 4 '{"serial": "7XK2Q54"}'
+
+    printf '\177ELF..............>' >"$work/agent"
+    call agent upload "$work/agent"
+    for number in 1 2; do
+        agent enroll "{\"token\": \"$(invitation w$number)\"}" 2$number >/dev/null
+    done
+    invitation m2 >/dev/null
+    # Neither job gets too old: a question has no time-out, and the newest job is never deleted.
+    call run ask w1 --param color=blue --param password=hush
+    step 21 '"done": true, "message": "said", "log": "dzEK", "outputs": {"made": "yes"}, "secrets": {"key": "1234"}'
+    call run hello w2 --tolerate 1
+    step 22 '"done": false, "message": "exit code 1", "log": "bm8K"'
 fi
 printf 'correct horse\n' >"$work/passphrase"
 call backup "$work/backup" --passphrase-file "$work/passphrase"

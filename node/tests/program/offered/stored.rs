@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 
 use super::answer::{lacks, steady};
 use super::calls::{argument, exchange};
-use super::{is_recorded_now, kept, read, releases, three_runs};
+use super::{is_recorded_now, kept, read, releases, serve, three_runs};
 use crate::process::workstation::until;
-use crate::process::{Node, Operator, muster, serve, started};
+use crate::process::{Node, Operator, muster, started};
 
 /// Everything that can be read, and a text that has a secret in it. The record of a version has what it knows of this.
 const READ: &[&str] = &[
@@ -45,6 +45,24 @@ const READ: &[&str] = &[
     "leases/10.88.0.51/at",
     "audit?order=oldest&limit=40",
     "audit/verify",
+    "tasks",
+    "workflows",
+    "rules",
+    "expected",
+    "zones",
+    "hosts",
+    // Not the list: a node forgets a discovered machine after 30 days, unless it is ignored.
+    "discovered/52:54:00:00:02:03",
+    "machines/found-1/hardware",
+    "machines/w1/power",
+    "machines/w1/agent",
+    "machines/w2/agent",
+    "machines/w1/secrets",
+    "jobs",
+    "jobs/1/machines",
+    "jobs/1/log?machine=w1",
+    "jobs/2/machines",
+    "jobs/2/log",
 ];
 
 /// A node on a directory, the port of its API, and what it reads, without what the node adds.
