@@ -1,11 +1,12 @@
 //! DNS for the site's zones (RFC 1035). Each node answers from its own state, so it needs no quorum.
 //!
-//! [`answer`] decides, `forward` asks other servers, and `listen` has the sockets. No port is open until the site has a
-//! zone or forwarders.
+//! [`answer`] decides, `forward` asks other servers, `pending` has the queries that wait for them, and `listen` has the
+//! sockets. No port is open until the site has a zone or forwarders.
 
 pub mod answer;
 mod forward;
 mod listen;
+mod pending;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -16,16 +17,17 @@ use metrics::{counter, describe_counter};
 use muster_raft::Cluster;
 use nix::ifaddrs::getifaddrs;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
 
-use answer::Answer;
+use crate::service_address::{Service, ServiceAddresses};
+use answer::{Answer, Knowledge};
 use listen::Listener;
+use pending::Pending;
+
+/// The port at which clients ask.
+const PORT: u16 = 53;
 
 /// How often the addresses of the node and the zones are looked at again.
 const RESCAN: Duration = Duration::from_millis(500);
-
-/// The most queries that wait for a forwarder. Each has a socket.
-const FORWARDS_MAX: usize = 512;
 
 const QUERIES: &str = "muster_dns_queries_total";
 
@@ -33,7 +35,7 @@ const QUERIES: &str = "muster_dns_queries_total";
 pub fn describe() {
     describe_counter!(
         QUERIES,
-        "DNS queries by outcome: answered, no_such_name, forwarded, forward_failed, refused, malformed, overload"
+        "DNS queries by outcome: answered, no_such_name, forwarded, forward_failed, sent_back, failed, refused, malformed, overload"
     );
 }
 
@@ -46,18 +48,20 @@ fn count(outcome: &'static str) {
 pub struct Server {
     cluster: Cluster,
     port: u16,
-    forwards: Arc<Semaphore>,
+    pending: Arc<Mutex<Pending>>,
+    service_addresses: ServiceAddresses,
     /// The addresses at which it cannot listen, with the reasons.
     closed: Arc<Mutex<BTreeMap<IpAddr, String>>>,
 }
 
 impl Server {
     /// Creates the service without starting it.
-    pub fn new(cluster: Cluster, port: u16) -> Self {
+    pub fn new(cluster: Cluster, port: u16, service_addresses: ServiceAddresses) -> Self {
         Self {
             cluster,
             port,
-            forwards: Arc::new(Semaphore::new(FORWARDS_MAX)),
+            pending: Arc::default(),
+            service_addresses,
             closed: Arc::default(),
         }
     }
@@ -78,9 +82,12 @@ impl Server {
             let wanted = self.addresses();
             listeners.retain(|address, _| wanted.contains(address));
             let mut closed = BTreeMap::new();
-            for address in
-                Vec::from_iter(wanted.into_iter().filter(|it| !listeners.contains_key(it)))
-            {
+            for address in Vec::from_iter(
+                wanted
+                    .iter()
+                    .copied()
+                    .filter(|it| !listeners.contains_key(it)),
+            ) {
                 match Listener::open(SocketAddr::new(address, self.port), &self) {
                     Ok(listener) => {
                         tracing::info!(%address, "serving DNS at this address");
@@ -94,6 +101,11 @@ impl Server {
                     }
                 }
             }
+            let unserved = match self.port {
+                PORT => closed.keys().copied().collect(),
+                _ => wanted,
+            };
+            self.service_addresses.set_closed(Service::Dns, unserved);
             *self.closed.lock() = closed;
             tokio::time::sleep(RESCAN).await;
         }
@@ -124,7 +136,11 @@ impl Server {
 
     fn answer(&self, query: &[u8], client: IpAddr) -> Answer {
         let now = self.cluster.now();
+        let knowledge = match self.cluster.has_quorum() && self.cluster.caught_up_once() {
+            true => Knowledge::Current,
+            false => Knowledge::Behind,
+        };
         self.cluster
-            .read(|state| answer::answer(state, query, client, now))
+            .read(|state| answer::answer(state, knowledge, query, client, now))
     }
 }

@@ -179,7 +179,8 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     };
     let recorder = Recorder::start(cluster.clone(), spans, stopping.clone());
     let dhcp = services::dhcp(&cluster, options, &settings, recorder.clone())?;
-    let dns = crate::dns::Server::new(cluster.clone(), options.dns_port);
+    let service_addresses = dhcp.service_addresses().clone();
+    let dns = crate::dns::Server::new(cluster.clone(), options.dns_port, service_addresses);
     tokio::spawn(
         stopping
             .clone()

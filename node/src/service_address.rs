@@ -1,15 +1,17 @@
 //! Service addresses: addresses that one live node holds, and that another one takes when it fails (ADR 29).
 //!
 //! Nodes tell each other their [`Claim`]s outside the log, so this works without a quorum. [`choice`] says who should
-//! hold an address, [`keeper`] acts on that, [`link`] asks the network, and [`kernel`] changes the host.
+//! hold an address, [`keeper`] acts on that, [`link`] asks the network, [`rivals`] keeps its answers, and [`kernel`]
+//! changes the host.
 
 mod choice;
 mod keeper;
 mod kernel;
 mod link;
+mod rivals;
 
-use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,7 +27,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::gossip::Gossip as _;
 use crate::minority::Minority;
-use choice::{Claim, Standing};
+use choice::Claim;
 use keeper::Keeper;
 
 /// A claim counts for this long. Nodes repeat theirs far more often.
@@ -49,6 +51,17 @@ pub struct ServiceAddresses {
     claims: Arc<Mutex<Claims>>,
     /// The files in the loader directory of this node.
     loaders: Arc<Mutex<Option<Vec<String>>>>,
+    /// The addresses at which a service of this node does not answer.
+    closed: Arc<Mutex<BTreeMap<Service, BTreeSet<IpAddr>>>>,
+}
+
+/// A service without whose port a node goes on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Service {
+    /// Port 53.
+    Dns,
+    /// Port 69.
+    Tftp,
 }
 
 type Claims = BTreeMap<(Ipv4Addr, NodeId), (Claim, Instant)>;
@@ -71,6 +84,18 @@ impl ServiceAddresses {
     /// Sets the files in the loader directory of this node.
     pub fn set_loaders(&self, names: Vec<String>) {
         *self.loaders.lock() = (names.len() <= LOADERS_MAX).then_some(names);
+    }
+
+    /// Sets the addresses at which a service of this node does not answer. It leaves them to nodes at which it does.
+    pub fn set_closed(&self, service: Service, addresses: BTreeSet<IpAddr>) {
+        self.closed.lock().insert(service, addresses);
+    }
+
+    fn is_closed(&self, service: Service, address: Ipv4Addr) -> bool {
+        let closed = self.closed.lock();
+        closed
+            .get(&service)
+            .is_some_and(|addresses| addresses.contains(&IpAddr::V4(address)))
     }
 
     /// Whether this node holds it.
@@ -114,10 +139,7 @@ impl ServiceAddresses {
             let claims = self.claims.lock();
             claims.iter().any(|((address, node), (claim, _))| {
                 // All nodes hold a routed address.
-                let succeeds = |(_, it): (_, &Claim)| {
-                    let is_fit = |it: &Standing| it.serving && it.node != own;
-                    !it.is_of_holder() && it.standing.as_ref().is_ok_and(is_fit)
-                };
+                let succeeds = |(peer, it): (NodeId, &Claim)| peer != own && it.is_of_successor();
                 *node == own && claim.is_of_holder() && fresh(&claims, *address).any(succeeds)
             })
         };

@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::boot::{self, Tree};
-use crate::service_address::ServiceAddresses;
+use crate::service_address::{Service, ServiceAddresses};
 use transfer::{Active, Handler};
 use worker::Worker;
 
@@ -194,6 +194,8 @@ impl Servers {
                 Err(_) => {}
             }
         }
+        self.service_addresses
+            .set_closed(Service::Tftp, self.refused.clone());
     }
 
     fn service_addresses_now(&self) -> BTreeSet<IpAddr> {

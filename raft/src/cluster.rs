@@ -151,6 +151,15 @@ impl Cluster {
         self.parts.node.fault()
     }
 
+    /// Whether this node knows that it does not belong to the cluster any more: from a peer, or from its own log.
+    pub fn is_removed(&self) -> bool {
+        let node = &self.parts.node;
+        // The id of a member is the revision at which it joined.
+        let has_left =
+            |state: &State| state.member(node.id).is_none() && state.revision().0 > node.id.0;
+        node.removed.get().is_some() || self.read(has_left)
+    }
+
     /// Why the answers of this node cannot be trusted: its state differs from that of the others.
     pub fn diverged(&self) -> Option<String> {
         self.parts.node.diverged.borrow().clone()

@@ -1,5 +1,5 @@
 //! A settable wall clock for each node: `libfaketime` is preloaded and shifts `CLOCK_REALTIME` by an offset in a file.
-//! Monotonic clocks and the host's clock stay as they are.
+//! Monotonic clocks and the host's clock stay as they are, and so do the times with which the kernel stamps packets.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,17 +1,19 @@
 //! One live node holds the service address, whatever happens to the others.
 
 use std::fs;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, UdpSocket};
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::{DhcpOption, MessageType};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::clients::one_address::OneAddress;
 use muster_chaos::clients::tftp::{self, Settings, Transfer};
+use muster_chaos::faults::clock::WallClock;
 use muster_chaos::faults::network;
 use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::node::binary;
 use muster_chaos::lab::service_address::{self, ADDRESS, holder, hosts};
-use muster_chaos::lab::{content, wait_until};
+use muster_chaos::lab::{Lab, content, wait_until};
 use nix::sys::signal::Signal;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -161,6 +163,111 @@ fn a_holder_that_hears_nobody_on_the_link_gives_way_although_it_has_a_quorum() -
         let first = service_address::set(&cluster)?;
         let _fault = network::drop_arp(cluster.node(first).host())?;
         wait_moved_from(&cluster, first)
+    })
+}
+
+#[test]
+fn a_holder_that_is_removed_gives_up_the_address_although_it_runs() -> Result<()> {
+    on_site(3, |cluster| {
+        let clients = OneAddress::new(cluster)?;
+        let first = holder(cluster)?;
+        let removed = cluster.node(first);
+        let other = cluster.node((first + 1) % 3);
+        other
+            .cli(&["--timeout", "1m", "cluster", "remove", removed.name()])?
+            .ok()?;
+        wait_moved_from(cluster, first)?;
+        clients.wait_served()?;
+        ensure!(removed.is_running(), "the removed node has ended");
+        Ok(())
+    })
+}
+
+#[test]
+fn a_holder_without_port_53_leaves_the_address_to_a_node_that_has_it() -> Result<()> {
+    on_site(2, |cluster| {
+        let first = holder(cluster)?;
+        let _other_program = cluster
+            .node(first)
+            .host()
+            .inside(|| Ok(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 53))?))?;
+        cluster.apply("kind: zone\nname: lab.example\n")?;
+        wait_moved_from(cluster, first)?;
+
+        // It is better than nobody.
+        let second = 1 - first;
+        cluster.node(second).stop(TIMEOUT)?;
+        wait_moved_from(cluster, second)
+    })
+}
+
+#[test]
+fn a_holder_repairs_what_other_programs_do_to_its_network() -> Result<()> {
+    on_site(1, |cluster| {
+        let own = cluster.node(0).address();
+        let host = cluster.node(0).host();
+        let changes = format!(
+            "echo 1 > /proc/sys/net/ipv4/conf/eth0/promote_secondaries && ip rule del priority 69 && \
+             ip address del {own}/24 dev eth0 && ip address add {own}/24 broadcast + dev eth0"
+        );
+        host.run("sh", &["-c", &changes])?;
+        wait_until("the host to be as before", TIMEOUT, || {
+            let rules = host.run("ip", &["rule"])?;
+            ensure!(rules.contains("blackhole"), "{rules}");
+            let listed = host.run("ip", &["-4", "address", "show", "dev", "eth0"])?;
+            let position = |address: Ipv4Addr| {
+                let found = listed.find(&format!("inet {address}/"));
+                found.with_context(|| listed.clone())
+            };
+            ensure!(position(own)? < position(ADDRESS)?, "{listed}");
+            let route = host.run("ip", &["route", "get", &CLIENT.to_string()])?;
+            ensure!(route.contains(&format!("src {own}")), "{route}");
+            Ok(Some(()))
+        })
+    })
+}
+
+/// Founds a cluster in which each node has a wall clock of its own.
+fn found_with_clocks(size: usize) -> Result<(Cluster, Vec<WallClock>)> {
+    let mut cluster = Cluster::empty(Lab::new()?);
+    let mut clocks = Vec::new();
+    for number in 0..size {
+        let index = match number {
+            0 => cluster.prepare_founder()?,
+            _ => cluster.prepare_joiner()?,
+        };
+        let clock = WallClock::at(cluster.lab().dir().join(format!("{index}.clock")))?;
+        let node = cluster.node_mut(index);
+        node.set_program(&binary()?, &clock.environment());
+        node.start()?;
+        node.wait_serving(TIMEOUT)?;
+        clocks.push(clock);
+    }
+    cluster.wait_settled(TIMEOUT)?;
+    Ok((cluster, clocks))
+}
+
+#[test]
+fn the_address_is_served_while_the_clock_of_a_node_is_wrong() -> Result<()> {
+    let (cluster, clocks) = found_with_clocks(3)?;
+    with_logs(&cluster, || {
+        cluster.apply(content::SUBNET)?;
+        let first = service_address::set(&cluster)?;
+        let clients = OneAddress::new(&cluster)?;
+        let other = (first + 1) % 3;
+        for (index, seconds) in [(first, 5_i32), (first, -5), (first, 0), (other, 5)] {
+            let node = cluster.node(index);
+            clocks[index].set(i64::from(seconds) * 1000)?;
+            wait_until("the node to see the jump", TIMEOUT, || {
+                let offset = node.metric("muster_raft_clock_offset_seconds")?;
+                ensure!((offset - f64::from(seconds)).abs() < 1.0, "{offset}");
+                Ok(Some(()))
+            })?;
+            clients
+                .wait_served()
+                .with_context(|| format!("{} is off by {seconds} s", node.name()))?;
+        }
+        Ok(())
     })
 }
 

@@ -42,6 +42,8 @@ pub struct Inbox {
     buffers: Vec<[u8; PACKET_MAX]>,
     /// The last read did not fill the buffers, so the next one would find nothing.
     drained: bool,
+    /// The socket was empty at this time or later.
+    emptied: Option<Instant>,
 }
 
 impl Default for Inbox {
@@ -49,6 +51,7 @@ impl Default for Inbox {
         Self {
             buffers: vec![[0; PACKET_MAX]; READ_MAX],
             drained: false,
+            emptied: None,
         }
     }
 }
@@ -66,6 +69,24 @@ impl Inbox {
         if std::mem::take(&mut self.drained) {
             return Err(io::ErrorKind::WouldBlock.into());
         }
+        // Taken before the read, because the process may be stopped right after it.
+        let began = Instant::now();
+        let read = self.read(socket, addresses, port, packets);
+        let was_empty = matches!(&read, Err(error) if error.kind() == io::ErrorKind::WouldBlock);
+        if was_empty || self.drained {
+            self.emptied = Some(began);
+        }
+        read
+    }
+
+    fn read(
+        &mut self,
+        socket: RawFd,
+        addresses: &Arc<[Ipv4Addr]>,
+        port: Port,
+        packets: &mut Vec<Packet>,
+    ) -> io::Result<()> {
+        let emptied = self.emptied;
         let control = nix::cmsg_space!(libc::in_pktinfo, libc::timespec);
         let mut parts = self.buffers.iter_mut().map(|it| [IoSliceMut::new(it)]);
         if packets.len() < SINGLE_READS {
@@ -74,14 +95,14 @@ impl Inbox {
             };
             let flags = MsgFlags::MSG_DONTWAIT;
             let message = recvmsg(socket, &mut part, Some(&mut control), flags)?;
-            packets.extend(packet(&message, addresses, port, Clocks::now()));
+            packets.extend(packet(&message, addresses, port, Clocks::now(emptied)));
             return Ok(());
         }
         let mut headers = MultiHeaders::preallocate(READ_MAX, Some(control));
         let mut parts: Vec<[IoSliceMut<'_>; 1]> = parts.collect();
         let flags = MsgFlags::MSG_DONTWAIT;
         let messages = recvmmsg(socket, &mut headers, parts.iter_mut(), flags, None)?;
-        let (clocks, before) = (Clocks::now(), packets.len());
+        let (clocks, before) = (Clocks::now(emptied), packets.len());
         packets.extend(messages.filter_map(|message| packet(&message, addresses, port, clocks)));
         self.drained = packets.len() - before < READ_MAX;
         Ok(())
@@ -93,14 +114,26 @@ impl Inbox {
 struct Clocks {
     wall: SystemTime,
     steady: Instant,
+    /// No packet that is read now has come before this.
+    emptied: Option<Instant>,
 }
 
 impl Clocks {
-    fn now() -> Self {
+    fn now(emptied: Option<Instant>) -> Self {
         Self {
             wall: SystemTime::now(),
             steady: Instant::now(),
+            emptied,
         }
+    }
+
+    /// When a packet has come. The kernel stamps it by the wall clock, which may have been set since.
+    fn arrival(self, stamped: Option<SystemTime>) -> Instant {
+        // None also when the clock was set back.
+        let age = stamped.and_then(|stamp| self.wall.duration_since(stamp).ok());
+        let by_stamp = age.and_then(|age| self.steady.checked_sub(age));
+        let by_stamp = by_stamp.unwrap_or(self.steady);
+        by_stamp.max(self.emptied.unwrap_or(by_stamp))
     }
 }
 
@@ -111,10 +144,6 @@ fn packet(
     now: Clocks,
 ) -> Option<Packet> {
     let envelope = envelope(message)?;
-    let age = envelope.stamped.map_or(Duration::ZERO, |stamped| {
-        // Zero when the clock was set back meanwhile.
-        now.wall.duration_since(stamped).unwrap_or_default()
-    });
     Some(Packet {
         // There is only one buffer.
         bytes: message.iovs().next().unwrap_or_default().to_vec(),
@@ -127,7 +156,7 @@ fn packet(
             destination: envelope.destination,
             boot_server: port == Port::BootServer,
         },
-        received: now.steady.checked_sub(age).unwrap_or(now.steady),
+        received: now.arrival(envelope.stamped),
         interface: envelope.interface,
     })
 }
@@ -170,4 +199,33 @@ fn envelope(message: &RecvMsg<'_, '_, SockaddrIn>) -> Option<Envelope> {
         interface,
         stamped,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_that_is_set_makes_no_packet_older_than_its_wait_in_the_socket() {
+        let secs = Duration::from_secs;
+        let stamp = SystemTime::UNIX_EPOCH + secs(1000);
+        let steady = Instant::now() + secs(1000);
+        // The wall clock at the read, how long ago the socket was empty, and the age of the packet.
+        for (wall, emptied, age) in [
+            (stamp + secs(5), Some(1), 1),
+            (stamp + secs(600), Some(0), 0),
+            (stamp - secs(5), Some(1), 0),
+            // The node was stopped, or has just started.
+            (stamp + secs(5), Some(9), 5),
+            (stamp + secs(5), None, 5),
+        ] {
+            let clocks = Clocks {
+                wall,
+                steady,
+                emptied: emptied.map(|ago| steady - secs(ago)),
+            };
+            let found = steady - clocks.arrival(Some(stamp));
+            assert_eq!(found, secs(age), "{wall:?} {emptied:?}");
+        }
+    }
 }

@@ -23,12 +23,63 @@ pub enum Answer {
     Drop,
     /// Send the response. By UDP the client takes so many bytes.
     Send(Box<Message>, u16),
-    /// Ask these servers the query, and add what they say to the response.
-    Forward(Box<Message>, u16, Box<Message>, Vec<Ipv4Addr>),
+    /// Ask other servers first.
+    Forward(Box<Forward>),
+}
+
+/// How much of the site a node knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Knowledge {
+    /// It follows a quorum.
+    Current,
+    /// Other nodes may have names that it has not heard of. So it denies none: after SERVFAIL a client asks its next
+    /// server, while it believes a denial and keeps it (RFC 2308).
+    Behind,
+}
+
+/// A query for other servers.
+#[derive(Debug)]
+pub struct Forward {
+    /// Whom to ask.
+    pub servers: Vec<Ipv4Addr>,
+    /// What to ask.
+    pub query: Message,
+    /// How many bytes the client takes by UDP.
+    pub limit: u16,
+    /// The response as far as the site has it.
+    response: Message,
+    /// Whether the name does not exist if these servers say so.
+    may_deny: bool,
+}
+
+impl Forward {
+    /// The response to the client, with what the servers have said, if anything.
+    pub fn conclude(self, found: Option<Message>) -> Message {
+        let may_deny = self.may_deny;
+        let is_usable =
+            |found: &Message| may_deny || found.metadata.response_code != ResponseCode::NXDomain;
+        let mut response = self.response;
+        response.metadata.recursion_available = true;
+        response.metadata.response_code = ResponseCode::ServFail;
+        if let Some(found) = found.filter(is_usable) {
+            response.metadata.response_code = found.metadata.response_code;
+            response
+                .add_answers(found.answers)
+                .add_authorities(found.authorities)
+                .add_additionals(found.additionals);
+        }
+        response
+    }
 }
 
 /// The answer to a packet from `client`.
-pub fn answer(state: &State, packet: &[u8], client: IpAddr, now: Timestamp) -> Answer {
+pub fn answer(
+    state: &State,
+    knowledge: Knowledge,
+    packet: &[u8],
+    client: IpAddr,
+    now: Timestamp,
+) -> Answer {
     let Some(header) = Header::from_bytes(packet)
         .ok()
         .filter(|it| it.metadata.message_type == MessageType::Query)
@@ -51,6 +102,7 @@ pub fn answer(state: &State, packet: &[u8], client: IpAddr, now: Timestamp) -> A
     };
     let lookup = Lookup {
         state,
+        may_deny: knowledge == Knowledge::Current,
         near,
         is_inside: near.is_some() || client.is_loopback(),
         now,
@@ -69,8 +121,14 @@ pub fn answer(state: &State, packet: &[u8], client: IpAddr, now: Timestamp) -> A
         }
         [query] => match lookup.resolve(query, &mut response) {
             Ok(code) => code,
-            Err(servers) if !servers.is_empty() && request.metadata.recursion_desired => {
-                return Answer::Forward(Box::new(response), limit, Box::new(request), servers);
+            Err(others) if !others.servers.is_empty() && request.metadata.recursion_desired => {
+                return Answer::Forward(Box::new(Forward {
+                    servers: others.servers,
+                    query: request,
+                    limit,
+                    response,
+                    may_deny: others.may_deny,
+                }));
             }
             // The client follows the alias by itself.
             Err(_) if !response.answers.is_empty() => ResponseCode::NoError,
@@ -83,11 +141,20 @@ pub fn answer(state: &State, packet: &[u8], client: IpAddr, now: Timestamp) -> A
 
 struct Lookup<'a> {
     state: &'a State,
+    /// Whether a name that the state lacks does not exist.
+    may_deny: bool,
     /// The client's subnet.
     near: Option<&'a Subnet>,
     /// Whether queries are forwarded for the client.
     is_inside: bool,
     now: Timestamp,
+}
+
+/// The servers that have a name which the site does not have.
+struct Others {
+    servers: Vec<Ipv4Addr>,
+    /// Whether the name does not exist if they say so.
+    may_deny: bool,
 }
 
 /// What the site knows of a name that it answers for.
@@ -102,24 +169,30 @@ struct Known<'a> {
 impl Lookup<'_> {
     /// Adds the records to a response. Fails with the servers to ask if the site does not have the name. After an alias,
     /// `query` is then for the name that it leads to.
-    fn resolve(
-        &self,
-        query: &mut Query,
-        response: &mut Message,
-    ) -> Result<ResponseCode, Vec<Ipv4Addr>> {
+    fn resolve(&self, query: &mut Query, response: &mut Message) -> Result<ResponseCode, Others> {
         for _ in 0..ALIASES_MAX {
             let known = match self.forward_zone(&query.name) {
                 Some(known) if known.data.is_some() => Some(known),
                 other => self.reverse_zone(&query.name).or(other),
             };
-            let Known { zone, apex, data } =
-                known.ok_or_else(|| self.usable(self.state.dns_forwarders()))?;
+            let Known { zone, apex, data } = known.ok_or_else(|| Others {
+                servers: self.usable(self.state.dns_forwarders()),
+                may_deny: true,
+            })?;
             let is_apex = query.name == apex;
             // Other servers have the rest of such a zone, and its SOA and NS records.
             let is_shared =
                 !zone.forwarders.is_empty() && apex.to_ascii().trim_end_matches('.') == zone.name;
-            if is_shared && data.as_ref().is_none_or(Vec::is_empty) {
-                return Err(self.usable(&zone.forwarders));
+            let has_no_records = data.as_ref().is_none_or(Vec::is_empty);
+            if is_shared && has_no_records {
+                return Err(Others {
+                    servers: self.usable(&zone.forwarders),
+                    may_deny: self.may_deny,
+                });
+            }
+            // A name with records is still denied other types. Some resolvers drop an address if AAAA fails.
+            if has_no_records && !is_apex && !self.may_deny {
+                return Ok(ResponseCode::ServFail);
             }
             response.metadata.authoritative = true;
             let servers = Vec::from_iter(

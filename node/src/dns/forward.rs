@@ -9,9 +9,7 @@ use hickory_proto::op::{Message, MessageType, ResponseCode};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UdpSocket};
 
-use super::answer::UDP_MAX;
-
-const PORT: u16 = 53;
+use super::PORT;
 
 /// How long a server has before the next one is asked too.
 const HEAD_START: Duration = Duration::from_millis(300);
@@ -20,14 +18,7 @@ const HEAD_START: Duration = Duration::from_millis(300);
 const PATIENCE: Duration = Duration::from_secs(4);
 
 /// The first usable response of these servers.
-pub async fn ask(servers: &[Ipv4Addr], mut query: Message) -> Option<Message> {
-    // A random id and a new port make it hard to forge a response (RFC 5452).
-    query.metadata.id = rand::random();
-    if let Some(edns) = &mut query.edns {
-        // Options such as cookies are meant for this node.
-        edns.set_max_payload(UDP_MAX).options_mut().options.clear();
-    }
-    let query = &query;
+pub async fn ask(servers: &[Ipv4Addr], query: &Message) -> Option<Message> {
     let tries = servers.iter().zip(0..).map(|(server, turn)| {
         Box::pin(async move {
             tokio::time::sleep(HEAD_START * turn).await;
@@ -61,6 +52,7 @@ async fn ask_one(server: Ipv4Addr, query: &Message) -> io::Result<Message> {
                 && it.queries == query.queries
         })
     };
+    // A new port for each query makes it hard to forge a response (RFC 5452).
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).await?;
     socket.connect((server, PORT)).await?;
     socket.send(&bytes).await?;

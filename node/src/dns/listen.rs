@@ -10,10 +10,12 @@ use futures::future::Either;
 use hickory_proto::op::{Message, ResponseCode};
 use socket2::{Domain, Socket, Type};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::answer::Answer;
+use super::answer::{Answer, Forward};
+use super::pending::{Entry, Question};
 use super::{Server, count, forward};
 
 /// The most connections at one address. A new one ends the oldest.
@@ -137,34 +139,57 @@ fn respond(
                 ResponseCode::NoError => "answered",
                 ResponseCode::NXDomain => "no_such_name",
                 ResponseCode::FormErr => "malformed",
+                ResponseCode::ServFail => "failed",
                 _ => "refused",
             });
             Some(Either::Left(encode(&response, limit)))
         }
-        Answer::Forward(mut response, limit, query, servers) => {
-            let Ok(permit) = Arc::clone(&server.forwards).try_acquire_owned() else {
-                count("overload");
-                return None;
-            };
-            Some(Either::Right(async move {
-                let found = forward::ask(&servers, *query).await;
-                drop(permit);
-                count(if found.is_some() {
-                    "forwarded"
-                } else {
-                    "forward_failed"
-                });
-                response.metadata.recursion_available = true;
-                response.metadata.response_code = ResponseCode::ServFail;
-                if let Some(found) = found {
-                    response.metadata.response_code = found.metadata.response_code;
-                    response
-                        .add_answers(found.answers)
-                        .add_authorities(found.authorities)
-                        .add_additionals(found.additionals);
+        Answer::Forward(job) => {
+            let limit = job.limit;
+            let (entry, response) = join_or_ask(server, &job, client);
+            match entry {
+                Entry::Overload => {
+                    count("overload");
+                    None
                 }
-                encode(&response, limit)
-            }))
+                Entry::SentBack => {
+                    count("sent_back");
+                    Some(Either::Left(encode(&job.conclude(None), limit)))
+                }
+                Entry::First | Entry::Joined => Some(Either::Right(async move {
+                    let found = response.await.ok().flatten();
+                    count(match found {
+                        Some(_) => "forwarded",
+                        None => "forward_failed",
+                    });
+                    encode(&job.conclude(found), limit)
+                })),
+            }
         }
     }
+}
+
+/// Lets a query wait for the forwarders, and asks them unless that is under way.
+fn join_or_ask(
+    server: &Server,
+    job: &Forward,
+    client: IpAddr,
+) -> (Entry, oneshot::Receiver<Option<Message>>) {
+    let question = Question::new(&job.servers, &job.query);
+    let (waiter, response) = oneshot::channel();
+    let entry = server.pending.lock().enter(&question, client, waiter);
+    if entry == Entry::First {
+        let pending = Arc::clone(&server.pending);
+        let query = question.query();
+        // A task of its own, because the first client may leave before the others.
+        tokio::spawn(async move {
+            let found = forward::ask(&question.servers, &query).await;
+            let waiters = pending.lock().finish(&question);
+            for waiter in waiters {
+                // Its connection may have ended.
+                let _ = waiter.send(found.clone());
+            }
+        });
+    }
+    (entry, response)
 }

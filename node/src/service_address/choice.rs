@@ -14,7 +14,7 @@ pub struct Standing {
     pub linked: bool,
     /// It has a quorum, or had one before the election that is going on.
     pub quorum: bool,
-    /// It is not about to stop.
+    /// It is not about to stop, and no peer that is as well connected lacks less.
     pub serving: bool,
     pub node: NodeId,
 }
@@ -24,6 +24,28 @@ impl Standing {
     fn fitness(self) -> (bool, bool, bool) {
         (self.linked, self.quorum, self.serving)
     }
+
+    /// The standing of a node with these lacks. They count by way of `serving`, because nodes of 0.4.0 know no other
+    /// field. If two nodes ranked each other differently, each could wait for the other.
+    pub fn among(self, peers: &[Claim], lacks: Lacks) -> Self {
+        let serves_more = |peer: &Claim| {
+            let is_as_fit = |other: &Self| other.serving && other.fitness() >= self.fitness();
+            peer.lacks < lacks && peer.standing.as_ref().is_ok_and(is_as_fit)
+        };
+        Self {
+            serving: self.serving && !peers.iter().any(serves_more),
+            ..self
+        }
+    }
+}
+
+/// What a node cannot serve at an address. The fields count in their order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Lacks {
+    pub dhcp: bool,
+    pub dns: bool,
+    pub tftp: bool,
 }
 
 /// What a node says about an address.
@@ -38,6 +60,9 @@ pub struct Claim {
     pub stranger: Option<Mac>,
     /// The files in its loader directory, if it is the holder and they are few.
     pub loaders: Option<Vec<String>>,
+    /// Nodes of 0.4.0 do not say this.
+    #[serde(default)]
+    pub lacks: Lacks,
 }
 
 impl Gossip for Claim {
@@ -48,6 +73,13 @@ impl Claim {
     /// Whether the node that says this holds the address.
     pub fn is_of_holder(&self) -> bool {
         self.holder.is_some() && self.holder == self.standing.as_ref().ok().copied()
+    }
+
+    /// Whether that node could take the address from one that stops. If it lacks something, it is `serving` only once
+    /// it has heard of the stop.
+    pub fn is_of_successor(&self) -> bool {
+        let is_willing = |it: &Standing| it.serving || self.lacks != Lacks::default();
+        !self.is_of_holder() && self.standing.as_ref().is_ok_and(is_willing)
     }
 }
 
@@ -85,7 +117,64 @@ mod tests {
             holder,
             stranger: None,
             loaders: None,
+            lacks: Lacks::default(),
         }
+    }
+
+    const NO_DNS: Lacks = Lacks {
+        dhcp: false,
+        dns: true,
+        tftp: false,
+    };
+
+    #[test]
+    fn a_node_that_lacks_a_service_leaves_the_address_to_one_that_has_it() {
+        let peers = [claim(fit(1), None)];
+        let lacking = fit(3).among(&peers, NO_DNS);
+        assert!(!should_hold(lacking, false, &peers));
+        // The peer need not know why.
+        assert!(should_hold(fit(1), false, &[claim(lacking, None)]));
+        assert!(should_hold(fit(1), false, &[claim(lacking, Some(lacking))]));
+        assert!(!should_hold(lacking, true, &[claim(fit(1), Some(fit(1)))]));
+    }
+
+    #[test]
+    fn a_lack_does_not_count_while_no_peer_is_better() {
+        let draining = Standing {
+            serving: false,
+            ..fit(1)
+        };
+        let alone = Standing {
+            quorum: false,
+            ..fit(1)
+        };
+        let no_dhcp = Lacks {
+            dhcp: true,
+            ..Lacks::default()
+        };
+        for (standing, lacks) in [
+            (fit(1), NO_DNS),
+            (fit(1), no_dhcp),
+            (draining, Lacks::default()),
+            (alone, Lacks::default()),
+        ] {
+            let peer = Claim {
+                lacks,
+                ..claim(standing, None)
+            };
+            let own = fit(3).among(&[peer], NO_DNS);
+            assert_eq!(own, fit(3), "{standing:?} {lacks:?}");
+        }
+    }
+
+    #[test]
+    fn the_claim_of_an_older_node_is_understood() {
+        let older = r#"{"address": "10.77.0.10", "holder": null, "stranger": null, "loaders": null,
+            "standing": {"Ok": {"linked": true, "quorum": true, "serving": true, "node": NODE}}}"#;
+        let older = older.replace("NODE", &serde_json::to_string(&NodeId(1)).unwrap());
+        let claim: Claim = serde_json::from_str(&older).unwrap();
+        assert_eq!(claim.standing, Ok(fit(1)));
+        assert_eq!(claim.lacks, Lacks::default());
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! Takes, renews, announces and gives up one service address on this node.
 
+use std::collections::BTreeSet;
 use std::io;
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use ipnet::Ipv4Net;
@@ -9,10 +11,11 @@ use muster_storage::Mac;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-use super::choice::{Claim, Standing, should_hold};
+use super::choice::{Claim, Lacks, Standing, should_hold};
 use super::kernel::{self, Place};
-use super::link::{self, ASK, Link, Rival};
-use super::{FRESH, ServiceAddresses};
+use super::link::{self, Link};
+use super::rivals::{ASK, Rivals};
+use super::{FRESH, Service, ServiceAddresses};
 use crate::minority::Minority;
 
 /// The time between two decisions, and between two claims.
@@ -46,6 +49,10 @@ pub struct Keeper {
     wanted_since: Option<Instant>,
     started: Instant,
     looked: Option<Instant>,
+    /// The MACs of the nodes, also of those that were removed since. Such a node may not have heard of its removal.
+    node_cards: BTreeSet<Mac>,
+    /// Whether the kernel has refused the routing rule the last time. The log says that once.
+    lacks_rule: bool,
 }
 
 impl Keeper {
@@ -66,6 +73,8 @@ impl Keeper {
             wanted_since: None,
             started: Instant::now(),
             looked: None,
+            node_cards: BTreeSet::new(),
+            lacks_rule: false,
         }
     }
 
@@ -122,6 +131,8 @@ impl Keeper {
             node: self.cluster.node_id(),
         };
         let peers = self.all.of_peers(&self.cluster, address);
+        let lacks = self.lacks();
+        let own = own.among(&peers, lacks);
         // A node that has just started has not heard its peers yet.
         let is_wanted =
             self.started.elapsed() > FRESH && should_hold(own, self.holding.is_some(), &peers);
@@ -136,12 +147,27 @@ impl Keeper {
             standing: self.problem.clone().map_or(Ok(own), Err),
             holder: holds.then_some(own).or(of_peers.max()),
             loaders: holds.then(|| self.all.loaders.lock().clone()).flatten(),
-            stranger: match self.link.as_ref().and_then(|it| it.rival) {
-                Some(Rival::Stranger(mac)) => Some(mac),
-                _ => None,
-            },
+            stranger: self.link.as_ref().and_then(|it| it.rivals.stranger),
+            lacks,
         };
         self.all.tell(&self.cluster, claim);
+    }
+
+    /// What this node would not serve at the address.
+    fn lacks(&self) -> Lacks {
+        let Some(link) = &self.link else {
+            return Lacks::default();
+        };
+        let is_on_link = |identifier: &Ipv4Addr| link.place.network.contains(identifier);
+        let serves_dhcp = self.cluster.read(|state| {
+            let member = state.member(self.cluster.node_id());
+            member.is_some_and(|it| it.identifiers.iter().any(is_on_link))
+        });
+        Lacks {
+            dhcp: !serves_dhcp,
+            dns: self.all.is_closed(Service::Dns, self.network.addr()),
+            tftp: self.all.is_closed(Service::Tftp, self.network.addr()),
+        }
     }
 
     /// Whether the site itself puts the address on each host, and a routing daemon announces it.
@@ -151,15 +177,14 @@ impl Keeper {
 
     /// Checks that this node can hold the address, and renews it if it does.
     async fn look(&mut self, is_allowed: bool) -> Result<(), String> {
+        if self.cluster.is_removed() {
+            return Err("it was removed from the cluster; stop it".to_owned());
+        }
         let address = self.network.addr();
         let host = blocking(move || kernel::look(address)).await;
         let host = host.map_err(|error| format!("it cannot list its interfaces: {error}"))?;
         if self.is_routed() {
-            // When the address has come, and at the start.
-            if host.has_it
-                && is_allowed
-                && (self.problem.is_some() || self.started.elapsed() < FRESH)
-            {
+            if host.has_it && is_allowed {
                 self.silence_closed_ports().await;
             }
             let hint = || {
@@ -185,15 +210,29 @@ impl Keeper {
                 format!("it cannot use ARP, which needs Ethernet and CAP_NET_RAW: {error}")
             })?);
         }
-        let neighbours = self
-            .cluster
-            .read(|state| link::neighbours(state, self.cluster.node_id(), self.network));
-        self.link
-            .iter()
-            .for_each(|it| it.ask_neighbours(&neighbours));
-        match self.holding {
-            Some(_) => renew(place).await,
-            None => Ok(()),
+        self.ask_neighbours();
+        if self.holding.is_none() {
+            return Ok(());
+        }
+        // Other programs remove what they have not made: systemd-networkd does so with rules and addresses.
+        self.silence_closed_ports().await;
+        if host.has_it_first {
+            // Added again, it comes last. If this fails, the address is gone.
+            let _ = blocking(move || place.remove()).await;
+        }
+        renew(place).await
+    }
+
+    /// Asks whether the link works, and notes which cards may answer as nodes.
+    fn ask_neighbours(&mut self) {
+        let (own, network) = (self.cluster.node_id(), self.network);
+        let node_cards = &mut self.node_cards;
+        let neighbours = self.cluster.read(|state| {
+            node_cards.extend(state.members().flat_map(|it| it.macs.iter().copied()));
+            link::neighbours(state, own, network)
+        });
+        if let Some(link) = &self.link {
+            link.ask_neighbours(&neighbours);
         }
     }
 
@@ -203,11 +242,12 @@ impl Keeper {
         let (address, now) = (self.network.addr(), Instant::now());
         let Some(link) = &mut self.link else { return };
         if !is_wanted {
-            (link.rival, link.asks_from, self.wanted_since) = (None, now + TICK, None);
+            link.rivals = Rivals::asking_from(now);
+            self.wanted_since = None;
             return self.give_up("another node holds it").await;
         }
         if !has_quorum {
-            link.asks_from = link.asks_from.min(now + ANNOUNCE);
+            link.rivals.ask_by(now + ANNOUNCE);
         }
         link.ask(
             address,
@@ -217,12 +257,12 @@ impl Keeper {
                 Duration::ZERO
             },
         );
-        let gives_way = link.rival == Some(Rival::Node) && !has_quorum;
+        let gives_way = link.rivals.node && !has_quorum;
         let Some(holding) = &mut self.holding else {
             let has_asked = self.wanted_since.get_or_insert(now).elapsed() >= ASK;
-            if has_asked && !gives_way && !matches!(link.rival, Some(Rival::Stranger(_))) {
+            if has_asked && !gives_way && link.rivals.stranger.is_none() {
                 let place = link.place;
-                (link.rival, link.asks_from) = (None, now + CHECK);
+                link.rivals = Rivals::asking_from(now + CHECK);
                 self.take(place).await;
             }
             return;
@@ -254,13 +294,16 @@ impl Keeper {
         let (Some(link), false) = (&mut self.link, node == Some(self.cluster.node_id())) else {
             return;
         };
-        let rival = Some(node.map_or(Rival::Stranger(mac), |_| Rival::Node));
-        if node.is_none() && link.rival != rival {
+        // Two nodes that have given way to each other must not try again together.
+        let next = Instant::now() + ANNOUNCE.mul_f32(rand::random_range(0.3..1.0));
+        if node.is_some() || self.node_cards.contains(&mac) {
+            link.rivals.note_node(next);
+            return;
+        }
+        if link.rivals.stranger.is_none() {
             tracing::warn!(address = %self.network.addr(), %mac, "a host that is no node has the service address");
         }
-        // Two nodes that have given way to each other must not try again together.
-        let pause = ANNOUNCE.mul_f32(rand::random_range(0.3..1.0));
-        (link.rival, link.asks_from) = (rival, Instant::now() + pause);
+        link.rivals.note_stranger(mac, next);
     }
 
     async fn take(&mut self, place: Place) {
@@ -282,9 +325,13 @@ impl Keeper {
         });
     }
 
-    async fn silence_closed_ports(&self) {
+    async fn silence_closed_ports(&mut self) {
         let address = self.network.addr();
-        if let Err(error) = blocking(move || kernel::silence_closed_ports(address)).await {
+        let added = blocking(move || kernel::silence_closed_ports(address)).await;
+        let is_logged = std::mem::replace(&mut self.lacks_rule, added.is_err());
+        if let Err(error) = added
+            && !is_logged
+        {
             tracing::warn!(%address, %error, "cannot add a routing rule; if this node is killed, UEFI may give up a boot");
         }
     }

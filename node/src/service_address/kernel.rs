@@ -23,6 +23,10 @@ use crate::ethernet::interface_of;
 /// The kernel removes an address that is not renewed for this long.
 pub const LIFETIME_SECS: u32 = 2;
 
+/// The prefix of the address on its interface. With that of the host's own address, the kernel could make it the primary
+/// one of the two. It would then be the source of new connections, and its end could remove the other one too.
+const PREFIX: u8 = 32;
+
 /// A routing rule sees the type and the code of an ICMP message as its destination port. This is "port unreachable".
 const PORT_UNREACHABLE: u16 = 0x0303;
 
@@ -34,9 +38,8 @@ const RULE_PRIORITY: u32 = 69;
 pub struct Place {
     /// The index of the interface.
     pub index: u32,
-    /// The address, with the prefix of the host's own one. So it is secondary: it adds no route, and is no source of
-    /// new connections.
-    network: Ipv4Net,
+    /// The address, with the prefix of the host's own one.
+    pub network: Ipv4Net,
 }
 
 /// What this host has of an address.
@@ -44,6 +47,9 @@ pub struct Place {
 pub struct Host {
     /// Whether some interface has the address.
     pub has_it: bool,
+    /// Whether it stands before the host's own address, because that was added again. Programs take the first address
+    /// of an interface for that of the host.
+    pub has_it_first: bool,
     /// None if no working interface has another address in its network.
     pub place: Option<Place>,
 }
@@ -51,24 +57,31 @@ pub struct Host {
 pub fn look(address: Ipv4Addr) -> io::Result<Host> {
     let mut host = Host {
         has_it: false,
+        has_it_first: false,
         place: None,
     };
     let v4 = |it: Option<SockaddrStorage>| Some(it?.as_sockaddr_in()?.ip());
     let works =
         InterfaceFlags::IFF_UP | InterfaceFlags::IFF_RUNNING | InterfaceFlags::IFF_BROADCAST;
+    let mut interface_with_it = None;
     for entry in getifaddrs()? {
         let Some((own, mask)) = v4(entry.address).zip(v4(entry.netmask)) else {
             continue;
         };
-        host.has_it |= own == address;
-        if let Ok(network) = Ipv4Net::with_netmask(address, mask)
-            && own != address
+        let Ok(network) = Ipv4Net::with_netmask(address, mask) else {
+            continue;
+        };
+        let index = || if_nametoindex(interface_of(&entry)).ok();
+        if own == address {
+            host.has_it = true;
+            interface_with_it = index();
+        } else if host.place.is_none()
             && network.contains(&own)
             && entry.flags.contains(works)
+            && let Some(index) = index()
         {
-            host.place = host.place.or(if_nametoindex(interface_of(&entry))
-                .ok()
-                .map(|index| Place { index, network }));
+            host.place = Some(Place { index, network });
+            host.has_it_first = interface_with_it == Some(index);
         }
     }
     Ok(host)
@@ -104,7 +117,7 @@ impl Place {
     fn message(self) -> AddressMessage {
         let (mut message, address) = (AddressMessage::default(), self.network.addr().into());
         message.header.family = AddressFamily::Inet;
-        message.header.prefix_len = self.network.prefix_len();
+        message.header.prefix_len = PREFIX;
         message.header.index = self.index;
         message.attributes = vec![
             AddressAttribute::Local(address),

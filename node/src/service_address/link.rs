@@ -9,28 +9,17 @@ use muster_storage::{Mac, NodeId, State};
 use tokio::time::Instant;
 
 use super::kernel::Place;
+use super::rivals::Rivals;
 use crate::ethernet::arp::ArpSocket;
-
-/// How long a node asks the link before it believes that nobody has the address.
-pub const ASK: Duration = Duration::from_millis(250);
 
 /// After the first time without an answer, a node asks all its neighbours. After the second, it hears none.
 const SILENCE: (Duration, Duration) = (Duration::from_millis(600), Duration::from_millis(1300));
-
-/// Who else answers for the address.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rival {
-    Node,
-    Stranger(Mac),
-}
 
 /// The link on which this node can hold the address.
 pub struct Link {
     pub place: Place,
     pub arp: ArpSocket,
-    pub rival: Option<Rival>,
-    /// When the next probes for the address begin, or when those began that have no answer yet.
-    pub asks_from: Instant,
+    pub rivals: Rivals,
     /// The neighbour that has answered last.
     neighbour: Option<(Mac, Ipv4Addr, Instant)>,
 }
@@ -40,18 +29,14 @@ impl Link {
         Ok(Self {
             place,
             arp: ArpSocket::open(place.index)?,
-            rival: None,
-            asks_from: Instant::now(),
+            rivals: Rivals::asking_from(Instant::now()),
             neighbour: None,
         })
     }
 
     /// Probes for the address if that is due. If nobody answers, the next probes begin after `pause`.
     pub fn ask(&mut self, address: Ipv4Addr, pause: Duration) {
-        let now = Instant::now();
-        if now >= self.asks_from + ASK {
-            (self.rival, self.asks_from) = (None, now + pause);
-        } else if now >= self.asks_from {
+        if self.rivals.probes(Instant::now(), pause) {
             // A link that takes no frames gives no answers either.
             let _ = self.arp.probe(address);
         }

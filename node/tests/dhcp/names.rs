@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query, ResponseCode};
 use hickory_proto::rr::{Name, Record, RecordType};
-use muster_node::dns::answer::{Answer, answer};
+use muster_node::dns::answer::{Answer, Knowledge, answer};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -53,6 +53,7 @@ fn query(question: &str) -> Message {
 fn send(world: &World, client: &str, query: &Message) -> Answer {
     answer(
         &world.state,
+        Knowledge::Current,
         &query.to_vec().unwrap(),
         ip(client).into(),
         world.now,
@@ -74,8 +75,8 @@ fn response(world: &World, query: &Message) -> (Message, u16) {
 fn ask_from(world: &World, client: &str, question: &str) -> String {
     let response = match send(world, client, &query(question)) {
         Answer::Send(response, _) => Message::from_vec(&response.to_vec().unwrap()).unwrap(),
-        Answer::Forward(_, _, query, servers) => {
-            return format!("ask {servers:?} for {}", query.queries[0].name);
+        Answer::Forward(job) => {
+            return format!("ask {:?} for {}", job.servers, job.query.queries[0].name);
         }
         Answer::Drop => panic!("dropped"),
     };
@@ -389,6 +390,50 @@ fn only_clients_in_the_subnets_have_their_queries_forwarded() {
     );
 }
 
+/// The code of the response, if all forwarders deny the name.
+fn code_of(world: &World, knowledge: Knowledge, question: &str) -> ResponseCode {
+    let packet = query(question).to_vec().unwrap();
+    let client = ip(INSIDE).into();
+    let response = match answer(&world.state, knowledge, &packet, client, world.now) {
+        Answer::Send(response, _) => *response,
+        Answer::Forward(job) => {
+            let mut denial = Message::response(7, OpCode::Query);
+            denial.metadata.response_code = ResponseCode::NXDomain;
+            job.conclude(Some(denial))
+        }
+        Answer::Drop => panic!("dropped"),
+    };
+    response.metadata.response_code
+}
+
+#[test]
+fn a_node_without_a_quorum_denies_no_name_that_others_may_have() {
+    use ResponseCode::{NXDomain, NoError, ServFail};
+    let mut world = World::of(SITE);
+    world.write(
+        "
+- {kind: settings, name: cluster, dns_forwarders: [192.0.2.53]}
+- {kind: zone, name: corp.example, forwarders: [192.0.2.54]}",
+    );
+    for (question, current, behind) in [
+        ("new.lab.example A", NXDomain, ServFail),
+        ("gone.lab.example A", NXDomain, ServFail),
+        ("10.77.0.70", NXDomain, ServFail),
+        ("new.corp.example A", NXDomain, ServFail),
+        // The machine may have got a lease.
+        ("off1.lab.example A", NoError, ServFail),
+        ("web1.lab.example A", NoError, NoError),
+        ("web1.lab.example AAAA", NoError, NoError),
+        ("lab.example SOA", NoError, NoError),
+        ("0.77.10.in-addr.arpa SOA", NoError, NoError),
+        ("nothing.example.org A", NXDomain, NXDomain),
+    ] {
+        let found = [Knowledge::Current, Knowledge::Behind]
+            .map(|knowledge| code_of(&world, knowledge, question));
+        assert_eq!(found, [current, behind], "{question}");
+    }
+}
+
 #[test]
 fn a_damaged_query_gets_a_whole_response_or_none() {
     let (world, mut random) = (World::of(SITE), StdRng::seed_from_u64(37));
@@ -409,7 +454,8 @@ fn a_damaged_query_gets_a_whole_response_or_none() {
                 _ => packet[at] = random.random(),
             }
         }
-        match answer(&world.state, &packet, ip(INSIDE).into(), world.now) {
+        let client = ip(INSIDE).into();
+        match answer(&world.state, Knowledge::Current, &packet, client, world.now) {
             Answer::Send(response, _) => {
                 let bytes = response.to_vec().unwrap();
                 assert!(

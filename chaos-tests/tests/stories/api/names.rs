@@ -16,7 +16,7 @@ const DESK: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 5);
 /// More than a packet has room for.
 const LONG: usize = 2000;
 
-/// A dnsmasq that knows `example.org`.
+/// A dnsmasq that knows `example.org`, and sends queries for `loop.example` back.
 struct Forwarder(Child);
 
 impl Forwarder {
@@ -30,6 +30,7 @@ impl Forwarder {
             "--no-hosts",
             "--local=/example.org/",
         ]);
+        command.arg(format!("--server=/loop.example/{ADDRESS}"));
         command.arg("--host-record=www.example.org,192.0.2.80");
         command.arg(format!(
             "--txt-record=long.example.org{}",
@@ -116,6 +117,12 @@ fn every_living_node_answers_dig_once_the_site_has_a_zone() -> Result<()> {
         };
         all_answer()?;
         expect(&desk, ADDRESS, "nothing.example.org", "NXDOMAIN")?;
+        expect(&desk, ADDRESS, "nothing.lab.example", "NXDOMAIN")?;
+        expect(&desk, ADDRESS, "www.loop.example", "SERVFAIL")?;
+        let sent_back = cluster
+            .running()
+            .map(|it| it.metric("muster_dns_queries_total{outcome=\"sent_back\""));
+        ensure!(sent_back.sum::<Result<f64>>()? > 0.0, "no loop was seen");
         for name in ["long.lab.example", "long.example.org"] {
             let cut = dig(&desk, ADDRESS, &format!("+ignore {name} TXT"))?;
             ensure!(cut.contains(" tc "), "{cut}");
@@ -133,6 +140,7 @@ fn every_living_node_answers_dig_once_the_site_has_a_zone() -> Result<()> {
         all_answer()?;
         unplug((holder + 1) % 3)?;
         wait_alone(&cluster, (holder + 2) % 3)?;
+        expect(&desk, ADDRESS, "nothing.lab.example", "SERVFAIL")?;
         all_answer()
     })
 }

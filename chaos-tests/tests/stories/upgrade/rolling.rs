@@ -10,10 +10,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::clients::fleet::{self, Plan};
+use muster_chaos::clients::one_address::OneAddress;
 use muster_chaos::clients::writers::Acknowledged;
-use muster_chaos::lab::Lab;
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::node::Node;
+use muster_chaos::lab::{Lab, content, service_address, wait_until};
 use serde_json::Value;
 
 use super::{Binaries, finalize};
@@ -74,6 +75,40 @@ mod long {
         .context("with the leader last")?;
         leader_first(order).context("with the leader first")
     }
+}
+
+#[test]
+fn a_service_address_goes_from_version_to_version() -> Result<()> {
+    /// The node that is not upgraded. It has the highest id, so it takes the address from those that drain.
+    const OLD: usize = 2;
+    let Binaries { old, new } = Binaries::both()?;
+    let cluster = Cluster::found_with(3, &old)?;
+    with_logs(&cluster, || {
+        cluster.apply(content::SUBNET)?;
+        service_address::set(&cluster)?;
+        let clients = OneAddress::new(&cluster)?;
+        let wait_served_by = |nodes: &[usize]| -> Result<()> {
+            wait_until("the address to move", TIMEOUT, || {
+                let holder = service_address::holder(&cluster)?;
+                Ok(nodes.contains(&holder).then_some(()))
+            })?;
+            clients.wait_served()
+        };
+        let upgraded = [0, 1];
+        for node in upgraded {
+            swap(&cluster, node, &new, Swap::Drained)?;
+            clients.wait_served()?;
+        }
+        cluster.node(OLD).kill()?;
+        wait_served_by(&upgraded)?;
+
+        cluster.node(OLD).start()?;
+        cluster.wait_settled(TIMEOUT)?;
+        for node in upgraded {
+            cluster.node(node).stop(TIMEOUT)?;
+        }
+        wait_served_by(&[OLD])
+    })
 }
 
 /// The log of a restored cluster begins after the backup, so a joining node gets a snapshot.
