@@ -119,12 +119,12 @@ fn lines(own: &str, indent: usize, text: &mut String) {
     }
 }
 
-/// Characters that YAML does not accept unescaped, or not everywhere.
+/// Characters that YAML does not accept unescaped, or not everywhere, and those that turn the text on a terminal.
 fn is_special(character: char) -> bool {
     character.is_control()
         || matches!(
             character,
-            '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}'
+            '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}'
         )
 }
 

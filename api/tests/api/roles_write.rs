@@ -4,6 +4,7 @@ mod fields;
 mod files;
 mod hidden;
 mod secrets;
+mod teams;
 
 use serde_json::{Value, json};
 

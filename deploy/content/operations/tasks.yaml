@@ -158,6 +158,9 @@ script: |
   [ $# -gt 0 ] || refuse "The order lists no disk; set param erase-disks"
   udevadm settle || true
 
+  # The serials of a disk, also as templates get them: with _ for each unusual character.
+  spellings() { muster_serials "$1" | sed 'p;s|[^A-Za-z0-9 .,:/@+_-]|_|g'; }
+
   # Names such as sda change from boot to boot.
   disks=
   for serial; do
@@ -165,7 +168,7 @@ script: |
       for disk in /sys/block/*; do
           disk=${disk##*/}
           case $disk in nvme*c*n* | mmcblk*boot* | mmcblk*rpmb) continue ;; esac
-          if muster_serials "$disk" | muster_has_line "$serial"; then found="$found $disk"; fi
+          if spellings "$disk" | muster_has_line "$serial"; then found="$found $disk"; fi
       done
       disk=${found# }
       case $disk in

@@ -2,6 +2,10 @@
 //!
 //! This crate has no code of a node, so it builds without RocksDB. [`host`] has the commands that need such code.
 
+// First, so that its macros hold in all others.
+#[macro_use]
+mod terminal;
+
 mod ansible;
 mod audit;
 pub mod backup;

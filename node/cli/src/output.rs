@@ -5,7 +5,7 @@ pub mod style;
 
 pub use muster_input::yaml::yaml;
 
-use std::io::{self, Write};
+use std::io::{self, IsTerminal as _, Write};
 
 use clap::ValueEnum;
 use muster_types::values::to_json;
@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde_json::Value;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
-use super::Error;
+use super::{Error, terminal};
 
 /// Widest cell of a table, in columns of a terminal.
 const CELL_MAX: usize = 48;
@@ -46,11 +46,17 @@ impl Printer {
         matches!(self.0, Format::Json | Format::Yaml)
     }
 
-    /// A text as it is.
+    /// A text, with all spelled out that a terminal would obey.
     pub fn text(self, text: &str) -> Result<(), Error> {
-        let mut out = io::stdout().lock();
-        out.write_all(text.as_bytes())?;
-        Ok(out.flush()?)
+        write(&terminal::harmless(text))
+    }
+
+    /// The contents of a file. A pipe gets them as they are.
+    pub fn file(self, text: &str) -> Result<(), Error> {
+        match io::stdout().is_terminal() {
+            true => self.text(text),
+            false => write(text),
+        }
     }
 
     /// One object.
@@ -70,7 +76,7 @@ impl Printer {
     pub fn list(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
         match self.0 {
             Format::Table => self.text(&table(&items, columns)),
-            Format::Csv => self.text(&sheet::csv(&items, columns)),
+            Format::Csv => self.file(&sheet::csv(&items, columns)),
             Format::Json | Format::Yaml => self.object(&Value::Array(items)),
         }
     }
@@ -115,6 +121,12 @@ impl Printer {
     }
 }
 
+fn write(text: &str) -> Result<(), Error> {
+    let mut out = io::stdout().lock();
+    out.write_all(text.as_bytes())?;
+    Ok(out.flush()?)
+}
+
 /// What an event is about. For a step of a boot: the machine, and what happened.
 fn subject(event: &Value) -> String {
     if event["kind"] != "step" {
@@ -150,8 +162,11 @@ pub fn with_header(header: &[&str], rows: impl IntoIterator<Item = Vec<String>>)
     aligned(std::iter::once(header).chain(rows).collect())
 }
 
-/// Rows with aligned columns.
-pub fn aligned(rows: Vec<Vec<String>>) -> String {
+/// Rows with aligned columns. No cell can begin another row.
+pub fn aligned(mut rows: Vec<Vec<String>>) -> String {
+    for cell in rows.iter_mut().flatten() {
+        *cell = cell.replace(terminal::is_obeyed, " ");
+    }
     let width = |column: usize| {
         let cells = rows.iter().filter_map(|row| row.get(column));
         cells.map(|cell| cell.width()).max().unwrap_or_default()

@@ -26,7 +26,7 @@ impl Rendering {
     pub async fn print(&self, context: &Context) -> Result<(), Error> {
         let draft = self.draft()?;
         let text = self.fetch(context, &self.machine, draft.as_deref()).await?;
-        context.printer.text(&text)
+        context.printer.file(&text)
     }
 
     /// Prints a unified diff to the text: from the text of another machine, or else from the text
@@ -56,7 +56,7 @@ impl Rendering {
         let mut unified = diff.unified_diff();
         context
             .printer
-            .text(&unified.header(&before, &after).to_string())
+            .file(&unified.header(&before, &after).to_string())
     }
 
     fn draft(&self) -> Result<Option<String>, Error> {

@@ -123,6 +123,19 @@ fn nothing_is_erased_if_one_disk_is_in_doubt() {
     }
 }
 
+#[test]
+fn a_disk_is_found_by_its_serial_as_templates_get_it() {
+    let site = Site::start();
+    let setup = "used sda 12 serial=OTHER; used sdb 12 \"serial=it's\"";
+    let ran = Ran::on(setup, &erase(&site, "clear", &["it_s"]));
+    assert!(ran.is_done, "{}", ran.log);
+    let commands = ran.file("commands");
+    assert!(
+        commands.contains("/dev/sdb") && !commands.contains("sda"),
+        "{commands}"
+    );
+}
+
 /// Seen with other tools: the wrong disk is erased, because names change between boots.
 #[test]
 fn clear_removes_signatures_from_the_listed_disks_only() {

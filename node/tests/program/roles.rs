@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use muster_storage::model::{Agents, Arch};
+
 use crate::process::workstation::{Site, Workstation};
 use crate::site_files::{logged_in, machines};
 
@@ -80,6 +82,48 @@ fn an_operator_and_a_robot_order_installs() {
         user.done("machines list --where phase=armed --fields name"),
         "NAME\nm10\nm11\n"
     );
+}
+
+/// Gives the site an agent, and these objects.
+fn prepare_jobs(user: &Workstation, objects: &str) {
+    let agent = Agents::program(Arch::X86_64);
+    user.done(&format!("artifacts upload base.yaml --path {agent}"));
+    fs::write(user.path("jobs.yaml"), objects).unwrap();
+    user.done("apply -f jobs.yaml");
+}
+
+#[test]
+fn to_enroll_a_machine_needs_no_right_on_artifacts() {
+    let (user, site) = site();
+    let accounts = "
+- {kind: role, name: runs, rules: [{verbs: [run], kinds: [machines], selector: {rack: r1}}]}
+- {kind: user, name: ann, roles: [runs]}
+";
+    prepare_jobs(&user, accounts);
+    let ann = by(&user, &site, "ann");
+    user.check(&format!("{ann} machines enroll m10"), 0, "MUSTER_TOKEN=");
+    user.check(&format!("{ann} machines enroll m9"), 3, "does not exist");
+}
+
+#[test]
+fn what_another_user_wrote_does_not_rewrite_the_question_before_an_erase() {
+    let (user, _site) = site();
+    let objects = r#"
+- {kind: bootenv, name: live, kernel: vmlinuz}
+- {kind: task, name: wipe, destroys: true, script: "echo {{ job.disks[0] }}"}
+- {kind: workflow, name: clean, steps: [{boot: live}, {task: wipe}]}
+- {kind: template, name: raw, contents: "a\r\e[2Kb"}
+- {kind: machine, name: m1, macs: ['52:54:00:00:00:01'], params: {erase-disks: ["DATA\r\e[2K\n$(SPARE)"]}}
+"#;
+    prepare_jobs(&user, objects);
+    let asked = user.check("run clean m1", 2, r"disks of m1: DATA\r\u001b[2K\n$(SPARE)");
+    let shown = user.check("run clean m1 --dry-run", 0, "echo DATA___2K___SPARE_\n");
+    for text in [asked, shown] {
+        assert!(!text.contains(['\r', '\x1b']), "{text:?}");
+    }
+    user.check("render m1 raw", 0, "a\r\x1b[2Kb");
+    user.terminal("muster render m1 raw")
+        .shows(r"a\r\u001b[2Kb");
 }
 
 #[test]

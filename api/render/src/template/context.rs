@@ -308,7 +308,7 @@ impl RenderContext<'_> {
 }
 
 /// What a machine says of itself, without the characters that mean something to a shell, a boot loader or a kernel.
-fn harmless(said: Value) -> Value {
+pub(super) fn harmless(said: Value) -> Value {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || " .,:/@+_-".contains(c);
     match said {
         Value::String(text) => text.replace(|c| !is_plain(c), "_").into(),

@@ -9,7 +9,7 @@ use muster_storage::model::{self, HIDDEN, Output, OutputValue, Run, Task};
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
-use super::context::{PARAMS, Secret};
+use super::context::{PARAMS, Secret, harmless};
 use super::{Job, RenderContext, Sources};
 
 /// What a dry run shows for an output.
@@ -124,7 +124,7 @@ impl StepScript<'_> {
             }
         }
         variables["outputs"] = outputs.into();
-        variables["job"] = json!({"id": job.id, "name": job.name, "disks": run.disks, "repeats": run.repeats, "machines": machines});
+        variables["job"] = json!({"id": job.id, "name": job.name, "disks": harmless(json!(run.disks)), "repeats": run.repeats, "machines": machines});
         let rendering = seen
             .text(&sources, &script_as_template(&task.script))
             .with_secrets(keyring.clone());

@@ -45,6 +45,21 @@ struct Step {
     commands: Vec<Command>,
 }
 
+impl Step {
+    /// Whether it creates the machine for which an address is to be reserved.
+    fn is_new_machine_of(&self, wanted: &Wanted) -> bool {
+        let [Command::Put { object, mode }] = self.commands.as_slice() else {
+            return false;
+        };
+        let (Object::Machine(machine), Wish::Have { fields, .. }) = (object, &wanted.wish) else {
+            return false;
+        };
+        *mode == PutMode::Create
+            && wanted.kind == ObjectKind::Reservation
+            && fields["machine"] == json!(machine.uuid)
+    }
+}
+
 async fn import(
     State(app): State<Shared>,
     On(caller): On,
@@ -56,11 +71,19 @@ async fn import(
     let _room = app.large_apply.acquire().await;
     let mut sheet = read(&request).await?;
     let (wanted, mut faults) = wanted::of(&app, rights, &request, &mut sheet).await;
-    let mut steps = Vec::new();
+    let mut steps: Vec<Step> = Vec::new();
     for one in wanted {
         let row = one.row;
-        match step(&app, rights, one, force).await {
+        let before = steps.last_mut().filter(|it| it.is_new_machine_of(&one));
+        let done = match before {
+            Some(machine) => reserve_with(&app, rights, machine, one),
+            None => step(&app, rights, one, force).await,
+        };
+        let has_failed = faults.last().is_some_and(|it| it.row == Some(row));
+        match done {
             Ok(step) => steps.push(step),
+            // Without its machine, an address seems to be that of a stranger.
+            Err(problem) if has_failed && matches!(problem.code, "forbidden" | "not_found") => {}
             Err(problem) if problem.code == "forbidden" || problem.status.is_server_error() => {
                 return Err(problem.inside(&format!("row {row}")));
             }
@@ -211,6 +234,37 @@ async fn step(app: &App, rights: &Rights, wanted: Wanted, force: Force) -> Resul
         }
     };
     Ok(Step { item, commands })
+}
+
+/// Adds a reservation to the step that creates its machine. Its rights follow from the labels of that machine, so both
+/// are checked and written together.
+fn reserve_with(
+    app: &App,
+    rights: &Rights,
+    machine: &mut Step,
+    wanted: Wanted,
+) -> Result<Step, Problem> {
+    let mut commands = machine.commands.clone();
+    if let Wish::Have { fields, .. } = wanted.wish {
+        commands.push(Command::Put {
+            object: draft(wanted.kind, fields)?.with_key(&wanted.key)?.parse()?,
+            mode: PutMode::Create,
+        });
+    }
+    permit::command(app, rights, &Command::Many(commands.clone()))?;
+    machine.commands = commands;
+    let item = ImportedRow {
+        row: wanted.row,
+        kind: wanted.kind.to_string(),
+        key: wanted.key,
+        detail: wanted.detail,
+        result: RowResult::Created,
+        ..ImportedRow::default()
+    };
+    Ok(Step {
+        item,
+        commands: Vec::new(),
+    })
 }
 
 fn draft(kind: ObjectKind, fields: Value) -> Result<Draft, Problem> {

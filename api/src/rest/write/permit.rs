@@ -86,6 +86,15 @@ pub fn draft(
         }
         // The name of a hidden object is refused like a free one that is not allowed.
         let is_hidden = known.is_none() && state.object(kind, key).is_some();
+        // Its machine may come in the same bundle. The check of the objects decides.
+        if kind == ObjectKind::Reservation
+            && !is_hidden
+            && mode == PutMode::Apply
+            && draft.fields.get("machine").is_some_and(Value::is_string)
+            && labels(rights, state, draft).is_none()
+        {
+            return Ok(());
+        }
         let labels = labels(rights, state, draft).filter(|_| !is_hidden);
         Ok(rights.require(
             Verb::Write,

@@ -89,8 +89,5 @@ fn excerpt(text: &str, start: usize) -> String {
 
 /// Nobody can forge or hide a line with what a terminal obeys: control characters, and changes of the direction.
 fn harmless(text: &str) -> String {
-    text.replace(
-        |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'),
-        " ",
-    )
+    text.replace(crate::terminal::is_obeyed, " ")
 }

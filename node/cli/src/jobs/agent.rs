@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::{Call, Error as ClientError};
 use muster_model::{Agents, Arch};
 use muster_types::cluster::Nothing;
 use muster_types::jobs::{DISMISS_AGENT, GET_AGENT, INVITE_AGENT};
@@ -87,21 +87,17 @@ pub async fn enroll(
         .client
         .send(Call::to(&GET_AGENT, &[&machine]).newer())
         .await?;
-    if stored::find(context, &["artifacts", &Agents::program(Arch::X86_64)])
-        .await?
-        .is_none()
-        && media::agent(None).is_some()
-    {
-        send(context, None, Arch::X86_64).await?;
+    let invite = || {
+        Call::to(&INVITE_AGENT, &[&machine])
+            .body(&Nothing {})
+            .newer()
+    };
+    let mut invited = context.client.ask(invite()).await;
+    // Only now, because to enroll a machine nobody needs a right on artifacts.
+    if matches!(invited, Err(ClientError::Problem { status: 409, .. })) && provide(context).await? {
+        invited = context.client.ask(invite()).await;
     }
-    let invitation = context
-        .client
-        .ask(
-            Call::to(&INVITE_AGENT, &[&machine])
-                .body(&Nothing {})
-                .newer(),
-        )
-        .await?;
+    let invitation = invited?;
     if context.printer.for_programs() {
         return context.printer.object(&to_json(&invitation));
     }
@@ -110,6 +106,20 @@ pub async fn enroll(
         invitation.expires_at
     );
     context.printer.text(&format!("{}\n", invitation.command))
+}
+
+/// Uploads the agent, if the cluster lacks it and the user may. Returns whether it did.
+async fn provide(context: &Context) -> Result<bool, Error> {
+    let path = Agents::program(Arch::X86_64);
+    let sent = match stored::find(context, &["artifacts", &path]).await {
+        Ok(None) if media::agent(None).is_some() => send(context, None, Arch::X86_64).await,
+        Ok(_) => return Ok(false),
+        Err(error) => Err(error),
+    };
+    match sent {
+        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Ok(false),
+        sent => sent.map(|()| true),
+    }
 }
 
 async fn send(context: &Context, file: Option<&Path>, arch: Arch) -> Result<(), Error> {

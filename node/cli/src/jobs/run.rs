@@ -197,7 +197,7 @@ fn ask_first(job: &Job, machines: &[String]) -> Result<(), Error> {
         eprintln!(
             "muster: disks of {}: {}",
             machine.machine,
-            machine.disks.join(", ")
+            crate::terminal::one_line(&machine.disks.join(", "))
         );
     }
     confirm::require("Continue?")
@@ -211,7 +211,7 @@ fn preview(job: &Job) -> String {
                 text,
                 "# {}: disks {}",
                 machine.machine,
-                machine.disks.join(", ")
+                crate::terminal::one_line(&machine.disks.join(", "))
             );
         }
         for step in &machine.steps {

@@ -8,6 +8,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::Value;
 
+use crate::terminal::own;
+
 pub const BOLD: Style = Style::new().bold();
 pub const GOOD: Style = AnsiColor::Green.on_default();
 pub const NOTABLE: Style = AnsiColor::Yellow.on_default();
@@ -20,10 +22,10 @@ static HAS_COLOURS: LazyLock<bool> = LazyLock::new(|| {
 
 static ZONE: LazyLock<TimeZone> = LazyLock::new(TimeZone::system);
 
-/// A text for standard output.
+/// A text for the printer.
 pub fn painted(style: Style, text: &str) -> String {
     match *HAS_COLOURS {
-        true => format!("{style}{text}{style:#}"),
+        true => own(&format!("{style}")) + text + &own(&format!("{style:#}")),
         false => text.to_owned(),
     }
 }

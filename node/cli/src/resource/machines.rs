@@ -265,7 +265,7 @@ async fn secrets(context: &Context, machine: &str, param: Option<String>) -> Res
     match page.items.first().map_or(&Value::Null, |it| &it.value) {
         value if printer.for_programs() => printer.object(value),
         Value::String(text) if !is_unsafe(text) => {
-            printer.text(&format!("{}\n", text.strip_suffix('\n').unwrap_or(text)))
+            printer.file(&format!("{}\n", text.strip_suffix('\n').unwrap_or(text)))
         }
         value => printer.text(&format!("{value}\n")),
     }

@@ -131,7 +131,7 @@ pub fn bar(message: String, size: u64) -> ProgressBar {
     let style =
         ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
     let bar = ProgressBar::new(size).with_style(style);
-    bar.set_message(message);
+    bar.set_message(crate::terminal::one_line(&message));
     bar
 }
 

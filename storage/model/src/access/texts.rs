@@ -26,12 +26,16 @@ pub(super) fn rendered(object: &Object) -> Vec<&str> {
     }
 }
 
-/// The texts in the values of its params, also inside lists and maps.
+/// The texts in the values of its params.
 fn values(object: &Object) -> Vec<&str> {
-    let mut open: Vec<&Value> = match object {
+    texts_in(match object {
         Object::Param(it) => it.default.iter().collect(),
         _ => Vec::from_iter(object.params().into_iter().flat_map(|it| it.plain.values())),
-    };
+    })
+}
+
+/// The texts in these values, also inside lists and maps.
+pub(super) fn texts_in(mut open: Vec<&Value>) -> Vec<&str> {
     let mut texts = Vec::new();
     while let Some(value) = open.pop() {
         match value {

@@ -2,16 +2,18 @@
 
 mod accounts;
 mod jobs;
+mod neighbours;
 mod objects;
 
 use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
 use super::dependents::Dependents;
 use super::{Part, Rights, Scope, Target, Verb};
 use crate::command::{DiscoveryCommand, PowerCommand, PutMode};
-use crate::{Command, Machine, Object, ObjectKind, Reference, State};
+use crate::{Command, Mac, Machine, Object, ObjectKind, Reference, State};
 
 /// Why something is not allowed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -66,7 +68,12 @@ impl Rights {
 
     /// Decides about a write.
     pub fn check(&self, state: &State, command: &Command) -> Result<(), Denied> {
-        Check::unless_administrator(self, state, |check| check.command(command))
+        Check::unless_administrator(self, state, |mut check| {
+            check.created = created_by(state, command);
+            let cards = check.created.values().flat_map(|it| &it.macs);
+            check.new_cards = cards.copied().collect();
+            check.command(command)
+        })
     }
 
     fn lacks(&self, verb: Verb, target: &Target<'_>) -> Denied {
@@ -88,6 +95,10 @@ struct Check<'a> {
     rights: &'a Rights,
     state: &'a State,
     dependents: OnceCell<Dependents<'a>>,
+    /// The machines that the write creates. Its other parts may name them.
+    created: BTreeMap<Uuid, &'a Machine>,
+    /// The MACs of these machines.
+    new_cards: BTreeSet<Mac>,
 }
 
 impl<'a> Check<'a> {
@@ -102,6 +113,8 @@ impl<'a> Check<'a> {
                 rights,
                 state,
                 dependents: OnceCell::new(),
+                created: BTreeMap::new(),
+                new_cards: BTreeSet::new(),
             }),
         }
     }
@@ -123,7 +136,7 @@ impl<'a> Check<'a> {
             Command::Apply { object, .. } => {
                 self.put(&state.merged(object, rights.user()), PutMode::Apply)?;
                 // The cluster remembers the fields, and the next apply may take any of them back.
-                rights.require(Verb::Write, &Target::object(state, object))
+                rights.require(Verb::Write, &self.target(object))
             }
             Command::Delete { kind, key } | Command::Prune { kind, key, .. } => {
                 self.delete(*kind, key)
@@ -251,11 +264,46 @@ impl<'a> Check<'a> {
     /// A machine that the user sees.
     fn machine(&self, uuid: Uuid) -> Result<&'a Machine, Denied> {
         let machine = self
-            .state
-            .machine_with_uuid(uuid)
+            .known_machine(uuid)
             .filter(|it| self.rights.sees(&Target::machine(it)));
         machine.ok_or_else(|| hidden(ObjectKind::Machine, &uuid.to_string()))
     }
+
+    /// A machine that is stored, or that the write creates.
+    fn known_machine(&self, uuid: Uuid) -> Option<&'a Machine> {
+        let stored = self.state.machine_with_uuid(uuid);
+        stored.or_else(|| self.created.get(&uuid).copied())
+    }
+
+    /// An object that is written. A reservation has the labels of its machine, also of a new one.
+    fn target<'t>(&'t self, object: &'t Object) -> Target<'t> {
+        let target = Target::object(self.state, object);
+        match object {
+            Object::Reservation(reservation) => {
+                let machine = reservation.machine.and_then(|it| self.known_machine(it));
+                target.labelled(machine.map(|it| &it.labels))
+            }
+            _ => target,
+        }
+    }
+}
+
+/// The new machines in a bundle. It is applied as a whole, and only if each of them may be created.
+fn created_by<'a>(state: &State, command: &'a Command) -> BTreeMap<Uuid, &'a Machine> {
+    let mut created = BTreeMap::new();
+    let Command::Many(commands) = command else {
+        return created;
+    };
+    for part in commands {
+        if let Command::Put { object, .. } | Command::Apply { object, .. } = part
+            && let Object::Machine(machine) = object
+            && !machine.uuid.is_nil()
+            && state.get::<Machine>(&machine.name).is_none()
+        {
+            created.insert(machine.uuid, machine);
+        }
+    }
+    created
 }
 
 fn hidden(kind: ObjectKind, key: &str) -> Denied {

@@ -42,6 +42,9 @@ impl State {
                 self.discovery.index_machine(machine, comes);
                 self.power.index_machine(machine, comes);
             }
+            if let Some(expected) = object.and_then(Expected::of) {
+                self.index_expected(expected, comes);
+            }
         }
         let serial = |object| Mark::of_serial(&Expected::of(object)?.serial);
         if let Some(serial) = before.and_then(serial) {

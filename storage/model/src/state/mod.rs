@@ -25,6 +25,7 @@ mod media;
 mod members;
 mod objects;
 mod offer;
+mod owners;
 mod params;
 mod pool;
 mod power;

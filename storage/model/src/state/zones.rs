@@ -8,8 +8,8 @@ use std::net::Ipv4Addr;
 use super::host_names::{first_label, label_of, name_of};
 use super::table::State;
 use crate::{
-    Lease, LeaseState, Machine, Member, Object, ObjectKind, RecordType, RecordValue, Reservation,
-    Subnet, Timestamp, Zone, ZoneRecord, is_host_name,
+    Lease, LeaseState, Machine, Member, Object, RecordType, RecordValue, Reservation, Subnet,
+    Timestamp, Zone, ZoneRecord, is_host_name,
 };
 
 /// Names that no client gets, because other hosts take their proxy or router from them (CERT VU#598349).
@@ -20,6 +20,12 @@ const NAMESAKES_MAX: usize = 4096;
 const NAMESAKES_IN_ZONE_MAX: usize = 64;
 
 impl Zone {
+    /// Whether a host with this name would be the proxy or the router of all others.
+    pub(crate) fn is_withheld(name: &str) -> bool {
+        let label = first_label(name);
+        WITHHELD.iter().any(|it| it.eq_ignore_ascii_case(label))
+    }
+
     /// A name without the zone, if it is in the zone. `@` is the zone itself.
     fn relative<'a>(&self, name: &'a str) -> Option<&'a str> {
         match name.strip_suffix(&self.name)? {
@@ -158,10 +164,21 @@ impl State {
         exists.then(|| addresses.into_iter().map(RecordValue::A).collect())
     }
 
-    /// The machines whose names begin with the same part as this one.
-    pub fn machines_named(&self, name: &str) -> impl Iterator<Item = &Machine> {
+    /// The machines and reservations that DNS would give the same name as a host with this one.
+    pub(crate) fn namesakes(&self, name: &str) -> Vec<&Object> {
         let found = self.host_names.objects(first_label(name));
-        found.filter_map(|(kind, key)| self.get(key).filter(|_| kind == ObjectKind::Machine))
+        found
+            .filter_map(|(kind, key)| Some(&self.object(kind, key)?.object))
+            .filter(|it| name_of(it).is_some_and(|own| self.share_a_host_name(name, own)))
+            .collect()
+    }
+
+    /// Whether two names can be one in DNS. Of a name that is in no zone, only the first part counts.
+    pub(crate) fn share_a_host_name(&self, one: &str, other: &str) -> bool {
+        let is_whole =
+            |name: &str| name.contains('.') && self.zone_of(&name.to_ascii_lowercase()).is_some();
+        first_label(one).eq_ignore_ascii_case(first_label(other))
+            && (one.eq_ignore_ascii_case(other) || !is_whole(one) || !is_whole(other))
     }
 
     /// The whole name of a machine or a reservation in a zone. One whose name is in another zone has none here.

@@ -4,6 +4,7 @@ mod accounts;
 mod jobs;
 mod journal;
 mod may;
+mod teams;
 mod writes;
 
 use muster_model::access::Rights;

@@ -493,9 +493,9 @@ impl Row {
             macs,
             ..known
         };
-        for (address, wish) in
-            address.map_or(Ok(Vec::new()), |it| reservations(state, &machine, it))?
-        {
+        for (address, wish) in address.map_or(Ok(Vec::new()), |it| {
+            reservations(rights, state, &machine, it)
+        })? {
             add(
                 ObjectKind::Reservation,
                 &address.to_string(),
@@ -509,11 +509,17 @@ impl Row {
 
 /// Gives a machine an address, in place of the one that it has in the same subnet.
 fn reservations(
+    rights: &Rights,
     state: &State,
     machine: &Machine,
     address: Ipv4Addr,
 ) -> Result<Vec<(Ipv4Addr, Wish)>, String> {
     if state.kept_for(machine).any(|it| it == address) {
+        // Nothing changes, so it does not matter whose reservation it is.
+        let kept = state.object(ObjectKind::Reservation, &address.to_string());
+        if kept.is_some_and(|it| !rights.may(Verb::Write, &Target::object(state, &it.object))) {
+            return Ok(Vec::new());
+        }
         return Ok(vec![(
             address,
             Wish::Have {

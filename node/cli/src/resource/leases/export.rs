@@ -67,7 +67,7 @@ pub async fn run(
     let leases = Vec::from_iter(bound.iter().chain(held));
     let text = String::from_iter(leases.iter().map(|it| format.write(it)));
     context.printer.text(format.header())?;
-    context.printer.text(&text)?;
+    context.printer.file(&text)?;
     match format {
         Format::Kea => eprintln!(
             r#"muster: Kea needs "sanity-checks": {{"lease-checks": "fix"}} to find the subnets of these leases"#

@@ -1,6 +1,7 @@
 //! The rights for jobs: `run` on each machine, `use` on what runs, and the rights of the steps that are built in.
 
 use super::{Check, Denied};
+use crate::access::texts::texts_in;
 use crate::access::{Scope, Target, Verb};
 use crate::command::{Actor, JobCommand, Steering};
 use crate::{Job, ObjectKind, Reference, Run, Task, Work};
@@ -71,6 +72,12 @@ impl Check<'_> {
                 _ => None,
             };
             named.map_or(Ok(()), |it| self.names(&it))?;
+        }
+        // A param may be a hook.
+        for name in texts_in(job.params.values().collect()) {
+            if self.state.template(name).is_some() {
+                self.names(&Reference::needed(ObjectKind::Template, name))?;
+            }
         }
         runs.try_for_each(|run| {
             let machine = Target::machine(self.machine(run.machine)?);

@@ -1,11 +1,15 @@
 //! The rights for writing an object: on its fields before and after, on what it names, and on the machines that use it.
 
+use std::collections::BTreeSet;
+
 use super::{Check, Denied, hidden};
 use crate::access::dependents::Dependents;
 use crate::access::texts::{computed_names, rendered, template_names};
 use crate::access::{Rights, Scope, Target, Verb};
 use crate::command::PutMode;
-use crate::{Agents, Machine, Object, ObjectKind, Reference, Reservation, Settings, State, Task};
+use crate::{
+    Agents, Content, Machine, Object, ObjectKind, Reference, Reservation, Settings, State, Task,
+};
 
 impl Rights {
     /// Checks what a change of these fields of a stored object needs, besides the verb on the object itself.
@@ -37,7 +41,7 @@ impl Check<'_> {
             return Ok(());
         }
         rights.require(Verb::Write, &Target::any(kind))?;
-        let after = Target::object(state, new);
+        let after = self.target(new);
         let old = stored.filter(|old| rights.sees(&Target::object(state, old)));
         match old.filter(|_| mode != PutMode::Create) {
             None if mode == PutMode::Replace => return Err(hidden(kind, &key)),
@@ -89,21 +93,13 @@ impl Check<'_> {
         }
         if let Object::Reservation(reservation) = new {
             self.boot_of(reservation)?;
-            // DNS would give the reserved address for the name of that machine.
-            let name = reservation
-                .name
-                .iter()
-                .filter(|_| old.is_none() || fields.iter().any(|it| it == "name"));
-            for machine in name.flat_map(|it| state.machines_named(it)) {
-                let seen = Some(Target::machine(machine)).filter(|it| rights.sees(it));
-                let target = seen.unwrap_or_else(|| Target::all(Scope::MACHINES));
-                rights.require(Verb::Write, &target.any_field())?;
-            }
         }
+        self.neighbours(old, new)?;
         if let Object::Content(content) = new {
             content
                 .objects()
                 .try_for_each(|it| self.put(&it, PutMode::Apply))?;
+            self.dropped_from(&key, Some(content))?;
         }
         self.new_names(old, new)?;
         for version in old.into_iter().chain([new]) {
@@ -113,8 +109,27 @@ impl Check<'_> {
         Ok(())
     }
 
+    /// The objects of installed content go with it, and with a version that lacks them.
+    fn dropped_from(&self, content: &str, next: Option<&Content>) -> Result<(), Denied> {
+        let kept: BTreeSet<_> = next.into_iter().flat_map(Content::names).collect();
+        let installed = self.state.get::<Content>(content);
+        for (kind, key) in installed.into_iter().flat_map(Content::names) {
+            if !kept.contains(&(kind, key)) {
+                // The content names it, so it need not seem to be missing.
+                self.rights
+                    .require(Verb::Delete, &Target::named(kind, key))?;
+                self.delete(kind, key)?;
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn delete(&self, kind: ObjectKind, key: &str) -> Result<(), Denied> {
-        match self.stored(Verb::Delete, kind, key)? {
+        let stored = self.stored(Verb::Delete, kind, key)?;
+        if kind == ObjectKind::Content {
+            self.dropped_from(key, None)?;
+        }
+        match stored {
             None => Ok(()),
             // The built-in settings take their place.
             Some(Object::Settings(_)) => {
@@ -132,7 +147,7 @@ impl Check<'_> {
             return Ok(());
         }
         let machine = match (reservation.machine, reservation.mac) {
-            (Some(uuid), _) => self.state.machine_with_uuid(uuid),
+            (Some(uuid), _) => self.known_machine(uuid),
             (None, mac) => mac.and_then(|it| self.state.machine_with_mac(it)),
         };
         // Any other client may be a machine, or become one.

@@ -27,6 +27,8 @@ pub(in crate::state) struct DiscoveryTables {
     pub labelled: BTreeSet<(Mark, Uuid)>,
     /// The names of expected machines, by their serials.
     pub expected: BTreeMap<Mark, String>,
+    /// The host names, addresses and hosts of controllers that expected machines will have, with their names.
+    pub promised: BTreeSet<(String, String)>,
 }
 
 impl DiscoveryTables {
@@ -53,6 +55,7 @@ impl DiscoveryTables {
             discovered: self.discovered.clone(),
             inventories: self.inventories.clone(),
             expected: self.expected.clone(),
+            promised: self.promised.clone(),
             marks: self.marks.clone(),
             labelled: self.labelled.clone(),
             ..Self::default()

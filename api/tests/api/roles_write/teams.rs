@@ -1,0 +1,57 @@
+//! A team that has one rack brings in its own machines, and takes no address of another team.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+
+use super::silent;
+use crate::common::Api;
+use crate::common::rack::{column, mac, machine};
+
+async fn team(api: &Api) -> String {
+    let kinds = ["machines", "reservations"];
+    let rule = json!({"verbs": ["write"], "kinds": kinds, "selector": {"rack": "r1"}});
+    api.robot("team", json!([rule])).await
+}
+
+/// A sheet with the machine `m3`.
+fn sheet(address: &str) -> Value {
+    let text = format!("name,mac,address,labels.rack\nm3,{},{address},r1\n", mac(3));
+    json!({"file": STANDARD.encode(text)})
+}
+
+#[tokio::test]
+async fn a_team_imports_a_new_machine_with_its_address() {
+    let api = Api::with_machines(2).await;
+    let user = team(&api).await;
+    api.lease(2, 90).await;
+    api.lease(3, 91).await;
+    let refused = api.by(&user, "POST /import/machines", sheet("10.77.0.90"));
+    let told = silent(refused.await, 403, &["m2"]);
+    assert!(told.contains("the address 10.77.0.90"), "{told}");
+    for (request, results) in [
+        ("POST /dry-run/import/machines", "created created"),
+        ("POST /import/machines", "created created"),
+        ("POST /import/machines", "unchanged unchanged"),
+    ] {
+        let answer = api.by(&user, request, sheet("10.77.0.91")).await;
+        let answer = answer.expect(200).json();
+        assert_eq!(column(&answer, "result"), results, "{request}");
+    }
+    let reservation = api.get("/api/v1/reservations/10.77.0.91").await;
+    assert_eq!(reservation.json()["machine"], "m3");
+}
+
+#[tokio::test]
+async fn a_team_applies_a_new_machine_with_its_address() {
+    let api = Api::with_machines(2).await;
+    let user = team(&api).await;
+    let reservation =
+        |name: &str| json!({"kind": "reservation", "address": "10.77.0.9", "machine": name});
+    api.by(&user, "POST /apply", json!([machine(4), reservation("m4")]))
+        .await
+        .expect(403);
+    api.by(&user, "POST /apply", json!([machine(3), reservation("m3")]))
+        .await
+        .expect(200);
+}

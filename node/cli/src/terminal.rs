@@ -1,0 +1,99 @@
+//! Text stays text. All output passes [`harmless`], so nothing that users or machines wrote can command a terminal.
+//!
+//! Standard output goes through the printer. For standard error, this file replaces `eprint!` and `eprintln!` in the
+//! whole crate.
+
+use std::fmt::{self, Write as _};
+use std::sync::LazyLock;
+
+macro_rules! eprint {
+    ($($words:tt)+) => {
+        $crate::terminal::tell(format_args!($($words)+), "")
+    };
+}
+
+macro_rules! eprintln {
+    ($($words:tt)+) => {
+        $crate::terminal::tell(format_args!($($words)+), "\n")
+    };
+}
+
+const ESCAPE: &str = "\x1b";
+
+/// Stands for the escape character in our own colours until they are printed. No foreign text can know it.
+static OWN_ESCAPE: LazyLock<String> =
+    LazyLock::new(|| format!("{ESCAPE}{:016x}", rand::random::<u64>()));
+
+/// Writes to standard error.
+pub fn tell(words: fmt::Arguments<'_>, end: &str) {
+    std::eprint!("{}{end}", harmless(&words.to_string()));
+}
+
+/// Marks a code for the terminal as our own, so that [`harmless`] lets it through.
+pub fn own(code: &str) -> String {
+    code.replace(ESCAPE, OWN_ESCAPE.as_str())
+}
+
+/// Whether a terminal obeys a character: a control character, or a change of the direction.
+pub fn is_obeyed(character: char) -> bool {
+    character.is_control() || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// Spells out what a terminal would obey, except line ends and tabs. JSON has the same value afterwards.
+pub fn harmless(text: &str) -> String {
+    let parts = text.split(OWN_ESCAPE.as_str());
+    Vec::from_iter(parts.map(|part| spelled_out(part, &['\n', '\t']))).join(ESCAPE)
+}
+
+/// A foreign text that must not begin a line of its own either.
+pub fn one_line(text: &str) -> String {
+    spelled_out(text, &[])
+}
+
+fn spelled_out(text: &str, kept: &[char]) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character {
+            _ if !is_obeyed(character) || kept.contains(&character) => shown.push(character),
+            '\n' | '\r' | '\t' => shown.extend(character.escape_default()),
+            _ => {
+                let _ = write!(shown, "\\u{:04x}", u32::from(character));
+            }
+        }
+    }
+    shown
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::{harmless, one_line, own};
+
+    #[test]
+    fn what_a_terminal_obeys_is_spelled_out() {
+        for (text, shown) in [
+            ("DATA\r\x1b[2KSPARE", r"DATA\r\u001b[2KSPARE"),
+            ("\x1b[31mred", r"\u001b[31mred"),
+            ("a\x08\x7f\u{9b}2J", r"a\u0008\u007f\u009b2J"),
+            ("\u{202e}txt", r"\u202etxt"),
+            ("größer\t東京\n", "größer\t東京\n"),
+        ] {
+            assert_eq!(harmless(text), shown);
+        }
+        assert_eq!(one_line("a\nb"), r"a\nb");
+    }
+
+    #[test]
+    fn only_our_own_colours_get_through() {
+        let text = own("\x1b[31m") + "\x1b[31m";
+        assert_eq!(harmless(&text), "\x1b[31m\\u001b[31m");
+    }
+
+    #[test]
+    fn json_keeps_its_value() {
+        let value = json!({"a\u{9b}": "\\\u{7f}\r\u{2066}"});
+        let printed = harmless(&format!("{value:#}"));
+        assert_eq!(serde_json::from_str::<Value>(&printed).ok(), Some(value));
+    }
+}
