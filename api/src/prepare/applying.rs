@@ -14,6 +14,7 @@ use muster_storage::model::{
 use muster_storage::{Command, Revision, State};
 use muster_types::Problem;
 use muster_types::apply::{AppliedObject, Became};
+use muster_types::headers::Files;
 use serde_json::Value;
 
 use super::digests::Digests;
@@ -23,6 +24,9 @@ use crate::view;
 
 /// Since this schema the cluster remembers what was applied.
 const REMEMBERED_SINCE: u16 = 3;
+
+/// Since this schema it also remembers the name of the file.
+const FILE_NAMES_SINCE: u16 = 6;
 
 /// How many fields of one object an answer names.
 const NAMED_MAX: usize = 100;
@@ -43,6 +47,10 @@ const BOOTENV: &str = "bootenv";
 pub struct Applying {
     /// What the file says.
     file: Fields,
+    /// The name of the file, if the client has said it.
+    file_name: Option<String>,
+    /// Whether the cluster can remember that name.
+    remembers_name: bool,
     known: Option<Arc<Record<Object>>>,
     set: SetName,
     last: Option<Arc<Applied>>,
@@ -84,6 +92,8 @@ pub struct Step {
     pub became: AppliedObject,
     /// A warning about it.
     pub warning: Option<Warning>,
+    /// What it removes that another file has set.
+    pub undoes: Option<Warning>,
 }
 
 impl Applying {
@@ -148,6 +158,8 @@ impl Applying {
                 after: None,
             }),
             file,
+            file_name: None,
+            remembers_name: state.schema() >= FILE_NAMES_SINCE,
             known,
             set: set.clone(),
             last,
@@ -163,6 +175,46 @@ impl Applying {
         let mut merged = Draft::of_fields(kind, fields)?;
         merged.read_at = read_at;
         Ok((applying, merged))
+    }
+
+    /// Says which file the object comes from.
+    pub fn comes_from(&mut self, file_name: Option<&str>) {
+        self.file_name = file_name.map(str::to_owned);
+    }
+
+    /// The name of the file for the next apply. An edited copy does not take the place of the site file.
+    fn remembered_name(&self) -> Option<String> {
+        if self.was_read {
+            return self.last.as_ref()?.file.clone();
+        }
+        let name = self.file_name.clone();
+        name.filter(|name| self.remembers_name && name != Files::NAMELESS)
+    }
+
+    /// Says which of the fields that are taken back another file of this set has set. If the name of the last file is
+    /// not known, it counts as another one if the two have no field in common.
+    fn undoes(&self, taken_back: &[String]) -> Option<String> {
+        let last = self.last.as_deref().filter(|_| !self.was_read)?;
+        let name = self.file_name.as_ref()?;
+        let other = match &last.file {
+            Some(other) if other != name => format!("file `{other}`"),
+            None if !last.fields.keys().any(|it| self.file.contains_key(it)) => {
+                "an earlier file".to_owned()
+            }
+            _ => return None,
+        };
+        let was_set = |path: &&str| {
+            let field = path.split('.').next().unwrap_or_default();
+            last.fields.contains_key(field)
+        };
+        let removed = Vec::from_iter(taken_back.iter().map(String::as_str).filter(was_set));
+        (!removed.is_empty()).then(|| {
+            format!(
+                "this removes {}, which {other} has set; to keep both, put them into one file, or give each file \
+                 its own set with `muster apply --set NAME`",
+                removed.join(", ")
+            )
+        })
     }
 
     /// An existing machine keeps what a file cannot change: its UUID, and a bootenv from an install.
@@ -255,11 +307,18 @@ impl Applying {
             key: key.clone(),
             text,
         }));
+        let undoes = self.undoes(&became.taken_back).map(|text| Warning {
+            kind,
+            key: key.clone(),
+            text,
+        });
         let (mut guard, mut write) = (None, None);
         if self.remembers {
             let digested_by = digests.newest();
             let fields = self.remembered(kind, &key, written, digests);
+            let file = self.remembered_name();
             let is_known = match self.last.as_deref() {
+                // Another name of the file is no reason to write.
                 Some(last) => last.fields == fields && last.bootenv == self.bootenv,
                 None => self.was_read && fields.is_empty(),
             };
@@ -271,6 +330,7 @@ impl Applying {
                 fields,
                 bootenv: self.bootenv,
                 set: self.set,
+                file,
             });
         } else if self.known.is_none() {
             let mode = PutMode::Create;
@@ -289,6 +349,7 @@ impl Applying {
             write,
             became,
             warning,
+            undoes,
         }
     }
 

@@ -112,7 +112,7 @@ fn said_twice(subnet: &Subnet) -> Vec<String> {
 }
 
 /// The servers in a subnet, each with its field.
-fn servers(subnet: &Subnet, written: &[Written<'_>]) -> Vec<(String, Ipv4Addr)> {
+pub(super) fn servers(subnet: &Subnet, written: &[Written<'_>]) -> Vec<(String, Ipv4Addr)> {
     let lists = [
         ("dns_servers", subnet.dns_servers.as_slice()),
         ("foreign_servers", &subnet.foreign_servers),
@@ -127,6 +127,13 @@ fn servers(subnet: &Subnet, written: &[Written<'_>]) -> Vec<(String, Ipv4Addr)> 
         let place = || format!("classes[{at}].next_server");
         servers.extend(class.next_server.map(|address| (place(), address)));
     }
+    servers.extend(in_options(written));
+    servers
+}
+
+/// The servers in DHCP options, each with its field.
+pub(super) fn in_options(written: &[Written<'_>]) -> Vec<(String, Ipv4Addr)> {
+    let mut servers = Vec::new();
     let written = written
         .iter()
         .filter(|(_, key, _)| options::code_of(key) != Ok(ROUTER));

@@ -263,8 +263,13 @@ async fn delete(
     };
     if !caller.repeats(&app) {
         permit::command(&app, rights, &command)?;
-        let report = trial::before_write(&app, rights, &[], &[(kind, key)], force).await?;
+        let deleted = [(kind, key)];
+        let report = trial::before_write(&app, rights, &[], &deleted, force).await?;
         caller.tried(report.as_ref());
+        // Only the answer of a dry run has a body that can say it.
+        if caller.dry_run.is_some() {
+            caller.hurts(&app, &[], &deleted).await;
+        }
     }
     write(&app, caller, conditions.revision, command).await?;
     Ok(DONE)
@@ -277,6 +282,8 @@ pub struct Written {
     revision: Revision,
     /// Whether it was created.
     new: bool,
+    /// Whom the write has hurt.
+    hurts: Vec<Warning>,
 }
 
 impl Written {
@@ -289,9 +296,10 @@ impl Written {
         report: Option<Report>,
     ) -> Result<Encoded<Item>, Problem> {
         let (kind, key) = (self.object.kind(), self.object.key());
-        let warnings = app
+        let of_object = app
             .cluster
             .read(|state| warnings_for(rights, state, [&self.object]));
+        let warnings = [self.hurts.clone(), of_object].concat();
         let told = Told { report, warnings };
         match show(rights, app, kind, &key, status, &told).await {
             Err(problem) if problem.code == "not_found" => {
@@ -316,6 +324,7 @@ async fn put_object(
     settled: Settled,
     mode: PutMode,
 ) -> Result<Written, Problem> {
+    let hurts = caller.hurts(app, settled.objects(), &[]).await;
     let Settled { object, before, .. } = settled;
     let written = object.clone();
     let outcome = if before.is_empty() {
@@ -340,5 +349,6 @@ async fn put_object(
         object: written,
         revision: outcome.revision,
         new,
+        hurts,
     })
 }

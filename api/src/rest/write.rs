@@ -15,7 +15,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use dry_run::DryRun;
 use muster_storage::access::Rights;
-use muster_storage::model::Sha256;
+use muster_storage::model::{Object, ObjectKind, Sha256};
 use muster_storage::{Command, Outcome, Proposal, Remember, RequestId, Revision};
 use muster_types::Problem;
 use sha2::Digest as _;
@@ -25,6 +25,7 @@ use uuid::{Builder, Uuid};
 use crate::App;
 use crate::access::Access;
 use crate::cluster_error::OrProblem as _;
+use crate::prepare::{self, Proposed, Warning};
 
 /// How long a write may take: a little longer than two elections.
 const WRITE_WAIT: Duration = Duration::from_secs(10);
@@ -101,6 +102,21 @@ impl Caller {
         if let Some((dry_run, report)) = self.dry_run.as_ref().zip(report) {
             dry_run.tried(report);
         }
+    }
+
+    /// Whom these writes and deletions would hurt. Also keeps that for the answer of a dry run.
+    pub async fn hurts(
+        &self,
+        app: &App,
+        written: &[Object],
+        deleted: &[(ObjectKind, String)],
+    ) -> Vec<Warning> {
+        let proposed = Proposed::new(written, deleted);
+        let hurts = prepare::hurts(self.rights(), &app.cluster, &proposed).await;
+        if let Some(dry_run) = &self.dry_run {
+            dry_run.would_hurt(&hurts);
+        }
+        hurts
     }
 
     /// The id of a proposal, and how the cluster remembers it.

@@ -11,7 +11,7 @@ use crate::endpoint::Needs::{Anywhere, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::schema;
 use crate::values::{Done, Page, REVISION};
-use crate::writes::{Difference, ObjectKey, Sides, Told};
+use crate::writes::{Difference, HURT, ObjectKey, Sides, Told};
 
 endpoints! {
     /// Write an array of objects. If one is refused, none is written. Up to 10,000 changes are one step.
@@ -91,6 +91,8 @@ answers! {
     pub struct Applied {
         /// What became of each object.
         pub items: Vec<AppliedObject>,
+        /// Those of the warnings that say who loses something, or what another file had set and this apply removes.
+        pub hurts?: Vec<String> = [HURT],
         /// The revision of the write. In a dry run, that of the cluster.
         pub revision: u64 = REVISION,
         /// Warnings and the trial.

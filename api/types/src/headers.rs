@@ -5,3 +5,104 @@ pub const JSON_PATCH: &str = "application/json-patch+json";
 
 /// In this header the command line sends `SUDO_USER`.
 pub const LOGIN_HEADER: &str = "muster-login";
+
+/// In this header the command line says which files the objects of an apply come from: [`Files`]. It is a header,
+/// because older nodes refuse unknown fields and parameters.
+pub const FILES_HEADER: &str = "muster-files";
+
+/// The files of an apply in their order, each with the number of its objects, as in `subnets.yaml=3,dns.yaml=1`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Files {
+    /// Each name, with the position after its last object.
+    ends: Vec<(String, usize)>,
+}
+
+impl Files {
+    /// Stands for input without a name, such as standard input.
+    pub const NAMELESS: &str = "-";
+
+    /// The longest name, in bytes. The cluster keeps one for each object.
+    const NAME_MAX: usize = 100;
+
+    /// The longest header, in bytes. Proxies refuse much longer ones.
+    const HEADER_MAX: usize = 4000;
+
+    /// The header for objects that come from these files, one name for each object. If there are too many files for a
+    /// header, all are nameless.
+    pub fn header(names: &[&str]) -> String {
+        let files = names.chunk_by(|one, other| one == other).map(|same| {
+            let name = same.first().copied().unwrap_or_default();
+            format!("{}={}", Self::escaped(name), same.len())
+        });
+        let header = Vec::from_iter(files).join(",");
+        match header.len() > Self::HEADER_MAX {
+            true => format!("{}={}", Self::NAMELESS, names.len()),
+            false => header,
+        }
+    }
+
+    /// Reads a header. `None` if it is not valid.
+    pub fn read(header: &str) -> Option<Self> {
+        if header.len() > Self::HEADER_MAX {
+            return None;
+        }
+        let mut files = Self::default();
+        let mut end = 0_usize;
+        for file in header.split_terminator(',') {
+            let (name, count) = file.split_once('=')?;
+            let is_escaped = name.bytes().all(|it| is_plain(it) || it == b'%');
+            if !is_escaped || !(1..=Self::NAME_MAX).contains(&name.len()) {
+                return None;
+            }
+            end = end.checked_add(count.parse::<usize>().ok()?)?;
+            files.ends.push((name.to_owned(), end));
+        }
+        Some(files)
+    }
+
+    /// The file of the object at this position.
+    pub fn name_at(&self, position: usize) -> Option<&str> {
+        let file = self.ends.partition_point(|(_, end)| *end <= position);
+        self.ends.get(file).map(|(name, _)| name.as_str())
+    }
+
+    /// A name as in a URL, so that it is harmless in a header and on a screen.
+    fn escaped(name: &str) -> String {
+        let bytes = name.bytes().map(|byte| match is_plain(byte) {
+            true => char::from(byte).to_string(),
+            false => format!("%{byte:02X}"),
+        });
+        let mut escaped: String = bytes.collect();
+        escaped.truncate(Self::NAME_MAX);
+        escaped
+    }
+}
+
+fn is_plain(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"._-".contains(&byte)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Files;
+
+    #[test]
+    fn each_object_keeps_the_name_of_its_file() {
+        let header = Files::header(&["a.yaml", "a.yaml", "b,=\r.yaml"]);
+        assert_eq!(header, "a.yaml=2,b%2C%3D%0D.yaml=1");
+        let files = Files::read(&header).unwrap_or_default();
+        let names = [0, 1, 2, 3].map(|position| files.name_at(position));
+        let other = Some("b%2C%3D%0D.yaml");
+        assert_eq!(names, [Some("a.yaml"), Some("a.yaml"), other, None]);
+    }
+
+    #[test]
+    fn any_input_has_a_header_that_nodes_read() {
+        let long = "ü".repeat(200);
+        let many = ["a.yaml", "b.yaml"].repeat(5000);
+        for names in [Vec::new(), vec![long.as_str()], many] {
+            let header = Files::header(&names);
+            assert!(Files::read(&header).is_some(), "{header}");
+        }
+    }
+}

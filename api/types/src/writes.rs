@@ -1,5 +1,6 @@
 //! What the answers to writes have in common: warnings, trials, dry runs and refusals.
 
+use muster_model::ObjectKind;
 use schemars::json_schema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -9,6 +10,15 @@ use crate::values::{Fields, REVISION};
 
 const DETAIL: &str = "macs: a machine needs at least one MAC";
 pub(crate) const CHECK_WARNING: &str = "machine `m1`: the installer needs 4 GiB of memory";
+pub(crate) const HURT: &str = "subnet `lab`: with the new pools, 1 client cannot renew its lease: 10.77.0.150 (52:54:00:00:00:50)";
+
+/// The kinds whose changes can take something from clients. Nodes say whom such a change hurts.
+pub const CAN_HURT: [ObjectKind; 4] = [
+    ObjectKind::Settings,
+    ObjectKind::Subnet,
+    ObjectKind::Reservation,
+    ObjectKind::Zone,
+];
 
 words! {
     /// What a write would do to something.
@@ -91,6 +101,8 @@ answers! {
     pub struct DryRun {
         /// The changes.
         pub items: Vec<Difference>,
+        /// Those of the warnings that say who loses something. Show them to a person before you write.
+        pub hurts?: Vec<String> = [HURT],
         /// The present revision of the cluster.
         pub revision: u64 = REVISION,
         /// Warnings and the trial.

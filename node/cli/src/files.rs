@@ -14,6 +14,7 @@ use muster_client::Error as ClientError;
 use muster_input::read::{self, Content, Field, Node};
 use muster_input::{Empty, fit_object};
 use muster_model::ObjectKind;
+use muster_types::headers::Files;
 use muster_types::writes::{Listed, ObjectProblem, ProblemBody};
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -222,6 +223,18 @@ impl Written {
     pub fn retain(&mut self, wanted: impl Fn(&Value) -> bool) {
         let both = self.objects.drain(..).zip(self.places.drain(..));
         (self.objects, self.places) = both.filter(|(object, _)| wanted(object)).unzip();
+    }
+
+    /// The name of the file of each object. It has no directory, so it is the same in every checkout.
+    pub fn file_names(&self) -> Vec<&str> {
+        let standard_input = name(Path::new("-"));
+        let names = self.places.iter().map(|place| {
+            let file = Path::new(&place.file).file_name();
+            let file = file.and_then(std::ffi::OsStr::to_str);
+            file.filter(|_| place.file != standard_input)
+                .unwrap_or(Files::NAMELESS)
+        });
+        names.collect()
     }
 
     /// An error of the object at `index`, with its file and line.

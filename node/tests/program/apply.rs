@@ -3,7 +3,8 @@
 use std::fs;
 use std::process::Output;
 
-use crate::process::{muster, serve, started};
+use crate::process::workstation::Workstation;
+use crate::process::{free_port, muster, serve, started};
 
 const SITE: &str = "\
 kind: machine
@@ -62,4 +63,69 @@ fn a_site_file_is_applied_beside_other_peoples_changes() {
     assert_eq!(items[1], expected);
     assert_eq!(told, "");
     assert_eq!(node.stop(), 0);
+}
+
+#[test]
+fn what_another_file_has_set_is_removed_after_a_question_or_with_a_warning() {
+    let user = Workstation::new();
+    let _site = user.site("a");
+    let files = [
+        ("leases.yaml", "{kind: settings, lease_secs: 777}"),
+        ("installs.yaml", "{kind: settings, install_attempts: 7}"),
+    ];
+    for (name, text) in files {
+        fs::write(user.path(name), text).unwrap();
+    }
+    let is_set = || {
+        let settings = user.done("--data-dir a settings get cluster");
+        settings.contains("lease_secs: 777")
+    };
+    let warning = "this removes lease_secs, which file `leases.yaml` has set";
+    let apply = "--data-dir a apply -f installs.yaml";
+
+    user.done("--data-dir a apply -f ./leases.yaml");
+    user.check(&format!("{apply} --dry-run"), 0, warning);
+    for (answer, code, stays) in [("n\n", 1, true), ("y\n", 0, false)] {
+        let mut terminal = user.terminal(&format!("muster {apply}"));
+        let shown = terminal.shows("Continue? [y/N]");
+        assert!(
+            shown.contains(warning) && shown.contains("--set"),
+            "{shown}"
+        );
+        terminal.press(answer);
+        assert_eq!(terminal.exit_code(), code);
+        assert_eq!(is_set(), stays);
+    }
+
+    // A script has no terminal.
+    user.done("--data-dir a apply -f leases.yaml");
+    user.check(apply, 0, warning);
+    assert!(!is_set());
+
+    user.done("--data-dir a apply -f leases.yaml --set leases");
+    user.done(apply);
+    assert!(is_set());
+}
+
+#[test]
+fn a_deletion_that_hurts_says_so_and_asks_on_a_terminal() {
+    let user = Workstation::new();
+    let mut node = serve(&user.path("a"));
+    let _site = user.site_by("a", node.args(["--found", "--dns-port", &free_port()]));
+    let zone = "{kind: zone, name: lab.example, records: [{name: ntp, value: 192.0.2.1}]}";
+    fs::write(user.path("zone.yaml"), zone).unwrap();
+    user.done("--data-dir a apply -f zone.yaml");
+    let warning = "zone `lab.example`: its fixed records no longer resolve";
+    let delete = "--data-dir a zones delete";
+
+    for chosen in ["lab.example", "--where name=lab.example"] {
+        user.check(&format!("{delete} {chosen} --dry-run"), 0, warning);
+        let mut terminal = user.terminal(&format!("muster {delete} {chosen}"));
+        let shown = terminal.shows("Continue? [y/N]");
+        assert!(shown.contains(warning), "{shown}");
+        terminal.press("n\n");
+        assert_eq!(terminal.exit_code(), 1);
+    }
+    user.check(&format!("{delete} lab.example"), 0, warning);
+    assert_eq!(user.done("--data-dir a zones list --count"), "0\n");
 }

@@ -130,6 +130,9 @@ pub enum Command {
         /// See [`Applied`](crate::Applied).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bootenv: Option<AppliedBootenv>,
+        /// See [`Applied`](crate::Applied). Since schema 6.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        file: Option<String>,
         /// The set that is applied.
         #[serde(default, skip_serializing_if = "SetName::is_default")]
         set: SetName,

@@ -21,6 +21,8 @@
   const isUnrenderable = $derived([problem, ...(outcome?.refused ?? [])].some((it) => it?.code === 'unrenderable'));
   const many = $derived(outcome?.done.length ?? 0);
   const danger = $derived(outcome?.danger ?? plan.danger);
+  const isDangerous = $derived(Boolean(danger || outcome?.hurts?.length));
+  const canWrite = $derived(phase === 'shown' && many > 0 && link.health === 'ready');
   const close = () => (review.plan = undefined);
 
   $effect(() => {
@@ -81,7 +83,7 @@
   {#if plan.command.includes(SECRET)}<p class="muted">Put the secret in place of <code>{SECRET}</code>.</p>{/if}
   {#snippet buttons()}
     {#if phase !== 'ended'}
-      <button class={danger ? 'danger' : 'primary'} disabled={phase !== 'shown' || !many || link.health !== 'ready'}>
+      <button class={isDangerous ? 'danger' : 'primary'} disabled={!canWrite}>
         {plan.verb}{many > 1 ? ` ${count(many, plan.unit ?? 'machine')}` : ''}{phase === 'writing' ? '…' : ''}
       </button>
     {/if}

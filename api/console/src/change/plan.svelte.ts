@@ -21,6 +21,8 @@ export interface Outcome {
   notes?: string[];
   /** The job that would be ordered. */
   job?: Schema['Job'];
+  /** Those of the warnings that say who loses something. */
+  hurts?: string[];
   /** What it destroys, if only the dry run can tell. */
   danger?: string;
 }
@@ -82,11 +84,12 @@ export const warningsOf = ({ warnings, trial }: Told) => [
 
 /** One write. */
 export const single = (key: string, request: Request, take?: (answer: unknown) => void) => async (how: Run) => {
-  const answer = await call<Told & { items?: Schema['Difference'][] }>(as(request, how));
+  const answer = await call<Told & { items?: Schema['Difference'][]; hurts?: string[] }>(as(request, how));
   if (!how.isDry) take?.(answer);
   const changes = (how.isDry && answer.items) || [];
   const isSame = how.isDry && !changes.length;
-  return { ...nothing(), changes, warnings: warningsOf(answer), [isSame ? 'unchanged' : 'done']: [key] };
+  const hurts = how.isDry ? answer.hurts : undefined;
+  return { ...nothing(), changes, hurts, warnings: warningsOf(answer), [isSame ? 'unchanged' : 'done']: [key] };
 };
 
 /** One write for each key. One that is refused does not stop the others. */

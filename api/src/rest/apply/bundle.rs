@@ -17,6 +17,7 @@ use muster_storage::model::{Object, ObjectKind, SetName};
 use muster_storage::{Command, Effect};
 use muster_types::Problem;
 use muster_types::apply::{self as api, Applied, AppliedObject, Became, Expectation};
+use muster_types::headers::{FILES_HEADER, Files};
 use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::query::Force;
 use muster_types::values::Fields;
@@ -60,6 +61,7 @@ struct Bundle<'a> {
     set: SetName,
     options: api::Pruning,
     force: Force,
+    files: Files,
     sent: Vec<Sent>,
 }
 
@@ -98,12 +100,25 @@ async fn apply(
     let has_many =
         |state: &muster_storage::State| state.all_applied().nth(Command::MANY_MAX).is_some();
     let is_large = items.len() > Command::MANY_MAX || options.prune && app.cluster.read(has_many);
+    let files = files(&headers)?;
     let shared = app.clone();
-    let work = async move { read_and_apply(&shared, caller, set, options, force, items).await };
+    let work =
+        async move { read_and_apply(&shared, caller, set, options, force, files, items).await };
     match is_large {
         true => aside(&app, work).await.map(Json),
         false => work.await.map(Json),
     }
+}
+
+/// The files that the objects come from, if the client says so.
+fn files(headers: &HeaderMap) -> Result<Files, Problem> {
+    let Some(header) = headers.get(FILES_HEADER) else {
+        return Ok(Files::default());
+    };
+    header.to_str().ok().and_then(Files::read).ok_or_else(|| {
+        let advice = "write each file with the number of its objects, as in a.yaml=3,b.yaml=1";
+        Problem::new("malformed", format!("{FILES_HEADER}: {advice}"))
+    })
 }
 
 /// Does work that takes seconds on a thread of its own, until the client leaves or the node stops.
@@ -126,6 +141,7 @@ async fn read_and_apply(
     set: SetName,
     options: api::Pruning,
     force: Force,
+    files: Files,
     items: Vec<Node>,
 ) -> Result<Applied, Problem> {
     let sent = valid(app, caller.rights(), &set, options, items).await?;
@@ -135,6 +151,7 @@ async fn read_and_apply(
         set,
         options,
         force,
+        files,
         sent,
     };
     for _ in 0..ATTEMPTS {
@@ -259,6 +276,8 @@ struct Prepared {
     objects: Vec<Object>,
     deleted: Vec<(ObjectKind, String)>,
     told: Vec<Warning>,
+    /// Whom the apply hurts, and what it removes of other files.
+    hurts: Vec<Warning>,
 }
 
 impl Bundle<'_> {
@@ -285,6 +304,10 @@ impl Bundle<'_> {
                 self.options.max_deletions.unwrap_or(DELETIONS_DEFAULT),
             )?;
         }
+        let hurts = caller
+            .hurts(app, &prepared.objects, &prepared.deleted)
+            .await;
+        prepared.hurts = [hurts, prepared.hurts].concat();
         let commands = prepared.first.drain(..).chain(prepared.writes.drain(..));
         let (effects, revision) = steps::write_all(app, caller, commands.collect()).await?;
         // The cluster says so again for a request that was sent twice.
@@ -325,6 +348,9 @@ impl Bundle<'_> {
         let before = settle_together(app, rights, &mut objects, self.force)?;
 
         let mut all: Vec<(Applying, Object)> = all.into_iter().zip(objects).collect();
+        for (sent, (applying, _)) in self.sent.iter().zip(&mut all) {
+            applying.comes_from(self.files.name_at(sent.index));
+        }
         let conflicts = self
             .sent
             .iter()
@@ -345,6 +371,7 @@ impl Bundle<'_> {
             prepared.writes.extend(step.write);
             prepared.items.push(step.became);
             prepared.told.extend(step.warning);
+            prepared.hurts.extend(step.undoes);
         }
         // All conditions come first, so that none fails because of our own writes. Since schema 3 each write has its
         // own condition. Before that, the largest bundles have no room for conditions.
@@ -384,12 +411,14 @@ impl Bundle<'_> {
                 prepared.told.extend(warnings);
             }
         }
+        let hurts = prepare::told_of_hurts(&prepared.hurts);
         let told = Told {
-            warnings: Some(prepare::told(&prepared.told)),
+            warnings: Some([hurts.clone(), prepare::told(&prepared.told)].concat()),
             trial: report.as_ref().map(Report::trial),
         };
         Applied {
             items: prepared.items,
+            hurts,
             revision,
             told,
         }

@@ -5,7 +5,7 @@ use muster_input::read::Node;
 use muster_storage::access::Rights;
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{
-    Batch, InstallPhase, LeaseState, Machine, Object, PowerAction, PowerPhase, Record,
+    Batch, InstallPhase, LeaseState, Machine, Object, ObjectKind, PowerAction, PowerPhase, Record,
 };
 use muster_storage::{Command, Revision};
 use muster_types::Problem;
@@ -15,7 +15,7 @@ use muster_types::resource::Resource;
 
 use super::super::write::permit;
 use crate::App;
-use crate::prepare::{self, Warning};
+use crate::prepare::{self, Proposed, Warning};
 use crate::query::Item;
 use crate::rest::machines::installs::labelling;
 use crate::rest::objects::patch::Patch;
@@ -165,9 +165,7 @@ impl Action {
                     return Ok(None);
                 }
                 report = trial::before_write(app, rights, settled.objects(), &[], force).await?;
-                warnings = app
-                    .cluster
-                    .read(|state| prepare::warnings_for(rights, state, settled.objects()));
+                warnings = warnings_of(app, rights, settled.objects(), &[]).await;
                 commands.extend(settled.before);
                 commands.push(Command::Put {
                     object: settled.object,
@@ -179,7 +177,9 @@ impl Action {
                     kind,
                     key: key.clone(),
                 })?);
-                report = trial::before_write(app, rights, &[], &[(kind, key)], force).await?;
+                let deleted = [(kind, key)];
+                report = trial::before_write(app, rights, &[], &deleted, force).await?;
+                warnings = warnings_of(app, rights, &[], &deleted).await;
             }
             (Self::Power(action, batch), Object::Machine(machine)) => {
                 let order = PowerCommand::Order {
@@ -240,6 +240,21 @@ impl Action {
             warnings,
         }))
     }
+}
+
+/// Whom a change hurts, and what may be a mistake in it.
+async fn warnings_of(
+    app: &App,
+    rights: &Rights,
+    written: &[Object],
+    deleted: &[(ObjectKind, String)],
+) -> Vec<Warning> {
+    let proposed = Proposed::new(written, deleted);
+    let hurts = prepare::hurts(rights, &app.cluster, &proposed).await;
+    let of_objects = app
+        .cluster
+        .read(|state| prepare::warnings_for(rights, state, written));
+    [hurts, of_objects].concat()
 }
 
 /// A repeated call must not wipe a machine that has finished in the meantime.

@@ -96,6 +96,7 @@ async fn import(
         return Err(refusal(faults));
     }
     let report = trial::before_write(&app, rights, &objects, &[], force).await?;
+    let hurts = caller.hurts(&app, &objects, &[]).await;
     let (items, commands): (Vec<_>, Vec<_>) =
         steps.into_iter().map(|it| (it.item, it.commands)).unzip();
     for (number, part) in commands
@@ -119,6 +120,7 @@ async fn import(
             .read(|state| prepare::warnings_for(rights, state, &objects)),
     };
     sheet.notes.truncate(TOLD_MAX);
+    sheet.notes.extend(prepare::told_of_hurts(&hurts));
     sheet.notes.extend(prepare::told(&warnings));
     let columns = sheet
         .columns

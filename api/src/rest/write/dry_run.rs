@@ -40,6 +40,8 @@ struct Progress {
     trial: Option<Trial>,
     /// Warnings that do not follow from the written objects.
     warnings: Vec<String>,
+    /// Whom the write would hurt.
+    hurts: Vec<String>,
 }
 
 /// Makes a request a dry run.
@@ -67,12 +69,15 @@ pub async fn report(
         let written = changes().filter_map(|change| stored(copy.state(), &change.subject));
         prepare::warnings_for(&access.rights, copy.state(), written)
     });
-    let mut warnings = prepare::told(&warnings.collect::<Vec<_>>());
+    let of_objects = prepare::told(&warnings.collect::<Vec<_>>());
+    let mut warnings = progress.hurts.clone();
+    warnings.extend(of_objects);
     warnings.extend_from_slice(&progress.warnings);
     let mut items = progress.differences(&app, &access.rights, changes());
     items.extend(progress.unrecorded.clone());
     let answer = writes::DryRun {
         items,
+        hurts: progress.hurts.clone(),
         revision: app.cluster.read(State::revision).0,
         told: Told {
             warnings: Some(warnings),
@@ -125,6 +130,11 @@ impl DryRun {
     /// Adds warnings to the answer.
     pub fn warn(&self, texts: Vec<String>) {
         self.0.lock().warnings.extend(texts);
+    }
+
+    /// Says whom the write would hurt, in place of what an earlier attempt has said.
+    pub fn would_hurt(&self, hurts: &[Warning]) {
+        self.0.lock().hurts = prepare::told_of_hurts(hurts);
     }
 
     pub fn tried(&self, report: &Report) {

@@ -7,12 +7,14 @@ use clap::Args;
 use muster_client::{Call, Error as ClientError};
 use muster_model::SetName;
 use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
+use muster_types::headers::{FILES_HEADER, Files};
 use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::objects::GET_OBJECT;
 use muster_types::writes::{ObjectKey, ProblemBody};
 use serde_json::Value;
 
-use super::requests::{Sent, forced, items, read, show, singular, tell, tell_of_trial};
+use super::hurts::{self, Said};
+use super::requests::{Sent, forced, items, read, show, singular, tell_of_trial};
 use super::write::Mode;
 use super::{applied, diff, secrets};
 use crate::files::{self, FileArgument, Written};
@@ -52,7 +54,7 @@ pub struct ApplyOptions {
     site: SiteOptions,
     #[command(flatten)]
     mode: Mode,
-    /// Prune without asking, even more than ten objects.
+    /// Do not ask on a terminal, and prune even more than ten objects.
     #[arg(short, long)]
     yes: bool,
 }
@@ -102,6 +104,7 @@ pub async fn apply_kind(
     resource: &str,
     file: FileArgument,
     mode: Mode,
+    yes: bool,
 ) -> Result<(), Error> {
     let mut written = files::objects(context, &file.choice, resource.parse().ok()).await?;
     for fields in written.objects.iter_mut().filter_map(Value::as_object_mut) {
@@ -121,13 +124,8 @@ pub async fn apply_kind(
         prune: false,
         secrets: None,
     };
-    let results = ApplyOptions {
-        site,
-        mode,
-        yes: false,
-    }
-    .send(context, &written)
-    .await?;
+    let options = ApplyOptions { site, mode, yes };
+    let results = options.send(context, &written).await?;
     // Each object would take a request.
     if mode.dry_run || results.len() > muster_model::Command::MANY_MAX {
         return applied::print(context.printer, results).map(|()| mode.remind());
@@ -196,10 +194,9 @@ impl ApplyOptions {
             (false, true) => 0,
             (false, false) => DELETIONS_DEFAULT,
         };
+        let said = self.ask_first(context, written).await?;
         let (answer, json) = loop {
-            let call = self
-                .call(allowed, count)
-                .body(&Bundle(written.objects.clone()));
+            let call = self.call(allowed, written);
             match context.client.ask_with_json(call).await {
                 Err(ClientError::Problem { code, body, .. }) if code == "too_many_deletions" => {
                     allowed = confirm_deletions(&read(&body)?)?;
@@ -211,11 +208,30 @@ impl ApplyOptions {
         if !self.mode.dry_run {
             applied::tell_of_others(&answer.items);
         }
-        tell(&answer.told);
+        said.tell_rest(&answer.told);
         Sent::all(items(json))
     }
 
-    fn call(&self, deletions: usize, objects: usize) -> Call<Applied, Bundle, Pruning> {
+    /// On a terminal, says whom the apply would hurt and what it would remove of other files, and asks. Scripts get
+    /// the same warnings with the answer, and do not wait for a dry run.
+    async fn ask_first(&self, context: &Context, written: &Written) -> Result<Said, Error> {
+        if self.yes || self.mode.dry_run || !confirm::can_ask() {
+            return Ok(Said::default());
+        }
+        let dry_run = self.call(0, written).dry_run();
+        let Some(answer) = hurts::preview(context, dry_run).await? else {
+            return Ok(Said::default());
+        };
+        let said = Said::now(answer.hurts);
+        // Deletions have a question of their own, which follows.
+        if answer.items.iter().all(|it| it.result != Became::Deleted) {
+            said.confirm()?;
+        }
+        Ok(said)
+    }
+
+    fn call(&self, deletions: usize, written: &Written) -> Call<Applied, Bundle, Pruning> {
+        let objects = written.objects.len();
         let set = self.site.set.clone().unwrap_or_default();
         let of_set = Call::to(&APPLY_SET, &[&set.to_string()]).newer();
         let call = match (self.site.prune, set.is_default()) {
@@ -235,6 +251,9 @@ impl ApplyOptions {
         } else {
             call
         };
+        let call = call
+            .header(FILES_HEADER, Files::header(&written.file_names()))
+            .body(&Bundle(written.objects.clone()));
         self.mode.of(forced(call, self.site.file.force))
     }
 }

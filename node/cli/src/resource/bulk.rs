@@ -12,6 +12,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::diff;
+use super::hurts;
 use super::list::search;
 use super::requests::{Sent, items, pages, singular, tell, tell_of_trial};
 use super::select::Selector;
@@ -90,6 +91,12 @@ impl Many {
     ) -> Result<Sending, Error> {
         let condition = self.selector.condition()?;
         let keys = self.keys(context, resource).await?;
+        let select = bulk::Selector {
+            r#where: condition,
+            ..Default::default()
+        };
+        let mut body = Bulk { select, change };
+        let call = self.mode.of(call.newer().patience(PIECE_WAIT));
         if keys.is_empty() {
             eprintln!(
                 "muster: no {} matches; nothing was done",
@@ -106,14 +113,11 @@ impl Many {
                 keys.len(),
                 confirm::some_of(&keys)
             );
+            if confirm::can_ask() && hurts::can_hurt(resource) {
+                tell_beforehand(context, &call, &mut body, &keys).await?;
+            }
             confirm::require("Continue?")?;
         }
-        let select = bulk::Selector {
-            r#where: condition,
-            ..Default::default()
-        };
-        let mut body = Bulk { select, change };
-        let call = self.mode.of(call.newer().patience(PIECE_WAIT));
         let (mut outcomes, mut failure) = (Vec::new(), None);
         for piece in keys.chunks(PIECE_MAX) {
             let left = piece
@@ -201,6 +205,23 @@ impl Many {
             _ => Err(Error::PartlyDone(summary)),
         }
     }
+}
+
+/// Prints the warnings of a dry run, which say whom the change hurts.
+async fn tell_beforehand<T: Clone + Serialize>(
+    context: &Context,
+    call: &Call<BulkResult, Bulk<T>>,
+    body: &mut Bulk<T>,
+    keys: &[String],
+) -> Result<(), Error> {
+    for piece in keys.chunks(PIECE_MAX) {
+        body.select.keys = Some(piece.iter().cloned().collect());
+        let answer = hurts::preview(context, call.clone().body(body).dry_run()).await?;
+        for item in answer.iter().flat_map(|it| &it.items) {
+            tell(&item.told);
+        }
+    }
+    Ok(())
 }
 
 /// Sends one piece until nothing of it is `left`, or it makes no progress.

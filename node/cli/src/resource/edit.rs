@@ -14,7 +14,8 @@ use muster_types::objects::{GET_OBJECT, ObjectBody, PATCH_OBJECT, PUT_OBJECT, Pa
 use serde_json::{Map, Value};
 
 use super::export::{document, writable};
-use super::requests::{forced, matching, tell, tell_of_trial, told_in};
+use super::hurts::Said;
+use super::requests::{forced, matching, tell_of_trial, told_in};
 use crate::{Context, Error, confirm, files};
 
 /// How often the changes are merged while others keep writing.
@@ -143,17 +144,16 @@ impl Session<'_> {
                 muster_input::keep_nothing(kind, &self.base, &mut merged);
                 Call::to(&PUT_OBJECT, &path).body(&ObjectBody(merged.into()))
             };
-            let answer = match context
-                .client
-                .json(matching(forced(call, self.force), revision))
-                .await
-            {
+            let call: Call = matching(forced(call, self.force), revision).cast();
+            let said = Said::before(context, kind.plural(), &call).await?;
+            said.confirm()?;
+            let answer = match context.client.json(call).await {
                 Err(ClientError::Problem { status: 412, .. }) => continue,
                 answer => answer.map_err(|error| written.explain(Some(0), error))?,
             };
             let told = told_in(&answer)?;
             tell_of_trial(&told);
-            tell(&told);
+            said.tell_rest(&told);
             return match context.printer.for_programs() {
                 true => context.printer.object(&answer),
                 false => context.printer.done(&format!(

@@ -7,6 +7,7 @@ mod bulk;
 pub mod diff;
 mod edit;
 mod export;
+mod hurts;
 pub mod kinds;
 pub mod leases;
 mod list;
@@ -87,6 +88,9 @@ pub enum Verb {
     Apply {
         #[command(flatten)]
         file: FileArgument,
+        /// Do not ask on a terminal.
+        #[arg(short, long)]
+        yes: bool,
         #[command(flatten)]
         mode: Mode,
     },
@@ -182,7 +186,9 @@ pub async fn run(context: &Context, kind: ObjectKind, verb: Verb) -> Result<(), 
     match verb {
         Verb::Look(verb) => look(context, resource, verb).await,
         Verb::Create { file, mode } => write::create(context, resource, &file, mode).await,
-        Verb::Apply { file, mode } => apply::apply_kind(context, resource, file, mode).await,
+        Verb::Apply { file, yes, mode } => {
+            apply::apply_kind(context, resource, file, mode, yes).await
+        }
         Verb::Patch(options) => write::patch(context, resource, options).await,
         Verb::Edit(options) => edit::run(context, kind, options).await,
     }

@@ -16,6 +16,7 @@ use serde_json::Value;
 
 use super::bulk::Many;
 use super::diff;
+use super::hurts::Said;
 use super::requests::{
     forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in,
 };
@@ -52,6 +53,10 @@ impl Mode {
     ) -> Result<(), Error> {
         let answer = context.client.json(self.of(call)).await?;
         tell(&told_in(&answer)?);
+        self.print(context, answer, done)
+    }
+
+    fn print(self, context: &Context, answer: Value, done: &str) -> Result<(), Error> {
         match answer {
             answer if self.dry_run => self.print_changes(context, vec![answer]),
             Value::Null => context.printer.done(done),
@@ -124,6 +129,27 @@ impl Target {
         let call = Call::to(endpoint, &[resource, self.key.as_deref()?]);
         Some(matching(forced(call, self.force), self.if_match))
     }
+
+    /// As [`Mode::write`], but first says whom it hurts, and asks on a terminal.
+    async fn write(
+        &self,
+        context: &Context,
+        resource: &str,
+        call: Call,
+        done: &str,
+    ) -> Result<(), Error> {
+        let mode = self.many.mode;
+        if mode.dry_run {
+            return mode.write(context, call, done).await;
+        }
+        let said = Said::before(context, resource, &call).await?;
+        if !self.many.yes {
+            said.confirm()?;
+        }
+        let answer = context.client.json(call).await?;
+        said.tell_rest(&told_in(&answer)?);
+        mode.print(context, answer, done)
+    }
 }
 
 /// What `patch` takes.
@@ -187,13 +213,16 @@ pub async fn create(
 }
 
 pub async fn delete(context: &Context, resource: &str, target: Target) -> Result<(), Error> {
-    match target.call(&DELETE_OBJECT, resource).zip(target.key) {
+    match target
+        .call(&DELETE_OBJECT, resource)
+        .zip(target.key.as_deref())
+    {
         Some((call, key)) => {
             let mut done = format!("{} {key} is deleted", singular(resource));
             if resource == ObjectKind::User.plural() {
-                done += &webhooks_of(context, &key).await;
+                done += &webhooks_of(context, key).await;
             }
-            target.many.mode.write(context, call, &done).await
+            target.write(context, resource, call.cast(), &done).await
         }
         None => {
             let call = forced(Call::to(&BULK_DELETE, &[resource]), target.force);
@@ -226,18 +255,14 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
         Some(file) => files::contents(&file)?,
         None => vec![("--patch".to_owned(), patch.unwrap_or_default().into_bytes())],
     };
-    let (call, mode) = (target.call(&PATCH_OBJECT, resource), target.many.mode);
+    let call = target.call(&PATCH_OBJECT, resource);
     if let Some(operations) = operations(&contents) {
         let for_one = "a list of operations cannot be repeated safely; to patch many objects, give the fields to set";
         let call = call.ok_or_else(|| Error::Usage(for_one.to_owned()))?;
-        return mode
-            .write(
-                context,
-                call.body(&PatchBody(operations))
-                    .header("content-type", JSON_PATCH),
-                "",
-            )
-            .await;
+        let call = call
+            .body(&PatchBody(operations))
+            .header("content-type", JSON_PATCH);
+        return target.write(context, resource, call.cast(), "").await;
     }
     let written = files::object(context, contents, resource.parse().ok()).await;
     let written = written.map_err(|error| match (error, meant) {
@@ -255,10 +280,8 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
             .run(context, (resource, "patch"), call, change, true)
             .await;
     };
-    match mode
-        .write(context, call.body(&PatchBody(changes)), "")
-        .await
-    {
+    let call = call.body(&PatchBody(changes));
+    match target.write(context, resource, call.cast(), "").await {
         Err(Error::Api(error)) => Err(written.explain(Some(0), error)),
         done => done,
     }

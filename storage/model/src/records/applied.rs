@@ -71,6 +71,9 @@ pub struct Applied {
     /// The bootenv, if the object is a machine and its file has one. An install changes this field too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bootenv: Option<AppliedBootenv>,
+    /// The name of the file, without its directory, if the client has said it. Since schema 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
 }
 
 /// The bootenv that a file gave to a machine. It is needed to tell changes by people from changes by an install.

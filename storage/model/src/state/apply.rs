@@ -83,6 +83,7 @@ impl State {
                 object,
                 read,
                 digested_by,
+                file,
                 fields,
                 bootenv,
                 set,
@@ -92,6 +93,7 @@ impl State {
                     key: object.key(),
                     set: set.clone(),
                     digested_by: *digested_by,
+                    file: file.clone(),
                     fields: fields.clone(),
                     bootenv: bootenv.clone(),
                 };

@@ -1,0 +1,69 @@
+//! Says whom a write hurts before it is made, and asks on a terminal. The nodes decide that, in a dry run.
+
+use muster_client::{Call, Error as ClientError};
+use muster_model::ObjectKind;
+use muster_types::writes::{CAN_HURT, Told};
+use serde::de::DeserializeOwned;
+
+use super::requests::tell;
+use crate::{Context, Error, confirm};
+
+/// Whether nodes may have to say something about a change of this resource.
+pub fn can_hurt(resource: &str) -> bool {
+    let kind = resource.parse::<ObjectKind>();
+    kind.is_ok_and(|kind| CAN_HURT.contains(&kind))
+}
+
+/// The answer of a dry run. `None` if it is refused or the node is too old: then the write itself has the last word.
+pub async fn preview<A: DeserializeOwned, B, Q>(
+    context: &Context,
+    dry_run: Call<A, B, Q>,
+) -> Result<Option<A>, Error> {
+    match context.client.ask(dry_run).await {
+        Ok(answer) => Ok(Some(answer)),
+        Err(ClientError::Problem { status, .. }) if status < 500 => Ok(None),
+        Err(ClientError::OlderNode(_)) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// What was said before a write.
+#[derive(Default)]
+pub struct Said(Vec<String>);
+
+impl Said {
+    /// Prints these warnings.
+    pub fn now(warnings: Vec<String>) -> Self {
+        tell(&Told {
+            warnings: Some(warnings.clone()),
+            ..Told::default()
+        });
+        Self(warnings)
+    }
+
+    /// Prints whom the write of one object would hurt.
+    pub async fn before(context: &Context, resource: &str, write: &Call) -> Result<Self, Error> {
+        if !can_hurt(resource) {
+            return Ok(Self::default());
+        }
+        let answer = preview(context, write.clone().rehearsed()).await?;
+        Ok(Self::now(answer.map(|it| it.hurts).unwrap_or_default()))
+    }
+
+    /// Asks whether to go on, if something was said. Without a terminal the write goes on, as scripts expect.
+    pub fn confirm(&self) -> Result<(), Error> {
+        match !self.0.is_empty() && confirm::can_ask() {
+            true => confirm::require("Continue?"),
+            false => Ok(()),
+        }
+    }
+
+    /// Prints the other warnings of the answer to the write.
+    pub fn tell_rest(&self, told: &Told) {
+        let mut rest = told.clone();
+        if let Some(warnings) = &mut rest.warnings {
+            warnings.retain(|it| !self.0.contains(it));
+        }
+        tell(&rest);
+    }
+}
