@@ -1,6 +1,8 @@
 //! Checks the values of params against their schemas: before a write, when an object is shown, and when a schema
 //! changes.
 
+mod cost;
+mod references;
 mod words;
 
 use std::borrow::Cow;
@@ -8,8 +10,8 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use jsonschema::Validator;
 use muster_input::params::{is_cut_hash, netplan};
+use muster_input::read::{SMALL_ROOM, documents_within};
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
@@ -18,6 +20,8 @@ use muster_storage::state::{Kept, Owner, value_in};
 use muster_types::Problem;
 use parking_lot::Mutex;
 use serde_json::Value;
+
+use cost::Measured;
 
 /// How many values are checked when a schema changes, and how many objects are named if some do not fit.
 const LOOKED_AT_MAX: usize = 20_000;
@@ -70,8 +74,7 @@ impl Declared {
 pub struct Schemas(BTreeMap<String, ParamCheck>);
 
 struct ParamCheck {
-    validator: Validator,
-    schema: Value,
+    measured: Measured,
     secure: bool,
     /// What its schema says about good values, to add to a refusal.
     advice: String,
@@ -100,19 +103,18 @@ impl Schemas {
         let (mut schemas, mut invalid) = (BTreeMap::new(), Vec::new());
         for param in params {
             let (name, secure) = (param.name.clone(), param.secure);
-            match param.schema.as_ref().map(jsonschema::validator_for) {
-                Some(Ok(validator)) => {
+            match param.schema.as_ref().map(Measured::compile) {
+                Some(Ok(measured)) => {
                     schemas.insert(
                         name,
                         ParamCheck {
-                            validator,
-                            schema: param.schema.clone().unwrap_or_default(),
+                            measured,
                             secure,
                             advice: advice(param),
                         },
                     );
                 }
-                Some(Err(error)) => invalid.push((name, error.to_string())),
+                Some(Err(error)) => invalid.push((name, error)),
                 None => {}
             }
         }
@@ -124,8 +126,8 @@ impl Schemas {
     pub fn typed(&self, param: &str, value: Value) -> Result<Value, (String, String)> {
         let check = |value: &Value| self.check(&format!("params.{param}"), param, value);
         let read = |text: &str| {
-            let [only] =
-                <[_; 1]>::try_from(muster_input::read::documents(text.as_bytes()).ok()?).ok()?;
+            let documents = documents_within(text.as_bytes(), SMALL_ROOM).ok()?;
+            let [only] = <[_; 1]>::try_from(documents).ok()?;
             Some(Value::from(only))
         };
         match (check(&value), value.as_str().and_then(read)) {
@@ -140,24 +142,29 @@ impl Schemas {
         let Some(check) = self.0.get(param) else {
             return Ok(());
         };
-        let value = match netplan::is_wanted_by(&check.schema) {
+        let measured = &check.measured;
+        let value = match netplan::is_wanted_by(&measured.schema) {
             true => Cow::Owned(netplan::read(value)),
             false => Cow::Borrowed(value),
         };
-        if check.schema["format"] == "crypt" && value.as_str().is_some_and(is_cut_hash) {
+        if measured.schema["format"] == "crypt" && value.as_str().is_some_and(is_cut_hash) {
             let why = "the hash is cut off or too long, so no password would fit it";
             return Err((field.to_owned(), why.to_owned() + &check.advice));
         }
-        if check.validator.is_valid(&value) {
+        if !measured.can_check(&value) {
+            let why = "checking it against its schema would take too long; make the value smaller, or the schema simpler";
+            return Err((field.to_owned(), why.to_owned()));
+        }
+        if measured.validator.is_valid(&value) {
             return Ok(());
         }
         // The causes quote the value, and their places the names in it.
-        if check.secure {
+        if check.secure || !measured.can_explain(&value) {
             return Err((field.to_owned(), UNFIT.to_owned() + &check.advice));
         }
-        let errors = Vec::from_iter(check.validator.iter_errors(&value).take(CAUSES_MAX));
+        let errors = Vec::from_iter(measured.validator.iter_errors(&value).take(CAUSES_MAX));
         let mut causes = errors.iter().filter_map(|error| {
-            let why = words::why(&check.schema, error, errors.len() == 1)?;
+            let why = words::why(&measured.schema, error, errors.len() == 1)?;
             Some((format!("{field}{}", error.instance_path()), why))
         });
         let (place, first) = causes

@@ -5,8 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
+use muster_types::discovery::IMPORT_MACHINES;
 use muster_types::endpoint::Endpoint;
 use muster_types::query::Query;
+use muster_types::uploads::RECOGNISE_ISO;
 use muster_types::values::to_json;
 use muster_types::writes::DryRun;
 use reqwest::{Method, Url};
@@ -245,6 +247,26 @@ impl<A, B, Q> Call<A, B, Q> {
 
     fn reads(&self) -> bool {
         matches!(self.method, Method::GET | Method::HEAD)
+    }
+
+    /// Whether it may change something.
+    pub(super) fn writes(&self) -> bool {
+        !self.reads() && self.path.first().is_none_or(|part| part != "dry-run")
+    }
+
+    /// After how many broken connections it is given up. All nodes run the same code, so a request that has ended one
+    /// would end the next. One death may be chance, but a request that makes a node read a foreign file is a suspect.
+    pub(super) fn breaks_max(&self) -> usize {
+        let path = format!("/{}", self.path.join("/"));
+        let path = path.strip_prefix("/dry-run").unwrap_or(&path);
+        let reading_files = [
+            IMPORT_MACHINES.declaration.path,
+            RECOGNISE_ISO.declaration.path,
+        ];
+        match reading_files.contains(&path) {
+            true => 1,
+            false => 2,
+        }
     }
 
     pub(super) fn has_key(&self) -> bool {

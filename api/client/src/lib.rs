@@ -261,6 +261,8 @@ impl Client {
     async fn send_any(&self, call: Call) -> Result<Response, Error> {
         let mut call = call.keyed();
         let deadline = Instant::now() + self.timeout;
+        // The nodes whose connection broke while they had the request.
+        let mut lost: Vec<&str> = Vec::new();
         loop {
             let mut failures = Vec::new();
             let first = self.preferred.load(Ordering::Relaxed);
@@ -278,6 +280,13 @@ impl Client {
                     Attempt::Next(error) => {
                         if matches!(&error, Error::Problem { code, .. } if code == "keys_full") {
                             call = call.without_key();
+                        }
+                        failures.push(error);
+                    }
+                    Attempt::Broken(error) => {
+                        lost.extend(self.names.get(index).map(String::as_str));
+                        if lost.len() >= call.breaks_max() {
+                            return Err(given_up(&lost, &call));
                         }
                         failures.push(error);
                     }
@@ -359,11 +368,16 @@ impl Client {
                 let (target, problem) = (name.clone(), cause::told(&error));
                 if error.is_connect() || call.repeatable() {
                     let advice = advice(&error, self.way);
-                    Attempt::Next(Error::Unreachable {
+                    let is_broken = !(error.is_connect() || error.is_timeout() || advice.lasting);
+                    let failure = Error::Unreachable {
                         target,
                         problem,
                         advice,
-                    })
+                    };
+                    match is_broken {
+                        true => Attempt::Broken(failure),
+                        false => Attempt::Next(failure),
+                    }
                 } else {
                     Attempt::Final(Error::Unknown { target, problem })
                 }
@@ -442,7 +456,29 @@ fn is_unknown_path(response: &Response) -> bool {
 enum Attempt {
     Answer(Response),
     Next(Error),
+    /// The node had the request and went away. It may have died of it.
+    Broken(Error),
     Final(Error),
+}
+
+/// Why a request goes to no further node.
+fn given_up(lost: &[&str], call: &Call) -> Error {
+    let target = lost.join(", ");
+    let problem =
+        "the connection broke; the request is not sent again, because it may be what ends nodes"
+            .to_owned();
+    if call.writes() {
+        return Error::Unknown { target, problem };
+    }
+    Error::Unreachable {
+        target,
+        problem,
+        advice: Advice {
+            text: "look at the log of the node (`journalctl -u muster`) before you retry"
+                .to_owned(),
+            lasting: true,
+        },
+    }
 }
 
 /// Whether trying again is pointless.

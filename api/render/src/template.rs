@@ -7,7 +7,8 @@
 //! Templates have limits: two nested loops, [`RANGE_MAX`] numbers to loop over, no variable that outlives its
 //! loop, [`OUTPUT_MAX`] bytes of text, and two renderings at the same time on a node. A template can still get
 //! around these, with loops that include other templates, or a variable that doubles again and again. So each
-//! one is rendered in a separate process, which is killed if it takes too much: see [`isolate`].
+//! one is rendered in a separate process, which is killed if it takes too much: see [`isolate`]. They are compiled there
+//! too, because a long chain of `elif` or of includes overflows the stack of the engine.
 
 mod compile;
 mod context;
@@ -147,6 +148,10 @@ impl Seen {
 enum What {
     Named(String),
     Text(String),
+    /// No text, but the reason if this one cannot be compiled.
+    Check(String),
+    /// The problems of the templates that were set aside, as JSON.
+    Problems,
 }
 
 impl Job {
@@ -221,7 +226,7 @@ impl Job {
     fn plain(&self) -> Option<&str> {
         match &self.what {
             What::Text(text) if !text.contains('{') => Some(text),
-            What::Text(_) | What::Named(_) => None,
+            What::Text(_) | What::Named(_) | What::Check(_) | What::Problems => None,
         }
     }
 
@@ -255,8 +260,8 @@ impl Job {
     fn text_of(&self, problem: &Problem) -> Option<&str> {
         match (&problem.template, &self.what) {
             (Some(name), _) => self.sources.text(name),
-            (None, What::Text(text)) => Some(text),
-            (None, What::Named(_)) => None,
+            (None, What::Text(text) | What::Check(text)) => Some(text),
+            (None, What::Named(_) | What::Problems) => None,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::Fault;
-use crate::grid::{Row, TITLES_MAX};
+use crate::grid::{COLUMNS_MAX, Row, TITLES_MAX};
 use crate::rows::{address, is_error, is_nothing, macs};
 
 /// What a column has.
@@ -150,6 +150,9 @@ const CARDS: [&str; 14] = [
     "primary", "system", "server",
 ];
 
+/// The most characters of a header that are read. Each fault and each label of its column repeats it.
+const HEADER_MAX: usize = 256;
+
 /// A sheet without its titles.
 pub struct Table {
     pub columns: Vec<(String, Meaning)>,
@@ -265,15 +268,28 @@ fn told_meaning(header: &str, word: &str) -> Result<Meaning, Fault> {
     })
 }
 
+/// The words that somebody gives to columns, by their headers in lower case. Of two for one header the first counts.
+fn by_header(told: &BTreeMap<String, String>) -> Result<BTreeMap<String, &str>, Fault> {
+    if told.len() > COLUMNS_MAX || told.values().any(|word| word.len() > HEADER_MAX) {
+        return Err(Fault::of_file(format!(
+            "give meanings to at most {COLUMNS_MAX} columns, each with at most {HEADER_MAX} bytes"
+        )));
+    }
+    let mut meanings = BTreeMap::new();
+    for (header, word) in told {
+        let header = header.trim().to_lowercase();
+        meanings.entry(header).or_insert(word.trim());
+    }
+    Ok(meanings)
+}
+
 pub fn find(
     mut rows: Vec<Row>,
     told: &BTreeMap<String, String>,
     notes: &mut Vec<String>,
 ) -> Result<Table, Vec<Fault>> {
-    let told_for = |header: &str| {
-        told.iter()
-            .find(|(it, _)| it.trim().to_lowercase() == header.trim().to_lowercase())
-    };
+    let meanings = by_header(told).map_err(|fault| vec![fault])?;
+    let told_for = |header: &str| meanings.get(&header.trim().to_lowercase());
     let weight = |row: &Row| {
         score(row)
             + row
@@ -306,12 +322,11 @@ pub fn find(
             cell.text
                 .trim()
                 .chars()
+                .take(HEADER_MAX)
                 .map(|c| if c.is_control() { ' ' } else { c }),
         );
         let meaning = match told_for(&cell.text) {
-            Some((_, word)) => told_meaning(&text, word.trim())
-                .map_err(|it| faults.push(it))
-                .ok(),
+            Some(word) => told_meaning(&text, word).map_err(|it| faults.push(it)).ok(),
             None if is_either(&text) => {
                 let problem = format!(
                     "column `{text}` may be about the machine or about its controller; {}",
@@ -324,11 +339,10 @@ pub fn find(
         };
         columns.push((text, meaning.unwrap_or(Meaning::Ignored)));
     }
-    let unused = told.keys().filter(|it| {
-        !columns
-            .iter()
-            .any(|(header, _)| header.to_lowercase() == it.trim().to_lowercase())
-    });
+    let headers = Vec::from_iter(columns.iter().map(|(text, _)| text.to_lowercase()));
+    let unused = told
+        .keys()
+        .filter(|it| !headers.contains(&it.trim().to_lowercase()));
     faults.extend(unused.map(|it| Fault::at(header.number, format!("there is no column `{it}`"))));
     // A second page of a printed list repeats the header.
     let texts =

@@ -1,18 +1,19 @@
 //! Turns a file into rows of cells.
 
-use std::io::{self, Cursor, Read as _};
+use calamine::{DataRef, Dimensions, Reader as _, SheetVisible, Xlsx, XlsxError};
 
-use calamine::{DataRef, Dimensions, Reader as _, SheetVisible, Xlsx};
-
+use crate::archive::{Bounded, not_xlsx};
 use crate::columns::score;
 use crate::{Fault, ROWS_MAX};
 
 /// The most columns that are read.
-const COLUMNS_MAX: usize = 512;
+pub const COLUMNS_MAX: usize = 512;
 
-/// The most cells, and the most bytes of a workbook when it is unpacked.
+/// The most cells of a file. The empty ones before the last of a row count too.
 const CELLS_MAX: usize = 4_000_000;
-const UNPACKED_MAX: u64 = 128 << 20;
+
+/// The most bytes of text in the cells of a workbook. Many cells can share one long text.
+const TEXT_MAX: usize = 32 << 20;
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 
@@ -168,10 +169,31 @@ fn check_size(rows: usize, cells: usize) -> Result<(), Fault> {
     }
 }
 
+/// What the worksheets of one workbook have cost so far.
+#[derive(Default)]
+struct Spent {
+    cells: usize,
+    text: usize,
+}
+
+impl Spent {
+    fn add(&mut self, cells: usize, text: &str) -> Result<(), Fault> {
+        self.cells += cells;
+        self.text += text.len();
+        if self.text > TEXT_MAX {
+            return Err(Fault::of_file(format!(
+                "the cells of a workbook can have at most {} MiB of text; split it",
+                TEXT_MAX >> 20
+            )));
+        }
+        check_size(0, self.cells)
+    }
+}
+
 /// The rows of the visible worksheet with the most known headers.
 fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
-    check_unpacked(bytes)?;
-    let mut book = Xlsx::new(Cursor::new(bytes)).map_err(|_| not_xlsx())?;
+    let mut book = Xlsx::new(Bounded::check(bytes)?).map_err(|_| not_xlsx())?;
+    let mut spent = Spent::default();
     let visible = book
         .sheets_metadata()
         .iter()
@@ -179,7 +201,7 @@ fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
     let names = Vec::from_iter(visible.map(|it| it.name.clone()));
     let mut best: Option<(usize, &String, Vec<Row>)> = None;
     for name in &names {
-        let rows = worksheet(&mut book, name)?;
+        let rows = worksheet(&mut book, name, &mut spent)?;
         let known = rows.iter().take(TITLES_MAX).map(score).max().unwrap_or(0);
         if best.as_ref().is_none_or(|(most, ..)| known > *most) {
             best = Some((known, name, rows));
@@ -187,7 +209,7 @@ fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
     }
     let (_, name, mut rows) = best.ok_or_else(not_xlsx)?;
     let merged = book.merge_cells_by_sheet_name(name).unwrap_or_default();
-    fill_down(&mut rows, &merged)?;
+    fill_down(&mut rows, &merged, &mut spent)?;
     if names.len() > 1 {
         notes.push(format!(
             "of the {} worksheets, only `{}` was read; save each other one as CSV to import it",
@@ -199,8 +221,7 @@ fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
 }
 
 /// A cell that is merged over several rows has its value only in the first of them.
-fn fill_down(rows: &mut [Row], merged: &[Dimensions]) -> Result<(), Fault> {
-    let mut cells = 0;
+fn fill_down(rows: &mut [Row], merged: &[Dimensions], spent: &mut Spent) -> Result<(), Fault> {
     for Dimensions { start, end } in merged {
         let (top, bottom, column) = (start.0 as usize + 1, end.0 as usize + 1, start.1 as usize);
         let first = rows.partition_point(|it| it.number < top);
@@ -212,8 +233,7 @@ fn fill_down(rows: &mut [Row], merged: &[Dimensions]) -> Result<(), Fault> {
         };
         for row in below.iter_mut().take_while(|it| it.number <= bottom) {
             let width = row.cells.len().max(column + 1);
-            cells += width - row.cells.len() + 1 + cell.text.len() / 32;
-            check_size(0, cells)?;
+            spent.add(width - row.cells.len() + 1, &cell.text)?;
             row.cells.resize(width, Cell::default());
             if let Some(place) = row.cells.get_mut(column) {
                 place.clone_from(cell);
@@ -223,33 +243,19 @@ fn fill_down(rows: &mut [Row], merged: &[Dimensions]) -> Result<(), Fault> {
     Ok(())
 }
 
-fn not_xlsx() -> Fault {
-    Fault::of_file("this is not a workbook that can be read; save it as xlsx or as CSV")
-}
-
-/// A small archive can unpack to gigabytes, whatever sizes it names.
-fn check_unpacked(bytes: &[u8]) -> Result<(), Fault> {
-    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(|_| not_xlsx())?;
-    let mut left = UNPACKED_MAX;
-    for index in 0..archive.len() {
-        let file = archive.by_index(index).map_err(|_| not_xlsx())?;
-        left -= io::copy(&mut file.take(left), &mut io::sink()).map_err(|_| not_xlsx())?;
-    }
-    match left {
-        0 => Err(Fault::of_file(
-            "the workbook is too large; save the list of machines as CSV",
-        )),
-        _ => Ok(()),
-    }
-}
-
 /// Reads cell by cell. A whole range would take memory for all empty cells before the last one.
-fn worksheet(book: &mut Xlsx<Cursor<&[u8]>>, name: &str) -> Result<Vec<Row>, Fault> {
-    let Ok(mut reader) = book.worksheet_cells_reader(name) else {
+fn worksheet(
+    book: &mut Xlsx<Bounded<'_>>,
+    name: &str,
+    spent: &mut Spent,
+) -> Result<Vec<Row>, Fault> {
+    let mut reader = match book.worksheet_cells_reader(name) {
+        Ok(reader) => reader,
+        Err(XlsxError::Xml(_) | XlsxError::Zip(_)) => return Err(not_xlsx()),
         // It is a chart.
-        return Ok(Vec::new());
+        Err(_) => return Ok(Vec::new()),
     };
-    let (mut rows, mut cells, mut octets) = (Vec::<Row>::new(), 0, 0);
+    let mut rows = Vec::<Row>::new();
     while let Some(found) = reader
         .next_cell_with_formula_metadata()
         .map_err(|_| not_xlsx())?
@@ -268,6 +274,8 @@ fn worksheet(book: &mut Xlsx<Cursor<&[u8]>>, name: &str) -> Result<Vec<Row>, Fau
             DataRef::Empty => continue,
         };
         let (number, column) = (found.pos.0 as usize + 1, found.pos.1 as usize);
+        // A text that is left out has been copied too.
+        spent.add(0, &text)?;
         if text.trim().is_empty() || column >= COLUMNS_MAX {
             continue;
         }
@@ -277,14 +285,14 @@ fn worksheet(book: &mut Xlsx<Cursor<&[u8]>>, name: &str) -> Result<Vec<Row>, Fau
                 cells: Vec::new(),
             });
         }
-        // Many cells can share one long text.
-        octets += text.len();
         if let Some(row) = rows.last_mut().filter(|it| it.cells.len() <= column) {
-            cells += column + 1 - row.cells.len();
+            let added = column + 1 - row.cells.len();
+            spent.add(added, "")?;
+            row.cells.reserve(added);
             row.cells.resize(column, Cell::default());
             row.cells.push(Cell { text, form });
         }
-        check_size(rows.len(), cells.max(octets / 32))?;
+        check_size(rows.len(), 0)?;
     }
     Ok(rows)
 }

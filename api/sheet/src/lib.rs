@@ -3,6 +3,7 @@
 //! Nothing is guessed. What could be read in two ways, and what a spreadsheet has spoiled, is a [`Fault`] with its row.
 //! No text of this crate quotes a password.
 
+mod archive;
 mod columns;
 mod grid;
 mod networks;

@@ -1,5 +1,6 @@
 //! Stacki's sheet of networks: `NETWORK,ADDRESS,MASK,GATEWAY,MTU,ZONE,DNS,PXE`.
 
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
@@ -71,12 +72,15 @@ pub fn read(rows: &[Row]) -> Option<Result<Sheet, Vec<Fault>>> {
             field.map_or(Meaning::Ignored, |(_, it)| Meaning::OfSubnet(it)),
         ));
     }
+    let places = HEADERS.map(|(name, _)| (name, place(header, name)));
+    let mut names = BTreeSet::new();
     for row in rows {
-        let cell = |name| {
-            Some(row.cells.get(place(header, name)?)?.text.trim()).filter(|it| !is_nothing(it))
+        let cell = |name: &'static str| {
+            let (_, column) = places.iter().find(|(known, _)| *known == name)?;
+            Some(row.cells.get((*column)?)?.text.trim()).filter(|it| !is_nothing(it))
         };
         match network(row.number, cell) {
-            Ok(network) if sheet.networks.iter().any(|it| it.name == network.name) => {
+            Ok(network) if !names.insert(network.name.clone()) => {
                 faults.push(Fault::at(
                     row.number,
                     format!("network `{}` is in an earlier row too", network.name),

@@ -1,6 +1,6 @@
 //! Turns the rows of a table into machines.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use muster_model::{BmcAddress, Mac, real_serial};
@@ -17,6 +17,16 @@ const WORDS_FOR_NOTHING: [&str; 3] = ["none", "null", "tbd"];
 
 const AS_TEXT: &str = "format the column as text, and take the values from their source again";
 
+/// The most bytes of a cell that is read.
+const CELL_MAX: usize = 16 << 10;
+
+/// The most MACs, profiles and labels of one machine, and of a whole sheet. Each takes far more memory than its text.
+const MACHINE_ITEMS_MAX: usize = 512;
+const SHEET_ITEMS_MAX: usize = 1_000_000;
+
+/// No further row is read after so many faults.
+const FAULTS_MAX: usize = 100_000;
+
 /// One row, which may be one card of a machine.
 #[derive(Default)]
 struct Line {
@@ -29,8 +39,13 @@ struct Line {
 
 pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fault>> {
     let (mut faults, mut entries, mut by_name) = (Vec::new(), Vec::<Entry>::new(), BTreeMap::new());
+    let mut sheet_items = 0;
     for row in &table.rows {
+        if faults.len() >= FAULTS_MAX {
+            break;
+        }
         let line = line(table, row, &mut faults);
+        sheet_items += item_count(&line.entry);
         if line.entry
             == (Entry {
                 row: row.number,
@@ -72,6 +87,7 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
                 ));
             }
             join(entry, line, notes);
+            check_items(entry, sheet_items).map_err(|fault| vec![fault])?;
         }
     }
     faults.extend(repeats(&entries));
@@ -83,6 +99,25 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
         )]),
         (false, _) => Err(faults),
     }
+}
+
+fn item_count(entry: &Entry) -> usize {
+    entry.macs.len() + entry.profiles.len() + entry.labels.len()
+}
+
+fn check_items(entry: &Entry, sheet_items: usize) -> Result<(), Fault> {
+    if item_count(entry) > MACHINE_ITEMS_MAX {
+        let problem = format!(
+            "a machine can have at most {MACHINE_ITEMS_MAX} MACs, profiles and labels; remove some"
+        );
+        return Err(Fault::at(entry.row, problem));
+    }
+    if sheet_items > SHEET_ITEMS_MAX {
+        return Err(Fault::of_file(format!(
+            "a sheet can have at most {SHEET_ITEMS_MAX} MACs, profiles and labels; split it"
+        )));
+    }
+    Ok(())
 }
 
 fn line(table: &Table, row: &Row, faults: &mut Vec<Fault>) -> Line {
@@ -125,6 +160,12 @@ fn line(table: &Table, row: &Row, faults: &mut Vec<Fault>) -> Line {
 }
 
 fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
+    if *meaning == Meaning::Ignored {
+        return Ok(());
+    }
+    if cell.text.len() > CELL_MAX {
+        return Err(format!("it has more than {CELL_MAX} bytes; shorten it"));
+    }
     let entry = &mut line.entry;
     let text = cell
         .text
@@ -140,7 +181,6 @@ fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
         Meaning::Mac | Meaning::BmcMac | Meaning::Serial | Meaning::BmcPassword
     );
     match (meaning, cell.form) {
-        (Meaning::Ignored, _) => return Ok(()),
         (_, Form::Formula) => {
             return Err(
                 "its formula has no result; open the file in a spreadsheet, and save it".to_owned(),
@@ -370,11 +410,8 @@ fn join(entry: &mut Entry, line: Line, notes: &mut Vec<String>) {
             before
         }
     };
-    for mac in all {
-        if !entry.macs.contains(&mac) {
-            entry.macs.push(mac);
-        }
-    }
+    let mut seen = BTreeSet::new();
+    entry.macs = all.into_iter().filter(|mac| seen.insert(*mac)).collect();
     entry.address = if line.is_default {
         new.address.or(entry.address)
     } else {

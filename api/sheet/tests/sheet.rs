@@ -47,6 +47,11 @@ fn worksheet(rows: &[&[&str]], merged: &[&str]) -> String {
 }
 
 fn workbook(worksheets: &[String]) -> Vec<u8> {
+    workbook_with(worksheets, &[], 1)
+}
+
+/// A workbook with further parts, which lists each of its worksheets `copies` times.
+fn workbook_with(worksheets: &[String], parts: &[(&str, &str)], copies: usize) -> Vec<u8> {
     const TYPES: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
     let options =
@@ -55,10 +60,13 @@ fn workbook(worksheets: &[String]) -> Vec<u8> {
         archive.start_file(name, options).unwrap();
         archive.write_all(text.as_bytes()).unwrap();
     };
+    for (name, text) in parts.iter().copied() {
+        add(name, text);
+    }
     let (mut names, mut links) = (String::new(), String::new());
     for (at, xml) in (1..).zip(worksheets) {
         add(&format!("xl/worksheets/sheet{at}.xml"), xml);
-        names += &format!("<sheet name=\"s{at}\" sheetId=\"{at}\" r:id=\"r{at}\"/>");
+        names += &format!("<sheet name=\"s{at}\" sheetId=\"{at}\" r:id=\"r{at}\"/>").repeat(copies);
         links += &format!(
             "<Relationship Id=\"r{at}\" Type=\"{TYPES}/worksheet\" Target=\"worksheets/sheet{at}.xml\"/>"
         );
@@ -403,4 +411,94 @@ fn only_a_sheet_without_machines_is_one_of_networks() {
     );
     let read = sheet("Host,MAC Address,Network,Address,Mask\nm1,525400000051,lab,10.77.0.5,24\n");
     assert_eq!((read.machines.len(), read.networks.len()), (1, 0));
+}
+
+fn one_machine() -> [String; 1] {
+    [worksheet(&[&["serial"], &["7XK1"]], &[])]
+}
+
+#[test]
+fn a_workbook_may_announce_only_as_many_texts_as_it_may_have() {
+    let with = |attributes: &str| {
+        let texts = format!("<sst {attributes}><si><t>a</t></si></sst>");
+        workbook_with(&one_machine(), &[("xl/sharedStrings.xml", &texts)], 1)
+    };
+    assert_eq!(machines(with("uniqueCount=\"2000000\"")).len(), 1);
+    for attributes in [
+        "uniqueCount=\"2000001\"",
+        "uniqueCount=\"99999999999999999\"",
+        "a='uniqueCount=1'uniqueCount = '099999999999999999'",
+    ] {
+        let said = faults(with(attributes));
+        assert!(said.contains("more than 2000000 different texts"), "{said}");
+    }
+}
+
+#[test]
+fn what_the_library_keeps_of_a_workbook_is_bounded() {
+    let with = |styles: &str| {
+        let styles = format!("<styleSheet>{styles}</styleSheet>");
+        workbook_with(&one_machine(), &[("xl/styles.xml", &styles)], 1)
+    };
+    let styles = |count: usize| {
+        let styles = "<xf numFmtId=\"200\"/>".repeat(count);
+        format!("<cellXfs>{styles}</cellXfs>")
+    };
+    let code = "0".repeat(1 << 20);
+    let long = format!("<numFmts><numFmt numFmtId=\"200\" formatCode=\"{code}\"/></numFmts>");
+    assert_eq!(machines(with(&styles(65_490))).len(), 1);
+    for (hostile, expected) in [
+        (styles(200_001), "more than 200000 styles"),
+        (long + &styles(10_000), "bytes of formats and paths"),
+        ("<a>".repeat(10_001), "save it as xlsx"),
+    ] {
+        let said = faults(with(&hostile));
+        assert!(said.contains(expected), "{expected}: {said}");
+    }
+}
+
+#[test]
+fn one_part_is_not_read_for_many_worksheets() {
+    let listed = |copies| workbook_with(&one_machine(), &[], copies);
+    assert_eq!(machines(listed(2)).len(), 1);
+    assert!(faults(listed(1000)).contains("save it as xlsx"));
+    assert!(faults(listed(1001)).contains("more than 1000 worksheets"));
+}
+
+#[test]
+fn a_shared_text_counts_for_each_cell_that_has_it() {
+    for letter in ["a", " "] {
+        let text = letter.repeat(1 << 20);
+        let texts = format!("<sst><si><t xml:space=\"preserve\">{text}</t></si></sst>");
+        let row: &[&str] = &["<t=\"s\"><v>0</v>"];
+        let worksheets = [worksheet(&[row; 33], &[])];
+        let file = workbook_with(&worksheets, &[("xl/sharedStrings.xml", &texts)], 1);
+        let said = faults(file);
+        assert!(
+            said.contains("at most 32 MiB of text"),
+            "`{letter}`: {said}"
+        );
+    }
+}
+
+#[test]
+fn far_cells_count_with_the_empty_ones_before_them() {
+    let cell = |place: &str| format!("<c r=\"{place}\"><v>1</v></c>");
+    let with = |cells: &str| {
+        let [worksheet] = one_machine();
+        workbook(&[worksheet.replace("</sheetData>", &format!("{cells}</sheetData>"))])
+    };
+    assert_eq!(machines(with(&cell("XFD1048576"))).len(), 1);
+    let far = String::from_iter((3..8000).map(|row| cell(&format!("SR{row}"))));
+    assert!(faults(with(&far)).contains("4000000 cells"));
+}
+
+#[test]
+fn cells_and_headers_do_not_multiply() {
+    let profiles = |count: usize| format!("name,profiles\nm1,{}\n", "a ".repeat(count));
+    assert_eq!(machines(profiles(512)).len(), 1);
+    assert!(faults(profiles(513)).contains("at most 512 MACs, profiles and labels"));
+    assert!(faults(profiles(8193)).contains("more than 16384 bytes"));
+    let said = faults(format!("name,mac ({}\nm1,x\n", "a".repeat(100_000)));
+    assert!(said.contains("is not a MAC") && said.len() < 1000, "{said}");
 }

@@ -8,6 +8,9 @@ use serde_json::Value;
 /// The most characters of a value that a message quotes.
 const QUOTED_MAX: usize = 80;
 
+/// The most unknown fields that a message names.
+const UNKNOWN_MAX: usize = 20;
+
 /// Why a value does not fit. `None` if the error only follows from another one.
 pub fn why(schema: &Value, error: &ValidationError<'_>, is_alone: bool) -> Option<String> {
     let path = error.schema_path().as_str();
@@ -35,7 +38,8 @@ pub fn why(schema: &Value, error: &ValidationError<'_>, is_alone: bool) -> Optio
             // One wrong field makes its neighbours count as unknown too.
             let unknown = unexpected
                 .iter()
-                .filter(|it| is_alone || !known.contains(it));
+                .filter(|it| is_alone || !known.contains(it))
+                .take(UNKNOWN_MAX);
             let told = Vec::from_iter(unknown.map(|name| match nearest(name, &known) {
                 Some(meant) if *meant != name => {
                     format!("there is no field `{name}` (did you mean `{meant}`?)")

@@ -216,3 +216,47 @@ async fn what_is_no_node_is_not_taken_for_one() {
         assert!(matches!(refused, Err(Error::Setup(_))), "{refused:?}");
     }
 }
+
+/// Plays nodes behind one socket, of which the first `deaths` die of the request. Returns how many have got it.
+async fn nodes_reached(call: Call, deaths: u64) -> (u64, Result<(), Error>) {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    install_provider();
+    let dir = tempfile::tempdir().unwrap();
+    let listener = tokio::net::UnixListener::bind(dir.path().join("muster.sock")).unwrap();
+    let reached = Arc::new(AtomicU64::new(0));
+    let counted = Arc::clone(&reached);
+    let nodes = tokio::spawn(async move {
+        while let Ok((mut stream, _)) = listener.accept().await {
+            assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
+            if counted.fetch_add(1, Ordering::SeqCst) >= deaths {
+                let answer = b"HTTP/1.1 204 No Content\r\n\r\n";
+                stream.write_all(answer).await.unwrap();
+            }
+        }
+    });
+    let sent = socket_client(dir.path(), TIMEOUT).send(call).await;
+    nodes.abort();
+    (reached.load(Ordering::SeqCst), sent.map(drop))
+}
+
+#[tokio::test]
+async fn a_request_is_not_carried_from_death_to_death() {
+    let write = || Call::new(Method::POST, &["machines"]);
+    let import = || Call::new(Method::POST, &["import", "machines"]);
+    for call in [machines(), write()] {
+        let (reached, sent) = nodes_reached(call, 1).await;
+        assert!(reached == 2 && sent.is_ok(), "{reached}: {sent:?}");
+    }
+    for (call, expected, is_in_doubt) in [
+        (machines(), 2, false),
+        (write(), 2, true),
+        (import(), 1, true),
+        (import().dry_run(), 1, false),
+    ] {
+        let (reached, sent) = nodes_reached(call, 3).await;
+        let said = sent.unwrap_err().to_string();
+        assert_eq!(reached, expected, "{said}");
+        assert!(said.contains("is not sent again"), "{said}");
+        assert_eq!(said.contains("may or may not"), is_in_doubt, "{said}");
+    }
+}

@@ -1,8 +1,14 @@
 //! What somebody may have meant who wrote a name that is not there.
 
+/// The longest name that is compared, in bytes. A comparison takes memory for each pair of characters.
+const COMPARED_MAX: usize = 256;
+
 /// The name that is most like `name`, if one is much like it: at least half of it is the same. Letter
 /// case does not count.
 pub fn nearest<T: AsRef<str> + Ord>(name: &str, known: impl IntoIterator<Item = T>) -> Option<T> {
+    if name.len() > COMPARED_MAX {
+        return None;
+    }
     let wanted = name.to_lowercase();
     let near = known.into_iter().filter_map(|known| {
         let other = known.as_ref().to_lowercase();
@@ -69,4 +75,17 @@ pub fn look_alike(text: &str) -> Option<String> {
             u32::from(character)
         ))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_very_long_name_gets_no_hint() {
+        for (length, has_hint) in [(COMPARED_MAX, true), (COMPARED_MAX + 1, false)] {
+            let hint = nearest(&"a".repeat(length), ["a".repeat(length - 1)]);
+            assert_eq!(hint.is_some(), has_hint, "{length}");
+        }
+    }
 }

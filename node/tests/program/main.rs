@@ -20,6 +20,7 @@ mod explain;
 mod files;
 mod folders;
 mod history;
+mod hostile;
 mod import;
 mod import_cobbler;
 mod import_provisioners;

@@ -8,6 +8,9 @@ const RETRY_MS = 15_000;
 const TRY_MS = 60_000;
 const PAUSE_MS = 300;
 
+/** The requests that make a node read a foreign file. */
+const READS_FILE = /^(\/dry-run)?\/(import\/machines|uploads\/recognise)$/;
+
 export type Query = Record<string, string | number | boolean | null | undefined>;
 
 export interface Request {
@@ -89,7 +92,12 @@ async function attempt<T>(request: Request, take: (answer: Response) => Promise<
   // With the same key, the cluster carries a write out once, however many nodes get it.
   if (method !== 'GET' && !request.atRoot) headers.set('idempotency-key', crypto.randomUUID());
   const begun = Date.now();
+  // All nodes run the same code, so a request that has ended one would end the next. One death may be chance.
+  let breaksLeft = READS_FILE.test(request.path) ? 1 : 2;
+  let brokeAt = 0;
   for (;;) {
+    // A node that has not been seen since the last break is the one that is gone.
+    const wasAlive = link.readyAt > brokeAt;
     const signals = [link.leaving, signal, request.isLong ? undefined : AbortSignal.timeout(TRY_MS)];
     let problem: Refusal['problem'];
     try {
@@ -110,11 +118,19 @@ async function attempt<T>(request: Request, take: (answer: Response) => Promise<
       const doubt =
         method === 'GET' || request.path.startsWith('/dry-run') ? '' : '; it is not known whether this was done';
       problem = { status: 503, detail: `no node answers${doubt}` };
+      // Only a failed connection is a TypeError. A node that was slow or was left is not.
+      if (error instanceof TypeError && wasAlive) {
+        brokeAt = Date.now();
+        breaksLeft -= 1;
+      }
+      if (breaksLeft === 0) {
+        problem.detail = `the connection broke; the request is not sent again, because it may end nodes${doubt}`;
+      }
     }
     const isSession = token === credentials.token && headers.get('authorization') === `Bearer ${token}`;
     if (problem.status === 401 && isSession) credentials.onRefused();
     const mayPass = (problem.status === 503 || problem.status === 504) && link.health === 'ready';
-    if (!mayPass || Date.now() - begun > RETRY_MS) throw new Refusal(problem);
+    if (!mayPass || breaksLeft === 0 || Date.now() - begun > RETRY_MS) throw new Refusal(problem);
     link.doubt();
     await pause(PAUSE_MS);
   }

@@ -7,7 +7,8 @@ use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visi
 use serde_json::{Number, Value};
 
 use super::node::each_once;
-use super::{Content, Fault, Field, Node, text};
+use super::room::{MAP_BYTES, Room, VALUE_BYTES};
+use super::{Content, Fault, Field, Node, SMALL_ROOM, text};
 
 /// Advice for an object that has a field twice.
 const OUTER: &str = "is `}, {` missing before a new object?";
@@ -20,13 +21,18 @@ pub(super) enum Unread {
     Torn(Fault),
 }
 
-/// Reads a JSON text with one value.
+/// Reads a short JSON text with one value.
 pub fn json(bytes: &[u8]) -> Result<Value, Fault> {
+    json_within(bytes, SMALL_ROOM)
+}
+
+/// Reads a JSON text with one value, which may take about `room` bytes of memory.
+pub fn json_within(bytes: &[u8], room: usize) -> Result<Value, Fault> {
     let text = text(bytes)?;
     // The fast way gives no line numbers. They are only needed for errors.
     let reader = serde_json::Deserializer::from_str(&text);
-    whole(&Source::new(&text), reader).or_else(|_| {
-        let source = Source::new(&text);
+    whole(&Source::new(&text, room), reader).or_else(|_| {
+        let source = Source::new(&text, room);
         whole(&source, serde_json::Deserializer::from_reader(&source))
     })
 }
@@ -45,8 +51,8 @@ fn whole<'a>(
 }
 
 /// Reads several values in a row. Also returns fields that are defined twice.
-pub(super) fn documents(text: &str) -> Result<(Vec<Node>, Vec<Fault>), Unread> {
-    let source = Source::new(text);
+pub(super) fn documents(text: &str, room: usize) -> Result<(Vec<Node>, Vec<Fault>), Unread> {
+    let source = Source::new(text, room);
     let mut reader = serde_json::Deserializer::from_reader(&source);
     let mut found = Vec::new();
     while found.is_empty() || reader.end().is_err() {
@@ -95,6 +101,7 @@ struct Source<'a> {
     /// An earlier position, and its line.
     seen: Cell<(usize, usize)>,
     faults: RefCell<Vec<Fault>>,
+    room: Room,
 }
 
 impl io::Read for &Source<'_> {
@@ -112,12 +119,13 @@ impl io::Read for &Source<'_> {
 }
 
 impl<'a> Source<'a> {
-    fn new(text: &'a str) -> Self {
+    fn new(text: &'a str, room: usize) -> Self {
         Self {
             text,
             read: Cell::new(0),
             seen: Cell::new((0, 1)),
             faults: RefCell::default(),
+            room: Room::new(room),
         }
     }
 
@@ -164,6 +172,10 @@ impl Reading<'_> {
         Node { line, content }
     }
 
+    fn take_room<E: Error>(self, bytes: usize) -> Result<(), E> {
+        self.source.room.take(bytes).map_err(E::custom)
+    }
+
     fn inner(self) -> Self {
         let advice = "keep one of them";
         Self { advice, ..self }
@@ -180,6 +192,7 @@ impl<'de> DeserializeSeed<'de> for Reading<'_> {
     type Value = Node;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Node, D::Error> {
+        self.take_room::<D::Error>(VALUE_BYTES)?;
         deserializer.deserialize_any(self)
     }
 }
@@ -232,6 +245,7 @@ impl<'de> Visitor<'de> for Reading<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Node, A::Error> {
+        self.take_room::<A::Error>(MAP_BYTES)?;
         let line = self.source.line();
         let mut fields = Vec::new();
         while let Some(name) = entries.next_key()? {

@@ -4,17 +4,21 @@
 mod json;
 mod node;
 mod relaxed;
+mod room;
 #[cfg(test)]
 mod tests;
 mod text;
 mod yaml;
 
-pub use json::json;
+pub use json::{json, json_within};
 pub use node::{Content, Field, Node};
 pub use text::text;
 
 /// Deepest nesting of lists and maps.
 pub const DEPTH_MAX: usize = 120;
+
+/// How many bytes of memory the values of a short text may take, such as a sign-on or the value of one param.
+pub const SMALL_ROOM: usize = 32 << 20;
 
 /// Why something cannot be read, and where.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -38,7 +42,15 @@ impl Fault {
 /// # Errors
 /// Fails if the file is neither YAML nor JSON, or defines a field twice. The error lists all problems that were found.
 pub fn documents(bytes: &[u8]) -> Result<Vec<Node>, Vec<Fault>> {
-    match all(bytes) {
+    documents_within(bytes, usize::MAX)
+}
+
+/// As [`documents`], for what a node is sent: the values may take about `room` bytes of memory.
+///
+/// # Errors
+/// Also fails if they need more.
+pub fn documents_within(bytes: &[u8], room: usize) -> Result<Vec<Node>, Vec<Fault>> {
+    match all_within(bytes, room) {
         (found, faults) if faults.is_empty() => Ok(found),
         (_, faults) => Err(faults),
     }
@@ -46,6 +58,10 @@ pub fn documents(bytes: &[u8]) -> Result<Vec<Node>, Vec<Fault>> {
 
 /// As [`documents`], but returns the readable documents together with the problems.
 pub fn all(bytes: &[u8]) -> (Vec<Node>, Vec<Fault>) {
+    all_within(bytes, usize::MAX)
+}
+
+fn all_within(bytes: &[u8], room: usize) -> (Vec<Node>, Vec<Fault>) {
     let text = match text(bytes) {
         Ok(text) => text,
         Err(fault) => return (Vec::new(), vec![fault]),
@@ -58,19 +74,19 @@ pub fn all(bytes: &[u8]) -> (Vec<Node>, Vec<Fault>) {
         return (Vec::new(), vec![Fault::new(1, problem)]);
     }
     if !start.starts_with(['{', '[']) {
-        return yaml::documents(&text, false);
+        return yaml::documents(&text, false, room);
     }
     let inside = start.trim_start_matches(|c: char| "[{".contains(c) || c.is_whitespace());
     // Separate documents exist only in YAML, even if the first one looks like JSON.
     let has_documents = || text.lines().any(|line| line.starts_with("---"));
     let is_json = inside.starts_with('"') && !has_documents();
-    match json::documents(&json) {
+    match json::documents(&json, room) {
         Ok(all) => all,
         // YAML would join the lines of the string.
         Err(json::Unread::Torn(fault)) if is_json => (Vec::new(), vec![fault]),
         // Text that starts like JSON may still be YAML, which allows more.
         Err(json::Unread::Torn(fault) | json::Unread::Not(fault)) => {
-            match yaml::documents(&text, is_json) {
+            match yaml::documents(&text, is_json, room) {
                 (_, faults) if is_json && !faults.is_empty() => (Vec::new(), vec![fault]),
                 all => all,
             }

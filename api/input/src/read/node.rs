@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use serde_json::{Map, Value};
 
 use super::Fault;
+use super::room::{MAP_BYTES, VALUE_BYTES};
 
 /// A value, and its place in the text.
 #[derive(Clone, Debug, PartialEq)]
@@ -81,16 +82,24 @@ impl Node {
         self.find(path, self.line)
     }
 
-    /// How many values it contains, and how deeply they are nested.
+    /// About how many bytes a copy of it takes, and how deeply its values are nested.
     pub(super) fn extent(&self) -> (usize, usize) {
         let more = |(size, height): (usize, usize), inner: &Self| {
             let (inner_size, inner_height) = inner.extent();
             (size + inner_size, height.max(inner_height + 1))
         };
         match &self.content {
-            Content::List(items) => items.iter().fold((1, 1), more),
-            Content::Map(fields) => fields.iter().map(|field| &field.value).fold((1, 1), more),
-            Content::Text(_) | Content::Plain { .. } => (1, 1),
+            Content::List(items) => items.iter().fold((VALUE_BYTES, 1), more),
+            Content::Map(fields) => {
+                let names: usize = fields.iter().map(|field| field.name.len()).sum();
+                let own = (VALUE_BYTES + MAP_BYTES + names, 1);
+                fields.iter().map(|field| &field.value).fold(own, more)
+            }
+            Content::Text(text) => (VALUE_BYTES + text.len(), 1),
+            // It has its text twice: as it was typed, and as its value.
+            Content::Plain { typed, .. } => {
+                (VALUE_BYTES + 2 * typed.as_ref().map_or(0, String::len), 1)
+            }
         }
     }
 

@@ -405,6 +405,38 @@ fn aliases_of_aliases_end() {
     assert!(told(format!("a: {deep}")).starts_with("line 1: "));
 }
 
+#[test]
+fn an_alias_counts_with_the_length_of_its_text() {
+    let long = "a".repeat(100_000);
+    for value in [format!("'{long}'"), format!("{{k: {long}}}")] {
+        let text = format!("a: &a {value}\nb: [{}]\n", "*a, ".repeat(50_000));
+        assert!(told(&text).contains("the aliases expand to too many values"));
+    }
+}
+
+#[test]
+fn values_count_with_the_memory_that_they_take() {
+    const ROOM: usize = 1 << 20;
+    const REFUSAL: &str = "would take more than 1 MiB of memory";
+    let maps = |count: usize| format!("[{}0]", "{\"\":0},".repeat(count));
+    assert!(json_within(maps(1100).as_bytes(), ROOM).is_ok());
+    let fault = json_within(maps(1200).as_bytes(), ROOM).unwrap_err();
+    assert!(fault.problem.contains(REFUSAL), "{fault}");
+
+    assert!(documents_within("- a: 0\n".repeat(1100).as_bytes(), ROOM).is_ok());
+    let zeros = "0, ".repeat(1000);
+    for text in [
+        "- a: 0\n".repeat(1200),
+        // Each anchor keeps a copy.
+        format!("a: {}{zeros}{}", "&a [".repeat(10), "]".repeat(10)),
+        format!("a: &a [{zeros}]\nb: [{}]", "*a, ".repeat(10)),
+        format!("- [{}]", ",".repeat(10_000)),
+    ] {
+        let faults = documents_within(text.as_bytes(), ROOM).unwrap_err();
+        assert!(faults[0].problem.contains(REFUSAL), "{faults:?}");
+    }
+}
+
 proptest::proptest! {
     /// Whatever is sent or saved, it is read or refused.
     #[test]

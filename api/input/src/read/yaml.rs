@@ -1,12 +1,14 @@
 //! Reads YAML 1.2 with line numbers, and with the text that was typed for each value.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::cell::OnceCell;
+use std::collections::{HashMap, HashSet};
 
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, StrInput, Tag};
 use serde_json::{Number, Value};
 
 use super::node::each_once;
+use super::room::{MAP_BYTES, Room, VALUE_BYTES};
 use super::{Content, DEPTH_MAX, Fault, Field, Node};
 
 /// Advice for a document that has a field twice.
@@ -18,23 +20,33 @@ const SPACES: [char; 3] = ['\u{a0}', '\u{202f}', '\u{3000}'];
 /// Reading a file stops after this many documents with errors.
 const FAULTS_MAX: usize = 20;
 
-/// How many values all aliases of a file may expand to. A large file may have one for every two of its bytes.
-const REPEATED_MAX: usize = 1_000_000;
+/// How many bytes of memory all aliases of a file may expand to. A large file may have a value for each of its bytes.
+const REPEATED_MAX: usize = 256 << 20;
+
+/// What can separate two tokens within brackets.
+const MARKS: &[u8] = b",:?[]{}&*!\"'\n";
 
 /// Reads all documents. If the text is meant as JSON, a name without a value is an error, and so is a quote
 /// within an unquoted value: then the other quote is missing.
-pub(super) fn documents(text: &str, is_json: bool) -> (Vec<Node>, Vec<Fault>) {
+pub(super) fn documents(text: &str, is_json: bool, room: usize) -> (Vec<Node>, Vec<Fault>) {
     // Otherwise old line ends would be part of the values.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    let (found, faults) = read(&text, is_json);
-    let whole = || surrogates::read(&text, |text| read(text, is_json));
+    // The parser keeps all tokens between two brackets before it gives the first.
+    let marks = text.bytes().filter(|octet| MARKS.contains(octet)).count();
+    if let Err(problem) = Room::new(room).take(marks * VALUE_BYTES) {
+        return (Vec::new(), vec![Fault::new(1, problem)]);
+    }
+    let (found, faults) = read(&text, is_json, room);
+    let whole = || surrogates::read(&text, |text| read(text, is_json, room));
     match faults.is_empty() {
         true => (found, faults),
         false => whole().map_or((found, faults), |found| (found, Vec::new())),
     }
 }
 
-fn read(text: &str, is_json: bool) -> (Vec<Node>, Vec<Fault>) {
+fn read(text: &str, is_json: bool, room: usize) -> (Vec<Node>, Vec<Fault>) {
+    let room = Room::new(room);
+    let repeated = Room::new(REPEATED_MAX.max(text.len() * VALUE_BYTES));
     let (mut found, mut faults) = (Vec::new(), Vec::new());
     let mut rest = Cow::Borrowed(text);
     let mut begins = 0;
@@ -45,7 +57,9 @@ fn read(text: &str, is_json: bool) -> (Vec<Node>, Vec<Fault>) {
             at: 0,
             parser: Parser::new_from_str(&rest),
             named: HashMap::new(),
-            repeated: 0,
+            room: &room,
+            repeated: &repeated,
+            ends: OnceCell::new(),
             faults: Vec::new(),
         };
         let all = reader.all(&mut found);
@@ -133,7 +147,11 @@ struct Reader<'a> {
     parser: Parser<'a, StrInput<'a>>,
     /// The values that have an anchor.
     named: HashMap<usize, Node>,
-    repeated: usize,
+    /// What is left for all values, and for those that aliases repeat.
+    room: &'a Room,
+    repeated: &'a Room,
+    /// The positions of the commas and closing braces, in characters.
+    ends: OnceCell<Vec<usize>>,
     faults: Vec<Fault>,
 }
 
@@ -170,17 +188,26 @@ impl<'a> Reader<'a> {
         // In YAML, `{rack:r1}` is a field with the name `rack:r1` and no value.
         let lacks_space = is_plain && name.contains(':');
         let nothing = matches!(value, Event::Scalar(text, ..) if text.is_empty());
-        let ends = || {
-            self.text
-                .chars()
-                .nth(self.at)
-                .is_some_and(|it| ",}".contains(it))
-        };
         let missing = match lacks_space {
             true => "a space is missing after the `:` in",
             false => "a `:` is missing after",
         };
-        ((lacks_space || self.is_json) && nothing && ends()).then(|| format!("{missing} `{name}`"))
+        ((lacks_space || self.is_json) && nothing && self.is_at_end_of_field())
+            .then(|| format!("{missing} `{name}`"))
+    }
+
+    fn is_at_end_of_field(&self) -> bool {
+        let ends = self.ends.get_or_init(|| {
+            let characters = self.text.chars().enumerate();
+            let ends = characters.filter(|(_, character)| matches!(character, ',' | '}'));
+            ends.map(|(position, _)| position).collect()
+        });
+        ends.binary_search(&self.at).is_ok()
+    }
+
+    fn take_room(&self, bytes: usize, line: usize) -> Result<(), Fault> {
+        let taken = self.room.take(bytes);
+        taken.map_err(|problem| Fault::new(line, problem))
     }
 
     /// Reads the value that starts with `event`. `advice` is for a map that has a field twice.
@@ -194,6 +221,7 @@ impl<'a> Reader<'a> {
         if depth > DEPTH_MAX {
             return Err(Fault::new(line, "this is nested too deeply"));
         }
+        self.take_room(VALUE_BYTES, line)?;
         let (anchor, content) = match event {
             Event::Alias(anchor) => return self.repeat(anchor, line, depth),
             Event::Scalar(text, ScalarStyle::Plain, ..) if self.is_json && text.contains('"') => {
@@ -215,12 +243,14 @@ impl<'a> Reader<'a> {
             }
             Event::MappingStart(anchor, tag) => {
                 check_tag(tag.as_deref(), &MAPS, line)?;
+                self.take_room(MAP_BYTES, line)?;
                 (anchor, Content::Map(self.fields(depth, advice)?))
             }
             _ => return Err(Fault::new(line, "a value is missing here")),
         };
         let node = Node { line, content };
         if anchor > 0 {
+            self.take_room(node.extent().0, line)?;
             self.named.insert(anchor, node.clone());
         }
         Ok(node)
@@ -235,10 +265,10 @@ impl<'a> Reader<'a> {
             ));
         };
         let (size, height) = node.extent();
-        self.repeated += size;
-        if self.repeated > REPEATED_MAX.max(self.text.len() / 2) || depth + height > DEPTH_MAX {
+        if self.repeated.take(size).is_err() || depth + height > DEPTH_MAX {
             return Err(Fault::new(line, "the aliases expand to too many values"));
         }
+        self.take_room(size, line)?;
         Ok(Node {
             line,
             ..node.clone()
@@ -273,26 +303,31 @@ impl<'a> Reader<'a> {
             }
         }
         each_once(&mut fields, advice, &mut self.faults);
-        for value in merged {
-            let line = value.line;
-            let maps = match value.content {
-                Content::List(items) => items,
-                content => vec![Node { line, content }],
-            };
-            for map in maps {
-                let Content::Map(more) = map.content else {
-                    return Err(Fault::new(line, "`<<` needs a map, or a list of maps"));
-                };
-                // The own fields of the map win.
-                for field in more {
-                    if fields.iter().all(|own| own.name != field.name) {
-                        fields.push(field);
-                    }
-                }
-            }
+        if !merged.is_empty() {
+            merge(&mut fields, merged)?;
         }
         Ok(fields)
     }
+}
+
+/// Adds the fields of the maps after `<<`. The own fields of a map win.
+fn merge(fields: &mut Vec<Field>, merged: Vec<Node>) -> Result<(), Fault> {
+    let mut names: HashSet<String> = fields.iter().map(|field| field.name.clone()).collect();
+    for value in merged {
+        let line = value.line;
+        let maps = match value.content {
+            Content::List(items) => items,
+            content => vec![Node { line, content }],
+        };
+        for map in maps {
+            let Content::Map(mut more) = map.content else {
+                return Err(Fault::new(line, "`<<` needs a map, or a list of maps"));
+            };
+            more.retain(|field| names.insert(field.name.clone()));
+            fields.append(&mut more);
+        }
+    }
+    Ok(())
 }
 
 fn scalar(

@@ -5,7 +5,7 @@ use std::fmt::{self, Write as _};
 use std::io::Write;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use muster_storage::model::{Object, ObjectKind, Record, Template};
 use muster_storage::{Revision, State, Timestamp};
@@ -15,7 +15,7 @@ use tera::{Context, ErrorKind, Tera};
 
 use super::context::PARAMS;
 use super::engine::{NOT_DEFINED, engine};
-use super::{SharedSet, limits};
+use super::{SharedSet, What, limits, worker};
 
 /// An error in a template, and its place.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -290,13 +290,18 @@ impl Sources {
     pub fn compiled(&self) -> SharedSet {
         // The records are kept alive by the cache, so equal pointers are equal templates.
         static LAST: Mutex<Option<(Sources, SharedSet)>> = Mutex::new(None);
+        static EMPTY: LazyLock<SharedSet> = LazyLock::new(|| Arc::new(Compiled::new([])));
+        if self.0.is_empty() {
+            return Arc::clone(&EMPTY);
+        }
         let last = || LAST.lock();
         if let Some((sources, set)) = &*last()
             && sources.same(self)
         {
             return Arc::clone(set);
         }
-        let set = Arc::new(Compiled::new(self.texts()));
+        // If the worker fails, no template can be blamed. Each rendering then says why.
+        let set = Arc::new(self.compile_all(|_| BTreeMap::new()));
         *last() = Some((self.clone(), Arc::clone(&set)));
         set
     }
@@ -306,9 +311,40 @@ impl Sources {
         &'a self,
         others: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Compiled {
-        let mut texts: BTreeMap<_, _> = self.texts().collect();
-        texts.extend(others);
-        Compiled::new(texts)
+        let object = |(name, contents): (&'a str, &'a str)| {
+            let template = Template {
+                name: name.to_owned(),
+                description: None,
+                contents: contents.to_owned(),
+            };
+            (name, Object::Template(template))
+        };
+        let written: BTreeMap<&str, Object> = others.into_iter().map(object).collect();
+        let changed = written.iter().map(|(name, object)| (*name, Some(object)));
+        self.clone().with(changed).compile_all(|failure| {
+            let problem = Problem::message(format!(
+                "the templates cannot be compiled: {}; look for long chains of `elif` or of includes, and for many \
+                 unknown names",
+                failure.message
+            ));
+            let blamed = written.keys().map(|name| (*name).to_owned());
+            blamed.map(|name| (name, problem.clone())).collect()
+        })
+    }
+
+    /// Compiles in a worker, if there are workers. `blame` says which templates are bad if the worker fails.
+    fn compile_all(&self, blame: impl FnOnce(Problem) -> BTreeMap<String, Problem>) -> Compiled {
+        let Some(answer) = worker::inquire(self, &What::Problems) else {
+            return Compiled::new(self.texts());
+        };
+        let bad = answer.and_then(|json| {
+            serde_json::from_str(&json).map_err(|error| Problem::message(error.to_string()))
+        });
+        Compiled {
+            tera: Tera::default(),
+            bad: bad.unwrap_or_else(blame),
+            sources: self.clone(),
+        }
     }
 
     pub(super) fn same(&self, other: &Self) -> bool {
@@ -352,8 +388,11 @@ fn closure<'a, I: Iterator<Item = &'a str>>(
 /// A set of compiled templates, of which some may have errors.
 #[derive(Debug, Default)]
 pub struct Compiled {
+    /// It has no templates if a worker has compiled them.
     tera: Tera,
     bad: BTreeMap<String, Problem>,
+    /// What the worker has compiled.
+    sources: Sources,
 }
 
 impl Compiled {
@@ -377,7 +416,7 @@ impl Compiled {
         });
         loop {
             match add_all(good.iter()) {
-                Ok(tera) => return Self { tera, bad },
+                Ok(tera) => return Self::here(tera, bad),
                 Err(problem) => {
                     let named = problem.template.clone().unwrap_or_default();
                     let culprit = match good.contains_key(named.as_str()) {
@@ -385,12 +424,7 @@ impl Compiled {
                         // The engine did not name the template, so each one is tried separately.
                         false => match culprit(&good) {
                             Some(name) => name,
-                            None => {
-                                return Self {
-                                    tera: engine(),
-                                    bad,
-                                };
-                            }
+                            None => return Self::here(engine(), bad),
                         },
                     };
                     good.remove(culprit.as_str());
@@ -399,6 +433,18 @@ impl Compiled {
                 }
             }
         }
+    }
+
+    fn here(tera: Tera, bad: BTreeMap<String, Problem>) -> Self {
+        Self {
+            tera,
+            bad,
+            sources: Sources::default(),
+        }
+    }
+
+    pub(super) fn write_problems(&self, to: &mut impl Write) -> Result<(), Problem> {
+        serde_json::to_writer(to, &self.bad).map_err(|error| Problem::message(error.to_string()))
     }
 
     /// Why a template cannot be used. `None` when it can be used, or does not exist.
@@ -413,6 +459,13 @@ impl Compiled {
 
     /// Why a text that may include templates cannot be used.
     pub fn check_text(&self, text: &str) -> Result<(), Problem> {
+        match worker::inquire(&self.sources, &What::Check(text.to_owned())) {
+            Some(answer) => answer.map(drop),
+            None => self.check_text_here(text),
+        }
+    }
+
+    pub(super) fn check_text_here(&self, text: &str) -> Result<(), Problem> {
         limits::check(text)?;
         let mut tera = self.tera.clone();
         guarded(|| tera.add_raw_template(NAMELESS, text))

@@ -62,6 +62,8 @@ impl Running {
         let result = catch_unwind(AssertUnwindSafe(|| match what {
             What::Named(name) => self.templates.render(name, &self.context, &mut output),
             What::Text(text) => self.templates.render_text(text, &self.context, &mut output),
+            What::Check(text) => self.templates.check_text_here(text),
+            What::Problems => self.templates.write_problems(&mut output),
         }))
         .unwrap_or_else(|_| Err(Problem::message("the template engine crashed")));
         match result {

@@ -1,5 +1,5 @@
-//! Renders in separate processes, because the template engine has no limits for time and memory. A process that
-//! takes too long is killed. One that uses too much memory fails by itself.
+//! Compiles and renders in separate processes, because the template engine has no limits for time and memory. A
+//! process that takes too long is killed. One that uses too much memory fails by itself.
 //!
 //! A worker is this program, started again. It reads orders from its standard input and writes answers to its
 //! standard output. Each is JSON after its length, in four bytes, big endian. The worker sends an empty answer
@@ -18,6 +18,7 @@ use nix::sys::resource::{Resource, setrlimit};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::compile::{Compiled, Problem, Sources};
 use super::{OUTPUT_MAX, TURNS_MAX, What, render_here};
@@ -85,6 +86,26 @@ pub(super) fn render(sources: &Sources, wanted: &[(&Value, &What)]) -> Option<Ve
         }
     }
     Some(rendered)
+}
+
+/// Asks a worker for something that needs no variables. `None` when [`isolate`] was not called.
+pub(super) fn inquire(sources: &Sources, what: &What) -> Option<Rendered> {
+    // Otherwise each request would start a worker of its own.
+    static TURN: Mutex<()> = Mutex::new(());
+    PROGRAM.get()?;
+    let nothing = Value::Object(serde_json::Map::new());
+    without_holding_up_tasks(|| {
+        let _turn = TURN.lock();
+        render(sources, &[(&nothing, what)])?.pop()
+    })
+}
+
+/// Checks are also made by async tasks. While one of them waits, another thread takes over the others.
+fn without_holding_up_tasks<T>(wait: impl FnOnce() -> T) -> T {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(wait),
+        _ => wait(),
+    }
 }
 
 /// Sends an order to a worker, and keeps the worker for the next order if it still works.
@@ -196,6 +217,7 @@ impl Worker {
         end: Instant,
         rendered: &mut Vec<Rendered>,
     ) -> Result<(), Failure> {
+        let began = Instant::now();
         let known = self
             .sources
             .as_ref()
@@ -213,16 +235,20 @@ impl Worker {
         }
         let mut end = end;
         if !known {
-            let began = Instant::now();
             self.answer_within(COMPILE)?;
-            // Compiling does not count against the time for the texts.
+            // Starting and compiling do not count against the time for the texts.
             end += began.elapsed();
             self.sources = Some(sources.clone());
         }
-        for _ in wanted {
-            let left = end.saturating_duration_since(Instant::now());
-            let answer = match self.answer_within(left.min(RENDER)) {
-                Err(Failure::Late) if left < RENDER => return Err(Failure::Unreached),
+        for (_, what) in wanted {
+            let patience = match what {
+                What::Check(_) | What::Problems => COMPILE,
+                What::Named(_) | What::Text(_) => {
+                    end.saturating_duration_since(Instant::now()).min(RENDER)
+                }
+            };
+            let answer = match self.answer_within(patience) {
+                Err(Failure::Late) if patience < RENDER => return Err(Failure::Unreached),
                 answer => answer?,
             };
             let answer = serde_json::from_slice(&answer).map_err(|_| self.gone())?;

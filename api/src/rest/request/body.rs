@@ -15,12 +15,19 @@ use muster_types::limits::BODY_MAX;
 use muster_types::routes::Route;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
+use tokio::sync::Semaphore;
 
 /// How many errors of a YAML body an answer names.
 const FAULTS_MAX: usize = 20;
 
-/// A longer body is parsed on a thread that may block.
+/// A body that is longer, is packed or is YAML can take long. It is parsed on a thread that may block.
 const QUICK_BYTES: usize = 1 << 20;
+
+/// How many such bodies are parsed at the same time. Each may take all of its room.
+static SLOW_TURNS: Semaphore = Semaphore::const_new(2);
+
+/// How many bytes of memory the values of a body may take, for each byte that its route allows.
+const ROOM_PER_BYTE: usize = 8;
 
 /// The media types of bodies.
 const ACCEPTED: &str = "application/json, application/yaml";
@@ -51,12 +58,8 @@ impl<S: Send + Sync, B> FromRequest<S> for Document<B> {
     async fn from_request(request: Request, _: &S) -> Result<Self, Response> {
         let (parts, body) = request.into_parts();
         let read = match whole(body, limit(&parts.extensions)).await {
-            Ok(body) if body.len() <= QUICK_BYTES => document(&parts, body),
-            Ok(body) => {
-                let parts = parts.clone();
-                let read = tokio::task::spawn_blocking(move || document(&parts, body)).await;
-                read.unwrap_or_else(|error| Err(Problem::new("internal", error.to_string())))
-            }
+            Ok(body) if is_quick(&parts.headers, &body) => document(&parts, body),
+            Ok(body) => slow_document(parts.clone(), body).await,
             Err(problem) => Err(problem),
         };
         let meant = PhantomData;
@@ -78,7 +81,25 @@ fn accepted(parts: &Parts) -> (&'static str, &'static str) {
     }
 }
 
+fn is_quick(headers: &HeaderMap, body: &[u8]) -> bool {
+    body.len() <= QUICK_BYTES
+        && !headers.contains_key(header::CONTENT_ENCODING)
+        && !word(headers, header::CONTENT_TYPE).ends_with("yaml")
+}
+
+async fn slow_document(parts: Parts, body: Bytes) -> Result<Node, Problem> {
+    let turn = SLOW_TURNS.acquire().await;
+    // The thread holds the turn, because it goes on when the client has left.
+    let read = tokio::task::spawn_blocking(move || {
+        let _turn = turn;
+        document(&parts, body)
+    });
+    read.await
+        .unwrap_or_else(|error| Err(Problem::new("internal", error.to_string())))
+}
+
 fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
+    let room = ROOM_PER_BYTE * limit(&parts.extensions);
     let encoding = word(&parts.headers, header::CONTENT_ENCODING);
     let body = if encoding == "gzip" {
         unpacked(&body, limit(&parts.extensions))?
@@ -86,7 +107,7 @@ fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
         body
     };
     // JSON is read whatever type the client gives, as it always was. `curl -d` calls it a form.
-    let fault = match read::json(&body) {
+    let fault = match read::json_within(&body, room) {
         Ok(value) => return Ok(value.into()),
         Err(fault) => fault,
     };
@@ -102,7 +123,7 @@ fn document(parts: &Parts, body: Bytes) -> Result<Node, Problem> {
     }
     match word(&parts.headers, header::CONTENT_TYPE).as_str() {
         yaml if yaml.ends_with("yaml") => {
-            let mut documents = read::documents(&body).map_err(|faults| {
+            let mut documents = read::documents_within(&body, room).map_err(|faults| {
                 let faults: Vec<String> = faults
                     .iter()
                     .take(FAULTS_MAX)

@@ -12,6 +12,12 @@ use crate::{Catalog, Refusal};
 /// How many steps of `like` are followed. More are taken for a loop.
 const LINEAGE_MAX: usize = 8;
 
+/// The most bytes of the rules with their variables filled in. A variable can repeat the next one, and so on.
+const TEXT_MAX: usize = 64 << 10;
+
+/// The most memory of a pattern, in bytes.
+const PATTERN_MAX: usize = 256 << 10;
+
 /// The rules of one system on one architecture, with all variables filled in.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -164,6 +170,7 @@ impl TryFrom<String> for Pattern {
         RegexBuilder::new(&text)
             .multi_line(true)
             .unicode(false)
+            .size_limit(PATTERN_MAX)
             .build()
             .map(Self)
     }
@@ -277,7 +284,8 @@ impl Systems {
         rest.retain(|name, _| name != "like" && name != "family");
         let on = |(arch, own): (Arch, Variables)| {
             let text = Value::Object(rest.clone()).to_string();
-            let text = vars.iter().chain(&own).fold(text, fill);
+            check_length(text.len())?;
+            let text = vars.iter().chain(&own).try_fold(text, fill)?;
             if let Some((name, _)) = text
                 .split_once("${")
                 .and_then(|(_, after)| after.split_once('}'))
@@ -337,8 +345,39 @@ fn parse<T: serde::de::DeserializeOwned>(value: Value) -> Result<T, String> {
 }
 
 /// Puts the value of a variable into the strings of a JSON text.
-fn fill(json: String, (name, value): (&String, &String)) -> String {
+fn fill(json: String, (name, value): (&String, &String)) -> Result<String, String> {
     let quoted = Value::from(value.as_str()).to_string();
     let escaped = quoted.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
-    json.replace(&format!("${{{name}}}"), escaped.unwrap_or_default())
+    let escaped = escaped.unwrap_or_default();
+    let variable = format!("${{{name}}}");
+    check_length(json.len() + json.matches(variable.as_str()).count() * escaped.len())?;
+    Ok(json.replace(variable.as_str(), escaped))
+}
+
+fn check_length(length: usize) -> Result<(), String> {
+    if length > TEXT_MAX {
+        return Err(format!(
+            "with its variables filled in it has more than {TEXT_MAX} bytes; shorten it"
+        ));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_variable_cannot_make_the_rules_endless() {
+        let (name, value) = ("a".to_owned(), "x".repeat(1000));
+        let filled = |times: usize| fill("${a}".repeat(times), (&name, &value));
+        assert_eq!(filled(60).map(|text| text.len()), Ok(60_000));
+        assert!(filled(70).is_err_and(|refusal| refusal.contains("shorten it")));
+    }
+
+    #[test]
+    fn a_pattern_cannot_take_much_memory() {
+        assert!(Pattern::try_from("a{100}".to_owned()).is_ok());
+        assert!(Pattern::try_from("(?:a{1000}){100}".to_owned()).is_err());
+    }
 }

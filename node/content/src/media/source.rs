@@ -16,6 +16,9 @@ use muster_iso::{Entry, Iso};
 /// The most bytes that are read of one file. Kernels are smaller.
 const READ_MAX: u64 = 256 << 20;
 
+/// The most bytes that are unpacked of a package in an ISO. Those with loaders are far smaller.
+const PACKAGE_MAX: u64 = 128 << 20;
+
 /// An ISO in a file.
 pub struct Image {
     /// Where it is.
@@ -139,9 +142,10 @@ impl Source {
         };
         let (mut package, member) = (NamedTempFile::new()?, NamedTempFile::new()?);
         io::copy(&mut part(file, offset, size)?, &mut package)?;
-        unpack::package(
+        unpack::package_within(
             package.path(),
             [(PathBuf::from(&packed.file), member.path().to_owned())].into(),
+            PACKAGE_MAX,
         )?;
         self.add(path, member);
         Ok(())

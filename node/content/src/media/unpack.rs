@@ -7,8 +7,17 @@ use std::process::{ChildStdout, Command, Stdio};
 
 /// Writes members of a package to the files that `wanted` names. Each file is either whole or absent.
 pub fn package(file: &Path, wanted: BTreeMap<PathBuf, PathBuf>) -> io::Result<()> {
+    package_within(file, wanted, u64::MAX)
+}
+
+/// As [`package`], for one that nobody has signed. Only its first `limit` bytes are unpacked.
+pub(super) fn package_within(
+    file: &Path,
+    wanted: BTreeMap<PathBuf, PathBuf>,
+    limit: u64,
+) -> io::Result<()> {
     piped("dpkg-deb", "--fsys-tarfile", file, |tar| {
-        extract(tar, wanted)
+        extract(tar.take(limit), wanted)
     })
 }
 
