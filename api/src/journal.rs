@@ -12,7 +12,7 @@ mod verify;
 pub use files::store as store_blob;
 pub use reader::{Found, Reader};
 pub use seal::{describe_metrics, keep};
-pub use search::{Filter, Search};
+pub use search::{Filter, Place, Search};
 pub use show::{reads_everything, shown, shown_tenure};
 pub use verify::verify;
 
@@ -20,7 +20,7 @@ use muster_storage::Timestamp;
 use muster_storage::journal::Stream;
 
 /// The streams that people know as the audit record.
-pub const RECORD: [Stream; 2] = [Stream::Audit, Stream::Refusals];
+pub const RECORD: [Stream; 3] = [Stream::Audit, Stream::Refusals, Stream::Machines];
 
 /// Reads a time of RFC 3339.
 pub fn parse_time(text: &str) -> Result<Timestamp, String> {

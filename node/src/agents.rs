@@ -7,10 +7,11 @@ mod live_logs;
 mod turns;
 
 use std::collections::HashMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::{Request, State as Shared};
+use axum::extract::{ConnectInfo, Request, State as Shared};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
@@ -236,6 +237,8 @@ async fn read<T: DeserializeOwned>(request: Request, most: usize) -> Result<T, R
 
 async fn enroll(Shared(agents): Shared<Agents>, request: Request) -> Result<Json<Answer>, Refusal> {
     let (cluster, Claim { machine, secret }) = (&agents.cluster, Claim::of(request.headers())?);
+    let peer = request.extensions().get::<ConnectInfo<SocketAddr>>();
+    let address = peer.map(|it| it.ip());
     let Enrollment { token } = read(request, 4096).await?;
     agents.check_quorum()?;
     let keyring = cluster.keyring().map_err(Refusal::unavailable)?;
@@ -262,17 +265,16 @@ async fn enroll(Shared(agents): Shared<Agents>, request: Request) -> Result<Json
         .map_err(Refusal::unavailable)?
     {
         (true, _) => {}
-        (false, Some(by)) => agents
-            .write(
+        (false, Some(by)) => {
+            let command = JobCommand::Enroll {
                 machine,
-                JobCommand::Enroll {
-                    machine,
-                    by,
-                    secret,
-                },
-            )
-            .await?
-            .map_err(Refusal::forbidden)?,
+                by,
+                secret,
+            };
+            in_time(cluster.write_from(machine, address, command))
+                .await?
+                .map_err(Refusal::forbidden)?;
+        }
         (false, None) => {
             return Err(Refusal::forbidden(
                 "the token was used already, or has expired; run `muster machines enroll` again",

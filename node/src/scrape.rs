@@ -8,6 +8,7 @@ use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Stream;
 use muster_storage::model::{BmcCause, JobPhase};
+use muster_storage::state::Budget;
 use muster_types::cluster::ServiceAddress;
 
 /// Most series of one metric. The fullest are shown, and the rest are counted.
@@ -83,8 +84,19 @@ const JOBS: Family = (
     "Jobs that have not ended, by phase: running, paused; the same on every node",
 );
 
+const BUDGET_SPENT: Family = (
+    "muster_budget_spent_bytes",
+    "Estimated memory of a part of the state, by budget; the same on every node",
+);
+const BUDGET_SIZE: Family = (
+    "muster_budget_size_bytes",
+    "The most memory that a part of the state may take, by budget",
+);
+
 /// All of them.
-const FAMILIES: [Family; 16] = [
+const FAMILIES: [Family; 18] = [
+    BUDGET_SPENT,
+    BUDGET_SIZE,
     ADDRESS_HELD,
     JOBS,
     POWER_ORDERS,
@@ -134,6 +146,7 @@ pub fn read(cluster: &Cluster, addresses: &[ServiceAddress]) -> String {
     family(&mut text, ADDRESS_HELD, held);
     cluster.read(|state| of_state(&mut text, state));
     cluster.read(|state| of_machines(&mut text, state));
+    cluster.read(|state| of_budgets(&mut text, state));
     of_journal(&mut text, cluster);
     let now = cluster.now();
     let covered = cluster.read(|state| muster_api::certificates::coverage(state, now));
@@ -183,6 +196,13 @@ fn of_machines(text: &mut String, state: &State) {
     );
     let waiting = state.all_discovered().filter(|it| !it.ignored).count();
     family(text, DISCOVERED, [([].as_slice(), waiting as u64)]);
+}
+
+fn of_budgets(text: &mut String, state: &State) {
+    let spent = Budget::ALL.map(|it| ([("budget", it.word())], state.spent(it)));
+    family(text, BUDGET_SPENT, spent);
+    let sizes = Budget::ALL.map(|it| ([("budget", it.word())], it.size()));
+    family(text, BUDGET_SIZE, sizes);
 }
 
 fn of_journal(text: &mut String, cluster: &Cluster) {

@@ -1,6 +1,9 @@
 //! Says what an agent with nothing to do is told, after all that follows from its call is committed (invariant 17).
 
+use std::net::IpAddr;
+
 use muster_storage::command::JobCommand;
+use muster_storage::journal::Origin;
 use muster_storage::model::AgentProcess;
 use muster_storage::state::Errand;
 use muster_storage::{Actor, Proposal, Rejection, State};
@@ -50,10 +53,26 @@ impl Cluster {
         machine: Uuid,
         command: JobCommand,
     ) -> Result<Result<(), Rejection>, Error> {
+        self.write_from(machine, None, command).await
+    }
+
+    /// As [`Cluster::write_for`]. The audit record has the address of the agent, if there is one.
+    pub async fn write_from(
+        &self,
+        machine: Uuid,
+        address: Option<IpAddr>,
+        command: JobCommand,
+    ) -> Result<Result<(), Rejection>, Error> {
         let actor = Actor(format!("machine:{machine}"));
+        let origin = address.map(|address| Origin {
+            node: self.node_name().to_owned(),
+            address: Some(address.to_canonical()),
+            ..Origin::default()
+        });
         let outcome = self
             .propose(Proposal {
                 actor,
+                origin: origin.map(Box::new),
                 ..self.own_proposal(command.into())
             })
             .await?;

@@ -61,19 +61,47 @@ pub fn act(state: &State, sender: &Sender, problem: &Problem, method: &Method, p
             .skip(1),
     );
     let is_about_path = scope == in_path.map(|(scope, _)| scope);
-    let (action, kind) = match of_route(method, &route).filter(|_| is_about_path) {
-        Some(words) => words,
-        None => (
+    let key = machine.map_or(key, |it| it.name.as_str());
+    let (action, kind, key) = match (
+        of_own_thing(method, &route),
+        of_route(method, &route).filter(|_| is_about_path),
+    ) {
+        (Some((action, kind, own)), _) => {
+            let name = machine.map(|it| it.name.as_str());
+            (action, kind, own.or(name).unwrap_or_default())
+        }
+        (None, Some((action, kind))) => (action, kind, key),
+        (None, None) => (
             action(method, &route, said("verb"), exists || key.is_empty()),
             kind,
+            key,
         ),
     };
     Act {
         outcome,
         detail: format!("{method} {path}: {why}"),
         labels: machine.map(|it| it.labels.clone()).unwrap_or_default(),
-        ..sender.act(action, kind, machine.map_or(key, |it| &it.name))
+        ..sender.act(action, kind, key)
     }
+}
+
+/// The action, the kind and the key for things that rules cannot name: their rights are those of machines. An order has
+/// no number yet.
+fn of_own_thing<'a>(
+    method: &Method,
+    route: &[&'a str],
+) -> Option<(&'static str, &'static str, Option<&'a str>)> {
+    Some(match (method.as_str(), route) {
+        ("POST", ["jobs"]) => ("ordered", "job", None),
+        // Only its body says how.
+        ("POST", ["jobs", job, "steer"]) => ("steered", "job", Some(*job)),
+        ("DELETE", ["jobs", job]) => ("deleted", "job", Some(*job)),
+        ("GET", ["jobs", rest @ ..]) => ("read", "job", rest.first().copied()),
+        ("POST", ["discovered", _, "accept"]) => ("created", "machine", None),
+        ("POST", ["discovered", key, "ignore"]) => ("ignored", "discovered", Some(*key)),
+        ("DELETE", ["discovered", key]) => ("deleted", "discovered", Some(*key)),
+        _ => return None,
+    })
 }
 
 /// The action and the kind that the record has when a request to one of these routes is done.
@@ -85,6 +113,8 @@ fn of_route(method: &Method, route: &[&str]) -> Option<(&'static str, &'static s
         ("DELETE", ["machines", _, "install"]) => ("cancelled", "install"),
         ("POST", ["machines", _, "power"] | ["bulk", "machines", "power"]) => ("ordered", "power"),
         ("DELETE", ["machines", _, "power"]) => ("cancelled", "power"),
+        ("POST", ["machines", _, "agent"]) => ("invited", "agent"),
+        ("DELETE", ["machines", _, "agent"]) => ("dismissed", "agent"),
         ("POST", ["cluster", "resume"]) => ("resumed", "cluster"),
         ("POST" | "PUT", ["machines", _, "lock"]) => ("created", "lock"),
         ("DELETE", ["machines", _, "lock"]) => ("deleted", "lock"),

@@ -96,10 +96,10 @@ impl Backlog {
                 })));
             }
         }
-        let oldest = self
-            .0
-            .iter_mut()
-            .min_by_key(|part| part.ahead.as_ref().map(|found| found.entry.revision));
+        let oldest = self.0.iter_mut().min_by_key(|part| {
+            let revision = part.ahead.as_ref().map(|found| found.entry.revision);
+            (revision, part.stream)
+        });
         Ok(oldest.and_then(|part| {
             part.next = part.next.saturating_add(1);
             Some(Item::Entry(Box::new(part.ahead.take()?)))

@@ -165,10 +165,10 @@ impl Courier {
 
     fn backlog(&mut self) -> Result<Backlog, String> {
         let (rights, heads) = self.cluster.read(|state| {
-            (
-                self.target.rights(state),
-                Stream::ALL.map(|it| (it, state.journal_head(it).0)),
-            )
+            let streams = state.streams().into_iter();
+            let heads: Vec<(Stream, u64)> =
+                streams.map(|it| (it, state.journal_head(it).0)).collect();
+            (self.target.rights(state), heads)
         });
         let (rights, mut backlog) = (rights?, Backlog::default());
         for (stream, head) in heads {

@@ -35,6 +35,7 @@ const OTHERS: &[(&str, &[&str])] = &[
             "retried",
             "skipped",
             "approved",
+            "deleted",
             "done",
             "failed",
         ],
@@ -119,7 +120,7 @@ pub fn wants(patterns: &[String], event: &str) -> bool {
 pub fn wants_stream(patterns: &[String], stream: Stream) -> bool {
     let is_named = |kind| patterns.iter().any(|it| names(split(it).0, kind));
     match stream {
-        Stream::Audit => true,
+        Stream::Audit | Stream::Machines => true,
         Stream::Refusals => wants_all(patterns) || is_named(REQUEST),
         Stream::Alerts => wants_all(patterns) || is_named(ALERT),
         Stream::Leases => is_named(LEASE),

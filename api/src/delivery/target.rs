@@ -87,12 +87,12 @@ impl Target {
     /// Whether it can get anything of a stream.
     pub fn follows(&self, rights: &Rights, stream: Stream) -> bool {
         let Self::Webhook(webhook, _) = self else {
-            return matches!(stream, Stream::Audit | Stream::Refusals);
+            return journal::RECORD.contains(&stream);
         };
         let may_read = |scope| rights.may(Verb::Read, &access::Target::any(scope));
         events::wants_stream(&webhook.events, stream)
             && match stream {
-                Stream::Audit | Stream::Alerts => true,
+                Stream::Audit | Stream::Alerts | Stream::Machines => true,
                 Stream::Refusals => may_read(Scope::Audit),
                 Stream::Leases => may_read(Scope::Leases),
             }

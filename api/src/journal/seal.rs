@@ -91,7 +91,9 @@ fn due(state: &State, stream: Stream, now: Timestamp) -> Vec<Arc<TailEntry>> {
     };
     let limits = &state.settings().journal;
     let (entries, octets) = match stream {
-        Stream::Audit | Stream::Refusals => (limits.audit_entries, limits.audit_bytes),
+        Stream::Audit | Stream::Refusals | Stream::Machines => {
+            (limits.audit_entries, limits.audit_bytes)
+        }
         Stream::Leases => (u64::MAX, limits.lease_bytes),
         Stream::Alerts => (u64::MAX, u64::MAX),
     };

@@ -1,4 +1,4 @@
-//! Searches the audit record: its two streams, merged in the order in which they were written.
+//! Searches the audit record: its streams, merged in the order in which they were written.
 
 use muster_raft::Cluster;
 use muster_storage::journal::{Act, Ending, Proof, Stream};
@@ -64,12 +64,7 @@ fn is_other_word(word: &str, act: &Act) -> bool {
     if act.outcome == Ending::Done {
         return false;
     }
-    let of_route = |end: &str| {
-        act.detail
-            .split(':')
-            .next()
-            .is_some_and(|it| it.ends_with(end))
-    };
+    let of_route = |end: &str| is_of_route(act, end);
     let is_same = match (word, act.action.as_str()) {
         ("cancelled", "install" | "delete") => {
             act.detail.starts_with("DELETE") && of_route("/install")
@@ -77,6 +72,8 @@ fn is_other_word(word: &str, act: &Act) -> bool {
         ("ordered", "write" | "install") => {
             act.detail.starts_with("POST") && (of_route("/install") || act.kind == "cluster")
         }
+        // 0.4.0 has stored the order of a job so.
+        ("ordered", "created") => of_route("/jobs"),
         ("revoked", _) => act.detail.starts_with("DELETE") && of_route("tokens"),
         ("secrets", _) => act.kind == "secret",
         ("install", _) => act.kind == "install",
@@ -85,23 +82,34 @@ fn is_other_word(word: &str, act: &Act) -> bool {
     is_same || act.detail.contains(&format!("the right `{word}`"))
 }
 
-/// The other kind that finds an act. It is the one under which 0.3.0 has stored what was not done.
+/// Whether the path of a request that was not done ends so.
+fn is_of_route(act: &Act, end: &str) -> bool {
+    let request = act.detail.split(':').next();
+    request.is_some_and(|it| it.ends_with(end))
+}
+
+/// The other kind that finds an act. It is the one that an older version has stored, or that this one would store.
 fn broader_kind(act: &Act) -> Option<&'static str> {
     let is_by_provider = act
         .origin
         .as_ref()
         .is_some_and(|it| it.proof == Proof::Provider);
+    // Before schema 6, a sign-on by a provider had only the entry of its session.
+    let stands_for_sign_on = act.action == "signed_on" && !act.detail.ends_with(Act::OF_SIGN_ON);
     match act.kind.as_str() {
-        // A sign-on by password has an entry of this kind beside that of its session.
-        "token" if is_by_provider && act.action == "signed_on" => Some("user"),
+        "token" if is_by_provider && stands_for_sign_on => Some("user"),
         _ if act.outcome == Ending::Done => None,
-        "install" | "lock" | "power" | "secret" => Some("machine"),
+        "install" | "lock" | "power" | "secret" | "job" | "agent" | "discovered" => Some("machine"),
+        "machine" if act.detail.starts_with("POST") && is_of_route(act, "/jobs") => Some("job"),
         "token" => Some("user"),
         "join_token" => Some("cluster"),
         "set" => Some("request"),
         _ => None,
     }
 }
+
+/// For each stream of the record, the number of an entry.
+pub type Place = [u64; RECORD.len()];
 
 /// One stream of a search, with its next match.
 struct Lane {
@@ -114,36 +122,33 @@ struct Lane {
 pub struct Search {
     filter: Filter,
     order: Order,
-    lanes: [Lane; 2],
+    lanes: [Lane; RECORD.len()],
 }
 
 impl Search {
     /// Begins at the start, or at what [`Search::place`] returned.
-    pub fn new(cluster: &Cluster, filter: Filter, order: Order, place: Option<[u64; 2]>) -> Self {
+    pub fn new(cluster: &Cluster, filter: Filter, order: Order, place: Option<Place>) -> Self {
         let lane = |stream: Stream, from: Option<u64>| {
             let reader = match order {
                 Order::Newest => Reader::backward(cluster, stream, from.unwrap_or(u64::MAX)),
                 Order::Oldest => Reader::forward(cluster, stream, from.unwrap_or(1)),
             };
+            let is_of_done = stream != Stream::Refusals;
             // What was not done may be stored under other words.
             let kind = filter.kind.as_ref().filter(|it| *it != "user");
-            let words = filter
-                .action
-                .iter()
-                .chain(kind)
-                .filter(|_| stream == Stream::Audit);
+            let words = filter.action.iter().chain(kind).filter(|_| is_of_done);
             let texts = words.chain(&filter.key).chain(&filter.actor);
             let reader = texts.fold(reader, |reader, text| reader.mentioning(text.as_bytes()));
             let has_none = filter
                 .outcome
-                .is_some_and(|it| (it == Ending::Done) != (stream == Stream::Audit));
+                .is_some_and(|it| (it == Ending::Done) != is_of_done);
             Lane {
                 reader: reader.between(filter.since, filter.until),
                 next: None,
                 is_done: has_none || from == Some(0),
             }
         };
-        let lanes = [0, 1].map(|at| lane(RECORD[at], place.map(|numbers| numbers[at])));
+        let lanes = std::array::from_fn(|at| lane(RECORD[at], place.map(|numbers| numbers[at])));
         Self {
             filter,
             order,
@@ -179,7 +184,7 @@ impl Search {
 
     /// After [`Search::peek`]: for each stream the number of its next match, or 0 if it has no more. So no page reads
     /// what an earlier one has searched in vain.
-    pub fn place(&self) -> [u64; 2] {
+    pub fn place(&self) -> Place {
         self.lanes
             .each_ref()
             .map(|lane| lane.next.as_ref().map_or(0, |it| it.entry.number))

@@ -9,7 +9,7 @@ use muster_types::audit::{AuditEntry, FieldChange};
 use muster_types::bearer;
 use muster_types::leases::PastLease;
 use muster_types::values::Fields;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::reader::Found;
 use crate::access::visible;
@@ -73,6 +73,7 @@ fn shown_act(
     if !visible::act(rights, state, act) || !audits && act.outcome != Ending::Done {
         return None;
     }
+    let params = params(state, entry, act);
     let (object, changes) = match act.subject.as_deref() {
         Some(Subject::Object(object)) => {
             let version = |object: &Object| {
@@ -95,7 +96,10 @@ fn shown_act(
             (after, changes)
         }
         Some(subject) => {
-            let whole = view::subject(state, subject, entry.revision, entry.at);
+            let mut whole = view::subject(state, subject, entry.revision, entry.at);
+            if let Some(fields) = whole.as_object_mut().filter(|_| !params.is_empty()) {
+                fields.insert("params".to_owned(), params.clone().into());
+            }
             (visible::subject(rights, state, subject, whole), None)
         }
         None => (None, None),
@@ -107,12 +111,51 @@ fn shown_act(
         kind: act.kind.clone(),
         key: bearer::masked(act.key.clone()),
         outcome: act.outcome.into(),
-        detail: bearer::masked(act.detail.clone()),
+        detail: bearer::masked(act.detail.clone()) + &in_detail(&params),
         count: act.count,
-        object: object.map(Fields),
+        object: object.map(masked).map(Fields),
         changes,
         ..AuditEntry::default()
     })
+}
+
+/// The params of an order, without those that have been secrets since.
+fn params(state: &State, entry: &JournalEntry, act: &Act) -> Map<String, Value> {
+    let shown = act.params.iter().map(|(name, value)| {
+        let value = match state.is_secret_since(name, entry.revision) {
+            true => Value::from(HIDDEN),
+            false => masked(value.clone()),
+        };
+        (name.clone(), value)
+    });
+    shown.collect()
+}
+
+/// The beginning of some params, for the end of a detail. Nothing if there are none.
+fn in_detail(params: &Map<String, Value>) -> String {
+    const CHARS_MAX: usize = 500;
+    if params.is_empty() {
+        return String::new();
+    }
+    let pairs = params.iter().map(|(name, value)| format!("{name}={value}"));
+    let whole = Vec::from_iter(pairs).join(" ");
+    let more = whole.chars().nth(CHARS_MAX).map(|_| '…');
+    let kept: String = whole.chars().take(CHARS_MAX).chain(more).collect();
+    format!(", with {kept}")
+}
+
+/// A value without the tokens in its texts. Somebody may have put one into a description or a plain param.
+fn masked(value: Value) -> Value {
+    match value {
+        Value::String(text) => Value::String(bearer::masked(text)),
+        Value::Array(items) => items.into_iter().map(masked).collect(),
+        Value::Object(fields) => {
+            let fields = fields.into_iter();
+            let fields = fields.map(|(name, value)| (bearer::masked(name), masked(value)));
+            Value::Object(fields.collect())
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) => value,
+    }
 }
 
 /// The readable fields that an update changed, each with its two values.
@@ -133,9 +176,9 @@ fn changes(
         .iter()
         .filter(|field| visible::field(rights, target, field));
     let changes = fields.map(|field| FieldChange {
-        field: field.clone(),
-        before: value(before, field).unwrap_or_default(),
-        after: value(after, field).unwrap_or_default(),
+        field: bearer::masked(field.clone()),
+        before: masked(value(before, field).unwrap_or_default()),
+        after: masked(value(after, field).unwrap_or_default()),
     });
     changes.collect()
 }

@@ -2,7 +2,8 @@
 
 use muster_render::template::TEMPLATE_MAX;
 use muster_storage::State;
-use muster_storage::model::{Object, ObjectKind};
+use muster_storage::model::{Object, ObjectKind, cost};
+use muster_storage::state::{OBJECT_COST_MAX, too_costly};
 use muster_types::Problem;
 use serde_json::Value;
 
@@ -37,6 +38,12 @@ pub fn too_large(object: &Object) -> Option<(String, String)> {
         _ => OBJECT_MAX,
     };
     let octets = object.octets();
+    // The state refuses it too, but by then every node has read it.
+    let memory = cost(object);
+    if octets <= limit && memory > OBJECT_COST_MAX {
+        let field = largest(&Value::Object(object.fields()));
+        return Some((field, too_costly(memory, OBJECT_COST_MAX)));
+    }
     (octets > limit).then(|| {
         let field = largest(&Value::Object(object.fields()));
         let text = format!(

@@ -21,7 +21,7 @@ use super::request::extract::Params;
 use crate::access::Access;
 use crate::cluster_error::OrProblem as _;
 use crate::delivery::event_kinds;
-use crate::journal::{self, Filter, RECORD, Search};
+use crate::journal::{self, Filter, Place, RECORD, Search};
 use crate::rest::handlers::Handlers;
 use crate::{App, Shared, audit, auth};
 
@@ -96,7 +96,7 @@ fn action(word: &str) -> Result<String, Problem> {
     let done = event_kinds().flat_map(|(_, actions)| actions).copied();
     let known: Vec<&str> = done
         .chain(Verb::ALL.map(Verb::word))
-        .chain(["sign_on", "sign_off"])
+        .chain(["sign_on", "sign_off", "steered"])
         .collect();
     match known.iter().find(|it| it.eq_ignore_ascii_case(word)) {
         Some(action) => Ok((*action).to_owned()),
@@ -138,7 +138,7 @@ fn singular(word: &str) -> Result<String, Problem> {
 
 /// Where the next page begins.
 struct Cursor {
-    place: [u64; 2],
+    place: Place,
     through: Revision,
     /// Shows that the first page was recorded, for this reader and this filter.
     proof: Vec<u8>,
@@ -147,25 +147,31 @@ struct Cursor {
 impl Cursor {
     fn parse(text: &str) -> Result<Self, Problem> {
         let parse = || {
-            let mut parts = text.splitn(4, '.');
+            let mut parts = text.splitn(5, '.');
             let mut number = || parts.next()?.parse::<u64>().ok();
-            let (place, through) = ([number()?, number()?], Revision(number()?));
+            let done = number()?;
+            let refused = number()?;
+            let through = Revision(number()?);
+            let proof = hex::decode(parts.next()?).ok()?;
+            let of_machines: u64 = parts.next().unwrap_or("0").parse().ok()?;
             Some(Self {
-                place,
+                place: [done, refused, of_machines],
                 through,
-                proof: hex::decode(parts.next()?).ok()?,
+                proof,
             })
         };
         parse().ok_or_else(|| Problem::of_parameter("after", "must be `next` of the previous page"))
     }
 
     fn text(&self) -> String {
-        let [done, refused] = self.place;
-        format!(
-            "{done}.{refused}.{}.{}",
-            self.through.0,
-            hex::encode(&self.proof)
-        )
+        let [done, refused, of_machines] = self.place;
+        let proof = hex::encode(&self.proof);
+        let text = format!("{done}.{refused}.{}.{proof}", self.through.0);
+        // A node of 0.4.0 may get the next request. While there is one, this stream is empty.
+        match of_machines {
+            0 => text,
+            number => format!("{text}.{number}"),
+        }
     }
 }
 

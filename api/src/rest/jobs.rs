@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use axum::http::StatusCode;
 use muster_storage::access::Rights;
 use muster_storage::command::JobCommand;
 use muster_storage::model::{self, JobStatus, Run, RunPhase};
@@ -17,10 +18,10 @@ use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::values::Page;
 
 use super::handlers::Handlers;
-use super::lookup;
 use super::request::body::Document;
 use super::request::extract::{Key, Params};
 use super::write::{On, write};
+use super::{DONE, lookup};
 use crate::access::Access;
 use crate::{Shared, view};
 
@@ -29,6 +30,14 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_JOB, show);
     handlers.on(&api::LIST_JOB_MACHINES, machines);
     handlers.on(&api::STEER_JOB, steer);
+    handlers.on(&api::DELETE_JOB, delete);
+}
+
+fn missing(key: &str) -> Problem {
+    Problem::new(
+        "not_found",
+        format!("job `{key}` does not exist; `muster jobs list` shows the numbers"),
+    )
 }
 
 /// The job with this number, unless it is hidden.
@@ -38,12 +47,7 @@ fn find<'a>(
     key: &str,
 ) -> Result<(&'a Arc<model::Job>, &'a JobStatus), Problem> {
     let id = key.parse().ok().filter(|id| rights.sees_job(state, *id));
-    id.and_then(|id| state.job(id)).ok_or_else(|| {
-        Problem::new(
-            "not_found",
-            format!("job `{key}` does not exist; `muster jobs list` shows the numbers"),
-        )
-    })
+    id.and_then(|id| state.job(id)).ok_or_else(|| missing(key))
 }
 
 /// A machine of a job. It may have been deleted since.
@@ -179,4 +183,19 @@ async fn steer(
     caller.read_written(&app, |state| {
         find(rights, state, &key).map(|(job, status)| Json(view::job(state, job, status)))
     })
+}
+
+async fn delete(
+    State(app): State<Shared>,
+    On(caller): On,
+    Key(key): Key,
+) -> Result<StatusCode, Problem> {
+    let job = key.parse::<u64>().map_err(|_| missing(&key))?;
+    // A request that comes again finds the job gone, and gets its first answer.
+    if !caller.repeats(&app) {
+        app.cluster
+            .read(|state| find(caller.rights(), state, &key).map(drop))?;
+    }
+    write(&app, caller, None, JobCommand::Delete { job }.into()).await?;
+    Ok(DONE)
 }

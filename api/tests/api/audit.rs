@@ -1,5 +1,7 @@
 //! What the audit record says of orders to the cluster, backups and refusals.
 
+mod jobs;
+
 use std::net::SocketAddr;
 use std::time::Duration;
 

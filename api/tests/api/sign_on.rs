@@ -93,7 +93,7 @@ async fn groups_give_roles_for_twelve_hours_and_the_record_says_so() {
     for (action, outcome) in [("signed_on", "done"), ("sign_on", "refused")] {
         let record = api
             .get(&format!(
-                "/api/v1/audit?actor=sso:alice&action={action}&outcome={outcome}"
+                "/api/v1/audit?actor=sso:alice&kind=user&action={action}&outcome={outcome}"
             ))
             .await
             .expect(200);
@@ -103,6 +103,7 @@ async fn groups_give_roles_for_twelve_hours_and_the_record_says_so() {
             "{}",
             record.text
         );
+        assert_eq!(record.json()["items"][0]["kind"], "user");
     }
     api.delete(PROVIDER).await;
     assert_eq!(reads(&api, &alice).await, 401);

@@ -129,6 +129,9 @@ class Tester:
         parameters = self.example_parameters(operation)
         if "/jobs/" in operation.path:
             parameters["path_parameters"]["key"] = node.begin_job()
+            if name.endswith("delete_job"):
+                job = parameters["path_parameters"]["key"]
+                node.call("POST", f"{API}/jobs/{job}/steer", json={"action": "cancel"})
         elif name == "revoke_token":
             token = node.call("POST", f"{API}/users/deploy/tokens", json={"ttl_secs": 60})
             parameters["path_parameters"]["id"] = token.json()["id"]

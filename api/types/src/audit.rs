@@ -106,7 +106,7 @@ words! {
 
 words! {
     /// A part of the journal.
-    pub enum Stream from journal::Stream { Audit = "audit", Refusals = "refusals", Alerts = "alerts", Leases = "leases" }
+    pub enum Stream from journal::Stream { Audit = "audit", Refusals = "refusals", Alerts = "alerts", Leases = "leases", Machines = "machines" }
 }
 
 words! {

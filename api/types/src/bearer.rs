@@ -9,12 +9,19 @@ use rand::TryRng as _;
 use sha2::Digest as _;
 
 use crate::Problem;
+use crate::agent::INVITATION;
 
 /// Starts each of our tokens, so that scanners find leaked ones.
 pub const TOKEN_PREFIX: &str = "mst_";
 
-/// How tokens begin: those of users, installs, boots and joining nodes.
-pub const PREFIXES: [&str; 4] = [TOKEN_PREFIX, "mmt_", "mbt_", "muster1-"];
+/// How tokens begin: those of users, installs, boots, agents that enroll, and joining nodes.
+pub const PREFIXES: [&str; 5] = [TOKEN_PREFIX, "mmt_", "mbt_", INVITATION, "muster1-"];
+
+/// How the tokens of providers begin: `{"` in Base64 (RFC 7519).
+const SIGNED: &str = "eyJ";
+
+/// The shortest text that counts as the secret of a token.
+const LENGTH_MIN: usize = 30;
 
 /// 256 random bits as text: a password or the secret part of a token.
 pub fn random_secret() -> Result<String, Problem> {
@@ -54,25 +61,39 @@ pub fn hash(token: &str) -> Sha256 {
 /// The problem of a name that is a token.
 pub const NO_NAME: &str = "is a token, which everybody could read here; give a name, and revoke the token if others have seen it";
 
-/// The places of tokens in a text. A part of one counts too.
+/// The places of the secrets of all tokens in a text. A part of one counts too.
 fn tokens_in(text: &str) -> impl Iterator<Item = Range<usize>> {
-    const LENGTH_MIN: usize = 30;
-    PREFIXES
-        .into_iter()
-        .flat_map(|prefix| text.match_indices(prefix))
-        .filter_map(|(at, prefix)| {
-            let start = at + prefix.len();
-            let rest = text.get(start..)?;
-            let length = rest.find(|c: char| !c.is_ascii_alphanumeric() && !"_-".contains(c));
-            let secret = rest.get(..length.unwrap_or(rest.len()))?;
-            // A long name that people wrote has one letter case, and no long row of hexadecimal digits.
-            let is_proof =
-                |it: &str| it.len() >= LENGTH_MIN && it.bytes().all(|it| it.is_ascii_hexdigit());
-            let is_random = secret.contains(char::is_uppercase)
-                && secret.contains(char::is_lowercase)
-                || secret.split('_').any(is_proof);
-            (secret.len() >= LENGTH_MIN && is_random).then_some(start..start + secret.len())
-        })
+    let own = PREFIXES.into_iter().flat_map(move |prefix| {
+        words_after(text, prefix, "_-").filter(move |place| is_random(&text[place.clone()]))
+    });
+    let is_signed = move |place: &Range<usize>| {
+        place.len() >= 2 * LENGTH_MIN && text[place.clone()].matches('.').count() >= 2
+    };
+    own.chain(words_after(text, SIGNED, "_-.").filter(is_signed))
+}
+
+/// The places of the letters, digits and `signs` after each `prefix`. No part of the text is read twice.
+fn words_after(
+    text: &str,
+    prefix: &'static str,
+    signs: &'static str,
+) -> impl Iterator<Item = Range<usize>> {
+    let mut done = 0;
+    std::iter::from_fn(move || {
+        let start = done + text.get(done..)?.find(prefix)? + prefix.len();
+        let rest = text.get(start..)?;
+        let length = rest.find(|c: char| !c.is_ascii_alphanumeric() && !signs.contains(c));
+        done = start + length.unwrap_or(rest.len());
+        Some(start..done)
+    })
+}
+
+/// A long name that people wrote has one letter case, and no long row of hexadecimal digits.
+fn is_random(secret: &str) -> bool {
+    let is_proof =
+        |part: &str| part.len() >= LENGTH_MIN && part.bytes().all(|it| it.is_ascii_hexdigit());
+    let is_mixed = secret.contains(char::is_uppercase) && secret.contains(char::is_lowercase);
+    secret.len() >= LENGTH_MIN && (is_mixed || secret.split('_').any(is_proof))
 }
 
 /// Whether a text has a token.

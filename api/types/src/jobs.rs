@@ -30,6 +30,8 @@ endpoints! {
     pub const GET_JOB_LOG: Endpoint<JobLog, (), JobLogQuery> = get("/jobs/{key}/log", READS);
     /// Pause, resume or cancel a job, or retry, skip or approve steps of it.
     pub const STEER_JOB: Endpoint<Job, JobDecision> = post("/jobs/{key}/steer", RUNS).dry(Dry::OwnAnswer);
+    /// Delete a job that has ended, with its logs.
+    pub const DELETE_JOB: Endpoint<Done> = delete("/jobs/{key}", RUNS).dry(Dry::Report);
     /// Which agents a machine has, and the job that it is in.
     pub const GET_AGENT: Endpoint<Agent> = get("/machines/{key}/agent", OfKind(Verb::Read));
     /// Make the command that installs the agent on a running machine. Its token works once, for a day.

@@ -9,8 +9,8 @@ use clap::{Args, Subcommand};
 use muster_client::Call;
 use muster_model::command::Steering;
 use muster_types::jobs::{
-    GET_JOB, Job, JobDecision, JobMachine, JobState, JobsQuery, LIST_JOB_MACHINES, LIST_JOBS,
-    STEER_JOB,
+    DELETE_JOB, GET_JOB, Job, JobDecision, JobMachine, JobState, JobsQuery, LIST_JOB_MACHINES,
+    LIST_JOBS, STEER_JOB,
 };
 use muster_types::values::to_json;
 
@@ -54,6 +54,8 @@ pub enum JobVerb {
     Skip(SomeMachines),
     /// Say yes to the question of a step `approve`.
     Approve(SomeMachines),
+    /// Delete a job that has ended, with its logs.
+    Delete(WholeJob),
 }
 
 #[derive(Debug, Args)]
@@ -101,6 +103,7 @@ pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
         JobVerb::Get { job } => return show(context, &get(context, &job).await?).await,
         JobVerb::Wait(options) => return wait::run(context, options).await,
         JobVerb::Logs(options) => return logs::run(context, options).await,
+        JobVerb::Delete(it) => return delete(context, it).await,
         JobVerb::Pause(it) => (Steering::Pause, whole(it)),
         JobVerb::Resume(it) => (Steering::Resume, whole(it)),
         JobVerb::Cancel(it) => (Steering::Cancel, it),
@@ -131,6 +134,20 @@ pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
         true => context.printer.object(&to_json(&job)),
         false => context.printer.done(&summary(&job)),
     }
+}
+
+async fn delete(context: &Context, WholeJob { job, yes, mode }: WholeJob) -> Result<(), Error> {
+    if !yes && !mode.dry_run && confirm::can_ask() {
+        let found = get(context, &job).await?;
+        // The cluster refuses one that has not ended, and says what to do.
+        if !is_open(&found) {
+            let (id, name) = (found.id, &found.name);
+            confirm::require(&format!("Delete job {id} ({name}) with all its logs?"))?;
+        }
+    }
+    let call = Call::to(&DELETE_JOB, &[&job]).newer();
+    mode.write(context, call, &format!("job {job} is deleted"))
+        .await
 }
 
 async fn get(context: &Context, job: &str) -> Result<Job, Error> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use muster_storage::State;
 use muster_storage::model::{BmcCause, DiscoveryRule, JobPhase, Machine, Subnet};
-use muster_storage::state::DISCOVERY;
+use muster_storage::state::{Budget, DISCOVERY};
 
 /// What the state says about controllers, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,6 +23,8 @@ pub struct Machines {
     pub discovered: usize,
     /// The jobs that are paused, each with the reason.
     pub paused_jobs: Vec<(u64, String)>,
+    /// The budgets of memory of which less than a tenth is left.
+    pub short_budgets: Vec<Budget>,
 }
 
 impl Machines {
@@ -79,6 +81,10 @@ impl Machines {
                 .map(|(job, it)| (job.id, it.why.clone()))
                 .collect(),
             discovered: state.all_discovered().len(),
+            short_budgets: (Budget::ALL.into_iter())
+                // The oldest events make room by themselves.
+                .filter(|it| *it != Budget::Events && state.spent(*it) > it.size() / 10 * 9)
+                .collect(),
             ..facts
         }
     }

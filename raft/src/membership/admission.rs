@@ -27,6 +27,7 @@ impl Membership {
         let command = Command::AddJoinToken(JoinToken {
             hash: Token::hash(&token.secret),
             expires_at: self.node.memory.now().plus_secs(ttl.as_secs()),
+            made_by: None,
         });
         match self.proposals.command(author, command).await?.result {
             Ok(_) => Ok(token.to_string()),

@@ -72,7 +72,11 @@ async fn fill(cluster: &Cluster) {
     .await;
     done(
         cluster,
-        Command::AddJoinToken(JoinToken { hash, expires_at }),
+        Command::AddJoinToken(JoinToken {
+            hash,
+            expires_at,
+            made_by: None,
+        }),
     )
     .await;
     for number in 0..20 {

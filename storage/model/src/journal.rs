@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use sha2::Digest as _;
 
 use crate::access::Labels;
@@ -18,6 +19,9 @@ use crate::{Actor, ClientKey, LeaseState, Mac, Object, Octets, Revision, Sha256,
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Stream {
+    /// The part of the audit record that grows with the number of machines: what each does in a job, and which secrets
+    /// it fetches. Within one revision it comes first, because a job ends after its machines. Since schema 6.
+    Machines,
     /// The audit record: what was done. It is also the history of objects.
     Audit,
     /// The part of the audit record that anybody can cause: refusals and failed sign-ons.
@@ -30,7 +34,13 @@ pub enum Stream {
 
 impl Stream {
     /// Every stream.
-    pub const ALL: [Self; 4] = [Self::Audit, Self::Refusals, Self::Alerts, Self::Leases];
+    pub const ALL: [Self; 5] = [
+        Self::Audit,
+        Self::Refusals,
+        Self::Alerts,
+        Self::Leases,
+        Self::Machines,
+    ];
 
     /// Its word in the API and in the keys of rows.
     pub fn word(self) -> &'static str {
@@ -39,6 +49,7 @@ impl Stream {
             Self::Refusals => "refusals",
             Self::Alerts => "alerts",
             Self::Leases => "leases",
+            Self::Machines => "machines",
         }
     }
 }
@@ -132,9 +143,15 @@ pub struct Act {
     /// The thing after the act, or before it if it was deleted. It has no secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<Box<Subject>>,
+    /// The params of an order, without the values of secure ones. Since schema 6.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub params: BTreeMap<String, Value>,
 }
 
 impl Act {
+    /// Ends the detail of a provider's session whose sign-on has an entry of its own. Since schema 6 all have.
+    pub const OF_SIGN_ON: &str = ", from a sign-on";
+
     /// An act that was done, with nothing more to say about it.
     pub fn new(actor: Actor, origin: Option<Origin>, action: &str, kind: &str, key: &str) -> Self {
         Self {
@@ -151,6 +168,7 @@ impl Act {
             before: None,
             before_revision: None,
             subject: None,
+            params: BTreeMap::new(),
         }
     }
 }

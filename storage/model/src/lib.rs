@@ -6,6 +6,7 @@
 
 pub mod access;
 pub mod command;
+mod cost;
 pub mod event;
 pub mod journal;
 mod kinds;
@@ -18,6 +19,7 @@ mod values;
 pub use command::{
     Actor, Command, Effect, Entry, Outcome, Proposal, Rejection, Remember, RequestId,
 };
+pub use cost::cost;
 pub use event::Change;
 pub use kinds::{
     Artifact, ArtifactSettings, BootFiles, Bootenv, Certificate, ConflictDetection, Content,

@@ -184,7 +184,11 @@ fn a_lost_cluster_goes_on_as_a_new_one_with_its_objects_and_without_its_tokens()
                 ..Token::default()
             })
         } else {
-            Command::AddJoinToken(JoinToken { hash, expires_at })
+            Command::AddJoinToken(JoinToken {
+                hash,
+                expires_at,
+                made_by: None,
+            })
         });
     }
     let effect = site.run(Command::Refound(Box::new(Refounding {

@@ -87,6 +87,18 @@ export function steer(job: Job, action: Steering, machine?: string): Plan {
   };
 }
 
+export const remove = (job: Job, after: () => void): Plan => ({
+  title: `Delete job ${job.id}`,
+  verb: 'Delete',
+  command: command('jobs', 'delete', String(job.id)),
+  async run(how) {
+    await call(as({ method: 'DELETE', path: `/jobs/${job.id}` }, how));
+    return { ...nothing(), done: [String(job.id)], notes: ['The audit record keeps who ordered it, and how it ended.'] };
+  },
+  danger: 'Its results and logs are deleted.',
+  after,
+});
+
 /** A write that has no difference to show. */
 const told =
   <T>(note: string, request: Request, take?: (answer: T) => void): Plan['run'] =>

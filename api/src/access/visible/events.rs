@@ -94,7 +94,7 @@ pub fn act(rights: &Rights, state: &State, act: &Act) -> bool {
         // The act has the name and the labels of the machine, even if that was deleted since.
         ("install", _) => field(rights, &target(Scope::MACHINES), INSTALL),
         ("power", _) => field(rights, &target(Scope::MACHINES), POWER),
-        ("run" | "agent", _) => field(rights, &target(Scope::MACHINES), JOBS),
+        ("run" | "agent", _) | ("job", None) => field(rights, &target(Scope::MACHINES), JOBS),
         ("lock", _) => field(rights, &target(Scope::MACHINES), LOCKED),
         (_, Some(about)) => subject(rights, state, about, Value::Null).is_some(),
         ("secret", None) => all(rights, Scope::Audit) && rights.sees(&target(Scope::MACHINES)),

@@ -8,7 +8,7 @@ use muster_raft::{Keyring, Purpose};
 use muster_render::template::{self, RenderContext, StepScript, nodes_for};
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model::{self, Machine, Run, Work};
-use muster_storage::state::Plan;
+use muster_storage::state::{Plan, too_costly};
 use muster_storage::{Command, Effect};
 use muster_types::Problem;
 use muster_types::jobs::{self as api, Job, NewJob, Preview, PreviewStep};
@@ -204,6 +204,11 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
             "params",
             format!("can have at most {PARAMS_MAX} bytes"),
         ));
+    }
+    let cost = model::cost(&params);
+    if cost > model::Job::PARAMS_COST_MAX {
+        let why = too_costly(cost, model::Job::PARAMS_COST_MAX);
+        return Err(Problem::invalid("params", why));
     }
     let (machines, declared, secure) = app.cluster.read(|state| {
         let found = machines

@@ -281,6 +281,10 @@ fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
         Subject::Install(it) => to_json(&view::install(state, state.install(it.machine)?)),
         Subject::Lock(it) => to_json(&view::lock(state, state.lock(it.machine)?)),
         Subject::Power(it) => to_json(&view::power(state, state.power(it.machine)?)),
+        Subject::Job(it) => {
+            let (_, status) = state.job(it.job)?;
+            json!({"id": it.job, "name": it.name, "phase": status.phase, "why": status.why})
+        }
         Subject::Discovered(mac) => json!({"mac": mac, "ignored": state.discovered(*mac)?.ignored}),
         _ => return readable(rights, state, stored(state, subject)?),
     };

@@ -85,6 +85,18 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
             &next,
         )
     });
+    let budgets = facts.short_budgets.iter().map(|budget| {
+        let finding = format!(
+            "more than 90 % of the memory for `{}` is used",
+            budget.word()
+        );
+        warning(
+            "budgets",
+            finding,
+            "when all of it is used, nothing more of this kind is stored",
+            budget.advice(),
+        )
+    });
     paused
         .into_iter()
         .chain(problems)
@@ -93,5 +105,6 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(idle)
         .chain(full)
         .chain(jobs)
+        .chain(budgets)
         .collect()
 }

@@ -23,6 +23,11 @@ pub enum JobCommand {
         /// Only these machines. Empty for all that it fits.
         machines: Vec<Uuid>,
     },
+    /// Deletes a job that has ended, with its logs. Since schema 6.
+    Delete {
+        /// The job.
+        job: u64,
+    },
     /// Lets an agent begin the step of its machine. The id of the start is the revision of this command.
     Start {
         /// The job.

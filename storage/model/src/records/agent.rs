@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Arch, Environment, Revision, Sha256, Timestamp};
+use crate::{Actor, Arch, Environment, Revision, Sha256, Timestamp};
 
 /// The agents of one machine. A boot of `rescue` must not end the credential of the installed system, so there are two.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +17,9 @@ pub struct Agents {
     pub memory: Option<Credential>,
     /// The digest of the token of `machines enroll`, and its end.
     pub invitation: Option<(Sha256, Timestamp)>,
+    /// The user with whose right that token ends. Since schema 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invited_by: Option<Actor>,
     /// The last install whose token was traded for a credential.
     pub install: Option<Revision>,
     /// When the token of another boot was last traded.

@@ -86,6 +86,9 @@ pub struct JobStatus {
     pub why: String,
     /// Since when.
     pub since: Timestamp,
+    /// Who has taken it over from a user who lost the rights for it. Since schema 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken_by: Option<Actor>,
 }
 
 /// Whether a job goes on.
@@ -278,6 +281,12 @@ impl Job {
 
     /// The most machines of a job.
     pub const MACHINES_MAX: usize = 20_000;
+
+    /// The most that the params of an order may [`cost`](crate::cost()).
+    pub const PARAMS_COST_MAX: u64 = 4 << 20;
+
+    /// The most that a job may cost when it is ordered, with its tasks and its machines. 20,000 machines take a third.
+    pub const COST_MAX: u64 = 64 << 20;
 
     /// The place for which a secure param of an order is encrypted.
     pub fn place(param: &str) -> String {

@@ -73,4 +73,7 @@ pub struct JoinToken {
     pub hash: Sha256,
     /// When it expires.
     pub expires_at: Timestamp,
+    /// The user with whose right it ends. The state sets this. Since schema 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub made_by: Option<crate::Actor>,
 }

@@ -1,5 +1,6 @@
 //! What holds for users, roles, providers and webhooks, whoever writes them and however. Since schema 4.
 
+use super::budgets::{Budget, row_cost};
 use super::journal::TAIL_OCTETS_MAX;
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
@@ -195,7 +196,7 @@ impl State {
                 let new = self.object(kind, key).cloned();
                 let new = new.as_ref().and_then(|it| Machine::of(&it.object));
                 let old = old.and_then(Machine::of);
-                self.follow_macs(context, old, new);
+                self.follow_macs(context, old, new)?;
                 self.follow_bmc(context, old, new);
             }
             (_, Some(Object::User(old))) => return self.follow_user(context, old),
@@ -214,6 +215,9 @@ impl State {
             (_, Some(Object::Param(old)))
                 if self.has_roles() && old.secure && !self.is_secure(key) =>
             {
+                if !self.journal.former_secrets.contains_key(key) {
+                    self.check_room(Budget::FormerSecrets, 0, row_cost(&key))?;
+                }
                 self.put(
                     RowKey::FormerSecret(key.to_owned()),
                     Some(Row::FormerSecret(key.to_owned(), context.revision)),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::budgets::{Budget, row_cost};
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{Effect, PutMode, Rejection};
@@ -42,10 +43,10 @@ impl State {
             &self.merged(object, &context.actor.0),
             PutMode::Apply,
         )?;
-        if self
-            .applied(kind, &key, &applied.set)
-            .is_none_or(|known| **known != applied)
-        {
+        let known = self.applied(kind, &key, &applied.set);
+        if known.is_none_or(|it| **it != applied) {
+            let freed = known.map_or(0, row_cost);
+            self.check_room(Budget::Applied, freed, row_cost(&applied))?;
             self.put_applied(applied);
         }
         Ok(effect)

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::budgets::Budget;
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{Command, Effect, Entry, Outcome, Rejection};
 use crate::event::{Action, Change, Subject};
 use crate::{Applied, BootReport, NodeId, Revision, Step, Timestamp, Verdict};
 
-/// How many characters of a callback its event has. The last callback of each machine is also stored completely.
+/// How many characters of a callback its event has. The last callback of each machine is also stored completely,
+/// while there is room.
 const REPORT_TOLD_MAX: usize = 1024;
 
 impl State {
@@ -55,6 +57,7 @@ impl State {
                     .and_then(|effect| self.check_administrator_stays().map(|()| effect));
                 match &result {
                     Ok(effect) => {
+                        self.follow_rights(context);
                         self.audit(context, &proposal.command);
                         self.keep(context, proposal.remember, effect);
                     }
@@ -113,7 +116,10 @@ impl State {
             } => self.expect(*kind, key, *revision),
             Command::ExpectLock { machine, lock } => self.expect_lock(*machine, lock.as_ref()),
             Command::Many(commands) => self.execute_many(context, commands),
-            Command::Bind(bind) => self.bind(context, bind),
+            Command::Bind(bind) => {
+                self.check_lease_cost(bind)?;
+                self.bind(context, bind)
+            }
             Command::Release {
                 client,
                 address,
@@ -140,13 +146,7 @@ impl State {
             Command::UpdateMember(member) => self.update_member(context, member),
             Command::RemoveMember { node } => self.remove_member(context, *node),
             Command::RaiseSchema { to } => self.raise_schema(context, *to),
-            Command::AddJoinToken(token) => {
-                self.put(
-                    RowKey::JoinToken(token.hash),
-                    Some(Row::JoinToken(token.clone())),
-                );
-                Ok(Effect::Done)
-            }
+            Command::AddJoinToken(token) => self.add_join_token(context, token),
             Command::RevokeJoinTokens => {
                 for hash in self.join_tokens.keys().copied().collect::<Vec<_>>() {
                     self.put(RowKey::JoinToken(hash), None);
@@ -272,11 +272,16 @@ impl State {
             at: context.at,
             body: body.to_owned(),
         };
-        self.put(RowKey::Report(machine), Some(Row::Report(report.clone())));
         let told = BootReport {
-            body: report.body.chars().take(REPORT_TOLD_MAX).collect(),
+            body: body.chars().take(REPORT_TOLD_MAX).collect(),
             ..report
         };
+        // A callback ends an install, so it is never refused for its size.
+        let kept = match self.is_overspent(Budget::Reports) {
+            true => told.clone(),
+            false => report,
+        };
+        self.put(RowKey::Report(machine), Some(Row::Report(kept)));
         self.changed(context, Action::Created, Subject::Report(told));
         self.note(context, machine, node, Step::Reported);
         match verdict {

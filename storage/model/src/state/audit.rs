@@ -1,20 +1,24 @@
 //! Writes into the journal what a proposal has changed. This happens in the same step as the change, and follows from
 //! the rows that it wrote, so no command can forget it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value;
 use uuid::Uuid;
 
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::access::Target;
 use crate::command::{DiscoveryCommand, JobCommand, PowerCommand, PutMode};
-use crate::event::Subject;
-use crate::journal::{Act, Body, Ending, Stream, Tenure};
+use crate::event::{Action, Subject};
+use crate::journal::{Act, Body, Ending, Proof, Stream, Tenure};
 use crate::{
-    Command, Effect, Install, InstallPhase, JobPhase, Lease, LeaseState, Object, ObjectKind,
+    Command, Effect, Install, InstallPhase, Job, JobPhase, Lease, LeaseState, Object, ObjectKind,
     Record, Revision, RunPhase, Token, Trouble,
 };
+
+/// The first schema with the stream of machines, the params of orders, and an entry for each sign-on by a provider.
+const FULLER: u16 = 6;
 
 impl Context<'_> {
     pub fn act(&self, action: &str, kind: &str, key: &str) -> Act {
@@ -26,6 +30,7 @@ impl State {
     pub(super) fn append_act(&mut self, context: Context<'_>, act: Act) {
         let stream = match (&act.subject, act.outcome) {
             (Some(subject), _) if matches!(**subject, Subject::Alert(_)) => Stream::Alerts,
+            (_, Ending::Done) if self.schema() >= FULLER && is_fetch(&act) => Stream::Machines,
             (_, Ending::Done) => Stream::Audit,
             (_, Ending::Refused | Ending::Failed) => Stream::Refusals,
         };
@@ -73,17 +78,52 @@ impl State {
         acts.extend(
             self.changes
                 .iter()
-                .filter_map(|it| self.act_of_event(context, &it.subject)),
+                .filter_map(|it| self.act_of_event(context, it.action, &it.subject)),
         );
+        self.append_acts(context, command, acts);
+        for tenure in tenures {
+            self.append_entry(context, Stream::Leases, Body::Tenure(tenure));
+        }
+    }
+
+    fn append_acts(&mut self, context: Context<'_>, command: &Command, acts: Vec<Act>) {
+        let is_fuller = self.schema() >= FULLER;
+        let moved = self.changes.iter().filter_map(|it| match &it.subject {
+            Subject::Run(run) => Some(run.machine),
+            _ => None,
+        });
+        let moved = BTreeSet::from_iter(moved);
+        // What a person does to one machine of a job is not a step of it.
+        let may_be_step = matches!(command, Command::Job(_)) || context.origin.is_none();
         for mut act in acts {
             if reseals(command) {
                 act.fields.clear();
                 "its secrets are the same, and have a new key".clone_into(&mut act.detail);
             }
-            self.append_act(context, act);
+            if is_fuller && matches!(command, Command::SignOn { .. }) && act.kind == "token" {
+                act.detail.push_str(Act::OF_SIGN_ON);
+            }
+            let is_in_job =
+                |machine: Uuid| moved.contains(&machine) || self.open_run(machine).is_some();
+            let is_step = match act.subject.as_deref() {
+                Some(Subject::Run(_)) => true,
+                Some(Subject::Install(it)) => may_be_step && is_in_job(it.machine),
+                Some(Subject::Power(it)) => may_be_step && is_in_job(it.machine),
+                _ => false,
+            };
+            match is_fuller && is_step {
+                true => self.append_entry(context, Stream::Machines, Body::Act(Box::new(act))),
+                false => self.append_act(context, act),
+            }
         }
-        for tenure in tenures {
-            self.append_entry(context, Stream::Leases, Body::Tenure(tenure));
+    }
+
+    /// Records a pause that no command has asked for, with its reason.
+    pub(super) fn audit_hold(&mut self, context: Context<'_>, job: u64) {
+        if let Some(status) = self.jobs.statuses.get(&job).cloned() {
+            let detail = status.why.clone();
+            let act = about(context, "paused", &job.to_string(), Subject::Job(status));
+            self.append_act(context, Act { detail, ..act });
         }
     }
 
@@ -120,6 +160,9 @@ impl State {
                 ),
                 _ => return None,
             },
+            Command::SignOn { token, .. } if self.schema() >= FULLER => {
+                context.act("signed_on", "user", &token.user)
+            }
             Command::Job(it) => return self.act_of_job_command(context, it),
             Command::ImportLeases { .. } => Act {
                 detail: format!("{} changes", self.changes.len()),
@@ -156,14 +199,25 @@ impl State {
             _ => return None,
         };
         let machine = self.machine_with_uuid(*machine)?;
+        let mut act = context.act(action, "agent", &machine.name);
+        // The proposal cannot say so: with this proof, its actor would have to be a user.
+        if let (JobCommand::Enroll { .. }, Some(origin)) = (command, &mut act.origin)
+            && self.schema() >= FULLER
+        {
+            origin.proof = Proof::Token;
+        }
         Some(Act {
             labels: machine.labels.clone(),
-            ..context.act(action, "agent", &machine.name)
+            ..act
         })
     }
 
-    fn act_of_event(&self, context: Context<'_>, subject: &Subject) -> Option<Act> {
+    fn act_of_event(&self, context: Context<'_>, action: Action, subject: &Subject) -> Option<Act> {
         match subject {
+            Subject::Job(status) if action == Action::Deleted => Some(Act {
+                detail: status.name.clone(),
+                ..about(context, "deleted", &status.job.to_string(), subject.clone())
+            }),
             Subject::Schema(to) => Some(Act {
                 detail: format!("schema {to}"),
                 ..context.act("finalized", "cluster", "")
@@ -269,6 +323,7 @@ impl State {
                 let detail = format!("{} on {}", job.name, names.join(", "));
                 Some(Act {
                     detail,
+                    params: self.recorded_params(job),
                     ..about(
                         context,
                         "ordered",
@@ -297,6 +352,18 @@ impl State {
             }
             _ => None,
         }
+    }
+
+    fn recorded_params(&self, job: &Job) -> BTreeMap<String, Value> {
+        if self.schema() < FULLER {
+            return BTreeMap::new();
+        }
+        let mut params = job.params.clone();
+        let secure = job.params.keys().filter(|it| self.is_secure(it));
+        for name in job.sealed.keys().chain(secure) {
+            params.insert(name.clone(), crate::HIDDEN.into());
+        }
+        params
     }
 
     /// An order is recorded when it is given and when it ends.
@@ -362,13 +429,15 @@ impl State {
         })
     }
 
-    /// The version of an object that a revision wrote, without its secrets. A value counts as one if its param is
-    /// secure, or was so at any time after that revision.
+    /// Whether the value that a revision gave to a param is a secret: the param is secure, or was so at any time since.
+    pub fn is_secret_since(&self, param: &str, written: Revision) -> bool {
+        let end = self.journal.former_secrets.get(param);
+        self.is_secure(param) || end.is_some_and(|end| written < *end)
+    }
+
+    /// The version of an object that a revision wrote, without its secrets.
     pub fn version_without_secrets(&self, mut object: Object, written: Revision) -> Object {
-        let is_secret = |name: &str| {
-            let end = self.journal.former_secrets.get(name);
-            self.is_secure(name) || end.is_some_and(|end| written < *end)
-        };
+        let is_secret = |name: &str| self.is_secret_since(name, written);
         for param in object.declared_params_mut() {
             if let Some(default) = param.default.as_mut().filter(|_| is_secret(&param.name)) {
                 *default = crate::HIDDEN.into();
@@ -425,6 +494,11 @@ impl State {
             ended: lease.state,
         }
     }
+}
+
+/// Whether a machine has fetched secrets.
+fn is_fetch(act: &Act) -> bool {
+    act.kind == "secret" && act.actor.0.starts_with("machine:")
 }
 
 fn reseals(command: &Command) -> bool {

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::budgets::{Budget, row_cost};
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{DiscoveryCommand, Effect, Rejection};
@@ -29,6 +30,9 @@ pub const DISCOVERED_MAX: usize = 5000;
 
 /// The most machines that come onto the list in a minute.
 pub const DISCOVERED_PER_MINUTE: u32 = 120;
+
+/// More than the largest report costs.
+const REPORT_COST_MAX: u64 = 512 << 10;
 
 /// After how long a machine that was not seen leaves the list, in seconds.
 const UNSEEN_SECS: u64 = 30 * 24 * 3600;
@@ -108,7 +112,7 @@ impl State {
                 "{DISCOVERED_PER_MINUTE} machines were discovered in the last minute; this one tries again"
             )
         } else {
-            return Ok(());
+            return self.check_room(Budget::Discovered, 0, REPORT_COST_MAX);
         };
         Err(Rejection::Conflict(why))
     }
@@ -122,7 +126,7 @@ impl State {
             DiscoveryCommand::Found(sighting) => self.found_machine(context, sighting)?,
             DiscoveryCommand::Inventory { machine, sighting } => {
                 self.named_machine(*machine)?;
-                self.take_inventory(context, *machine, sighting.clone(), context.at);
+                self.take_inventory(context, *machine, sighting.clone(), context.at)?;
             }
             DiscoveryCommand::Judge { mac, agent } => {
                 let found = self.listed(*mac)?;
@@ -186,6 +190,8 @@ impl State {
             self.write_discovered(context, Action::Created, found);
             return Ok(());
         };
+        let freed = row_cost(&known.sighting);
+        self.check_room(Budget::Discovered, freed, row_cost(&sighting))?;
         if known.sighting.mac != sighting.mac {
             self.unlist(context, known.sighting.mac);
         }
@@ -208,7 +214,19 @@ impl State {
             counts: Vec::new(),
         });
         tally.add(secs, now);
+        if self.has_budgets() {
+            self.drop_old_tallies(now);
+        }
         self.put(RowKey::Tally(rule.to_owned()), Some(Row::Tally(tally)));
+    }
+
+    /// Deletes the tallies that count nothing any more. Their rules may be gone.
+    fn drop_old_tallies(&mut self, now: Timestamp) {
+        let all = self.discovery.tallies.values();
+        let old = all.filter(|it| it.within(judge::HOUR_SECS, now) == 0);
+        for rule in Vec::from_iter(old.map(|it| it.rule.clone())) {
+            self.put(RowKey::Tally(rule), None);
+        }
     }
 
     fn write_discovered(&mut self, context: Context<'_>, action: Action, found: Discovered) {
@@ -230,7 +248,7 @@ impl State {
         machine: Uuid,
         mut sighting: Sighting,
         seen_at: Timestamp,
-    ) {
+    ) -> Result<(), Rejection> {
         let mut changes = Vec::new();
         if let Some(known) = self.inventory(machine).cloned() {
             sighting = known.with_links(sighting);
@@ -253,11 +271,14 @@ impl State {
             seen_at,
             changes,
         };
+        let freed = self.inventory(machine).map_or(0, row_cost);
+        self.check_room(Budget::Hardware, freed, row_cost(&inventory))?;
         self.put(
             RowKey::Inventory(machine),
             Some(Row::Inventory(Arc::new(inventory))),
         );
         self.changed(context, Action::Updated, Subject::Hardware(machine));
+        Ok(())
     }
 
     /// Follows a change of a machine's MACs, or its deletion.
@@ -266,12 +287,15 @@ impl State {
         context: Context<'_>,
         old: Option<&Machine>,
         new: Option<&Machine>,
-    ) {
+    ) -> Result<(), Rejection> {
         if self.schema() < 5 {
-            return;
+            return Ok(());
         }
         let Some(new) = new else {
-            return old.into_iter().for_each(|it| self.remember_deleted(it));
+            if let Some(old) = old {
+                self.remember_deleted(old);
+            }
+            return Ok(());
         };
         if let Some(old) = old {
             let lost = old.macs.iter().filter(|mac| !new.macs.contains(mac));
@@ -280,9 +304,10 @@ impl State {
         for mac in &new.macs {
             if let Ok(found) = self.listed(*mac) {
                 self.unlist(context, *mac);
-                self.take_inventory(context, new.uuid, found.sighting, found.seen_at);
+                self.take_inventory(context, new.uuid, found.sighting, found.seen_at)?;
             }
         }
+        Ok(())
     }
 
     /// Keeps all marks of a deleted machine, and drops its hardware.
@@ -301,6 +326,10 @@ impl State {
 
     fn remember_marks(&mut self, machine: &str, marks: impl Iterator<Item = Mark>) {
         for mark in marks {
+            // From now on no rule accepts a machine, so invariant 16 still holds.
+            if self.is_overspent(Budget::Marks) {
+                return;
+            }
             let former = FormerMark {
                 mark: mark.clone(),
                 machine: machine.to_owned(),

@@ -360,7 +360,7 @@ impl State {
     }
 
     /// Ends an install. Its machine boots the disk from now on.
-    fn end_install(
+    pub(super) fn end_install(
         &mut self,
         context: Context<'_>,
         install: Install,

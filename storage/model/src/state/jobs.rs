@@ -18,13 +18,14 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::budgets::Budget;
 use super::row::{Row, RowKey};
-use super::table::{Context, State};
+use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Agents, Job, JobPhase, JobStatus, Machine, Output, OutputValue, Run, RunChange, RunPhase,
-    Sha256, Timestamp,
+    Actor, Agents, Job, JobPhase, JobStatus, Machine, Output, OutputValue, Run, RunChange,
+    RunPhase, Sha256, Timestamp,
 };
 
 /// For how long a job is kept after its end, in seconds.
@@ -32,6 +33,12 @@ const KEPT_SECS: u64 = 30 * 24 * 3600;
 
 /// Beyond so many jobs, machines in jobs, or bytes of logs, the oldest jobs are deleted earlier.
 const KEPT_MAX: (usize, usize, u64) = (2000, 100_000, 2 << 30);
+
+/// The same for what jobs cost in memory. It leaves room for the largest order.
+const KEPT_COST_MAX: u64 = Budget::Jobs.size() - Job::COST_MAX;
+
+/// How many results a machine keeps while jobs are beyond their budget. A late report may need the one before the last.
+const RESULTS_MIN: usize = 2;
 
 /// The most steps that one command ends for their time.
 const OVERDUE_MAX: usize = 1000;
@@ -122,6 +129,19 @@ impl State {
         self.overdue(now).next().is_some() || self.outdated_job(now).is_some()
     }
 
+    /// The user on whose rights a job runs.
+    pub(super) fn user_of_job<'a>(&'a self, job: &'a Job) -> &'a Actor {
+        let status = self.jobs.statuses.get(&job.id);
+        let successor = status.and_then(|it| it.taken_by.as_ref());
+        successor.unwrap_or(&job.ordered_by)
+    }
+
+    /// The number of the next job.
+    fn next_job(&self) -> u64 {
+        let newest = self.jobs.jobs.keys().next_back().copied();
+        newest.max(self.meta.deleted_job).map_or(1, |last| last + 1)
+    }
+
     /// An open job with a secret that is encrypted with a key older than this one.
     pub(super) fn job_sealed_below(&self, key: u32) -> Option<u64> {
         let mut open = self.all_jobs().filter(|(_, status)| status.phase.is_open());
@@ -152,6 +172,7 @@ impl State {
             JobCommand::Steer { job, how, machines } => {
                 self.steer(context, *job, *how, machines)?
             }
+            JobCommand::Delete { job } => self.delete_job(context, *job)?,
             JobCommand::Start {
                 job,
                 machine,
@@ -187,6 +208,9 @@ impl State {
             return Err(Rejection::Conflict(why));
         }
         let Plan { job, runs, .. } = plan;
+        if self.may_not_run(context.actor, &job, runs.iter()) {
+            return Err(lost_on_the_way(context.actor));
+        }
         let (id, job) = (job.id, Arc::new(job));
         let status = JobStatus {
             job: id,
@@ -196,6 +220,7 @@ impl State {
             is_held: false,
             why: String::new(),
             since: context.at,
+            taken_by: None,
         };
         self.put(RowKey::Job(id), Some(Row::Job(Arc::clone(&job))));
         self.changed(context, Action::Created, Subject::Job(status.clone()));
@@ -235,7 +260,8 @@ impl State {
             .find(|it| !it.phase.is_open())?;
         let is_full =
             jobs.len() > KEPT_MAX.0 || runs.len() > KEPT_MAX.1 || *log_octets > KEPT_MAX.2;
-        (is_full || oldest.since.plus_secs(KEPT_SECS) <= now).then_some(oldest.job)
+        let is_costly = self.has_budgets() && self.spent(Budget::Jobs) > KEPT_COST_MAX;
+        (is_full || is_costly || oldest.since.plus_secs(KEPT_SECS) <= now).then_some(oldest.job)
     }
 
     fn tidy_jobs(&mut self, context: Context<'_>) {
@@ -243,16 +269,42 @@ impl State {
             self.time_out(context, machine);
         }
         if let Some(job) = self.outdated_job(context.at) {
-            for machine in Vec::from_iter(self.runs(job).map(|it| it.machine)) {
-                self.put(RowKey::Run(job, machine), None);
-            }
-            self.put(RowKey::JobStatus(job), None);
-            self.put(RowKey::Job(job), None);
+            self.remove_job(job);
         }
     }
 
+    fn delete_job(&mut self, context: Context<'_>, job: u64) -> Result<(), Rejection> {
+        let status = self.jobs.statuses.get(&job).cloned();
+        let status = status.ok_or_else(|| no_job(job))?;
+        if status.phase.is_open() {
+            return Err(Rejection::Conflict(format!(
+                "job {job} has not ended; wait for that, or run `muster jobs cancel {job}`"
+            )));
+        }
+        let meta = Meta {
+            deleted_job: self.meta.deleted_job.max(Some(job)),
+            ..self.meta.clone()
+        };
+        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.remove_job(job);
+        self.changed(context, Action::Deleted, Subject::Job(status));
+        Ok(())
+    }
+
+    fn remove_job(&mut self, job: u64) {
+        for machine in Vec::from_iter(self.runs(job).map(|it| it.machine)) {
+            self.put(RowKey::Run(job, machine), None);
+        }
+        self.put(RowKey::JobStatus(job), None);
+        self.put(RowKey::Job(job), None);
+    }
+
     /// Writes the row of a machine, without an event.
-    fn put_run(&mut self, run: Run) {
+    fn put_run(&mut self, mut run: Run) {
+        if self.is_overspent(Budget::Jobs) {
+            let oldest = run.results.len().saturating_sub(RESULTS_MIN);
+            run.results = run.results.split_off(oldest);
+        }
         self.put(
             RowKey::Run(run.job, run.machine),
             Some(Row::Run(Arc::new(run))),
@@ -321,4 +373,19 @@ impl State {
             }
         }
     }
+}
+
+fn no_job(job: u64) -> Rejection {
+    Rejection::NotFound {
+        kind: "job".to_owned(),
+        key: job.to_string(),
+    }
+}
+
+/// For a right that was taken away after a node had checked it.
+fn lost_on_the_way(actor: &Actor) -> Rejection {
+    Rejection::Conflict(format!(
+        "user `{}` no longer has the rights for this job; ask an administrator",
+        actor.0
+    ))
 }

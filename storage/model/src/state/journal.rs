@@ -83,6 +83,13 @@ impl Journal {
 }
 
 impl State {
+    /// The streams that the schema of the cluster has.
+    pub fn streams(&self) -> Vec<Stream> {
+        let all = Stream::ALL.into_iter();
+        all.filter(|it| *it != Stream::Machines || self.schema() >= 6)
+            .collect()
+    }
+
     /// The entries in the tail of a stream, from the number `from` on.
     pub fn tail(
         &self,
@@ -160,7 +167,7 @@ impl State {
         let mut outdated = Vec::new();
         for stream in Stream::ALL {
             let (days, entries, octets) = match stream {
-                Stream::Audit | Stream::Refusals => {
+                Stream::Audit | Stream::Refusals | Stream::Machines => {
                     (limits.audit_days, limits.audit_entries, limits.audit_bytes)
                 }
                 Stream::Alerts => (limits.audit_days, u64::MAX, ALERT_OCTETS),
@@ -265,8 +272,11 @@ impl State {
     /// A receiver never goes back, also if a former leader reports late.
     pub(super) fn delivered(&mut self, delivery: &Delivery) -> Effect {
         if let Some(mut known) = self.delivery(&delivery.receiver).cloned() {
-            for (stream, number) in &mut known.through {
-                *number = (*number).max(delivery.through.get(stream).copied().unwrap_or_default());
+            // A receiver from before schema 6 lacks a stream.
+            for stream in self.streams() {
+                let reported = delivery.through.get(&stream).copied().unwrap_or_default();
+                let number = known.through.entry(stream).or_default();
+                *number = reported.max(*number);
             }
             known.problem.clone_from(&delivery.problem);
             self.put(
@@ -280,9 +290,11 @@ impl State {
     /// Lets a new receiver begin with the next entry, and forgets one that no longer exists.
     pub(super) fn settle_receiver(&mut self, receiver: Receiver, exists: bool) {
         if exists != self.delivery(&receiver).is_some() {
-            let through = Stream::ALL
+            let through = self
+                .streams()
+                .into_iter()
                 .map(|stream| (stream, self.journal_head(stream).0))
-                .into();
+                .collect();
             let delivery = Delivery {
                 receiver: receiver.clone(),
                 through,

@@ -34,7 +34,10 @@ impl State {
             return Err(first);
         }
         self.check_unlocked(&machine)?;
-        self.write_object(context, Object::Machine(machine));
+        let old = Object::Machine(known.clone());
+        let new = Object::Machine(machine);
+        self.check_object_cost(Some(&old), &new)?;
+        self.write_object(context, new);
         Ok(Effect::Done)
     }
 }

@@ -108,6 +108,7 @@ impl State {
         let old = known.as_ref().map(|record| &record.object);
         // An object that is written again as it is does not change. So people can apply the same file many times.
         if old != Some(&object) {
+            self.check_object_cost(old, &object)?;
             if let Object::Machine(machine) = &object {
                 if mode != PutMode::Reseal {
                     self.check_unlocked(machine)?;

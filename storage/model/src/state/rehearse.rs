@@ -31,6 +31,7 @@ impl State {
         copy.machines_by_uuid.clone_from(&self.machines_by_uuid);
         copy.pools.clone_from(&self.pools);
         copy.reservations.clone_from(&self.reservations);
+        copy.spent = self.spent;
         Rehearsal(copy)
     }
 }

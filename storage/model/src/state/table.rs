@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use uuid::Uuid;
 
+use super::budgets::{Budget, Spent};
 use super::discovery::DiscoveryTables;
 use super::host_names::HostNames;
 use super::jobs::JobTables;
@@ -75,6 +76,7 @@ pub struct State {
     pub(super) pools: Pools,
     pub(super) reservations: Reservations,
     pub(super) host_names: HostNames,
+    pub(super) spent: Spent,
     digest: Digest,
     // What the present entry has changed so far.
     pending: Vec<RowWrite>,
@@ -112,6 +114,9 @@ pub struct Meta {
     /// See [`State::is_paused`]. Since schema 5.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
+    /// The highest number of a job that somebody has deleted, so that no number comes twice. Since schema 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted_job: Option<u64>,
 }
 
 /// An event in the history.
@@ -194,6 +199,7 @@ impl State {
                 digest: Digest::of_row(&key, &value),
             };
             state.digest.add(stored.digest);
+            state.spent.charge(Some(&row));
             state.index(&row_key, Some(row), stored);
         }
         if state.meta.schema > schema::CURRENT {
@@ -317,7 +323,10 @@ impl State {
     /// Deletes the oldest events if there are too many. Returns the revision of the last one that it deleted.
     pub(super) fn trim_history(&mut self) -> Option<Revision> {
         let mut forgotten = None;
-        while self.events.len() > EVENTS_MAX || self.events_octets > EVENTS_OCTETS_MAX {
+        while self.events.len() > EVENTS_MAX
+            || self.events_octets > EVENTS_OCTETS_MAX
+            || self.is_overspent(Budget::Events)
+        {
             let Some(oldest) = self.events.front() else {
                 break;
             };
@@ -361,7 +370,9 @@ impl State {
         });
         // The digest of an event is kept in memory, because encoding the old row again would take longer.
         let digest = self.digest_of_event(&key);
+        self.spent.charge(row.as_ref());
         let before = self.index(&key, row, stored.unwrap_or_default());
+        self.spent.refund(before.as_ref());
         let old = before
             .as_ref()
             .and_then(|row| digest.or_else(|| Some(Digest::of_row(&encoded, &row.encode().ok()?))));

@@ -1,15 +1,20 @@
 //! Tokens and sessions: how they begin, and all the ways in which they end.
 
+use super::budgets::{Budget, row_cost};
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
+use crate::access::Rights;
 use crate::rules::{invalid, not_found};
 use crate::{
-    Effect, Identity, Object, ObjectKind, Provider, ProviderKeys, Rejection, Role, Session, Sha256,
-    Timestamp, Token, User,
+    Effect, Identity, JoinToken, Object, ObjectKind, Provider, ProviderKeys, Rejection, Role,
+    Session, Sha256, Timestamp, Token, User,
 };
 
 /// The longest name of a token, in bytes.
 const NAME_MAX: usize = 128;
+
+/// The second half of the budget is kept for users whose tokens cost less than this. So nobody locks the others out.
+const SHARE_MAX: u64 = 256 << 10;
 
 impl State {
     /// All bearer tokens. Some may have expired.
@@ -81,10 +86,49 @@ impl State {
         {
             return Err(wrong);
         }
+        if let Err(full) = self.check_room_for_token(token)
+            && !self.is_session_of_administrator(token)
+        {
+            return Err(full);
+        }
         self.put_token(Token {
             created_at: self.has_roles().then_some(context.at),
             ..token.clone()
         });
+        Ok(Effect::Done)
+    }
+
+    /// Administrators must get in to make room.
+    fn is_session_of_administrator(&self, token: &Token) -> bool {
+        token.session.is_some()
+            && Rights::of_user(self, &token.user).is_some_and(|it| it.is_administrator())
+    }
+
+    fn check_room_for_token(&self, token: &Token) -> Result<(), Rejection> {
+        let needed = row_cost(token);
+        if self.has_budgets() && self.spent(Budget::Tokens) > Budget::Tokens.size() / 2 {
+            let own = self.tokens().filter(|it| it.user == token.user);
+            if needed + own.map(row_cost).sum::<u64>() > SHARE_MAX {
+                return Err(Rejection::Conflict(format!(
+                    "memory for tokens is short, and user `{}` has many; revoke some",
+                    token.user
+                )));
+            }
+        }
+        self.check_room(Budget::Tokens, 0, needed)
+    }
+
+    pub(super) fn add_join_token(
+        &mut self,
+        context: Context<'_>,
+        token: &JoinToken,
+    ) -> Result<Effect, Rejection> {
+        let token = JoinToken {
+            made_by: self.starter(context),
+            ..token.clone()
+        };
+        self.check_room(Budget::Tokens, 0, row_cost(&token))?;
+        self.put(RowKey::JoinToken(token.hash), Some(Row::JoinToken(token)));
         Ok(Effect::Done)
     }
 

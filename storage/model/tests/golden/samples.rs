@@ -369,6 +369,7 @@ pub fn samples() -> Vec<(&'static str, Command)> {
             Command::AddJoinToken(JoinToken {
                 hash: Sha256([9; 32]),
                 expires_at: Timestamp(2_000_000_000_000),
+                made_by: None,
             }),
         ),
         (

@@ -1,5 +1,6 @@
 //! Rules of switching machines, of discovering them, of their hardware and of their jobs.
 
+mod budgets;
 mod discovery;
 mod hardware;
 mod jobs;
@@ -13,6 +14,7 @@ use muster_model::command::{DiscoveryCommand, PutMode, Refounding};
 use muster_model::event::Subject;
 use muster_model::journal::JournalEntry;
 use muster_model::journal::Stream::Audit;
+use muster_model::state::Budget;
 use muster_model::{
     Command, Disk, Effect, Hardware, Mac, NetworkCard, ObjectKind, Octets, Rejection, Revision,
     Sha256, Sighting, State, Timestamp, schema,
@@ -98,6 +100,10 @@ impl World {
         let rows = self.state.rows().unwrap().into_iter();
         let loaded = State::load(rows.map(|row| (row.key, row.value.unwrap()))).unwrap();
         assert_eq!(loaded.digest(), self.state.digest());
+        // Rules depend on these sums, so nodes would diverge if they differed.
+        for budget in Budget::ALL {
+            assert_eq!(loaded.spent(budget), self.state.spent(budget), "{budget:?}");
+        }
         self.state = loaded;
     }
 

@@ -1,7 +1,7 @@
 <!-- A job as a grid of machines and steps. The page holds only the rows that it shows. -->
 <script lang="ts">
   import { read } from '../../api/request';
-  import { steer } from '../../change/jobs';
+  import { remove, steer } from '../../change/jobs';
   import { propose } from '../../change/plan.svelte';
   import Ago from '../../parts/Ago.svelte';
   import Heading from '../../parts/Heading.svelte';
@@ -58,6 +58,9 @@
     {#each decisionsOf(job) as action (action)}
       <button onclick={() => propose(steer(job, action))}>{OF_JOB[action]}…</button>
     {/each}
+    {#if job.ended_at && session.offers('delete', 'machines')}
+      <button onclick={() => propose(remove(job, () => route.go(to(['jobs']))))}>Delete…</button>
+    {/if}
   {/if}
 </Heading>
 

@@ -2,9 +2,21 @@
 
 use super::{Check, Denied};
 use crate::access::texts::texts_in;
-use crate::access::{Scope, Target, Verb};
+use crate::access::{JOBS, Rights, Scope, Target, Verb};
 use crate::command::{Actor, JobCommand, Steering};
-use crate::{Job, ObjectKind, Reference, Run, Task, Work};
+use crate::{Job, ObjectKind, Reference, Run, State, Task, Work};
+
+impl Rights {
+    /// Decides whether a job may do its steps on these machines.
+    pub(crate) fn check_steps<'r>(
+        &self,
+        state: &State,
+        job: &Job,
+        runs: impl Iterator<Item = &'r Run>,
+    ) -> Result<(), Denied> {
+        Check::unless_administrator(self, state, |check| check.steps(job, runs))
+    }
+}
 
 impl Check<'_> {
     pub(super) fn job(&self, command: &JobCommand) -> Result<(), Denied> {
@@ -50,11 +62,29 @@ impl Check<'_> {
                     _ => self.steps(job, runs),
                 }
             }
+            JobCommand::Delete { job } => self.delete_job(*job),
             JobCommand::Invite { machine, .. } | JobCommand::Dismiss { machine } => {
                 self.runs_on(*machine)
             }
             _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
         }
+    }
+
+    /// The logs go with the job, so `run` alone is not enough. Older rules with `delete` alone do not gain it either.
+    fn delete_job(&self, job: u64) -> Result<(), Denied> {
+        let (rights, state) = (self.rights, self.state);
+        if !rights.sees_job(state, job) {
+            return Err(Denied::Hidden {
+                kind: "job",
+                key: job.to_string(),
+            });
+        }
+        state.runs(job).try_for_each(|run| {
+            let known = state.machine_with_uuid(run.machine);
+            let machine = known.map_or_else(|| Target::all(Scope::MACHINES), Target::machine);
+            rights.require(Verb::Run, &machine)?;
+            rights.require(Verb::Delete, &machine.field(JOBS))
+        })
     }
 
     fn runs_on(&self, machine: uuid::Uuid) -> Result<(), Denied> {
@@ -93,14 +123,23 @@ impl Check<'_> {
                         .require(Verb::Write, &machine.field("bootenv"))?;
                 }
             }
-            // A param can decide what a script does.
-            for name in job.params.keys().chain(job.sealed.keys()) {
-                self.rights
-                    .require(Verb::Write, &machine.field(format!("params.{name}")))?;
-            }
+            self.writes_params(job, &machine)?;
             verbs
                 .into_iter()
                 .try_for_each(|verb| self.rights.require(verb, &machine))
         })
+    }
+
+    /// A param can decide what a script does.
+    fn writes_params(&self, job: &Job, machine: &Target<'_>) -> Result<(), Denied> {
+        // An order may have thousands of params and of machines.
+        if self.rights.may(Verb::Write, &machine.field("params")) {
+            return Ok(());
+        }
+        for name in job.params.keys().chain(job.sealed.keys()) {
+            self.rights
+                .require(Verb::Write, &machine.field(format!("params.{name}")))?;
+        }
+        Ok(())
     }
 }

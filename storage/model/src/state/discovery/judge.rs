@@ -7,15 +7,15 @@ use uuid::Uuid;
 use super::DISCOVERY;
 use crate::command::{Actor, JobOrder, PutMode, Rejection};
 use crate::event::Action;
-use crate::state::PAUSED;
 use crate::state::table::{Context, State};
+use crate::state::{Budget, PAUSED};
 use crate::{
     Command, Discovered, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK, Kind as _, Mac,
     Machine, Mark, Object, ObjectKind, Reservation, Revision, Sighting, Timestamp, Work,
 };
 
 /// The time that the limit of a rule is for, in seconds.
-const HOUR_SECS: u64 = 3600;
+pub(super) const HOUR_SECS: u64 = 3600;
 
 /// What the rules say about a discovered machine.
 #[derive(Clone, Debug, PartialEq)]
@@ -192,6 +192,12 @@ impl State {
         }
         if self.is_paused() {
             return Err(PAUSED.to_owned());
+        }
+        if self.is_overspent(Budget::Marks) {
+            return Err(
+                "this site has known more parts than it can remember, so a person must accept it"
+                    .to_owned(),
+            );
         }
         let mut machine = self.plain_machine(sighting);
         let expected = self.expected(&sighting.hardware.serial);

@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::flow::one_line;
 use super::plan::BOOT_SECS;
 use crate::command::{JobCommand, PutMode, Rejection, StepReport};
+use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
@@ -346,6 +347,14 @@ impl State {
     }
 
     fn keep_outputs(&mut self, context: Context<'_>, report: &StepReport) -> Result<(), Rejection> {
+        let outputs = outputs_in(report);
+        let known = outputs.iter().filter_map(|it| {
+            let key = (it.job, it.machine, it.name.clone());
+            self.jobs.outputs.get(&key)
+        });
+        let freed: u64 = known.map(row_cost).sum();
+        let needed: u64 = outputs.iter().map(row_cost).sum();
+        self.check_room(Budget::Outputs, freed, needed)?;
         if !report.params.is_empty() || !report.sealed.is_empty() || report.bmc.is_some() {
             let mut machine = self.named_machine(report.machine)?.clone();
             machine
@@ -356,20 +365,23 @@ impl State {
             machine.bmc = report.bmc.clone().map(Box::new).or(machine.bmc);
             self.store_object(context, &Object::Machine(machine), PutMode::Replace)?;
         }
-        for (name, value) in &report.outputs {
-            for machine in [report.machine, Uuid::nil()] {
-                let output = Output {
-                    job: report.job,
-                    machine,
-                    name: name.clone(),
-                    value: value.clone(),
-                };
-                self.put(
-                    RowKey::Output(report.job, machine, name.clone()),
-                    Some(Row::Output(Arc::new(output))),
-                );
-            }
+        for output in outputs {
+            let key = RowKey::Output(output.job, output.machine, output.name.clone());
+            self.put(key, Some(Row::Output(Arc::new(output))));
         }
         Ok(())
     }
+}
+
+/// Each output of a report twice: as that of its machine, and as the newest of its name.
+fn outputs_in(report: &StepReport) -> Vec<Output> {
+    let both = report.outputs.iter().flat_map(|(name, value)| {
+        [report.machine, Uuid::nil()].map(|machine| Output {
+            job: report.job,
+            machine,
+            name: name.clone(),
+            value: value.clone(),
+        })
+    });
+    both.collect()
 }

@@ -63,9 +63,19 @@ impl State {
         let invitation = Some((token, context.at.plus_secs(Agents::TOKEN_SECS)));
         self.put_agents(Agents {
             invitation,
+            invited_by: self.starter(context),
             ..self.agents_or_blank(machine)
         });
         Ok(())
+    }
+
+    /// Ends the token of `machines enroll`.
+    pub(in crate::state) fn end_invitation(&mut self, machine: Uuid) {
+        self.put_agents(Agents {
+            invitation: None,
+            invited_by: None,
+            ..self.agents_or_blank(machine)
+        });
     }
 
     pub(super) fn enroll(
@@ -90,7 +100,11 @@ impl State {
             revision: context.revision,
         });
         match by {
-            Admission::Invitation(_) => (agents.system, agents.invitation) = (credential, None),
+            Admission::Invitation(_) => {
+                agents.system = credential;
+                agents.invitation = None;
+                agents.invited_by = None;
+            }
             Admission::Install(attempt) => {
                 (agents.system, agents.install) = (credential, Some(attempt.order))
             }
@@ -107,6 +121,7 @@ impl State {
                 system: None,
                 memory: None,
                 invitation: None,
+                invited_by: None,
                 ..known.clone()
             });
         }

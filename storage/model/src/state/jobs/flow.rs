@@ -178,9 +178,10 @@ impl State {
             }
             _ => (RunPhase::Running, Some(step.timeout_secs)),
         };
-        // Orders are given in the name of whoever ordered the job, and not of the machine that has freed the place.
+        // Orders are given in the name of the job's user, and not of the machine that has freed the place.
+        let user = self.user_of_job(job).clone();
         let ordering = Context {
-            actor: &job.ordered_by,
+            actor: &user,
             ..context
         };
         match self.give_orders(ordering, job, &run) {
@@ -307,20 +308,32 @@ impl State {
         self.set_phase(context, run, phase, None);
         if phase.is_stuck() && self.is_running(job.id) {
             self.pause_job(context, job.id, false, said.clone());
-            let trouble = Trouble::JobPaused {
-                job: job.id,
-                machine,
-                why: said,
-            };
-            self.changed(
-                context,
-                Action::Created,
-                Subject::Alert(Alert {
-                    node: NodeId::default(),
-                    trouble,
-                }),
-            );
+            self.alert_pause(context, job.id, machine, said);
         }
+    }
+
+    fn alert_pause(&mut self, context: Context<'_>, job: u64, machine: Uuid, why: String) {
+        let alert = Alert {
+            node: NodeId::default(),
+            trouble: Trouble::JobPaused { job, machine, why },
+        };
+        self.changed(context, Action::Created, Subject::Alert(alert));
+    }
+
+    /// Pauses a job that nobody has asked to pause, until somebody resumes it. Says so, once.
+    pub(in crate::state) fn hold_job(
+        &mut self,
+        context: Context<'_>,
+        job: u64,
+        machine: Uuid,
+        why: String,
+    ) {
+        if self.job(job).is_some_and(|(_, status)| status.why == why) {
+            return;
+        }
+        self.pause_job(context, job, true, why.clone());
+        self.audit_hold(context, job);
+        self.alert_pause(context, job, machine, why);
     }
 
     /// Lets no further step of a job begin. Steps that wait for their agents lose their deadlines.

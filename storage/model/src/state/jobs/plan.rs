@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::command::{Actor, JobOrder};
+use crate::state::budgets::{Budget, row_cost, too_costly};
 use crate::state::{PAUSED, State};
 use crate::{
     Bootenv, Environment, Hardware, Job, JobStep, LOCAL, Machine, Run, RunPhase, Task, Timestamp,
-    Work, Workflow, WorkflowStep,
+    Work, Workflow, WorkflowStep, cost,
 };
 
 /// How deep workflows may be nested.
@@ -63,6 +64,8 @@ struct Planner<'a> {
     /// Whether a param has named the present workflow. A group in it would split the group around it.
     is_in_hook: bool,
     visits: usize,
+    /// What the rows of the machines cost so far.
+    cost_of_runs: u64,
 }
 
 impl State {
@@ -92,7 +95,7 @@ impl State {
         machines: Vec<Member<'_>>,
     ) -> Plan {
         let job = Job {
-            id: self.jobs.jobs.keys().next_back().map_or(1, |last| last + 1),
+            id: self.next_job(),
             name: order.name.clone(),
             steps: Vec::new(),
             at_once: Vec::new(),
@@ -118,11 +121,13 @@ impl State {
             is_group_open: false,
             is_in_hook: false,
             visits: 0,
+            cost_of_runs: 0,
         };
         planner.add_named(&order.name, &Group::default(), &mut Vec::new());
         planner.limit_groups(order.at_once);
         planner.add_machines(machines);
         planner.check_disks(&order.disks);
+        planner.check_cost();
         planner.plan
     }
 
@@ -322,6 +327,13 @@ impl<'a> Planner<'a> {
                 .map(|(number, _)| number)
                 .collect();
             let run = self.new_run((machine, hardware), groups);
+            self.cost_of_runs = self.cost_of_runs.saturating_add(row_cost(&run));
+            // The job is refused, and its plan must not take that memory either.
+            if state.has_budgets() && self.cost_of_runs > Job::COST_MAX {
+                let disks = Vec::new();
+                self.plan.runs.push(Run { disks, ..run });
+                continue;
+            }
             for why in obstacles(state, &self.plan, &run, machine) {
                 self.plan
                     .obstacles
@@ -333,6 +345,28 @@ impl<'a> Planner<'a> {
         }
         if self.plan.obstacles.is_empty() && self.plan.runs.iter().all(|it| it.groups.is_empty()) {
             self.refuse("no machine has a step to do; check the machines, and the labels in `on`");
+        }
+    }
+
+    /// Every node keeps the job in memory, also for some time after its end.
+    fn check_cost(&mut self) {
+        if !self.state.has_budgets() {
+            return;
+        }
+        let params = cost(&self.plan.job.params);
+        let whole = row_cost(&self.plan.job).saturating_add(self.cost_of_runs);
+        if params > Job::PARAMS_COST_MAX {
+            self.refuse(format!(
+                "params: {}",
+                too_costly(params, Job::PARAMS_COST_MAX)
+            ));
+        } else if whole > Job::COST_MAX {
+            self.refuse(format!(
+                "a job can take at most {} MiB of memory with its tasks and disks; order it for fewer machines",
+                Job::COST_MAX >> 20
+            ));
+        } else if let Err(full) = self.state.check_room(Budget::Jobs, 0, whole) {
+            self.refuse(full.to_string());
         }
     }
 

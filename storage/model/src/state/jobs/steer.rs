@@ -4,10 +4,14 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::{lost_on_the_way, no_job};
+use crate::access::Rights;
 use crate::command::{Rejection, Steering};
 use crate::state::PAUSED;
+use crate::state::lost_rights::can_lose_rights;
+use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Job, JobPhase, Run, RunPhase, StepOutcome, Work};
+use crate::{Job, JobPhase, JobStatus, Run, RunPhase, StepOutcome, Work};
 
 impl Steering {
     /// Whether it can be said about a machine in this phase.
@@ -41,14 +45,10 @@ impl State {
         how: Steering,
         machines: &[Uuid],
     ) -> Result<(), Rejection> {
-        let missing = || Rejection::NotFound {
-            kind: "job".to_owned(),
-            key: id.to_string(),
-        };
         let (job, phase) = self
             .job(id)
             .map(|(job, status)| (Arc::clone(job), status.phase))
-            .ok_or_else(missing)?;
+            .ok_or_else(|| no_job(id))?;
         let refuse = |why: String| Err(Rejection::Conflict(why));
         let said = format!("{} {} it", context.actor.0, how.done());
         match how {
@@ -59,7 +59,10 @@ impl State {
             Steering::Pause => self.pause_job(context, id, true, said),
             Steering::Resume if self.is_paused() => return refuse(PAUSED.to_owned()),
             Steering::Resume if phase == JobPhase::Running => {}
-            Steering::Resume => self.resume_job(context, id),
+            Steering::Resume => {
+                self.take_over(context, &job)?;
+                self.resume_job(context, id);
+            }
             _ => {
                 let chosen = self.chosen(id, how, machines)?;
                 if how == Steering::Cancel && chosen.len() == self.count_runs(id, RunPhase::is_open)
@@ -72,6 +75,32 @@ impl State {
             }
         }
         self.settle_job(context, &job);
+        Ok(())
+    }
+
+    /// Lets a job run on the rights of whoever resumes it, unless its user still has them.
+    fn take_over(&mut self, context: Context<'_>, job: &Job) -> Result<(), Rejection> {
+        if !self.ends_with_rights() {
+            return Ok(());
+        }
+        let runs = self.runs(job.id).map(|it| &**it);
+        let open = Vec::from_iter(runs.filter(|it| it.phase.is_open()));
+        if self.may_not_run(context.actor, job, open.iter().copied()) {
+            return Err(lost_on_the_way(context.actor));
+        }
+        let user = self.user_of_job(job);
+        let may = |rights: Rights| rights.check_steps(self, job, open.iter().copied()).is_ok();
+        let stays = user == context.actor || !can_lose_rights(user);
+        if stays || Rights::of_user(self, &user.0).is_some_and(may) {
+            return Ok(());
+        }
+        if let Some(known) = self.jobs.statuses.get(&job.id).cloned() {
+            let status = JobStatus {
+                taken_by: Some(context.actor.clone()),
+                ..known
+            };
+            self.put(RowKey::JobStatus(job.id), Some(Row::JobStatus(status)));
+        }
         Ok(())
     }
 

@@ -2,8 +2,10 @@
 
 mod agents;
 mod fence;
+mod kept;
 mod orders;
 mod random;
+mod rights;
 mod rolling;
 mod steps;
 mod time;

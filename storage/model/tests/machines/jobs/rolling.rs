@@ -158,15 +158,17 @@ fn orders_decisions_and_results_are_in_the_audit_record() {
     world.fail("m1");
     world.steer(Retry, &["m1"]);
     world.succeed("m1");
-    let acts = world.state.tail(Stream::Audit, 0).filter_map(|it| {
-        match JournalEntry::decode(&it.stored.0).unwrap().body {
+    let of_machines = world.state.tail(Stream::Machines, 0);
+    let entries = world.state.tail(Stream::Audit, 0).chain(of_machines);
+    let acts = entries.filter_map(
+        |it| match JournalEntry::decode(&it.stored.0).unwrap().body {
             Body::Act(it) => Some(format!(
                 "{} {} {}: {}",
                 it.action, it.kind, it.key, it.detail
             )),
             Body::Tenure(_) => None,
-        }
-    });
+        },
+    );
     let acts = Vec::from_iter(acts);
     for expected in [
         "enrolled agent m1",
