@@ -304,7 +304,7 @@ async fn each_loader_is_told_how_to_boot_the_disk() {
 #[tokio::test]
 async fn what_loaders_look_for_in_vain_is_refused_at_once() {
     let site = Site::new().await;
-    let questions = Questions::count_from_now();
+    let questions = Questions::count_from_now(&site).await;
     for path in [
         "/revocations_sku.efi",
         "/grub/x86_64-efi/command.lst",

@@ -55,7 +55,7 @@ async fn what_is_not_there_is_refused_at_once() {
     let site = Site::new().await;
     let server = serve(&site).await;
     let report = format!("/machines/{UUID}/report");
-    let questions = Questions::count_from_now();
+    let questions = Questions::count_from_now(&site).await;
     for path in [
         "revocations_sku.efi",
         "shim_certificate_0.efi",

@@ -2,6 +2,8 @@
 
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 
+use super::{Site, until};
+
 /// The questions to a quorum since it was made, by all tasks on this thread.
 pub struct Questions {
     metrics: PrometheusHandle,
@@ -9,7 +11,9 @@ pub struct Questions {
 }
 
 impl Questions {
-    pub fn count_from_now() -> Self {
+    pub async fn count_from_now(site: &Site) -> Self {
+        // A node that starts asks once by itself.
+        until("the node has caught up", || site.cluster.caught_up_once()).await;
         let recorder = Box::leak(Box::new(PrometheusBuilder::new().build_recorder()));
         Self {
             metrics: recorder.handle(),
