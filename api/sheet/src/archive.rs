@@ -161,7 +161,7 @@ impl Counts {
         let texts = self.texts.max(self.announced_texts);
         let copied = self.styles * self.longest_style + self.sheets * self.longest_path;
         let limits = [
-            (texts, TEXTS_MAX, "different texts"),
+            (texts, TEXTS_MAX, "different texts, or says so"),
             (self.styles, STYLES_MAX, "styles"),
             (self.sheets, SHEETS_MAX, "worksheets"),
             (self.references, REFERENCES_MAX, "links and ranges"),

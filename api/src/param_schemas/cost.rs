@@ -16,10 +16,13 @@ const VALUES_MAX: usize = 1_000_000;
 /// The stack on which a schema is compiled. The library has large frames, and several for each level.
 const STACK_BYTES: usize = 64 << 20;
 
-/// The most different patterns of a schema, and the most bytes of one as text and compiled.
+/// The most different patterns of a schema, and the most bytes of one as text.
 const PATTERNS_MAX: usize = 100;
 const PATTERN_MAX: usize = 4096;
-const COMPILED_PATTERN_MAX: usize = 2 << 20;
+
+/// The most bytes of a compiled pattern, which is the default of the library, and of all patterns of a schema.
+const COMPILED_PATTERN_MAX: usize = 10 << 20;
+const COMPILED_PATTERNS_MAX: usize = 200 << 20;
 
 /// How often a pattern may go back in one text, and how many steps a pattern counts that can do so.
 const BACKTRACKS_MAX: usize = 100_000;
@@ -57,9 +60,10 @@ impl Measured {
             patterns: BTreeSet::new(),
         };
         expansion.visit(schema)?;
+        let share = COMPILED_PATTERNS_MAX / expansion.patterns.len().max(1);
         Ok(Self {
             schema: schema.clone(),
-            validator: build_on_large_stack(schema)?,
+            validator: build_on_large_stack(schema, share.min(COMPILED_PATTERN_MAX))?,
             references,
         })
     }
@@ -86,25 +90,34 @@ impl Measured {
     }
 }
 
-fn build_on_large_stack(schema: &Value) -> Result<Validator, String> {
+fn build_on_large_stack(schema: &Value, pattern_bytes: usize) -> Result<Validator, String> {
     thread::scope(|scope| {
         let builder = thread::Builder::new().stack_size(STACK_BYTES);
-        match builder.spawn_scoped(scope, move || build(schema)) {
+        match builder.spawn_scoped(scope, move || build(schema, pattern_bytes)) {
             Ok(building) => building
                 .join()
                 .unwrap_or_else(|_| Err("it cannot be compiled; make it simpler".to_owned())),
             // A schema must not stop checking because the host has no thread left.
-            Err(_) => build(schema),
+            Err(_) => build(schema, pattern_bytes),
         }
     })
 }
 
-fn build(schema: &Value) -> Result<Validator, String> {
+fn build(schema: &Value, pattern_bytes: usize) -> Result<Validator, String> {
     let patterns = PatternOptions::fancy_regex()
         .backtrack_limit(BACKTRACKS_MAX)
-        .size_limit(COMPILED_PATTERN_MAX);
+        .size_limit(pattern_bytes);
     let options = jsonschema::options().with_pattern_options(patterns);
-    options.build(schema).map_err(|error| error.to_string())
+    options.build(schema).map_err(|error| {
+        let said = error.to_string();
+        // The library says the same of a pattern that is too large.
+        match said.ends_with("is not a \"regex\"") {
+            true => {
+                said + ", or it is too large; in place of a high count, use `+` and `maxLength`"
+            }
+            false => said,
+        }
+    })
 }
 
 /// The items of a list, or the values of a map.
@@ -351,6 +364,16 @@ mod tests {
             let refusal = Measured::compile(&bad).err().unwrap_or_default();
             assert!(refusal.contains(expected), "{expected}: {refusal}");
         }
+    }
+
+    #[test]
+    fn a_pattern_may_count_as_far_as_people_do() {
+        let refusal = |pattern: &str| Measured::compile(&json!({"pattern": pattern})).err();
+        for usual in [r"^[\p{L}\p{N} _-]{1,128}$", "^.{1,4096}$"] {
+            assert_eq!(refusal(usual), None);
+        }
+        let said = refusal(r"^\p{L}{1,4096}$").unwrap_or_default();
+        assert!(said.contains("`maxLength`"), "{said}");
     }
 
     #[test]

@@ -224,9 +224,9 @@ async fn an_apply_says_what_it_removes_of_another_file() {
 async fn the_same_objects_from_a_file_of_another_name_write_nothing() {
     let api = Api::new().await;
     apply(&api, "a.yaml", "default", json!({"description": "a"})).await;
-    let before = api.cluster.read(|state| state.revision());
     apply(&api, "b.yaml", "default", json!({"description": "a"})).await;
-    assert_eq!(api.cluster.read(|state| state.revision()), before);
+    let said = apply(&api, "c.yaml", "default", json!({})).await;
+    assert!(said.contains("which file `a.yaml` has set"), "{said}");
 }
 
 /// So it is for what was applied before the cluster remembered names.

@@ -113,7 +113,7 @@ fn what_another_user_wrote_does_not_rewrite_the_question_before_an_erase() {
 - {kind: task, name: wipe, destroys: true, script: "echo {{ job.disks[0] }}"}
 - {kind: workflow, name: clean, steps: [{boot: live}, {task: wipe}]}
 - {kind: template, name: raw, contents: "a\r\e[2Kb"}
-- {kind: machine, name: m1, macs: ['52:54:00:00:00:01'], params: {erase-disks: ["DATA\r\e[2K\n$(SPARE)"]}}
+- {kind: machine, name: m1, macs: ['52:54:00:00:00:71'], params: {erase-disks: ["DATA\r\e[2K\n$(SPARE)"]}}
 "#;
     prepare_jobs(&user, objects);
     let asked = user.check("run clean m1", 2, r"disks of m1: DATA\r\u001b[2K\n$(SPARE)");

@@ -69,7 +69,7 @@ async fn invite(
         let lacking = || {
             Problem::new(
                 "conflict",
-                "the cluster has no agent for this machine yet; run `muster agent upload`",
+                "the cluster has no agent for this machine yet; run `muster agent upload`, or ask an administrator to",
             )
         };
         Ok::<_, Problem>((machine.uuid, command.ok_or_else(lacking)?))
