@@ -2,7 +2,7 @@
 
 use muster_model::command::DiscoveryCommand;
 use muster_model::state::Budget;
-use muster_model::{Command, Disk, MemoryModule, NetworkCard, Sighting, cost};
+use muster_model::{Command, Disk, MemoryModule, NetworkCard, ObjectKind, Sighting, cost};
 use serde_json::{Value, json};
 
 use super::{World, card, disk, mac, put, server_with};
@@ -107,4 +107,32 @@ fn callbacks_are_shortened_and_not_refused_when_their_budget_is_spent() {
         });
     }
     assert!(world.state.spent(Budget::Reports) < Budget::Reports.size() + (1 << 20));
+}
+
+#[test]
+fn a_full_budget_refuses_only_what_grows_there() {
+    let mut world = World::new();
+    let role = |number: usize| {
+        let names = vec!["m"; 256];
+        let rule = json!({"verbs": ["read"], "kinds": ["machines"], "names": names});
+        put(
+            "role",
+            json!({"name": format!("r{number}"), "rules": vec![rule; 256]}),
+        )
+    };
+    let before = world.state.spent(Budget::Access);
+    world.run(role(0));
+    let each = world.state.spent(Budget::Access) - before;
+    let fitting = ((Budget::Access.size() - before) / each) as usize;
+    for number in 1..fitting {
+        world.run(role(number));
+    }
+    world.refuses(role(fitting), "delete users, roles or certificates");
+
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    world.run(Command::Delete {
+        kind: ObjectKind::Role,
+        key: "r0".to_owned(),
+    });
+    world.run(role(fitting));
 }
