@@ -93,7 +93,11 @@ export const remove = (job: Job, after: () => void): Plan => ({
   command: command('jobs', 'delete', String(job.id)),
   async run(how) {
     await call(as({ method: 'DELETE', path: `/jobs/${job.id}` }, how));
-    return { ...nothing(), done: [String(job.id)], notes: ['The audit record keeps who ordered it, and how it ended.'] };
+    return {
+      ...nothing(),
+      done: [String(job.id)],
+      notes: ['The audit record keeps who ordered it, and how it ended.'],
+    };
   },
   danger: 'Its results and logs are deleted.',
   after,
