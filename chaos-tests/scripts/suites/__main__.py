@@ -144,6 +144,8 @@ def main() -> bool:
 if __name__ == "__main__":
     # The running command is then ended, as after Ctrl-C.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    # As other programs do when `head` has read enough.
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     try:
         sys.exit(0 if main() else 1)
     except Problem as problem:
