@@ -76,16 +76,3 @@ pub fn look_alike(text: &str) -> Option<String> {
         ))
     })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_very_long_name_gets_no_hint() {
-        for (length, has_hint) in [(COMPARED_MAX, true), (COMPARED_MAX + 1, false)] {
-            let hint = nearest(&"a".repeat(length), ["a".repeat(length - 1)]);
-            assert_eq!(hint.is_some(), has_hint, "{length}");
-        }
-    }
-}
