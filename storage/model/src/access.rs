@@ -3,6 +3,7 @@
 //! [`Rights::check`] asks it for each part of a write.
 
 mod dependents;
+mod holdings;
 mod rights;
 mod rule;
 mod target;
@@ -22,3 +23,6 @@ pub const SCHEMA: u16 = 4;
 
 /// The field in rules that stands for the jobs and the agents of a machine.
 pub const JOBS: &str = "job";
+
+/// The field in rules that stands for the pool and the holder of a machine.
+pub const CLAIM: &str = "claim";

@@ -1,10 +1,12 @@
 //! Writes: the commands that can be proposed, and the entries of the log.
 
+mod claims;
 mod jobs;
 mod machines;
 mod old_lease;
 mod outcome;
 
+pub use claims::{ClaimCommand, ClaimOrder};
 pub use jobs::{Admission, JobCommand, JobOrder, Steering, StepReport};
 pub use machines::{Claimant, DiscoveryCommand, PowerCommand};
 pub use old_lease::OldLease;
@@ -422,6 +424,14 @@ pub enum Command {
         /// At most [`OldLease::AT_ONCE_MAX`].
         leases: Vec<OldLease>,
     },
+    /// A write about machines in pools. Since schema 6.
+    Claim(Box<ClaimCommand>),
+}
+
+impl From<ClaimCommand> for Command {
+    fn from(command: ClaimCommand) -> Self {
+        Self::Claim(Box::new(command))
+    }
 }
 
 impl From<JobCommand> for Command {

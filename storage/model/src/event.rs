@@ -6,7 +6,7 @@ use uuid::Uuid;
 use crate::command::Actor;
 use crate::{
     Alert, BootReport, BootStep, Install, JobStatus, Lease, LeaseState, Lock, Mac, Member, Object,
-    Power, Revision, RunChange, Timestamp,
+    Pooled, Power, Revision, RunChange, Timestamp,
 };
 
 /// One change in the state, with the revision that made it.
@@ -84,11 +84,13 @@ pub enum Subject {
     Job(JobStatus),
     /// One machine in a job.
     Run(RunChange),
+    /// A machine in a pool. Since schema 6.
+    Pooled(Box<Pooled>),
 }
 
 impl Subject {
     /// The words of [`Subject::kind`] for subjects that are not objects.
-    pub const OTHER_KINDS: [&str; 13] = [
+    pub const OTHER_KINDS: [&str; 14] = [
         "lease",
         "node",
         "report",
@@ -102,6 +104,7 @@ impl Subject {
         "hardware",
         "job",
         "run",
+        "claim",
     ];
 
     /// The word for its kind, as in the API.
@@ -121,6 +124,7 @@ impl Subject {
             Self::Hardware(_) => "hardware",
             Self::Job(_) => "job",
             Self::Run(_) => "run",
+            Self::Pooled(_) => "claim",
         }
     }
 
@@ -141,6 +145,7 @@ impl Subject {
             Self::Hardware(machine) => machine.to_string(),
             Self::Job(status) => status.job.to_string(),
             Self::Run(run) => run.machine.to_string(),
+            Self::Pooled(pooled) => pooled.machine.to_string(),
         }
     }
 }

@@ -22,6 +22,7 @@ pub enum Variable {
     Label(String),
     MachineName,
     HasAgent,
+    HasController,
     JobFailed,
 }
 
@@ -61,6 +62,7 @@ impl fmt::Display for Variable {
             Self::Label(name) => write!(f, "label `{name}`"),
             Self::MachineName => f.write_str("`machine.name`"),
             Self::HasAgent => f.write_str("`machine.has_agent`"),
+            Self::HasController => f.write_str("`machine.has_controller`"),
             Self::JobFailed => f.write_str("`job.failed`"),
         }
     }

@@ -16,6 +16,7 @@ mod help_group;
 mod machine;
 mod medium;
 mod param;
+mod pool;
 mod profile;
 mod provider;
 mod reference;
@@ -42,6 +43,7 @@ pub use help_group::HelpGroup;
 pub use machine::Machine;
 pub use medium::{BootFiles, Medium};
 pub use param::Param;
+pub use pool::MachinePool;
 pub use profile::Profile;
 pub use provider::Provider;
 pub use reference::Reference;
@@ -374,6 +376,7 @@ kinds! {
     Certificate(Certificate),
     Task(Box<Task>),
     Workflow(Workflow),
+    MachinePool(MachinePool),
     DiscoveryRule(Box<DiscoveryRule>),
     Expected(Expected),
     Zone(Zone),

@@ -14,6 +14,7 @@ macro_rules! words {
 mod agent;
 mod alert;
 mod applied;
+mod claim;
 mod discovery;
 mod hardware;
 mod install;
@@ -28,6 +29,7 @@ mod token;
 pub use agent::{AgentHost, AgentProcess, Agents, Credential};
 pub use alert::{Alert, Trouble};
 pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
+pub use claim::{MachineClaim, PoolPhase, Pooled};
 pub use discovery::{Discovered, FormerMark, HardwareChange, Inventory, Sighting, Tally};
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,

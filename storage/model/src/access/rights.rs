@@ -2,10 +2,13 @@
 
 use std::sync::{Arc, LazyLock};
 
+use super::holdings::{Holdings, holdings};
 use super::rule::{Rule, Verb};
 use super::target::{Scope, Target};
 use super::{ADMIN, JOBS, SCHEMA};
-use crate::{Listed as _, Object, ObjectKind, Provider, Record, Role, Sha256, State, Token, User};
+use crate::{
+    Listed as _, Machine, Object, ObjectKind, Provider, Record, Role, Sha256, State, Token, User,
+};
 
 /// What users other than `admin` may do until an upgrade is finalized.
 static BEFORE_ROLES: LazyLock<[Rule; 2]> = LazyLock::new(|| {
@@ -20,7 +23,7 @@ static EVERYTHING: LazyLock<[Rule; 1]> = LazyLock::new(|| [Rule::new(&[Verb::Adm
 
 /// The rules of some roles.
 #[derive(Clone, Debug, Default, PartialEq)]
-struct Rules {
+pub(super) struct Rules {
     fixed: &'static [Rule],
     roles: Vec<Arc<Record<Object>>>,
 }
@@ -46,7 +49,16 @@ impl Rules {
         rules
     }
 
-    fn iter(&self) -> impl Iterator<Item = &Rule> {
+    /// Whether they come from no stored role.
+    pub(super) fn is_fixed(&self) -> bool {
+        self.roles.is_empty()
+    }
+
+    pub(super) fn allow(&self, verb: Verb, target: &Target<'_>) -> bool {
+        self.iter().any(|rule| rule.allows(verb, target))
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Rule> {
         let roles = self
             .roles
             .iter()
@@ -78,13 +90,25 @@ pub struct Rights {
     of_token: Option<Rules>,
     /// The hash of the token of the request.
     pub(super) token: Option<Sha256>,
+    held: Holdings,
 }
 
 impl Rights {
     /// Decides whether the verb may be done to the target: a rule of the user must allow it, and one of the token too.
     pub fn may(&self, verb: Verb, target: &Target<'_>) -> bool {
         self.sets()
-            .all(|rules| rules.iter().any(|rule| rule.allows(verb, target)))
+            .all(|rules| rules.allow(verb, target) || rules.allow_holder(&self.held, verb, target))
+    }
+
+    /// As [`Rights::may`], without what the user may do only while holding a machine. This decides about all that
+    /// outlasts a claim, or is older than it.
+    pub fn may_by_rule(&self, verb: Verb, target: &Target<'_>) -> bool {
+        self.sets().all(|rules| rules.allow(verb, target))
+    }
+
+    /// Whether the rights on a machine may come from a claim of the user.
+    pub(super) fn holds(&self, machine: &str) -> bool {
+        self.held.contains_key(machine)
     }
 
     /// The rights of root on the socket of a node. They do not depend on the state.
@@ -92,6 +116,7 @@ impl Rights {
         Self {
             user: ADMIN.to_owned(),
             of_user: Rules::fixed(&*EVERYTHING),
+            held: Holdings::new(),
             of_token: None,
             token: None,
         }
@@ -107,6 +132,7 @@ impl Rights {
         };
         Some(Self {
             user: name.to_owned(),
+            held: holdings(state, name, &of_user),
             of_user,
             of_token: None,
             token: None,
@@ -119,10 +145,14 @@ impl Rights {
             .roles
             .as_ref()
             .map(|roles| Rules::of_roles(state, roles));
+        let mut rights = Self::of_user(state, &token.user)?;
+        if let Some(rules) = of_token.as_ref().filter(|_| rights.held.is_empty()) {
+            rights.held = holdings(state, &token.user, rules);
+        }
         Some(Self {
             of_token,
             token: Some(token.hash),
-            ..Self::of_user(state, &token.user)?
+            ..rights
         })
     }
 
@@ -138,14 +168,19 @@ impl Rights {
 
     /// Whether a job may be read. It belongs to its machines, and its texts may name any of them.
     pub fn sees_job(&self, state: &State, job: u64) -> bool {
-        let reads = |target: Target<'_>| self.may(Verb::Read, &target.field(JOBS));
-        reads(Target::all(Scope::MACHINES))
+        let reads = |machine: &Machine| {
+            let jobs = Target::machine(machine).field(JOBS);
+            // A holder does not see the jobs of earlier holders.
+            match self.held.get(&machine.name) {
+                Some(holding) if job >= holding.first_job => self.may(Verb::Read, &jobs),
+                _ => self.may_by_rule(Verb::Read, &jobs),
+            }
+        };
+        self.may(Verb::Read, &Target::all(Scope::MACHINES).field(JOBS))
             || state.job(job).is_some()
-                && state.runs(job).all(|it| {
-                    state
-                        .machine_with_uuid(it.machine)
-                        .is_some_and(|it| reads(Target::machine(it)))
-                })
+                && state
+                    .runs(job)
+                    .all(|it| state.machine_with_uuid(it.machine).is_some_and(reads))
     }
 
     /// Whether everything is allowed.
@@ -163,9 +198,13 @@ impl Rights {
 
     /// Whether everything is allowed that the role allows.
     pub fn covers(&self, role: &Role) -> bool {
-        role.rules
-            .iter()
-            .all(|rule| rule.is_within(|verb, target| self.may(verb, target)))
+        role.rules.iter().all(|rule| {
+            let limit = rule.limit.unwrap_or(u32::MAX);
+            rule.is_within(|verb, target| {
+                self.may_by_rule(verb, target)
+                    && (verb != Verb::Claim || limit <= self.limit_on(target))
+            })
+        })
     }
 
     /// Whether a change of this label can change these rights.
@@ -173,7 +212,7 @@ impl Rights {
         self.sets().any(|rules| rules.depends_on(label))
     }
 
-    fn sets(&self) -> impl Iterator<Item = &Rules> {
+    pub(super) fn sets(&self) -> impl Iterator<Item = &Rules> {
         std::iter::once(&self.of_user).chain(&self.of_token)
     }
 }

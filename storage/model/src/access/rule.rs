@@ -37,11 +37,14 @@ pub enum Verb {
     Power,
     /// Run tasks on it, as root, and enroll its agent.
     Run,
+    /// Claim machines from this pool, and see, install, switch and release them. With `run` on the pool, also run tasks
+    /// on them.
+    Claim,
 }
 
 impl Verb {
     /// Every verb.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Read,
         Self::Use,
         Self::Write,
@@ -52,6 +55,7 @@ impl Verb {
         Self::Admin,
         Self::Power,
         Self::Run,
+        Self::Claim,
     ];
 
     /// Its word in rules.
@@ -67,6 +71,7 @@ impl Verb {
             Self::Admin => "admin",
             Self::Power => "power",
             Self::Run => "run",
+            Self::Claim => "claim",
         }
     }
 
@@ -107,6 +112,10 @@ pub struct Rule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [["labels.*", "params.motd"]]))]
     pub fields: Option<Vec<String>>,
+    /// With `claim`: the most machines that a user may hold from each of these pools. Default: no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [10]))]
+    pub limit: Option<u32>,
 }
 
 impl Rule {
@@ -127,15 +136,16 @@ impl Rule {
             && admits(self.fields.as_deref(), &target.field, has_field)
     }
 
-    /// Rules that were written before there were power and tasks must not gain them, unless they allow everything.
+    /// Rules that were written before there were power, tasks and pools must not gain them, unless they allow everything.
     fn grants(&self, verb: Verb, scope: Scope) -> bool {
-        let is_script = matches!(
+        let runs_scripts = matches!(
             scope,
-            Scope::Objects(ObjectKind::Task | ObjectKind::Workflow)
+            Scope::Objects(ObjectKind::Task | ObjectKind::Workflow | ObjectKind::MachinePool)
         );
         let is_meant = |own: Verb| match verb {
             Verb::Power | Verb::Run => own == verb || self.kinds.iter().any(|it| it == "*"),
-            Verb::Write | Verb::Delete if is_script => {
+            Verb::Claim => scope == Scope::POOLS,
+            Verb::Write | Verb::Delete if runs_scripts => {
                 own == Verb::Admin || self.kinds.iter().any(|it| scope.is_called(it))
             }
             _ => true,
@@ -207,6 +217,7 @@ impl Rule {
                 | ObjectKind::Workflow
                 | ObjectKind::Zone,
             )) => schema >= 5,
+            Some(Scope::POOLS) => schema >= 6,
             other => other.is_some() || word == "*",
         };
         for word in self.kinds.iter().filter(|word| !is_known(word)) {
@@ -247,6 +258,16 @@ impl Rule {
                     &format!("`{pattern}` is not valid; write one name, with `*` only at its end"),
                 );
             }
+        }
+        let claims = self.verbs.contains(&Verb::Claim);
+        if claims && !self.is_about(Scope::POOLS) {
+            refuse("kinds", "`claim` is about pools; write `kinds: [pools]`");
+        }
+        if self.limit.is_some() && !claims {
+            refuse("limit", "is only for a rule with the verb `claim`");
+        }
+        if self.limit.is_some() && self.verbs.contains(&Verb::Admin) {
+            refuse("limit", "cannot stand beside `admin`, which has no limits");
         }
         let whole = self
             .verbs

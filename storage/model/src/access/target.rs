@@ -29,6 +29,8 @@ pub enum Scope {
 impl Scope {
     /// Machines.
     pub const MACHINES: Self = Self::Objects(ObjectKind::Machine);
+    /// Pools.
+    pub const POOLS: Self = Self::Objects(ObjectKind::MachinePool);
     /// Users.
     pub const USERS: Self = Self::Objects(ObjectKind::User);
 

@@ -1,6 +1,7 @@
 //! Which rights a write needs. Every way in ends in a command, so every way gets the same answer here.
 
 mod accounts;
+mod claims;
 mod jobs;
 mod neighbours;
 mod objects;
@@ -63,6 +64,14 @@ impl Rights {
             Ok(())
         } else {
             Err(self.lacks(verb, target))
+        }
+    }
+
+    /// As [`Rights::may_by_rule`], with the reason for the user.
+    fn require_by_rule(&self, verb: Verb, target: &Target<'_>) -> Result<(), Denied> {
+        match self.may_by_rule(verb, target) {
+            true => Ok(()),
+            false => Err(self.lacks(verb, target)),
         }
     }
 
@@ -212,9 +221,10 @@ impl<'a> Check<'a> {
                 self.put(&Object::Machine(machine), PutMode::Replace)
             }
             Command::Power(command) => match **command {
-                PowerCommand::Order { machine, .. }
-                | PowerCommand::Cancel { machine }
-                | PowerCommand::Forget { machine } => {
+                PowerCommand::Forget { machine } => {
+                    rights.require_by_rule(Verb::Power, &Target::machine(self.machine(machine)?))
+                }
+                PowerCommand::Order { machine, .. } | PowerCommand::Cancel { machine } => {
                     rights.require(Verb::Power, &Target::machine(self.machine(machine)?))
                 }
                 _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
@@ -229,6 +239,7 @@ impl<'a> Check<'a> {
                 rights.require(Verb::Write, &Target::all(Scope::MACHINES))
             }
             Command::Job(command) => self.job(command),
+            Command::Claim(command) => self.claim(command),
             Command::AddToken(token) => self.add_token(token),
             Command::RevokeTokens { user } => self.manage_tokens(user),
             Command::RevokeToken { hash } if rights.token == Some(*hash) => Ok(()),

@@ -3,6 +3,7 @@
 use std::net::Ipv4Addr;
 
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::{Install, Lease, NodeId, ObjectKind, Revision};
 
@@ -45,6 +46,8 @@ pub enum Effect {
     Reported(TokenUse),
     /// The job with this number was ordered. Since schema 5.
     Job(u64),
+    /// All machines of a claim, or those of a release. Since schema 6.
+    Claimed(Vec<Uuid>),
 }
 
 /// What the token of a callback did.
@@ -161,6 +164,9 @@ pub enum Rejection {
     /// The user or the token was taken back while the write was on its way.
     #[error("the user or the token is no longer valid")]
     Revoked,
+    /// A pool has too few free machines that fit a claim; the text says why. Since schema 6.
+    #[error("{0}")]
+    NoMachines(String),
 }
 
 impl Rejection {
@@ -183,6 +189,7 @@ impl Rejection {
             Self::KeysFull => "keys_full",
             Self::TooLarge { .. } => "too_large",
             Self::Quota { .. } => "quota",
+            Self::NoMachines(_) => "no_machines",
         }
     }
 }

@@ -48,7 +48,10 @@ fn placeholder(text: &str) -> Result<Option<(Variable, &str)>, String> {
     let variable = words.variable("write params.NAME, machine.name or machine.labels.NAME")?;
     words.end()?;
     match variable {
-        Variable::Output(_) | Variable::HasAgent | Variable::JobFailed => Err(format!(
+        Variable::Output(_)
+        | Variable::HasAgent
+        | Variable::HasController
+        | Variable::JobFailed => Err(format!(
             "{variable} is not known at the order; ask for it in `when`"
         )),
         _ => Ok(Some((variable, after))),

@@ -75,6 +75,7 @@ impl<'a> Words<'a> {
             "machine" | "job" => match (first, self.member()?) {
                 ("machine", "name") => Ok(Variable::MachineName),
                 ("machine", "has_agent") => Ok(Variable::HasAgent),
+                ("machine", "has_controller") => Ok(Variable::HasController),
                 ("machine", "labels") => Ok(Variable::Label(self.member()?.to_owned())),
                 ("job", "failed") => Ok(Variable::JobFailed),
                 (_, second) => unknown(&format!("{first}.{second}")),

@@ -57,6 +57,10 @@ pub struct DiscoveryRule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["commission"]))]
     pub workflow: Option<String>,
+    /// The pool in which the machine is offered. All that guards an install guards this too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["ci"]))]
+    pub pool: Option<String>,
     /// Whether it also installs machines that have data on their disks. It never installs one that this site has known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
@@ -156,10 +160,15 @@ impl DiscoveryRule {
 
     /// The most machines that it accepts in an hour.
     pub fn limit(&self) -> u32 {
-        match self.bootenv.as_ref().or(self.workflow.as_ref()) {
-            Some(_) => self.installs_per_hour.unwrap_or(10),
-            None => 1000,
+        match self.may_erase() {
+            true => self.installs_per_hour.unwrap_or(10),
+            false => 1000,
         }
+    }
+
+    /// Whether its machines may lose their data without a further word from a person.
+    pub(crate) fn may_erase(&self) -> bool {
+        self.bootenv.is_some() || self.workflow.is_some() || self.pool.is_some()
     }
 
     /// Whether it needs to know the switch or the port.
@@ -231,7 +240,9 @@ impl Kind for DiscoveryRule {
             .workflow
             .iter()
             .map(|it| Reference::needed(ObjectKind::Workflow, it));
-        bootenv.chain(workflow).chain(
+        let pool = self.pool.iter();
+        let pool = pool.map(|it| Reference::needed(ObjectKind::MachinePool, it));
+        bootenv.chain(workflow).chain(pool).chain(
             self.profiles
                 .iter()
                 .map(|it| Reference::needed(ObjectKind::Profile, it)),

@@ -261,6 +261,9 @@ impl State {
             _ => true,
         };
         self.revoke(|_, token| token.user == old.name && ends(token));
+        if new.is_none() {
+            self.orphan_claims(context, &old.name);
+        }
         let orphans = self
             .all::<Webhook>()
             .filter(|it| new.is_none() && it.owner == old.name);

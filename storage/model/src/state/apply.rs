@@ -58,6 +58,7 @@ impl State {
                 match &result {
                     Ok(effect) => {
                         self.follow_rights(context);
+                        self.follow_releases(context);
                         self.audit(context, &proposal.command);
                         self.keep(context, proposal.remember, effect);
                     }
@@ -212,6 +213,7 @@ impl State {
             Command::Power(command) => self.execute_power(context, command),
             Command::Discovery(command) => self.execute_discovery(context, command),
             Command::Job(command) => self.execute_job(context, command),
+            Command::Claim(command) => self.execute_claim(context, command),
             Command::Saw { node, seen } => self.saw(context, *node, seen),
             Command::SawArch { machine, arch } => Ok(self.saw_arch(*machine, *arch)),
             Command::BootStalled { machine, node } => self.boot_stalled(context, *machine, *node),

@@ -14,7 +14,7 @@ use crate::event::{Action, Subject};
 use crate::journal::{Act, Body, Ending, Proof, Stream, Tenure};
 use crate::{
     Command, Effect, Install, InstallPhase, Job, JobPhase, Lease, LeaseState, Object, ObjectKind,
-    Record, Revision, RunPhase, Token, Trouble,
+    PoolPhase, Pooled, Record, Revision, RunPhase, Token, Trouble,
 };
 
 /// The first schema with the stream of machines, the params of orders, and an entry for each sign-on by a provider.
@@ -334,6 +334,7 @@ impl State {
                 })
             }
             (RowKey::Power(machine), before) => self.act_on_power(context, *machine, before),
+            (RowKey::Pooled(machine), before) => self.act_on_pooled(context, *machine, before),
             (RowKey::Lock(machine), before) => {
                 let (action, lock) = match (before, self.locks.get(machine)) {
                     (_, Some(new)) => ("created", new),
@@ -403,6 +404,31 @@ impl State {
             machine,
             Subject::Power(Box::new(power.clone())),
         )?;
+        Some(Act { detail, ..act })
+    }
+
+    fn act_on_pooled(
+        &self,
+        context: Context<'_>,
+        machine: Uuid,
+        before: Option<&Row>,
+    ) -> Option<Act> {
+        let old: Option<&Pooled> = match before {
+            Some(Row::Pooled(old)) => Some(old.as_ref()),
+            _ => None,
+        };
+        let new = self.pooled(machine);
+        let action = pool_action(old, new)?;
+        let pooled = new.or(old)?;
+        let mut detail = format!("pool {}", pooled.pool);
+        if let Some(holder) = pooled.holder.as_ref().or_else(|| old?.holder.as_ref()) {
+            detail = format!("{detail}, holder {holder}");
+        }
+        if !pooled.why.is_empty() {
+            detail = format!("{detail}: {}", pooled.why);
+        }
+        let subject = Subject::Pooled(Box::new(pooled.clone()));
+        let act = self.act_on_machine(context, action, machine, subject)?;
         Some(Act { detail, ..act })
     }
 
@@ -501,6 +527,25 @@ impl State {
             ended: lease.state,
         }
     }
+}
+
+/// What has happened to a machine in a pool. None if it is not worth an entry.
+fn pool_action(old: Option<&Pooled>, new: Option<&Pooled>) -> Option<&'static str> {
+    let Some(new) = new else {
+        return Some("withdrawn");
+    };
+    let Some(old) = old else {
+        return Some("offered");
+    };
+    Some(match new.phase {
+        _ if new.is_withdrawn && !old.is_withdrawn => "withdrawn",
+        _ if new.is_withdrawn != old.is_withdrawn || new.pool != old.pool => "offered",
+        _ if (new.phase, new.revision) == (old.phase, old.revision) => return None,
+        PoolPhase::Held => "claimed",
+        PoolPhase::Free => "freed",
+        PoolPhase::Failed if !old.is_held() => "failed",
+        PoolPhase::Releasing | PoolPhase::Failed => "released",
+    })
 }
 
 /// Whether a machine has fetched secrets.

@@ -151,7 +151,7 @@ impl State {
         address: Ipv4Addr,
         sent: Option<Timestamp>,
     ) -> Result<Effect, Rejection> {
-        let record = self.held_by(client, address)?;
+        let record = self.lease_held_by(client, address)?;
         let late = |sent: Timestamp| {
             let given_since = record.updated_at > sent;
             given_since || context.at.0.saturating_sub(sent.0) > Command::RELEASE_MS
@@ -204,7 +204,7 @@ impl State {
         client: &DhcpClient,
         address: Ipv4Addr,
     ) -> Result<Effect, Rejection> {
-        let record = self.held_by(client, address)?;
+        let record = self.lease_held_by(client, address)?;
         let quarantine = context
             .at
             .plus_secs(u64::from(self.settings().decline_secs));
@@ -272,7 +272,7 @@ impl State {
     }
 
     /// The lease of `address`, if this client has it now.
-    fn held_by(
+    fn lease_held_by(
         &self,
         client: &DhcpClient,
         address: Ipv4Addr,

@@ -56,11 +56,13 @@ pub enum Budget {
     Marks,
     /// Leases whose clients have sent unusually long texts.
     LongLeases,
+    /// Machines in pools, and claims with their params.
+    Claims,
 }
 
 impl Budget {
     /// Every budget.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Objects,
         Self::Access,
         Self::Applied,
@@ -74,6 +76,7 @@ impl Budget {
         Self::Hardware,
         Self::Marks,
         Self::LongLeases,
+        Self::Claims,
     ];
 
     /// Its size in bytes. Each has room for 100,000 usual machines and 200 users.
@@ -81,7 +84,7 @@ impl Budget {
         MIB * match self {
             Self::Hardware => 1536,
             Self::Objects | Self::Applied => 1024,
-            Self::Events | Self::Jobs | Self::Marks => 256,
+            Self::Events | Self::Jobs | Self::Marks | Self::Claims => 256,
             Self::Tokens | Self::Outputs | Self::Discovered => 128,
             Self::Access | Self::Reports | Self::LongLeases => 64,
             Self::FormerSecrets => 16,
@@ -104,6 +107,7 @@ impl Budget {
             Self::Hardware => "hardware",
             Self::Marks => "marks",
             Self::LongLeases => "long_leases",
+            Self::Claims => "claims",
         }
     }
 
@@ -123,6 +127,7 @@ impl Budget {
             Self::Hardware => "delete machines that are gone",
             Self::Marks => "accept discovered machines with `muster machines accept`",
             Self::LongLeases => "find the clients with long names in `muster leases list`",
+            Self::Claims => "release machines whose claims have large params",
         }
     }
 
@@ -178,6 +183,8 @@ fn price(row: &Row) -> Option<(Budget, u64)> {
         Row::Report(it) => (Budget::Reports, row_cost(it)),
         Row::Discovered(it) => (Budget::Discovered, row_cost(it)),
         Row::Inventory(it) => (Budget::Hardware, row_cost(it)),
+        Row::Pooled(it) => (Budget::Claims, row_cost(it)),
+        Row::Claim(it) => (Budget::Claims, row_cost(it)),
         Row::FormerMark(it) => (Budget::Marks, row_cost(it)),
         // Other events take about as much memory as they have stored bytes, and those have a limit.
         Row::Event(change) => match &change.subject {

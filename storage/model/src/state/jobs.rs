@@ -153,7 +153,7 @@ impl State {
     }
 
     /// The number of the next job.
-    fn next_job(&self) -> u64 {
+    pub(super) fn next_job(&self) -> u64 {
         let newest = self.jobs.jobs.keys().next_back().copied();
         newest.max(self.meta.deleted_job).map_or(1, |last| last + 1)
     }

@@ -37,6 +37,12 @@ impl State {
                 record.object.key()
             )));
         }
+        if let Some(claim) = self.claims_sealed_below(below).next() {
+            return Err(Rejection::Conflict(format!(
+                "the claim of `{}` is still encrypted with an older key",
+                claim.holder
+            )));
+        }
         if let Some(job) = self.job_sealed_below(below) {
             return Err(Rejection::Conflict(format!(
                 "job {job} has secrets with an older key; try again when it has ended"

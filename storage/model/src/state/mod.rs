@@ -9,6 +9,7 @@ mod audit;
 mod bind;
 mod boot;
 mod budgets;
+mod claims;
 mod class;
 mod classified;
 mod content;

@@ -161,7 +161,13 @@ impl State {
         let holders = self
             .holders(name)
             .map(|holder| format!("{} `{}`", holder.object.kind(), holder.object.key()));
-        let named: Vec<String> = own.into_iter().chain(holders).take(5).collect();
+        let claim = self.claim_with(|it| it.sealed.contains_key(name));
+        let named: Vec<String> = own
+            .into_iter()
+            .chain(holders)
+            .chain(claim)
+            .take(5)
+            .collect();
         if named.is_empty() {
             return Ok(());
         }
@@ -204,6 +210,7 @@ impl State {
         let reserved = match &record.object {
             Object::Machine(machine) if self.schema() >= 3 => self.reservations_of(machine),
             Object::Medium(medium) => self.user_of_medium(medium),
+            Object::MachinePool(pool) => self.user_of_pool(&pool.name),
             _ => None,
         };
         if let Some(by) = reserved.or_else(|| self.user_of(kind, key)) {
@@ -215,7 +222,9 @@ impl State {
         }
         if let Object::Machine(machine) = &record.object {
             self.check_unlocked(machine)?;
+            self.check_not_held(machine)?;
             self.check_in_no_job(machine)?;
+            self.forget_pooled(context, machine.uuid);
             self.forget_boots(machine.uuid);
             self.forget_agents(machine.uuid);
         }

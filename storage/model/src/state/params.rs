@@ -22,7 +22,15 @@ pub struct Owner<'a> {
     pub key: &'a str,
 }
 
-impl Owner<'_> {
+impl<'a> Owner<'a> {
+    /// The claims of a holder. Pools have no params, so their kind stands for claims.
+    pub fn of_claim(holder: &'a str) -> Self {
+        Self {
+            kind: ObjectKind::MachinePool,
+            key: holder,
+        }
+    }
+
     /// The name of the place where this object has the value of a param. A secret is encrypted for this place, and
     /// cannot be decrypted at any other.
     pub fn place(&self, param: &str) -> String {
@@ -36,7 +44,10 @@ impl Owner<'_> {
 
 impl fmt::Display for Owner<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.kind, self.key)
+        match self.kind {
+            ObjectKind::MachinePool => write!(f, "claim {}", self.key),
+            kind => write!(f, "{kind} {}", self.key),
+        }
     }
 }
 
@@ -69,10 +80,23 @@ pub struct ParamValue<'a> {
 }
 
 impl State {
-    /// All params of a machine, or of an unknown one. The first of these that has a value decides: the machine, its
-    /// profiles in order, the profile `global`, the default of the param.
+    /// All params of a machine, or of an unknown one. The first of these that has a value decides: its claim, the
+    /// machine, its profiles in order, the profile `global`, the default of the param.
     pub fn params<'a>(&'a self, machine: Option<&'a Machine>) -> BTreeMap<&'a str, ParamValue<'a>> {
-        resolve(machine, |name| self.profile(name), self.declared())
+        let mut params = resolve(machine, |name| self.profile(name), self.declared());
+        params.extend(self.params_of_claim(machine));
+        params
+    }
+
+    /// The params that a machine has from its claim.
+    pub fn params_of_claim<'a>(
+        &'a self,
+        machine: Option<&Machine>,
+    ) -> impl Iterator<Item = (&'a str, ParamValue<'a>)> + use<'a> {
+        let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
+        claim
+            .into_iter()
+            .flat_map(|claim| values(Owner::of_claim(&claim.holder), &claim.params, &claim.sealed))
     }
 
     /// The value of one param that is not secure, by the same rule.
@@ -81,7 +105,9 @@ impl State {
         machine: Option<&'a Machine>,
         name: &str,
     ) -> Option<&'a Value> {
-        let own = machine.and_then(|machine| machine.params.get(name));
+        let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
+        let claimed = claim.and_then(|claim| claim.params.get(name));
+        let own = claimed.or_else(|| machine?.params.get(name));
         own.or_else(|| {
             self.profiles_of(machine)
                 .find_map(|profile| profile.params.get(name))
@@ -111,36 +137,21 @@ impl State {
     /// Refuses an object with a secret that is not encrypted. The API encrypts secrets before it proposes them, but the
     /// param may have become secure only after that.
     pub(super) fn check_sealed(&self, object: &Object) -> Result<(), Rejection> {
-        let unsealed = |name: &str| Rejection::Invalid {
-            field: format!("params.{name}"),
-            problem: "this param has just become secure; send the request again".to_owned(),
-        };
         if let Some(Params { plain, sealed }) = object.params() {
-            if let Some(name) = sealed.keys().find(|name| plain.contains_key(*name)) {
-                return Err(Rejection::Invalid {
-                    field: format!("params.{name}"),
-                    problem: "has two values, a plain one and an encrypted one".to_owned(),
-                });
-            }
-            return match plain.keys().find(|name| self.is_secure(name)) {
-                Some(name) => Err(unsealed(name)),
-                None => Ok(()),
-            };
+            return self.check_sealed_params(plain, sealed);
         }
         match object {
             Object::Param(param) if param.secure && !self.is_secure(&param.name) => {
                 let plain = |record: &&Arc<Record<Object>>| {
                     matches!(value_in(&record.object, &param.name), Some(Kept::Plain(_)))
                 };
-                match self.holders(&param.name).find(plain) {
-                    Some(record) => Err(Rejection::InUse {
+                let holder = self.holders(&param.name).find(plain);
+                let holder = holder.map(|it| format!("{} `{}`", it.object.kind(), it.object.key()));
+                match holder.or_else(|| self.claim_with(|it| it.params.contains_key(&param.name))) {
+                    Some(holder) => Err(Rejection::InUse {
                         kind: ObjectKind::Param.to_string(),
                         key: param.name.clone(),
-                        by: format!(
-                            "{} `{}`, whose value is not encrypted yet",
-                            record.object.kind(),
-                            record.object.key()
-                        ),
+                        by: format!("{holder}, whose value is not encrypted yet"),
                     }),
                     None if param.default.is_some() => Err(unsealed(&param.name)),
                     None => Ok(()),
@@ -151,6 +162,31 @@ impl State {
             }
             _ => Ok(()),
         }
+    }
+
+    /// As [`State::check_sealed`], for the params of an object or a claim.
+    pub(super) fn check_sealed_params(
+        &self,
+        plain: &BTreeMap<String, Value>,
+        sealed: &BTreeMap<String, Sealed>,
+    ) -> Result<(), Rejection> {
+        if let Some(name) = sealed.keys().find(|name| plain.contains_key(*name)) {
+            return Err(Rejection::Invalid {
+                field: format!("params.{name}"),
+                problem: "has two values, a plain one and an encrypted one".to_owned(),
+            });
+        }
+        match plain.keys().find(|name| self.is_secure(name)) {
+            Some(name) => Err(unsealed(name)),
+            None => Ok(()),
+        }
+    }
+}
+
+fn unsealed(name: &str) -> Rejection {
+    Rejection::Invalid {
+        field: format!("params.{name}"),
+        problem: "this param has just become secure; send the request again".to_owned(),
     }
 }
 

@@ -16,8 +16,8 @@ use crate::journal::{Delivery, JournalFile, Receiver, Stream, TailEntry};
 use crate::schema::{self, Corrupt};
 use crate::{
     Agents, Applied, BootReport, Discovered, FormerMark, Identifier, Install, Inventory, Job,
-    JobStatus, JoinToken, Lease, Lock, Mac, Mark, Member, NodeId, Object, ObjectKind, Output,
-    Power, ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline, Token,
+    JobStatus, JoinToken, Lease, Lock, Mac, MachineClaim, Mark, Member, NodeId, Object, ObjectKind,
+    Output, Pooled, Power, ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline, Token,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.
@@ -83,6 +83,10 @@ pub enum RowKey {
     Output(u64, Uuid, String),
     /// The agents of a machine, by its UUID.
     Agents(Uuid),
+    /// A machine in a pool, by its UUID. Since schema 6, like all that follow.
+    Pooled(Uuid),
+    /// A claim, by its holder and its pool.
+    Claim(String, String),
 }
 
 /// The value of a row.
@@ -149,6 +153,10 @@ pub enum Row {
     Output(Arc<Output>),
     /// See [`RowKey::Agents`].
     Agents(Arc<Agents>),
+    /// See [`RowKey::Pooled`].
+    Pooled(Arc<Pooled>),
+    /// See [`RowKey::Claim`].
+    Claim(Arc<MachineClaim>),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -207,6 +215,8 @@ impl RowKey {
                 &[&job.to_be_bytes()[..], machine.as_bytes(), name.as_bytes()].concat(),
             ),
             Self::Agents(machine) => table(29, machine.as_bytes()),
+            Self::Pooled(machine) => table(30, machine.as_bytes()),
+            Self::Claim(holder, pool) => table(31, format!("{holder}\0{pool}").as_bytes()),
         }
     }
 }
@@ -244,6 +254,8 @@ impl Row {
             Self::Run(run) => RowKey::Run(run.job, run.machine),
             Self::Output(it) => RowKey::Output(it.job, it.machine, it.name.clone()),
             Self::Agents(agents) => RowKey::Agents(agents.machine),
+            Self::Pooled(pooled) => RowKey::Pooled(pooled.machine),
+            Self::Claim(claim) => RowKey::Claim(claim.holder.clone(), claim.pool.clone()),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

@@ -34,6 +34,9 @@ impl State {
         if self.lock(machine.uuid).is_some() {
             return Some("it is locked".to_owned());
         }
+        if let Some(pooled) = self.pooled(machine.uuid).filter(|it| !it.is_withdrawn) {
+            return Some(format!("it is in pool `{}`", pooled.pool));
+        }
         if self.active_install(machine.uuid).is_some() {
             return Some("it is being installed".to_owned());
         }

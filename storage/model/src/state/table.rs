@@ -9,6 +9,7 @@ use smallvec::SmallVec;
 use uuid::Uuid;
 
 use super::budgets::{Budget, Spent};
+use super::claims::ClaimTables;
 use super::discovery::DiscoveryTables;
 use super::host_names::HostNames;
 use super::jobs::JobTables;
@@ -57,6 +58,7 @@ pub struct State {
     pub(super) power: PowerTable,
     pub(super) discovery: DiscoveryTables,
     pub(super) jobs: JobTables,
+    pub(super) claims: ClaimTables,
     pub(super) provider_keys: BTreeMap<String, ProviderKeys>,
     // The fields from here on are computed from the rows by `index`.
     pub(crate) machines_by_mac: BTreeMap<Mac, String>,
@@ -251,6 +253,7 @@ impl State {
             .chain(self.power.rows.values().cloned().map(Row::Power))
             .chain(self.discovery.rows())
             .chain(self.jobs.rows())
+            .chain(self.claims.rows())
             .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
             .map(|row| (row.key(0), row));
         rows.extend(others);
@@ -518,6 +521,7 @@ impl State {
                 | RowKey::Agents(_),
                 row,
             ) => self.jobs.index(key, row),
+            (RowKey::Pooled(_) | RowKey::Claim(..), row) => self.claims.index(key, row),
             (RowKey::Applied(kind, key), row) => {
                 let table = self.applied.entry(*kind).or_default();
                 let old = match row {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value;
+
 use super::{Check, Denied};
 use crate::access::texts::texts_in;
 use crate::access::{JOBS, Rights, Scope, Target, Verb};
@@ -154,9 +156,13 @@ impl Check<'_> {
             };
             named.map_or(Ok(()), |it| self.names(&it))?;
         }
-        // A param may be a hook.
         let of_steps = job.steps.iter().flat_map(|it| it.params.values());
-        for name in texts_in(job.params.values().chain(of_steps).collect()) {
+        self.hooks_in(job.params.values().chain(of_steps).collect())
+    }
+
+    /// A param may be a hook, which names a template.
+    pub(super) fn hooks_in(&self, values: Vec<&Value>) -> Result<(), Denied> {
+        for name in texts_in(values) {
             if self.state.template(name).is_some() {
                 self.names(&Reference::needed(ObjectKind::Template, name))?;
             }
@@ -171,6 +177,10 @@ impl Check<'_> {
             let sets_bmc = job
                 .task(number)
                 .is_some_and(|it| it.keeps.iter().any(|it| it == Task::BMC));
+            if sets_bmc && self.rights.holds(&run.name) {
+                // The controller outlasts a claim.
+                self.rights.require_by_rule(Verb::Power, &machine)?;
+            }
             verbs.extend((sets_bmc || job.needs_power(number)).then_some(Verb::Power));
             verbs.extend(matches!(step.work, Work::Install(_)).then_some(Verb::Install));
             if matches!(step.work, Work::Boot(_)) {
@@ -178,7 +188,10 @@ impl Check<'_> {
                     .require(Verb::Write, &machine.field("bootenv"))?;
             }
         }
-        self.writes_params(job, &machine)?;
+        // A holder could have given any param to the claim.
+        if !self.rights.holds(&run.name) {
+            self.writes_params(job, &machine)?;
+        }
         verbs
             .into_iter()
             .try_for_each(|verb| self.rights.require(verb, &machine))

@@ -81,7 +81,7 @@ impl Check<'_> {
             && (fields.iter().any(|it| it.starts_with("bmc."))
                 || old.is_none() && machine.bmc.is_some())
         {
-            rights.require(Verb::Power, &after)?;
+            rights.require_by_rule(Verb::Power, &after)?;
         }
         if let Object::Expected(expected) = new {
             self.put(&Object::Machine(expected.machine()), PutMode::Create)?;
@@ -97,6 +97,7 @@ impl Check<'_> {
             self.boot_of(reservation)?;
         }
         self.neighbours(old, new)?;
+        self.pool_in(old, new)?;
         if let Object::Content(content) = new {
             content
                 .objects()

@@ -234,7 +234,7 @@ impl State {
                 .cloned(),
         );
         machine.profiles.extend(more);
-        if rule.bootenv.is_none() && rule.workflow.is_none() {
+        if !rule.may_erase() {
             return Ok(());
         }
         if let Some(data) = sighting.hardware.data().filter(|_| !rule.overwrite) {
@@ -243,6 +243,12 @@ impl State {
             )));
         }
         if let Some(why) = self.against_chassis_node(&sighting.hardware) {
+            return Err(of_rule(why));
+        }
+        // Nobody knows yet which disks the system of a claim will choose.
+        if rule.pool.is_some()
+            && let Some(why) = self.against_shared_disk(&sighting.hardware, &DiskChoice::Unknown)
+        {
             return Err(of_rule(why));
         }
         let mut bootenvs = Vec::from_iter(rule.bootenv.clone());
@@ -325,6 +331,9 @@ impl State {
         }
         let Some(rule) = rule else { return Ok(()) };
         self.count(&rule.name, HOUR_SECS, context.at);
+        if let Some(pool) = &rule.pool {
+            self.offer_machine(context, pool, uuid)?;
+        }
         match (&rule.bootenv, job_of(&rule, uuid)) {
             (Some(bootenv), _) => self.order_install(context, uuid, bootenv, None).map(drop),
             (None, Some(order)) => self.order_job(context, &order).map(drop),

@@ -7,7 +7,9 @@ use uuid::Uuid;
 use crate::command::{Admission, Rejection};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{AgentHost, Agents, Credential, InstallPhase, LOCAL, Machine, Sha256, Step, Timestamp};
+use crate::{
+    AgentHost, Agents, Credential, InstallPhase, LOCAL, Machine, Revision, Sha256, Step, Timestamp,
+};
 
 /// The param that gives an installed system the agent.
 const WANTS_AGENT: &str = "install-agent";
@@ -205,6 +207,19 @@ impl State {
                 ..known.clone()
             });
         }
+    }
+
+    /// Ends the credentials that were given out before a revision.
+    pub(in crate::state) fn dismiss_before(&mut self, machine: Uuid, revision: Revision) {
+        let Some(mut agents) = self.agents_of(machine).cloned() else {
+            return;
+        };
+        agents.memory = agents.memory.filter(|it| it.revision > revision);
+        agents.system = agents.system.filter(|it| it.revision > revision);
+        if agents.system.is_none() {
+            agents.host = None;
+        }
+        self.put_agents(agents);
     }
 
     /// Deletes the row of a machine that is deleted.

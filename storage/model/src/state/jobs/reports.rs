@@ -160,10 +160,14 @@ impl State {
             let mut machine = self.named_machine(report.machine)?.clone();
             machine.bmc = report.bmc.clone().map(Box::new).or(machine.bmc);
             let mut machine = Object::Machine(machine);
+            let mut written = Vec::new();
             if is_for_machine {
+                written = self.written_params(report, once);
                 add_params(&mut machine, report, once);
             }
+            let kept = self.kept_for_claim(report.machine, self.user_of_job(job), &written)?;
             self.store_object(context, &machine, PutMode::Replace)?;
+            self.note_kept(report.machine, kept);
         }
         if let Some(name) = profile.filter(|_| has_params) {
             let (stored, mode) = match self.profile(name) {
@@ -175,6 +179,18 @@ impl State {
             self.store_object(context, &profile, mode)?;
         }
         Ok(())
+    }
+
+    /// The params that a report sets in its machine.
+    fn written_params<'a>(&self, report: &'a StepReport, once: &[String]) -> Vec<&'a String> {
+        let machine = self.machine_with_uuid(report.machine);
+        let is_set = |name: &String| {
+            machine.is_some_and(|it| it.params.contains_key(name) || it.sealed.contains_key(name))
+        };
+        let names = report.params.keys().chain(report.sealed.keys());
+        names
+            .filter(|&name| !(once.contains(name) && is_set(name)))
+            .collect()
     }
 }
 

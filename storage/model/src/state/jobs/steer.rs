@@ -68,6 +68,12 @@ impl State {
                 let may_be_second = self.is_cancelled(id) || !machines.is_empty();
                 self.cancel(context, &job, (meant, may_be_second), &said);
             }
+            Steering::Skip if self.is_release(id) => {
+                return refuse(format!(
+                    "job {id} is a release, which needs all of its steps; run `muster jobs retry {id}`, or give \
+                     the pool another `release_workflow` and release the machine again"
+                ));
+            }
             Steering::Retry | Steering::Skip | Steering::Approve => {
                 for run in self.meant(id, how, machines)? {
                     self.decide(context, &job, run, how, &said);

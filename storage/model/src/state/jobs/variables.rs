@@ -79,6 +79,7 @@ impl<'a> Variables<'a> {
             Variable::Label(name) => label(name).map_or(Known::Undefined, |it| Known::text(it)),
             Variable::MachineName => Known::text(&self.machine.name),
             Variable::HasAgent => Known::Value(self.state.has_agent(self.machine).into()),
+            Variable::HasController => Known::Value(self.machine.bmc.is_some().into()),
             Variable::JobFailed => {
                 Known::Value(self.run.is_some_and(|it| it.failure.is_some()).into())
             }

@@ -12,7 +12,7 @@ use crate::rules::check_name;
 use crate::state::budgets::row_cost;
 use crate::state::jobs::variables::Variables;
 use crate::state::{PAUSED, State};
-use crate::{Block, Job, Machine, On, Run, RunPhase, Work};
+use crate::{Block, Job, Machine, On, Run, RunPhase, Task, Work};
 
 /// The most machines that one `delegate_to` may fit. Each step looks at all of them.
 const DELEGATES_MAX: usize = 256;
@@ -304,10 +304,15 @@ fn fixed_conditions(job: &Job) -> BTreeMap<usize, When> {
             task.is_some_and(|task| task.kept().any(|it| it == name))
         };
         let installs = |step| matches!(job.work(step), Some(Work::Install(_) | Work::Boot(_)));
+        let sets_bmc = |step| {
+            let task = job.task(step);
+            task.is_some_and(|task| task.keeps.iter().any(|it| it == Task::BMC))
+        };
         let can_change = |variable: &Variable| match variable {
             Variable::Output(_) | Variable::JobFailed => true,
             Variable::Param(name) => (0..job.steps.len()).any(|step| keeps(step, name)),
             Variable::HasAgent => (0..block.from).any(installs),
+            Variable::HasController => (0..block.from).any(sets_bmc),
             Variable::Label(_) | Variable::MachineName => false,
         };
         (!when.asks(&can_change)).then_some(when)

@@ -1,0 +1,73 @@
+//! The commands about machines in pools. Since schema 6.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use uuid::Uuid;
+
+use crate::{Revision, Sealed};
+
+/// A write about machines in pools. Each is carried out for all of its machines or for none, and twice is the same as once.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ClaimCommand {
+    /// Puts machines into a pool. They are free, unless a release of theirs has not succeeded yet.
+    Offer {
+        /// The name of the pool.
+        pool: String,
+        /// The machines.
+        machines: Vec<Uuid>,
+    },
+    /// Takes machines out of their pools. Refused for one that is held.
+    Withdraw {
+        /// The machines.
+        machines: Vec<Uuid>,
+    },
+    /// Gives free machines to a holder.
+    Claim(ClaimOrder),
+    /// Ends the claims on machines, and orders the workflows of their pools. Tries a release that has failed again.
+    Release {
+        /// The machines. Empty for all machines of the holder.
+        machines: Vec<Uuid>,
+        /// If set, machines that are not this holder's are left alone.
+        holder: Option<String>,
+    },
+    /// Encrypts the secrets of a claim with a newer key. Nothing changes if the claim has ended.
+    Reseal {
+        /// Its holder.
+        holder: String,
+        /// Its pool.
+        pool: String,
+        /// Its id.
+        id: Revision,
+        /// All of its secrets.
+        sealed: BTreeMap<String, Sealed>,
+    },
+}
+
+/// What somebody claims.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ClaimOrder {
+    /// The name of the pool.
+    pub pool: String,
+    /// For whom the machines are.
+    pub holder: String,
+    /// How many machines of this pool the holder has afterwards.
+    pub count: u32,
+    /// The machines that meet its conditions, whether they are free or not. None if it has no conditions.
+    pub among: Option<Vec<Uuid>>,
+    /// A label over whose values the machines are spread as evenly as possible.
+    pub spread: Option<String>,
+    /// The most machines of the pool that the rights of the request allow its user.
+    pub limit: Option<u32>,
+    /// The bootenv that installs the machines.
+    pub bootenv: Option<String>,
+    /// Whether machines that have a controller are switched on.
+    pub power: bool,
+    /// Params that come before those of the machines.
+    pub params: BTreeMap<String, Value>,
+    /// Those of them that are secret.
+    pub sealed: BTreeMap<String, Sealed>,
+}

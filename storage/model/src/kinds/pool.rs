@@ -1,0 +1,63 @@
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{HelpGroup, Kind, ObjectKind, Reference, Workflow};
+use crate::state::State;
+
+/// Machines that people and programs can claim. `muster machines offer` puts them into it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MachinePool {
+    /// Unique name.
+    #[schemars(extend("examples" = ["ci"]))]
+    pub name: String,
+    /// A note for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["Machines for test runs"]))]
+    pub description: Option<String>,
+    /// The workflow that runs on a machine that is released. The machine is free again when it has succeeded. Default:
+    /// `release`, which erases the disks by `purge` and switches the machine off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["retire"]))]
+    pub release_workflow: Option<String>,
+}
+
+impl MachinePool {
+    /// The workflow of a pool that names none.
+    pub const DEFAULT_WORKFLOW: &str = "release";
+
+    /// The name of the workflow for a release.
+    pub fn workflow(&self) -> &str {
+        let named = self.release_workflow.as_deref();
+        named.unwrap_or(Self::DEFAULT_WORKFLOW)
+    }
+}
+
+impl Kind for MachinePool {
+    const ONE: &'static str = "pool";
+    const MANY: &'static str = "pools";
+    const GROUP: HelpGroup = HelpGroup::Install;
+    const CAUSES: &'static [ObjectKind] = &[ObjectKind::Workflow];
+    const SUMMARY: &'static str = "machines that people and programs can claim";
+    const COLUMNS: &'static [&'static str] = &["name", "release_workflow", "available", "problems"];
+    const CAN_BE_NEEDED: bool = true;
+
+    fn key(&self) -> String {
+        self.name.clone()
+    }
+
+    fn references(&self) -> impl Iterator<Item = Reference<'_>> {
+        let named = self.release_workflow.iter();
+        named.map(|name| Reference::needed(ObjectKind::Workflow, name))
+    }
+
+    fn problems(&self, state: &State) -> Vec<String> {
+        let name = self.workflow();
+        if self.release_workflow.is_none() && state.get::<Workflow>(name).is_none() {
+            return vec![format!(
+                "workflow `{name}` does not exist; run `muster content install pools`, or set `release_workflow`"
+            )];
+        }
+        state.broken(self.references())
+    }
+}

@@ -1,0 +1,132 @@
+//! Machines in pools, and the claims that hold them. Since schema 6.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use uuid::Uuid;
+
+use crate::state::Owner;
+use crate::{Actor, Revision, Sealed, Timestamp};
+
+/// A machine that was offered. It has one such row, so it has at most one holder (invariant 18).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Pooled {
+    /// The machine. This is the key.
+    pub machine: Uuid,
+    /// The name of its pool.
+    pub pool: String,
+    /// Whether it can be claimed.
+    pub phase: PoolPhase,
+    /// Since when it has this phase.
+    pub since: Timestamp,
+    /// The revision of its offer, of its claim, or of the start of its release.
+    pub revision: Revision,
+    /// For whom it was claimed. This stays until it is free.
+    pub holder: Option<String>,
+    /// The user who has claimed it.
+    pub user: Option<Actor>,
+    /// The job of its release.
+    pub job: Option<u64>,
+    /// Why its release has failed, or why it is withdrawn.
+    pub why: String,
+    /// Whether it was withdrawn before its release had succeeded, or by a restore.
+    pub is_withdrawn: bool,
+    /// Jobs with a lower number were ordered before its claim.
+    pub first_job: u64,
+    /// The params that jobs have added to the machine during its claim.
+    pub kept: BTreeSet<String>,
+}
+
+/// Whether a machine in a pool can be claimed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PoolPhase {
+    /// Nobody has it.
+    #[default]
+    Free,
+    /// A claim has it.
+    Held,
+    /// The workflow of its pool runs on it.
+    Releasing,
+    /// That workflow has not succeeded.
+    Failed,
+}
+
+/// What a holder has asked of a pool. It is deleted with the release of its last machine.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MachineClaim {
+    /// For whom the machines are. With `pool` this is the key.
+    pub holder: String,
+    /// The name of the pool.
+    pub pool: String,
+    /// The user who has made it.
+    pub user: Actor,
+    /// The revision at which it was made.
+    pub id: Revision,
+    /// When it was made.
+    pub since: Timestamp,
+    /// The bootenv that installs its machines.
+    pub bootenv: Option<String>,
+    /// Params that come before those of its machines.
+    pub params: BTreeMap<String, Value>,
+    /// Those of them that are secret, encrypted for [`MachineClaim::place`].
+    pub sealed: BTreeMap<String, Sealed>,
+}
+
+impl Pooled {
+    /// Whether a claim has it.
+    pub fn is_held(&self) -> bool {
+        self.phase == PoolPhase::Held
+    }
+
+    /// Its phase for people, or `withdrawn`.
+    pub fn word(&self) -> &'static str {
+        match self.is_withdrawn {
+            true => "withdrawn",
+            false => self.phase.word(),
+        }
+    }
+}
+
+impl PoolPhase {
+    /// Every phase.
+    pub const ALL: [Self; 4] = [Self::Free, Self::Held, Self::Releasing, Self::Failed];
+
+    /// Its word for people.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Free => "free",
+            Self::Held => "held",
+            Self::Releasing => "releasing",
+            Self::Failed => "release_failed",
+        }
+    }
+}
+
+impl std::fmt::Display for PoolPhase {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.word())
+    }
+}
+
+impl MachineClaim {
+    /// The param with the SSH keys of a claim.
+    pub const SSH_KEYS: &str = "ssh_authorized_keys";
+
+    /// The param with the user data of a claim.
+    pub const USER_DATA: &str = "user-data";
+
+    /// The most machines of a claim, and of a release. Each gets its orders in the same write.
+    pub const COUNT_MAX: u32 = 1000;
+
+    /// The most that a claim may [`cost`](crate::cost()). Clouds allow 16 to 256 KiB of user data.
+    pub const COST_MAX: u64 = 1 << 20;
+
+    /// The place for which a secret of a claim is encrypted.
+    pub fn place(holder: &str, param: &str) -> String {
+        Owner::of_claim(holder).place(param)
+    }
+}

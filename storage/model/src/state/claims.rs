@@ -1,0 +1,258 @@
+//! The rules for machines in pools: no machine has two holders, and none is free before its release has succeeded
+//! (invariant 18).
+//!
+//! Here machines come into pools and leave them. `choice` says which ones a claim gets, `holding` gives them to it, and
+//! `release` takes them back.
+
+mod choice;
+mod holding;
+mod release;
+mod table;
+
+pub(super) use table::ClaimTables;
+
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use super::budgets::{Budget, row_cost};
+use super::row::{Row, RowKey};
+use super::table::{Context, State};
+use crate::access::{ADMIN, Rights};
+use crate::command::{ClaimCommand, Effect, Rejection};
+use crate::event::{Action, Subject};
+use crate::rules::not_found;
+use crate::{Actor, Machine, MachineClaim, MachinePool, ObjectKind, PoolPhase, Pooled, Revision};
+
+impl State {
+    /// The row of a machine that was offered.
+    pub fn pooled(&self, machine: Uuid) -> Option<&Pooled> {
+        self.claims.pooled.get(&machine).map(Arc::as_ref)
+    }
+
+    /// The rows of all machines that were offered, in the order of their UUIDs.
+    pub fn all_pooled(&self) -> impl Iterator<Item = &Pooled> {
+        self.claims.pooled.values().map(Arc::as_ref)
+    }
+
+    /// The machines of a pool, without those that are withdrawn.
+    pub fn pooled_in<'a>(&'a self, pool: &str) -> impl Iterator<Item = &'a Pooled> + use<'a> {
+        let all = self.pooled_under(&self.claims.by_pool, pool);
+        all.filter(|it| !it.is_withdrawn)
+    }
+
+    /// The machines that a holder has, from all pools.
+    pub fn held_by<'a>(&'a self, holder: &str) -> impl Iterator<Item = &'a Pooled> + use<'a> {
+        let all = self.pooled_under(&self.claims.by_holder, holder);
+        all.filter(|it| it.is_held())
+    }
+
+    /// The machines of all claims of a user.
+    pub fn held_by_user<'a>(&'a self, user: &str) -> impl Iterator<Item = &'a Pooled> + use<'a> {
+        let all = self.pooled_under(&self.claims.by_user, user);
+        all.filter(|it| it.is_held())
+    }
+
+    fn pooled_under<'a>(
+        &'a self,
+        index: &'a table::Index,
+        name: &str,
+    ) -> impl Iterator<Item = &'a Pooled> + use<'a> {
+        let entries = index.range((name.to_owned(), Uuid::nil())..=(name.to_owned(), Uuid::max()));
+        entries.filter_map(move |(_, machine)| self.pooled(*machine))
+    }
+
+    /// The claim of a holder on a pool.
+    pub fn claim(&self, holder: &str, pool: &str) -> Option<&MachineClaim> {
+        let key = (holder.to_owned(), pool.to_owned());
+        self.claims.claims.get(&key).map(Arc::as_ref)
+    }
+
+    /// All claims, by holder and pool.
+    pub fn claims(&self) -> impl Iterator<Item = &MachineClaim> {
+        self.claims.claims.values().map(Arc::as_ref)
+    }
+
+    /// The claim that holds a machine.
+    pub fn claim_of(&self, machine: Uuid) -> Option<&MachineClaim> {
+        let pooled = self.pooled(machine).filter(|it| it.is_held())?;
+        self.claim(pooled.holder.as_ref()?, &pooled.pool)
+    }
+
+    /// A number that changes with each claim and each release of a machine. None if it is in no pool.
+    pub fn tenancy(&self, machine: Uuid) -> Option<Revision> {
+        self.pooled(machine).map(|it| it.revision)
+    }
+
+    /// The claims with secrets that are encrypted with a key older than this one.
+    pub fn claims_sealed_below(&self, key: u32) -> impl Iterator<Item = &MachineClaim> {
+        self.claims()
+            .filter(move |claim| claim.sealed.values().any(|it| it.key < key))
+    }
+
+    pub(super) fn execute_claim(
+        &mut self,
+        context: Context<'_>,
+        command: &ClaimCommand,
+    ) -> Result<Effect, Rejection> {
+        match command {
+            ClaimCommand::Offer { pool, machines } => {
+                self.named_pool(pool)?;
+                for machine in machines {
+                    self.offer_machine(context, pool, *machine)?;
+                }
+            }
+            ClaimCommand::Withdraw { machines } => {
+                for machine in machines {
+                    self.withdraw_machine(context, *machine)?;
+                }
+            }
+            ClaimCommand::Claim(order) => {
+                return self.claim_machines(context, order).map(Effect::Claimed);
+            }
+            ClaimCommand::Release { machines, holder } => {
+                let released = self.release_machines(context, machines, holder.as_deref());
+                return released.map(Effect::Claimed);
+            }
+            ClaimCommand::Reseal {
+                holder,
+                pool,
+                id,
+                sealed,
+            } => self.reseal_claim((holder, pool), *id, sealed)?,
+        }
+        Ok(Effect::Done)
+    }
+
+    /// None for nodes, and for root on the socket of a node, who has the name `admin`.
+    fn rights_of_actor(&self, actor: &Actor) -> Option<Rights> {
+        Rights::of_user(self, &actor.0).filter(|_| actor.0 != ADMIN)
+    }
+
+    fn named_pool(&self, name: &str) -> Result<&MachinePool, Rejection> {
+        self.get::<MachinePool>(name)
+            .ok_or_else(|| not_found(ObjectKind::MachinePool, name))
+    }
+
+    /// Puts a machine into a pool. One that has a row keeps its phase, so no offer ends a claim or a release.
+    pub(super) fn offer_machine(
+        &mut self,
+        context: Context<'_>,
+        pool: &str,
+        uuid: Uuid,
+    ) -> Result<(), Rejection> {
+        let machine = self.named_machine(uuid)?;
+        let known = self.pooled(uuid);
+        if known.is_some_and(|it| it.pool == pool && !it.is_withdrawn) {
+            return Ok(());
+        }
+        self.check_not_held(machine)?;
+        self.check_unlocked(machine)?;
+        let offered = match known.filter(|it| it.phase != PoolPhase::Free) {
+            Some(unclean) => Pooled {
+                pool: pool.to_owned(),
+                is_withdrawn: false,
+                ..unclean.clone()
+            },
+            None => free(context, pool, uuid),
+        };
+        self.check_room(
+            Budget::Claims,
+            known.map_or(0, row_cost),
+            row_cost(&offered),
+        )?;
+        self.write_pooled(context, offered);
+        Ok(())
+    }
+
+    fn withdraw_machine(&mut self, context: Context<'_>, uuid: Uuid) -> Result<(), Rejection> {
+        self.check_not_held(self.named_machine(uuid)?)?;
+        match self.pooled(uuid).filter(|it| it.phase != PoolPhase::Free) {
+            // The row stays, or the next offer would make the machine free.
+            Some(unclean) => {
+                let withdrawn = Pooled {
+                    is_withdrawn: true,
+                    ..unclean.clone()
+                };
+                self.write_pooled(context, withdrawn);
+            }
+            None => self.forget_pooled(context, uuid),
+        }
+        Ok(())
+    }
+
+    /// Withdraws the free machines of a restored cluster. The old cluster may have given them to somebody.
+    pub(super) fn withdraw_after_restore(&mut self, context: Context<'_>) {
+        let unheld = self.all_pooled().filter(|it| it.phase == PoolPhase::Free);
+        for pooled in Vec::from_iter(unheld.cloned()) {
+            let why =
+                "it may have been claimed since the backup; if nobody uses it, offer it again";
+            let withdrawn = Pooled {
+                is_withdrawn: true,
+                why: why.to_owned(),
+                ..pooled
+            };
+            self.write_pooled(context, withdrawn);
+        }
+    }
+
+    /// Refuses a change that would take a machine from its holder.
+    pub(super) fn check_not_held(&self, machine: &Machine) -> Result<(), Rejection> {
+        match self.claim_of(machine.uuid) {
+            None => Ok(()),
+            Some(claim) => Err(Rejection::Conflict(format!(
+                "machine `{0}` is held by `{1}`; run `muster machines release {0}` first",
+                machine.name, claim.holder
+            ))),
+        }
+    }
+
+    /// A machine for which a pool cannot be deleted.
+    pub(super) fn user_of_pool(&self, pool: &str) -> Option<String> {
+        let first = self.pooled_in(pool).next()?;
+        let name = &self.machine_with_uuid(first.machine)?.name;
+        Some(format!(
+            "machine `{name}` (`muster machines withdraw {name}`)"
+        ))
+    }
+
+    /// Deletes the row of a machine, if it has one.
+    pub(super) fn forget_pooled(&mut self, context: Context<'_>, machine: Uuid) {
+        if let Some(known) = self.pooled(machine).cloned() {
+            self.put(RowKey::Pooled(machine), None);
+            self.changed(context, Action::Deleted, Subject::Pooled(Box::new(known)));
+        }
+    }
+
+    fn write_pooled(&mut self, context: Context<'_>, pooled: Pooled) {
+        let action = match self.pooled(pooled.machine) {
+            Some(known) if *known == pooled => return,
+            Some(_) => Action::Updated,
+            None => Action::Created,
+        };
+        self.changed(context, action, Subject::Pooled(Box::new(pooled.clone())));
+        self.put_pooled(pooled);
+    }
+
+    fn put_pooled(&mut self, pooled: Pooled) {
+        let key = RowKey::Pooled(pooled.machine);
+        self.put(key, Some(Row::Pooled(Arc::new(pooled))));
+    }
+
+    fn put_claim(&mut self, claim: MachineClaim) {
+        let key = RowKey::Claim(claim.holder.clone(), claim.pool.clone());
+        self.put(key, Some(Row::Claim(Arc::new(claim))));
+    }
+}
+
+/// The row of a machine that is free from now on.
+fn free(context: Context<'_>, pool: &str, machine: Uuid) -> Pooled {
+    Pooled {
+        machine,
+        pool: pool.to_owned(),
+        phase: PoolPhase::Free,
+        since: context.at,
+        revision: context.revision,
+        ..Pooled::default()
+    }
+}

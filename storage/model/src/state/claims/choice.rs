@@ -1,0 +1,209 @@
+//! Decides which machines a claim gets, or why it gets none. This happens when the claim is applied, so claims that
+//! arrive at once never want the same machine.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
+
+use crate::command::{ClaimOrder, Rejection};
+use crate::rules::{check_name, invalid, not_found};
+use crate::state::PAUSED;
+use crate::state::table::State;
+use crate::{Actor, Machine, MachineClaim, ObjectKind, PoolPhase, Pooled};
+
+impl State {
+    /// The machines that a claim of this user would get now, beside those that it has.
+    pub fn choose(&self, order: &ClaimOrder, by: &Actor) -> Result<Vec<Uuid>, Rejection> {
+        self.check_claim_order(order)?;
+        self.check_same_claim(order, by)?;
+        let held = self.machines_of_claim(&order.holder, &order.pool);
+        let Some(missing) = (order.count as usize).checked_sub(held.len()) else {
+            return Err(Rejection::Conflict(format!(
+                "`{}` holds {} machines of pool `{}`; to have fewer, run `muster machines release MACHINE`",
+                order.holder,
+                held.len(),
+                order.pool
+            )));
+        };
+        if missing == 0 {
+            return Ok(Vec::new());
+        }
+        if self.is_paused() {
+            return Err(Rejection::Conflict(PAUSED.to_owned()));
+        }
+        self.check_claim_limit(order, by, missing)?;
+        let mut fitting = self.fitting_machines(order, missing)?;
+        if let Some(label) = &order.spread {
+            fitting = spread(label, &held, fitting);
+        }
+        Ok(fitting.iter().take(missing).map(|it| it.uuid).collect())
+    }
+
+    /// Why no claim can get a machine now, in words that follow a number of machines. None if it is free.
+    pub fn why_not_free(&self, pooled: &Pooled) -> Option<&'static str> {
+        let machine = pooled.machine;
+        Some(match pooled.phase {
+            _ if pooled.is_withdrawn => "withdrawn",
+            PoolPhase::Held => "held",
+            PoolPhase::Releasing => "being released",
+            PoolPhase::Failed => "with a release that has failed",
+            PoolPhase::Free if self.lock(machine).is_some() => "locked",
+            PoolPhase::Free if self.open_run(machine).is_some() => "in a job",
+            PoolPhase::Free if self.active_install(machine).is_some() => "being installed",
+            PoolPhase::Free => return None,
+        })
+    }
+
+    /// The machines of a claim, in the order of their names.
+    pub(super) fn machines_of_claim(&self, holder: &str, pool: &str) -> Vec<&Machine> {
+        let held = self.held_by(holder).filter(|it| it.pool == pool);
+        let mut machines = Vec::from_iter(held.filter_map(|it| self.machine_with_uuid(it.machine)));
+        machines.sort_by(|one, other| one.name.cmp(&other.name));
+        machines
+    }
+
+    fn check_claim_order(&self, order: &ClaimOrder) -> Result<(), Rejection> {
+        self.named_pool(&order.pool)?;
+        check_name("holder", &order.holder)?;
+        if !(1..=MachineClaim::COUNT_MAX).contains(&order.count) {
+            let problem = format!("must be 1 to {}", MachineClaim::COUNT_MAX);
+            return Err(invalid("count", &problem));
+        }
+        if let Some(name) = &order.bootenv
+            && self.bootenv(name).is_none()
+        {
+            return Err(not_found(ObjectKind::Bootenv, name));
+        }
+        for name in order.params.keys().chain(order.sealed.keys()) {
+            check_name("params", name)?;
+        }
+        self.check_sealed_params(&order.params, &order.sealed)
+    }
+
+    /// A holder is one user's, and its claim never changes. So a claim that comes again installs nothing again.
+    fn check_same_claim(&self, order: &ClaimOrder, by: &Actor) -> Result<(), Rejection> {
+        let holder = &order.holder;
+        if self.held_by(holder).any(|it| it.user.as_ref() != Some(by)) {
+            return Err(Rejection::Conflict(format!(
+                "holder `{holder}` is another user's; choose another name"
+            )));
+        }
+        let Some(claim) = self.claim(holder, &order.pool) else {
+            return Ok(());
+        };
+        let brings_nothing =
+            order.bootenv.is_none() && order.params.is_empty() && order.sealed.is_empty();
+        let brings_the_same = order.bootenv == claim.bootenv
+            && order.params == claim.params
+            && order.sealed.keys().eq(claim.sealed.keys());
+        if brings_nothing || brings_the_same {
+            return Ok(());
+        }
+        Err(Rejection::Conflict(format!(
+            "`{holder}` has claimed with another system or other params; choose another holder, or run \
+             `muster machines release --holder {holder}` first"
+        )))
+    }
+
+    /// The roles of the user are asked again, because they may have changed since a node checked them.
+    fn check_claim_limit(
+        &self,
+        order: &ClaimOrder,
+        by: &Actor,
+        missing: usize,
+    ) -> Result<(), Rejection> {
+        let of_user = self
+            .rights_of_actor(by)
+            .and_then(|it| it.claim_limit(&order.pool));
+        let Some(limit) = order.limit.into_iter().chain(of_user).min() else {
+            return Ok(());
+        };
+        let held = self.held_by_user(&by.0).filter(|it| it.pool == order.pool);
+        let held = held.count();
+        if held + missing <= limit as usize {
+            return Ok(());
+        }
+        Err(Rejection::Conflict(format!(
+            "user `{}` may hold at most {limit} machines of pool `{}`, holds {held}, and asks for {missing} more; \
+             release some, or ask an administrator for a higher `limit`",
+            by.0, order.pool
+        )))
+    }
+
+    /// The machines that the claim can get, in the order of their names. It is an error if there are too few.
+    fn fitting_machines(
+        &self,
+        order: &ClaimOrder,
+        missing: usize,
+    ) -> Result<Vec<&Machine>, Rejection> {
+        let among: Option<BTreeSet<Uuid>> = order
+            .among
+            .as_ref()
+            .map(|all| all.iter().copied().collect());
+        let mut fitting = Vec::new();
+        let mut unfit = BTreeMap::<&str, usize>::new();
+        for pooled in self.pooled_in(&order.pool) {
+            let Some(machine) = self.machine_with_uuid(pooled.machine) else {
+                continue;
+            };
+            let misfit = self.misfit(order, among.as_ref(), machine);
+            match misfit.or_else(|| self.why_not_free(pooled)) {
+                Some(why) => *unfit.entry(why).or_default() += 1,
+                None => fitting.push(machine),
+            }
+        }
+        if fitting.len() < missing {
+            return Err(too_few(&order.pool, missing, fitting.len(), &unfit));
+        }
+        fitting.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(fitting)
+    }
+
+    /// Why this claim could not get a machine even if that were free.
+    fn misfit(
+        &self,
+        order: &ClaimOrder,
+        among: Option<&BTreeSet<Uuid>>,
+        machine: &Machine,
+    ) -> Option<&'static str> {
+        let lacks = |label: &String| !machine.labels.contains_key(label);
+        if among.is_some_and(|all| !all.contains(&machine.uuid)) {
+            Some("not meeting the conditions")
+        } else if order.spread.as_ref().is_some_and(lacks) {
+            Some("without the label to spread over")
+        } else if order.power && self.foreign_controller(machine).is_some() {
+            Some("with the controller of another machine")
+        } else {
+            None
+        }
+    }
+}
+
+/// Sorts machines so that each value of a label gets its next one only when all others have as many.
+fn spread<'a>(label: &str, held: &[&'a Machine], fitting: Vec<&'a Machine>) -> Vec<&'a Machine> {
+    let mut counts = BTreeMap::<Option<&'a String>, usize>::new();
+    for &machine in held {
+        *counts.entry(machine.labels.get(label)).or_default() += 1;
+    }
+    let mut ranked = Vec::new();
+    for machine in fitting {
+        let count = counts.entry(machine.labels.get(label)).or_default();
+        *count += 1;
+        ranked.push((*count, machine));
+    }
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().map(|(_, machine)| machine).collect()
+}
+
+fn too_few(pool: &str, missing: usize, fitting: usize, unfit: &BTreeMap<&str, usize>) -> Rejection {
+    let offer = format!("offer machines with `muster machines offer MACHINE --pool {pool}`");
+    if fitting == 0 && unfit.is_empty() {
+        return Rejection::NoMachines(format!("pool `{pool}` has no machines; {offer}"));
+    }
+    let mut counts = vec![format!("{fitting} free and fitting")];
+    counts.extend(unfit.iter().map(|(why, count)| format!("{count} {why}")));
+    Rejection::NoMachines(format!(
+        "pool `{pool}` has too few machines: {missing} needed, {}; wait with --wait, ask for less, or {offer}",
+        counts.join(", ")
+    ))
+}

@@ -1,0 +1,165 @@
+//! Gives machines to a claim, and keeps track of what belongs to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
+
+use crate::command::{ClaimOrder, Rejection};
+use crate::rules::invalid;
+use crate::state::budgets::{Budget, row_cost, too_costly};
+use crate::state::table::{Context, State};
+use crate::{Actor, MachineClaim, PoolPhase, Pooled, PowerAction, Revision, Sealed};
+
+impl State {
+    /// Gives all machines of the claim, in the order of their names.
+    pub(super) fn claim_machines(
+        &mut self,
+        context: Context<'_>,
+        order: &ClaimOrder,
+    ) -> Result<Vec<Uuid>, Rejection> {
+        let chosen = self.choose(order, context.actor)?;
+        let claim = match self.claim(&order.holder, &order.pool).cloned() {
+            Some(known) => known,
+            None => self.add_claim(context, order)?,
+        };
+        for machine in chosen {
+            let held = Pooled {
+                phase: PoolPhase::Held,
+                holder: Some(claim.holder.clone()),
+                user: Some(claim.user.clone()),
+                first_job: self.next_job(),
+                ..super::free(context, &claim.pool, machine)
+            };
+            self.write_pooled(context, held);
+            self.start_claimed(context, machine, claim.bootenv.as_deref(), order.power)?;
+        }
+        let machines = self.machines_of_claim(&order.holder, &order.pool);
+        Ok(machines.iter().map(|it| it.uuid).collect())
+    }
+
+    fn add_claim(
+        &mut self,
+        context: Context<'_>,
+        order: &ClaimOrder,
+    ) -> Result<MachineClaim, Rejection> {
+        let claim = MachineClaim {
+            holder: order.holder.clone(),
+            pool: order.pool.clone(),
+            user: context.actor.clone(),
+            id: context.revision,
+            since: context.at,
+            bootenv: order.bootenv.clone(),
+            params: order.params.clone(),
+            sealed: order.sealed.clone(),
+        };
+        let cost = row_cost(&claim);
+        if cost > MachineClaim::COST_MAX {
+            return Err(invalid("params", &too_costly(cost, MachineClaim::COST_MAX)));
+        }
+        self.check_room(Budget::Claims, 0, cost)?;
+        self.put_claim(claim.clone());
+        Ok(claim)
+    }
+
+    /// Orders the install and the power that a claim brings.
+    fn start_claimed(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        bootenv: Option<&str>,
+        power: bool,
+    ) -> Result<(), Rejection> {
+        if let Some(bootenv) = bootenv {
+            self.order_install(context, machine, bootenv, None)?;
+        }
+        if !power || self.named_machine(machine)?.bmc.is_none() {
+            return Ok(());
+        }
+        let action = match bootenv {
+            Some(_) => PowerAction::Netboot,
+            None => PowerAction::On,
+        };
+        self.cancel_power(context, machine, "the machine was claimed");
+        self.order_power(context, machine, action, None)
+    }
+
+    pub(super) fn reseal_claim(
+        &mut self,
+        (holder, pool): (&String, &String),
+        id: Revision,
+        sealed: &BTreeMap<String, Sealed>,
+    ) -> Result<(), Rejection> {
+        let Some(claim) = self.claim(holder, pool).filter(|it| it.id == id).cloned() else {
+            return Ok(());
+        };
+        let mut pairs = claim.sealed.values().zip(sealed.values());
+        if !claim.sealed.keys().eq(sealed.keys()) || pairs.any(|(old, new)| new.key < old.key) {
+            return Err(invalid("sealed", "only the keys of secrets may change"));
+        }
+        let resealed = MachineClaim {
+            sealed: sealed.clone(),
+            ..claim
+        };
+        self.put_claim(resealed);
+        Ok(())
+    }
+
+    /// Of the params that a job of this user writes into a machine, those that go with its claim. The holder's jobs
+    /// cannot replace what the machine had before, because that would outlast the claim.
+    pub(in crate::state) fn kept_for_claim(
+        &self,
+        uuid: Uuid,
+        user: &Actor,
+        names: &[&String],
+    ) -> Result<BTreeSet<String>, Rejection> {
+        let mut kept = BTreeSet::new();
+        let Some(pooled) = self.pooled(uuid).filter(|it| it.is_held()) else {
+            return Ok(kept);
+        };
+        let machine = self.named_machine(uuid)?;
+        for &name in names {
+            let is_set = machine.params.contains_key(name) || machine.sealed.contains_key(name);
+            if !is_set {
+                kept.insert(name.clone());
+            } else if !pooled.kept.contains(name) && pooled.user.as_ref() == Some(user) {
+                return Err(Rejection::Conflict(format!(
+                    "param `{name}` belongs to machine `{}` and not to its claim; keep it under another name",
+                    machine.name
+                )));
+            }
+        }
+        Ok(kept)
+    }
+
+    /// Notes params that the release of a machine removes.
+    pub(in crate::state) fn note_kept(&mut self, machine: Uuid, names: BTreeSet<String>) {
+        if let Some(mut pooled) = self.pooled(machine).filter(|_| !names.is_empty()).cloned() {
+            pooled.kept.extend(names);
+            self.put_pooled(pooled);
+        }
+    }
+
+    /// The machines of a deleted user stay as they are, but a later user with the same name must not get them.
+    pub(in crate::state) fn orphan_claims(&mut self, context: Context<'_>, user: &str) {
+        let nobody = Actor(format!("{user} (deleted)"));
+        let machines = self.pooled_under(&self.claims.by_user, user);
+        for mut pooled in Vec::from_iter(machines.cloned()) {
+            pooled.user = Some(nobody.clone());
+            self.write_pooled(context, pooled);
+        }
+        let claims = self.claims().filter(|it| it.user.0 == user);
+        for mut claim in Vec::from_iter(claims.cloned()) {
+            claim.user = nobody.clone();
+            self.put_claim(claim);
+        }
+    }
+
+    /// A claim that has a param, as messages name it.
+    pub(in crate::state) fn claim_with(
+        &self,
+        has: impl Fn(&MachineClaim) -> bool,
+    ) -> Option<String> {
+        let claim = self.claims().find(|it| has(it))?;
+        Some(format!("the claim of `{}`", claim.holder))
+    }
+}

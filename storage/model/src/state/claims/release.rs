@@ -1,0 +1,244 @@
+//! Takes machines back from their holders. Each gets a job of its own, so one that fails holds up no other. Only the
+//! success of that job makes the machine free.
+
+use std::collections::BTreeSet;
+
+use uuid::Uuid;
+
+use crate::command::{JobCommand, JobOrder, Rejection, Steering};
+use crate::event::Subject;
+use crate::state::PAUSED;
+use crate::state::row::RowKey;
+use crate::state::table::{Context, State};
+use crate::{Actor, MachineClaim, MachinePool, Object, PoolPhase, Pooled, RunPhase};
+
+impl State {
+    /// The machines that a release is about, each once. Those that are in no pool are left out.
+    pub(crate) fn meant_by_release(&self, machines: &[Uuid], holder: Option<&str>) -> Vec<&Pooled> {
+        if let (Some(holder), []) = (holder, machines) {
+            return self.pooled_under(&self.claims.by_holder, holder).collect();
+        }
+        let named = BTreeSet::from_iter(machines.iter().copied());
+        let rows = named.into_iter().filter_map(|it| self.pooled(it));
+        rows.filter(|it| holder.is_none() || it.holder.as_deref() == holder)
+            .collect()
+    }
+
+    /// Gives the machines whose release has begun or goes on.
+    pub(super) fn release_machines(
+        &mut self,
+        context: Context<'_>,
+        machines: &[Uuid],
+        holder: Option<&str>,
+    ) -> Result<Vec<Uuid>, Rejection> {
+        if holder.is_none() {
+            machines.iter().try_for_each(|it| self.check_pooled(*it))?;
+        }
+        let meant = self.releasable(context.actor, machines, holder)?;
+        let released = Vec::from_iter(meant.iter().map(|it| it.machine));
+        let due = meant
+            .into_iter()
+            .filter(|it| it.phase != PoolPhase::Releasing);
+        let due = Vec::from_iter(due);
+        if due.len() > MachineClaim::COUNT_MAX as usize {
+            return Err(Rejection::Conflict(format!(
+                "a release can have at most {} machines; name fewer",
+                MachineClaim::COUNT_MAX
+            )));
+        }
+        if self.is_paused() && !due.is_empty() {
+            return Err(Rejection::Conflict(PAUSED.to_owned()));
+        }
+        for pooled in due {
+            self.begin_release(context, pooled)?;
+        }
+        Ok(released)
+    }
+
+    fn check_pooled(&self, machine: Uuid) -> Result<(), Rejection> {
+        let name = &self.named_machine(machine)?.name;
+        match self.pooled(machine) {
+            Some(_) => Ok(()),
+            None => Err(Rejection::Conflict(format!(
+                "machine `{name}` is in no pool, so nobody holds it"
+            ))),
+        }
+    }
+
+    /// The rights are asked again, because a machine may have got another holder since a node checked them.
+    fn releasable(
+        &self,
+        by: &Actor,
+        machines: &[Uuid],
+        holder: Option<&str>,
+    ) -> Result<Vec<Pooled>, Rejection> {
+        let rights = self.rights_of_actor(by);
+        let mut releasable = Vec::new();
+        for pooled in self.meant_by_release(machines, holder) {
+            let machine = self.named_machine(pooled.machine)?;
+            let may = rights.as_ref().is_none_or(|it| it.may_release(pooled));
+            if may && pooled.phase != PoolPhase::Free {
+                self.check_unlocked(machine)?;
+                releasable.push(pooled.clone());
+            } else if pooled.is_held() {
+                return Err(Rejection::Conflict(format!(
+                    "machine `{}` is held by another user",
+                    machine.name
+                )));
+            }
+        }
+        Ok(releasable)
+    }
+
+    /// The claim ends even if the job cannot be ordered. The release has failed then, and can be tried again.
+    fn begin_release(&mut self, context: Context<'_>, pooled: Pooled) -> Result<(), Rejection> {
+        let machine = pooled.machine;
+        self.stop_work(context, machine)?;
+        self.take_from_claim(context, &pooled)?;
+        let (phase, job, why) = match self.order_release(context, &pooled) {
+            Ok(job) => (PoolPhase::Releasing, Some(job), String::new()),
+            Err(why) => (PoolPhase::Failed, None, why.to_string().replace("\n ", "")),
+        };
+        let released = Pooled {
+            phase,
+            job,
+            why,
+            since: context.at,
+            revision: context.revision,
+            kept: BTreeSet::new(),
+            ..pooled
+        };
+        self.write_pooled(context, released);
+        Ok(())
+    }
+
+    /// Ends all that was ordered for a machine, and deletes what its last holder's boots have left.
+    fn stop_work(&mut self, context: Context<'_>, machine: Uuid) -> Result<(), Rejection> {
+        // The first cancel leads to the steps of `always`, and the second one ends these.
+        for _ in 0..2 {
+            if let Some(job) = self.open_run(machine).map(|it| it.job) {
+                let cancel = JobCommand::Steer {
+                    job,
+                    how: Steering::Cancel,
+                    machines: vec![machine],
+                };
+                self.execute_job(context, &cancel)?;
+            }
+        }
+        if self.active_install(machine).is_some() {
+            self.cancel_install(context, machine)?;
+        }
+        self.cancel_power(context, machine, "the machine was released");
+        if self.agents_of(machine).is_some() {
+            self.end_invitation(machine);
+        }
+        self.forget_boots(machine);
+        Ok(())
+    }
+
+    /// Takes a machine from its claim, with the params that jobs have kept. None of them may steer the release.
+    fn take_from_claim(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<(), Rejection> {
+        let known = self.named_machine(pooled.machine)?;
+        let mut machine = known.clone();
+        machine.params.retain(|name, _| !pooled.kept.contains(name));
+        machine.sealed.retain(|name, _| !pooled.kept.contains(name));
+        if machine != *known {
+            self.write_object(context, Object::Machine(machine));
+        }
+        let Some(holder) = pooled.holder.as_ref().filter(|_| pooled.is_held()) else {
+            return Ok(());
+        };
+        self.put_pooled(Pooled {
+            phase: PoolPhase::Releasing,
+            ..pooled.clone()
+        });
+        if !self.held_by(holder).any(|it| it.pool == pooled.pool) {
+            self.put(RowKey::Claim(holder.clone(), pooled.pool.clone()), None);
+        }
+        Ok(())
+    }
+
+    /// The job runs in the name of the pool, because the holder has no rights on the machine any more.
+    fn order_release(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<u64, Rejection> {
+        let pool = self.get::<MachinePool>(&pooled.pool);
+        let workflow = pool.map_or(MachinePool::DEFAULT_WORKFLOW, MachinePool::workflow);
+        let order = JobOrder {
+            name: workflow.to_owned(),
+            machines: vec![pooled.machine],
+            power: self.named_machine(pooled.machine)?.bmc.is_some(),
+            ..JobOrder::default()
+        };
+        let actor = Actor(format!("pool:{}", pooled.pool));
+        let ordering = Context {
+            actor: &actor,
+            ..context
+        };
+        self.order_job(ordering, &order)
+    }
+
+    /// Whether a job is the release of a machine.
+    pub(in crate::state) fn is_release(&self, job: u64) -> bool {
+        self.runs(job)
+            .filter_map(|run| self.pooled(run.machine))
+            .any(|pooled| pooled.job == Some(job))
+    }
+
+    /// Follows the jobs of releases that the present proposal has moved.
+    pub(in crate::state) fn follow_releases(&mut self, context: Context<'_>) {
+        if self.claims.pooled.is_empty() {
+            return;
+        }
+        let moved = self.changes.iter().filter_map(|it| match &it.subject {
+            Subject::Run(run) => Some((run.job, run.machine)),
+            _ => None,
+        });
+        for (job, machine) in BTreeSet::from_iter(moved) {
+            let pooled = self.pooled(machine).filter(|it| it.job == Some(job));
+            if let Some(pooled) = pooled.cloned() {
+                self.follow_release(context, job, pooled);
+            }
+        }
+    }
+
+    fn follow_release(&mut self, context: Context<'_>, job: u64, pooled: Pooled) {
+        let Some(run) = self.run_of(job, pooled.machine).cloned() else {
+            return;
+        };
+        let (phase, why) = match run.phase {
+            RunPhase::Done => return self.end_release(context, &pooled),
+            RunPhase::Cancelled => (PoolPhase::Failed, format!("job {job} was cancelled")),
+            RunPhase::Failed | RunPhase::Interrupted | RunPhase::Dropped => {
+                (PoolPhase::Failed, format!("job {job}: {}", run.message()))
+            }
+            RunPhase::Later
+            | RunPhase::Queued
+            | RunPhase::Paused
+            | RunPhase::Ready
+            | RunPhase::Running
+            | RunPhase::Asking
+            | RunPhase::Waiting => (PoolPhase::Releasing, String::new()),
+        };
+        if phase != pooled.phase {
+            let followed = Pooled {
+                phase,
+                why,
+                since: context.at,
+                ..pooled
+            };
+            self.write_pooled(context, followed);
+        }
+    }
+
+    /// The holder's agent has lasted until now, because only it can restart a machine that has no controller.
+    fn end_release(&mut self, context: Context<'_>, pooled: &Pooled) {
+        self.dismiss_before(pooled.machine, pooled.revision);
+        if pooled.is_withdrawn {
+            return self.forget_pooled(context, pooled.machine);
+        }
+        let freed = Pooled {
+            revision: pooled.revision,
+            ..super::free(context, &pooled.pool, pooled.machine)
+        };
+        self.write_pooled(context, freed);
+    }
+}

@@ -1,0 +1,67 @@
+//! The rows about pools and claims, and their indexes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use crate::state::indexes::update;
+use crate::state::row::{Row, RowKey};
+use crate::{MachineClaim, Pooled};
+
+/// Machines by a name.
+pub(super) type Index = BTreeSet<(String, Uuid)>;
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::state) struct ClaimTables {
+    pub(super) pooled: BTreeMap<Uuid, Arc<Pooled>>,
+    /// By holder and pool.
+    pub(super) claims: BTreeMap<(String, String), Arc<MachineClaim>>,
+    pub(super) by_pool: Index,
+    pub(super) by_holder: Index,
+    pub(super) by_user: Index,
+}
+
+impl ClaimTables {
+    /// Writes or deletes a row. Returns the old one.
+    pub fn index(&mut self, key: &RowKey, row: Option<Row>) -> Option<Row> {
+        match key {
+            RowKey::Pooled(machine) => self.index_pooled(*machine, row),
+            RowKey::Claim(holder, pool) => {
+                let key = (holder.clone(), pool.clone());
+                let old = match row {
+                    Some(Row::Claim(new)) => self.claims.insert(key, new),
+                    _ => self.claims.remove(&key),
+                };
+                old.map(Row::Claim)
+            }
+            _ => None,
+        }
+    }
+
+    pub fn rows(&self) -> impl Iterator<Item = Row> {
+        let pooled = self.pooled.values().cloned().map(Row::Pooled);
+        pooled.chain(self.claims.values().cloned().map(Row::Claim))
+    }
+
+    fn index_pooled(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {
+        let old = self.pooled.remove(&machine);
+        if let Some(old) = &old {
+            self.list(old, false);
+        }
+        if let Some(Row::Pooled(new)) = row {
+            self.list(&new, true);
+            self.pooled.insert(machine, new);
+        }
+        old.map(Row::Pooled)
+    }
+
+    fn list(&mut self, pooled: &Pooled, comes: bool) {
+        let entry = |name: &String| (name.clone(), pooled.machine);
+        let holder = pooled.holder.as_ref().map(entry);
+        let user = pooled.user.as_ref().map(|user| entry(&user.0));
+        update(&mut self.by_pool, [entry(&pooled.pool)], comes);
+        update(&mut self.by_holder, holder, comes);
+        update(&mut self.by_user, user, comes);
+    }
+}
