@@ -10,7 +10,7 @@ use crate::event::Subject;
 use crate::state::PAUSED;
 use crate::state::row::RowKey;
 use crate::state::table::{Context, State};
-use crate::{Actor, MachineClaim, MachinePool, Object, PoolPhase, Pooled, RunPhase};
+use crate::{Actor, LOCAL, MachineClaim, MachinePool, Object, PoolPhase, Pooled, RunPhase, Work};
 
 impl State {
     /// The machines that a release is about, each once. Those that are in no pool are left out.
@@ -173,7 +173,24 @@ impl State {
             actor: &actor,
             ..context
         };
-        self.order_job(ordering, &order)
+        let job = self.order_job(ordering, &order)?;
+        if self.needs_no_former_agent(job, pooled.machine) {
+            self.dismiss(pooled.machine);
+        }
+        Ok(job)
+    }
+
+    /// Whether a release begins with a restart by the controller, and never comes back to the holder's system.
+    fn needs_no_former_agent(&self, id: u64, machine: Uuid) -> bool {
+        let Some(((job, _), run)) = self.job(id).zip(self.run_of(id, machine)) else {
+            return false;
+        };
+        let works = Vec::from_iter(job.steps_of(run).map(|(_, step)| &step.work));
+        let restarts = matches!(works.first(), Some(Work::Boot(_) | Work::Install(_)));
+        let comes_back = works
+            .iter()
+            .any(|work| matches!(work, Work::Boot(name) if name == LOCAL));
+        job.power && restarts && !comes_back
     }
 
     /// Whether a job is the release of a machine.
@@ -229,7 +246,7 @@ impl State {
         }
     }
 
-    /// The holder's agent has lasted until now, because only it can restart a machine that has no controller.
+    /// The holder's agent may have lasted until now. Only it can restart a machine that has no controller.
     fn end_release(&mut self, context: Context<'_>, pooled: &Pooled) {
         self.dismiss_before(pooled.machine, pooled.revision);
         if pooled.is_withdrawn {
