@@ -2,9 +2,11 @@
 
 mod agents;
 mod always;
+mod claims;
 mod conditions;
 mod delegates;
 mod fence;
+mod holders;
 mod kept;
 mod orders;
 mod outputs;

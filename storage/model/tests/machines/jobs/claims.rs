@@ -1,0 +1,361 @@
+//! No machine has two holders, and none is free before its release has succeeded.
+
+use muster_model::command::{ClaimCommand, ClaimOrder, JobCommand, Steering};
+use muster_model::{Command, Effect, Machine, ObjectKind, Octets, PowerAction, Sealed, Work};
+use serde_json::json;
+use uuid::Uuid;
+
+use super::{FIRST, site};
+use crate::machines::{World, has, mac, put, server, server_with};
+
+/// So many machines, all in the pool `lab`. Its release runs two scripts in their systems.
+pub(super) fn lab(machines: u16) -> World {
+    let mut world = site(machines);
+    world.put("pool", json!({"name": "lab", "release_workflow": "twice"}));
+    let all = world.state.all::<Machine>().map(|it| it.uuid).collect();
+    world.run(offer(all));
+    world
+}
+
+pub(super) fn offer(machines: Vec<Uuid>) -> ClaimCommand {
+    let pool = "lab".to_owned();
+    ClaimCommand::Offer { pool, machines }
+}
+
+pub(super) fn claim_with(
+    holder: &str,
+    count: u32,
+    change: impl FnOnce(&mut ClaimOrder),
+) -> ClaimCommand {
+    let mut order = ClaimOrder {
+        pool: "lab".to_owned(),
+        holder: holder.to_owned(),
+        count,
+        ..ClaimOrder::default()
+    };
+    change(&mut order);
+    ClaimCommand::Claim(order)
+}
+
+pub(super) fn claim(holder: &str, count: u32) -> ClaimCommand {
+    claim_with(holder, count, |_| {})
+}
+
+pub(super) fn release(holder: &str) -> ClaimCommand {
+    ClaimCommand::Release {
+        machines: Vec::new(),
+        holder: Some(holder.to_owned()),
+    }
+}
+
+fn withdraw(machine: Uuid) -> ClaimCommand {
+    let machines = vec![machine];
+    ClaimCommand::Withdraw { machines }
+}
+
+fn delete(kind: ObjectKind, key: &str) -> Command {
+    let key = key.to_owned();
+    Command::Delete { kind, key }
+}
+
+fn secret(key: u32) -> Sealed {
+    let octets = Octets(vec![1]);
+    Sealed { key, octets }
+}
+
+impl World {
+    /// The names of the machines that a claim has afterwards.
+    #[track_caller]
+    fn gets(&mut self, claim: ClaimCommand) -> String {
+        let Ok(Effect::Claimed(machines)) = self.try_run(claim) else {
+            panic!("the claim is refused");
+        };
+        let machines = machines.iter().map(|it| self.state.machine_with_uuid(*it));
+        Vec::from_iter(machines.map(|it| it.unwrap().name.clone())).join(" ")
+    }
+
+    /// The phases of all machines in the order of their names, with `-` for those in no pool.
+    pub(super) fn pool_phases(&self) -> String {
+        let rows = self
+            .state
+            .all::<Machine>()
+            .map(|it| self.state.pooled(it.uuid));
+        Vec::from_iter(rows.map(|row| row.map_or("-", |it| it.word()))).join(" ")
+    }
+
+    fn lock_for_test(&mut self, name: &str) {
+        self.run(Command::LockMachine {
+            machine: self.uuid(name),
+            reason: String::new(),
+        });
+    }
+}
+
+#[test]
+fn a_claim_gets_all_of_its_machines_or_none_and_never_those_of_another() {
+    let mut world = lab(3);
+    assert_eq!(world.gets(claim("a", 2)), "m1 m2");
+    world.refuses(claim("b", 2), "2 needed, 1 free and fitting, 2 held");
+    assert_eq!(world.pool_phases(), "held held free");
+    world.reload();
+    assert_eq!(world.gets(claim("b", 1)), "m3");
+    let record = format!("{:?}", world.newest_record());
+    has(&record, "claimed");
+    has(&record, "pool lab, holder b");
+}
+
+#[test]
+fn the_same_claim_again_changes_nothing_and_a_higher_count_adds_machines() {
+    let mut world = lab(3);
+    let installed = |count| claim_with("a", count, |it| it.bootenv = Some("deb".into()));
+    assert_eq!(world.gets(installed(2)), "m1 m2");
+    assert_eq!(world.gets(installed(2)), "m1 m2");
+    assert!(world.events.is_empty());
+    world.refuses(installed(1), "holds 2 machines");
+    let other = claim_with("a", 2, |it| it.params = [("x".into(), json!(1))].into());
+    world.refuses(other, "another system or other params");
+    assert_eq!(world.gets(claim("a", 3)), "m1 m2 m3");
+    assert!(world.installs(mac(3)));
+}
+
+#[test]
+fn a_claim_that_gets_nothing_counts_the_reasons() {
+    let mut world = lab(5);
+    let [m1, m2, m3, m4] = ["m1", "m2", "m3", "m4"].map(|name| world.uuid(name));
+    world.run(withdraw(m1));
+    world.lock_for_test("m2");
+    world.run(world.order_with("once", |it| it.machines = vec![m3]));
+    world.run(Command::OrderInstall {
+        machine: m4,
+        bootenv: "deb".into(),
+        attempts: None,
+    });
+    let order = claim_with("a", 1, |it| it.among = Some(vec![m1, m2, m3, m4]));
+    let refusal = world.try_run(order).unwrap_err();
+    assert_eq!(refusal.code(), "no_machines");
+    has(
+        refusal,
+        "0 free and fitting, 1 being installed, 1 in a job, 1 locked, 1 not meeting the conditions",
+    );
+}
+
+#[test]
+fn a_claim_spreads_over_a_label_also_when_it_grows() {
+    let mut world = lab(6);
+    world.label("m2 m3 m4", "rack", "a");
+    world.label("m5 m6", "rack", "b");
+    let spread = |count| claim_with("a", count, |it| it.spread = Some("rack".into()));
+    assert_eq!(world.gets(spread(1)), "m2");
+    assert_eq!(world.gets(spread(2)), "m2 m5");
+    assert_eq!(world.gets(spread(4)), "m2 m3 m5 m6");
+    world.refuses(spread(6), "1 without the label");
+}
+
+#[test]
+fn what_a_claim_brings_goes_with_it() {
+    let mut world = lab(1);
+    let machine = world.uuid("m1");
+    let before = world.state.machine("m1").unwrap().clone();
+    world.run(claim_with("a", 1, |it| {
+        it.bootenv = Some("deb".into());
+        it.power = true;
+        it.params.insert("erase-disks".into(), json!(["NONE"]));
+        it.sealed.insert("user-data".into(), secret(1));
+    }));
+    let params = world.state.params(world.state.machine("m1"));
+    assert_eq!(params["erase-disks"].value.plain(), Some(&json!(["NONE"])));
+    assert_eq!(params["user-data"].from.to_string(), "claim a");
+    let power = world.state.power(machine).unwrap().open_order().unwrap();
+    assert_eq!(power.action, PowerAction::Netboot);
+
+    world.run(release("a"));
+    let params = world.state.params(world.state.machine("m1"));
+    assert_eq!(params["erase-disks"].value.plain(), Some(&json!(["D1"])));
+    assert!(!params.contains_key("user-data"));
+    assert_eq!(world.state.claims().count(), 0);
+    assert_eq!(world.state.machine("m1"), Some(&before));
+    assert!(world.state.install(machine).is_none());
+    assert!(world.state.power(machine).unwrap().open_order().is_none());
+
+    world.succeed("m1");
+    assert_eq!(world.pool_phases(), "releasing");
+    world.succeed("m1");
+    assert_eq!(world.pool_phases(), "free");
+    assert_eq!(world.state.agents_of(machine).unwrap().system, None);
+    world.reload();
+}
+
+#[test]
+fn a_release_uses_a_controller_if_there_is_one_and_else_the_agent_of_the_holder() {
+    for has_controller in [true, false] {
+        let mut world = lab(1);
+        let off = json!({"power": "off", "when": "machine.has_controller"});
+        world.workflow("release", json!([{"boot": "ram"}, {"task": "erase"}, off]));
+        world.put("pool", json!({"name": "lab"}));
+        if !has_controller {
+            let params = json!({"erase-disks": ["D1"]});
+            world.put(
+                "machine",
+                json!({"name": "m1", "macs": [mac(1)], "params": params}),
+            );
+        }
+        world.run(claim("a", 1));
+        world.run(release("a"));
+        assert_eq!(world.pool_phases(), "releasing");
+        let (job, _) = world.state.job(world.job()).unwrap();
+        let (_, last) = job.steps_of(world.run_of("m1")).last().unwrap();
+        assert_eq!(last.work == Work::Power(PowerAction::Off), has_controller);
+        let agents = world.state.agents_of(world.uuid("m1")).unwrap();
+        assert_eq!(agents.system.is_none(), has_controller);
+    }
+}
+
+#[test]
+fn only_a_release_that_succeeds_makes_a_machine_free() {
+    let mut world = lab(1);
+    let machine = world.uuid("m1");
+    world.run(claim("a", 1));
+    world.run(release("a"));
+    world.fail("m1");
+    assert_eq!(world.pool_phases(), "release_failed");
+    has(&world.state.pooled(machine).unwrap().why, "exit status 1");
+    world.refuses(claim("b", 1), "1 with a release that has failed");
+    world.refuses(
+        world.steering(Steering::Skip, &[]),
+        "needs all of its steps",
+    );
+
+    world.steer(Steering::Retry, &[]);
+    assert_eq!(world.pool_phases(), "releasing");
+    world.steer(Steering::Cancel, &[]);
+    world.run(JobCommand::Delete { job: world.job() });
+    world.run(withdraw(machine));
+    assert_eq!(world.pool_phases(), "withdrawn");
+    world.run(offer(vec![machine]));
+    assert_eq!(world.pool_phases(), "release_failed");
+
+    world.run(release("a"));
+    assert_eq!(world.play("m1"), "once:m1 once:m1");
+    assert_eq!(world.gets(claim("b", 1)), "m1");
+    world.run(release("a"));
+    assert_eq!(world.pool_phases(), "held");
+}
+
+#[test]
+fn a_release_that_cannot_begin_ends_the_claim_and_says_why() {
+    let mut world = lab(1);
+    world.put("pool", json!({"name": "lab"}));
+    world.run(claim("a", 1));
+    world.run(release("a"));
+    assert_eq!(world.pool_phases(), "release_failed");
+    assert_eq!(world.state.claims().count(), 0);
+    let pooled = world.state.pooled(world.uuid("m1")).unwrap();
+    has(&pooled.why, "no task or workflow has the name `release`");
+}
+
+#[test]
+fn a_release_ends_the_job_of_the_holder_and_removes_what_it_has_kept() {
+    let mut world = lab(1);
+    world.run(claim("a", 1));
+    world.order("twice");
+    let mut report = world.script("m1", FIRST);
+    report.params.insert("left".into(), json!("behind"));
+    world.send(report);
+    let has_param = |world: &World| {
+        world
+            .state
+            .machine("m1")
+            .unwrap()
+            .params
+            .contains_key("left")
+    };
+    assert!(has_param(&world));
+    let job = world.job();
+    world.run(release("a"));
+    assert!(!has_param(&world));
+    assert!(!world.state.job(job).unwrap().1.phase.is_open());
+    assert_eq!(world.pool_phases(), "releasing");
+}
+
+#[test]
+fn a_job_of_the_holder_does_not_replace_a_param_of_the_machine() {
+    let mut world = lab(1);
+    world.run(claim("a", 1));
+    world.order("once");
+    let mut report = world.script("m1", FIRST);
+    report.params.insert("erase-disks".into(), json!(["NONE"]));
+    world.send(report);
+    has(world.run_of("m1").message(), "not to its claim");
+    let params = &world.state.machine("m1").unwrap().params;
+    assert_eq!(params["erase-disks"], json!(["D1"]));
+}
+
+#[test]
+fn nothing_else_takes_a_machine_from_its_holder() {
+    let mut world = lab(2);
+    let machine = world.uuid("m1");
+    world.run(claim("a", 2));
+    world.refuses(withdraw(machine), "held by `a`");
+    world.refuses(delete(ObjectKind::Machine, "m1"), "held by `a`");
+    world.refuses(delete(ObjectKind::MachinePool, "lab"), "machines withdraw");
+    world.run(offer(vec![machine]));
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    world.lock_for_test("m2");
+    world.refuses(release("a"), "`m2` is locked");
+    assert_eq!(world.pool_phases(), "held held");
+}
+
+#[test]
+fn a_machine_that_comes_back_or_is_restored_is_not_free() {
+    let mut world = lab(3);
+    world.run(claim("a", 1));
+    let uuid = world.uuid("m3");
+    world.delete_machine("m3");
+    world.put(
+        "machine",
+        json!({"uuid": uuid, "name": "m3", "macs": [mac(3)]}),
+    );
+    assert_eq!(world.pool_phases(), "held free -");
+    world.restore();
+    assert_eq!(world.pool_phases(), "held withdrawn -");
+    world.run(offer(vec![world.uuid("m2")]));
+    assert_eq!(world.pool_phases(), "held free -");
+    world.refuses(claim("b", 1), "was restored");
+}
+
+#[test]
+fn the_secrets_of_a_claim_stay_secret_and_get_new_keys() {
+    let mut world = lab(1);
+    world.put("param", json!({"name": "pin", "secure": true}));
+    let plain = claim_with("a", 1, |it| it.params = [("pin".into(), json!(1))].into());
+    world.refuses(plain, "has just become secure");
+    world.run(claim_with("a", 1, |it| {
+        it.sealed = [("pin".into(), secret(1))].into()
+    }));
+    world.refuses(put("param", json!({"name": "pin"})), "the claim of `a`");
+    assert_eq!(world.state.claims_sealed_below(2).count(), 1);
+    world.run(ClaimCommand::Reseal {
+        holder: "a".into(),
+        pool: "lab".into(),
+        id: world.state.claim("a", "lab").unwrap().id,
+        sealed: [("pin".into(), secret(2))].into(),
+    });
+    assert_eq!(world.state.claims_sealed_below(2).count(), 0);
+}
+
+#[test]
+fn a_rule_offers_only_new_machines_without_data() {
+    let mut world = World::new();
+    world.put("pool", json!({"name": "lab"}));
+    world.workflow("release", json!([{"power": "off"}]));
+    world.put("rule", json!({"name": "r", "pool": "lab"}));
+    let name = world.boot(&server(1)).unwrap();
+    assert_eq!(world.pool_phases(), "free");
+    world.waits(
+        &server_with(2, |it| it.disks[0].blank = false),
+        "overwrite: true",
+    );
+    world.delete_machine(&name);
+    world.boot(&server(1)).unwrap_err();
+    assert_eq!(world.state.all_pooled().count(), 0);
+}
