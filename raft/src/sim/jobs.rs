@@ -7,7 +7,8 @@ mod draw;
 mod judge;
 mod people;
 
-pub use draw::site;
+pub use agent::{PATIENCE, report};
+pub use draw::{put, site};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

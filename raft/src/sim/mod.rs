@@ -5,12 +5,13 @@
 //! what was not synced, [`net`] links that delay, lose and repeat, and clocks that are wrong.
 //! [`faults`] breaks things, [`work`] does what clients do, and the [`oracle`] sees everything and
 //! checks every step. All chance comes from one seed ([`chance`]): a seed that fails does so again.
-//! Every fourth seed also has [`power`] orders, and another fourth has [`jobs`].
+//! Every fourth seed also has [`power`] orders, another fourth has [`jobs`], and a further one [`claims`].
 //! [`mutant`] lists what is broken on purpose to see that this is noticed.
 //!
 //! `make sim SEEDS=n` runs more seeds than the tests do; `SEED=s` one, with its trace.
 
 mod chance;
+mod claims;
 mod disk;
 mod faults;
 mod host;

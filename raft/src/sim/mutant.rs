@@ -58,11 +58,13 @@ pub enum Mutant {
     PlaceWithoutQuorum,
     /// A step with `on` splits the place that it is in, as before schema 6.
     OnSplitsPlace,
+    /// A node searches free machines in what it has applied, writes the claim, and names those that it has found.
+    SearchThenClaim,
 }
 
 impl Mutant {
     /// Every one.
-    pub const ALL: [Self; 23] = [
+    pub const ALL: [Self; 24] = [
         Self::SkipSync,
         Self::SyncLies,
         Self::LeaderRestore,
@@ -86,6 +88,7 @@ impl Mutant {
         Self::ScriptToAnyAgent,
         Self::PlaceWithoutQuorum,
         Self::OnSplitsPlace,
+        Self::SearchThenClaim,
     ];
 
     /// Whether only a seed with jobs can catch it.
@@ -98,6 +101,11 @@ impl Mutant {
                 | Self::PlaceWithoutQuorum
                 | Self::OnSplitsPlace
         )
+    }
+
+    /// Whether only a seed with claims can catch it.
+    pub fn needs_claims(self) -> bool {
+        self == Self::SearchThenClaim
     }
 
     /// By its name in this file.

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
 use super::chance::{Chance, seed_this_thread};
+use super::claims::{self, Claims};
 use super::faults;
 use super::jobs::{self, Jobs};
 use super::mutant::Mutant;
@@ -93,13 +94,14 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
             work = Some(Arc::clone(&clients));
             let orders = power::is_in(seed).then(|| Orders::start(&world));
             let jobs = jobs::is_in(seed).then(|| Jobs::start(&world, seed));
+            let claims = claims::is_in(seed, mutant).then(|| Claims::start(&world, seed));
             let until = oracle.now() + CHAOS;
             tokio::select! {
                 biased;
                 () = broken(&oracle, steps) => {}
                 made = faults::run(&world, until) => {
                     faults = made;
-                    heal(&world, &clients, orders.as_deref(), jobs.as_deref()).await;
+                    heal(&world, &clients, orders.as_deref(), jobs.as_deref(), claims.as_deref()).await;
                 }
             }
         }
@@ -179,6 +181,9 @@ async fn settle(world: &Arc<World>, seed: u64) -> Result<(), String> {
     if jobs::is_in(seed) {
         first.extend(jobs::site(seed, world.mutant));
     }
+    if claims::is_in(seed, world.mutant) {
+        first.extend(claims::site());
+    }
     for command in first {
         let written = world.propose_as_admin(command).await.map_err(failed)?;
         written.map_err(|rejection| rejection.to_string())?;
@@ -187,7 +192,13 @@ async fn settle(world: &Arc<World>, seed: u64) -> Result<(), String> {
 }
 
 /// With everything mended there is one leader, writes go through, and all nodes come to the same.
-async fn heal(world: &Arc<World>, work: &Work, orders: Option<&Orders>, jobs: Option<&Jobs>) {
+async fn heal(
+    world: &Arc<World>,
+    work: &Work,
+    orders: Option<&Orders>,
+    jobs: Option<&Jobs>,
+    claims: Option<&Claims>,
+) {
     let oracle = &world.oracle;
     let leads = |world: &World| world.leader().is_some();
     if !world.wait(HEALING, leads).await {
@@ -200,6 +211,7 @@ async fn heal(world: &Arc<World>, work: &Work, orders: Option<&Orders>, jobs: Op
     work.end();
     orders.inspect(|it| it.end());
     jobs.inspect(|it| it.end());
+    claims.inspect(|it| it.end());
     // Longer than any client waits.
     sleep(Duration::from_secs(11)).await;
     if let Some(orders) = orders {
@@ -207,6 +219,9 @@ async fn heal(world: &Arc<World>, work: &Work, orders: Option<&Orders>, jobs: Op
     }
     if let Some(jobs) = jobs {
         jobs.check().await;
+    }
+    if let Some(claims) = claims {
+        claims.check().await;
     }
     let same = |world: &World| {
         let (applied, last) = world.oracle.progress();

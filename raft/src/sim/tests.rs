@@ -9,9 +9,9 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 
-use super::jobs;
 use super::mutant::Mutant;
 use super::run::{Report, run};
+use super::{claims, jobs};
 
 /// Tells the child which seed to run, and with what broken.
 const SEED: &str = "MUSTER_SIM_SEED";
@@ -100,6 +100,9 @@ fn many(
                         return;
                     }
                     if mutant.is_some_and(Mutant::needs_jobs) && !jobs::is_in(seed) {
+                        continue;
+                    }
+                    if mutant.is_some_and(Mutant::needs_claims) && !claims::is_in(seed, mutant) {
                         continue;
                     }
                     if enough(seed, &report(seed, mutant)) {
@@ -213,7 +216,7 @@ mod long {
 
 #[test]
 fn a_seed_runs_the_same_twice() {
-    for seed in [1, 3, 4] {
+    for seed in [1, 2, 3, 4] {
         let traces = [(); 2].map(|()| report(seed, None).map(|report| report.trace));
         assert!(traces[0].is_ok(), "{traces:?}");
         assert_eq!(traces[0], traces[1], "seed {seed}");
@@ -299,4 +302,5 @@ mutants! {
     script_to_any_agent: ScriptToAnyAgent by 4,
     place_without_quorum: PlaceWithoutQuorum by 4,
     on_splits_place: OnSplitsPlace by 4,
+    search_then_claim: SearchThenClaim by 2,
 }

@@ -17,7 +17,7 @@ use crate::sim::mutant::Mutant;
 use crate::sim::world::World;
 
 /// How long an agent waits for an answer.
-const PATIENCE: Duration = Duration::from_secs(5);
+pub const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy)]
 enum Work {
@@ -93,7 +93,7 @@ fn asks_for_reboot(world: &World, turn: Turn) -> bool {
 }
 
 /// Repeats a result until the agent of this machine has heard that it is committed.
-async fn report(world: &World, machine: Uuid, report: StepReport) {
+pub async fn report(world: &World, machine: Uuid, report: StepReport) {
     loop {
         if let Some(life) = world.any_life() {
             let written = timeout(

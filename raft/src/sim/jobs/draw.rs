@@ -353,7 +353,8 @@ fn enrolled(number: u8, machine: Uuid) -> [Command; 3] {
     ]
 }
 
-fn put(object: serde_json::Result<Object>) -> Command {
+/// The write of an object that was read from JSON.
+pub fn put(object: serde_json::Result<Object>) -> Command {
     Command::Put {
         object: object.expect("an object"),
         mode: PutMode::Apply,
