@@ -11,6 +11,7 @@ const PARTS: Record<string, () => Promise<{ chapters: Chapter[] }>> = {
   search: () => import('./day/search'),
   why: () => import('./day/why'),
   forms: () => import('./day/forms'),
+  claims: () => import('./day/claims'),
   site: () => import('./day/site'),
 };
 

@@ -8,6 +8,7 @@
   import type { Verb } from '../site/rights';
   import { session } from '../site/session.svelte';
   import { goToInstall } from './choice';
+  import ClaimActions from './ClaimActions.svelte';
   import { labelsOf } from './labels';
   import * as plans from './machines';
   import { propose, review } from './plan.svelte';
@@ -59,6 +60,7 @@
   <button onclick={() => ask('Lock')}>Lock…</button>
 {/if}
 {#if locked.length}<button onclick={() => propose(plans.unlock(locked))}>Unlock…</button>{/if}
+<ClaimActions {machines} />
 
 {#if asked === 'Power'}
   <PowerDialog names={all} onclose={() => (asked = undefined)} />

@@ -28,9 +28,10 @@
   const matching = $derived(filtered(all, text));
   const mayChoose = (['write', 'delete', 'install', 'power', 'run'] as const).some((it) => session.may(it, 'machines'));
   const hasPower = $derived(all.some((it) => it.bmc));
+  const hasPools = $derived(all.some((it) => it.claim));
   const lockedLength = $derived(all.reduce((most, it) => Math.max(most, it.locked ? it.name.length : 0), 0));
   const columns = $derived(
-    columnsOf({ name, state: stateCell, since, power, macs, labels }, { hasPower, lockedLength }),
+    columnsOf({ name, state: stateCell, since, power, macs, labels }, { hasPower, hasPools, lockedLength }),
   );
 
   const key = (it: Detailed) => it.uuid;

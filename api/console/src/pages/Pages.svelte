@@ -27,6 +27,7 @@
   import Machines from './Machines.svelte';
   import ObjectPage from './ObjectPage.svelte';
   import Objects from './Objects.svelte';
+  import Pools from './pools/Pools.svelte';
   import Sheet from './sheet/Sheet.svelte';
   import Upgrade from './Upgrade.svelte';
 
@@ -42,6 +43,8 @@
     <Lacking verb="read" kind={known.reads} />
   {:else if page === 'machines'}
     {#if second}<Machine name={second} />{:else}<Machines />{/if}
+  {:else if page === 'pools'}
+    <Pools />
   {:else if page === 'install'}
     <Install />
   {:else if page === 'import'}

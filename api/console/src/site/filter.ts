@@ -2,6 +2,7 @@
 
 import type { Schema } from '../api/types';
 import { has as contains, numberOf, rangeOf } from '../pages/addresses/map';
+import { holderOf, phaseOfWord, poolOf } from './claims';
 import { STATES, stateOf, type Machine } from './machine';
 import { powerOf } from './power';
 import { folded } from './words';
@@ -48,6 +49,8 @@ const FACTS = new Map<string, (machine: Detailed) => string | null | undefined>(
   ['vendor', (it) => it.hardware?.vendor],
   ['model', (it) => it.hardware?.model],
   ['description', (it) => it.description],
+  ['pool', (it) => poolOf(it.claim)],
+  ['holder', (it) => holderOf(it.claim)],
 ]);
 
 const texts = new WeakMap<Machine, string>();
@@ -154,6 +157,8 @@ function term(typed: string): Term {
     return is(`${label} is${negated ? ' not' : ''} ${values.join(' or ') || 'set'}`, holds);
   }
   if (lower === 'is:locked') return is('locked', (it) => Boolean(it.locked));
+  const phase = phaseOfWord(lower);
+  if (phase) return is(lower.slice(3), (it) => it.claim?.phase === phase);
   if (lower === 'is:power-trouble')
     return is('trouble with power', (it) => ['late', 'failed'].includes(powerOf(it.power).tone));
   if (lower === 'is:on' || lower === 'is:off')

@@ -52,7 +52,7 @@ class Live {
   /** Follows the site until the returned function is called. */
   follow(): () => void {
     const others = ['node', 'install', 'lock', 'report', 'alert', 'schema', 'step', 'power', 'discovered', 'hardware'];
-    const query = { kinds: [...kinds.map((it) => it.one), ...others, 'job', 'run'].join(',') };
+    const query = { kinds: [...kinds.map((it) => it.one), ...others, 'job', 'run', 'claim'].join(',') };
     const take = (event: Schema['Event']) => this.#take(event);
     const stops = [watch({ query, load: (signal) => this.#load(signal), take, tell: (it) => (this.trouble = it) })];
     if (session.may('read', 'leases') && session.may('read', 'machines')) {
@@ -115,6 +115,7 @@ class Live {
       if (!isGone) this.#doubtful.add(name);
     } else if (kind === 'install') change(known, { install: isGone ? undefined : (object as Schema['Install']) });
     else if (kind === 'lock') change(known, { locked: isGone ? undefined : (object as Schema['Lock']) });
+    else if (kind === 'claim') change(known, { claim: isGone ? undefined : (object as Schema['PooledMachine']) });
     else if (kind === 'power') change(known, { power: isGone ? undefined : (object as Schema['Power']) });
     else if (kind === 'step') change(known, { steps: withStep(known?.steps ?? [], object as Step) });
     else if (kind === 'job') void this.#runs?.takeJob(object as Schema['Job']);
@@ -180,11 +181,11 @@ class Live {
   }
 }
 
-/** A role that may read only some fields cannot name the others, and gets whole machines without them. */
-async function search(where?: string, fields: readonly string[] = [...FIELDS, 'power']) {
+/** An older node, or a role that may read only some fields, refuses the others. It gives whole machines without them. */
+async function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim']) {
   const chosen = [...fields, ...(session.may('read', 'leases') ? ['address'] : [])].join(',');
   return readAll<Machine>('/search/machines', { where, fields: chosen }).catch((error: unknown) => {
-    if (problemOf(error).status !== 403) throw error;
+    if (![400, 403].includes(problemOf(error).status ?? 0)) throw error;
     return readAll<Machine>('/search/machines', { where });
   });
 }

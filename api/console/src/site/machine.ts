@@ -19,6 +19,7 @@ export type Machine = Pick<Schema['Machine'], (typeof FIELDS)[number]> & {
   uuid: string;
   address?: string | null;
   power?: Schema['Power'] | null;
+  claim?: Schema['PooledMachine'] | null;
   steps?: Step[];
   run?: Run;
 };

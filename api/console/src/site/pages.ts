@@ -25,6 +25,7 @@ const listOf = (section: string, name: string, plural: string): Page => ({
 export const PAGES: Page[] = [
   { section: 'Site', name: 'Site', path: [], key: 's' },
   { section: 'Machines', name: 'Machines', path: ['machines'], key: 'm', reads: 'machines' },
+  { section: 'Machines', name: 'Pools', path: ['pools'], key: 'p', reads: 'pools' },
   { section: 'Discovered', name: 'Discovered machines', path: ['discovered'], key: 'd', reads: 'machines' },
   listOf('Discovered', 'Rules', 'rules'),
   listOf('Discovered', 'Expected machines', 'expected'),
@@ -57,7 +58,8 @@ const CONTENT = ['templates', 'params', 'profiles', 'bootenvs', 'media', 'artifa
 export function sectionAt(parts: string[]): string | undefined {
   const [first = '', second = ''] = parts;
   if (first === 'objects' && CONTENT.includes(second)) return 'Content';
-  if (['install', 'import'].includes(first) || (first === 'objects' && second === 'machines')) return 'Machines';
+  if (['install', 'import'].includes(first) || (first === 'objects' && ['machines', 'pools'].includes(second)))
+    return 'Machines';
   return pageAt(parts)?.section;
 }
 

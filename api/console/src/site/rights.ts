@@ -1,6 +1,6 @@
 // Reads the rules of a user, to leave out what would be refused. The nodes decide; this only saves dead buttons.
 
-export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'secrets' | 'power' | 'run' | 'admin';
+export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'secrets' | 'power' | 'run' | 'claim' | 'admin';
 
 export interface Rule {
   verbs: string[];
@@ -23,8 +23,8 @@ export function allows(rules: Rule[], verb: Verb, kind: string, thing?: Thing): 
   // `admin` includes `power` and `run` only on all kinds.
   const isAdmin = ({ verbs, kinds }: Rule) =>
     verbs.includes('admin') && (!['power', 'run'].includes(verb) || kinds.includes('*'));
-  // Whoever changes a script is root on machines, so `write` and `delete` on `*` leave these kinds out.
-  const isScript = ['tasks', 'workflows'].includes(kind) && ['write', 'delete'].includes(verb);
+  // Whoever changes a script, or chooses one for a pool, is root on machines, so rules on `*` leave these kinds out.
+  const isScript = ['tasks', 'workflows', 'pools'].includes(kind) && ['write', 'delete'].includes(verb);
   const isGiven = ({ verbs, kinds }: Rule) => verbs.includes(verb) && (!isScript || kinds.includes(kind));
   return rules.some(
     (rule) =>

@@ -22,11 +22,12 @@
         <tr>
           <td class="nowrap"><a href={to(['objects', 'roles', it.name])}>{it.name}</a></td>
           <td class="long">
-            {#each it.rules ?? [] as { verbs, kinds, selector, names, fields }, at (at)}
+            {#each it.rules ?? [] as { verbs, kinds, selector, names, fields, limit }, at (at)}
               {@const only = [
                 ...Object.entries(selector ?? {}).map((pair) => pair.join('=')),
                 ...(names ?? []),
                 ...(fields ?? []),
+                ...(limit == null ? [] : [`up to ${limit} machines`]),
               ]}
               <p>
                 <strong>{verbs.join(', ')}</strong> on {kinds.join(', ').replace('*', 'everything')}{only.length

@@ -23,6 +23,7 @@
   import Jobs from '../jobs/Jobs.svelte';
   import Agent from './Agent.svelte';
   import BootDialog from './BootDialog.svelte';
+  import Claim from './Claim.svelte';
   import Files from './Files.svelte';
   import Inventory from './Inventory.svelte';
   import Overview from './Overview.svelte';
@@ -81,6 +82,7 @@
         <Ago time={value.locked.at} />{value.locked.reason ? `: ${value.locked.reason}` : ''}</Notice
       >
     {/if}
+    {#if value.claim}<Claim claim={value.claim} />{/if}
     {#if listed?.run}<Run name={value.name} run={listed.run} />{/if}
     {#if tab !== 'boot'}
       {#each value.problems ?? [] as text (text)}<Notice tone="late" {text} />{/each}

@@ -6,6 +6,7 @@ import type { Detailed } from '../../site/filter';
 import { joined } from '../../site/hardware';
 import { STATES, detailOf, stateOf } from '../../site/machine';
 import { powerOf } from '../../site/power';
+import { CLAIMS } from '../pools/columns';
 
 type Cells = Record<'name' | 'state' | 'since' | 'power' | 'macs' | 'labels', Snippet<[Detailed]>>;
 
@@ -35,11 +36,12 @@ const EXTRAS: Column<Detailed>[] = [
 /** What the machines of a site have, as far as it decides about columns. */
 export interface Traits {
   hasPower: boolean;
+  hasPools: boolean;
   /** The length of the longest name of a locked machine. */
   lockedLength: number;
 }
 
-export function columnsOf(cells: Cells, { hasPower, lockedLength }: Traits): Column<Detailed>[] {
+export function columnsOf(cells: Cells, { hasPower, hasPools, lockedLength }: Traits): Column<Detailed>[] {
   return [
     { id: 'name', title: 'Name', text: (it) => it.name, cell: cells.name, width: lockedLength + LOCKED_WIDTH },
     {
@@ -71,6 +73,7 @@ export function columnsOf(cells: Cells, { hasPower, lockedLength }: Traits): Col
     { id: 'address', title: 'Address', text: (it) => it.address, isMono: true },
     { id: 'mac', title: 'MAC', text: (it) => it.macs?.join(' '), cell: cells.macs, isMono: true, isWide: true },
     { id: 'bootenv', title: 'Boots', text: (it) => it.bootenv, isWide: true },
+    ...(hasPools ? CLAIMS : []),
     ...EXTRAS.map((it) => ({ ...it, isExtra: true })),
     { id: 'labels', title: 'Labels', text: (it) => pairsOf(it).join('|'), cell: cells.labels, isWide: true },
   ];

@@ -1,0 +1,115 @@
+// Machines are offered in a pool, claimed, released and withdrawn, and each page says who holds what.
+
+import assert from 'node:assert/strict';
+import { USER_PASSWORD, addUser, agentOf, api, type Tab } from '../lab';
+
+let lastMac = 0;
+const nextMac = () => `52:54:00:86:00:${(++lastMac).toString(16).padStart(2, '0')}`;
+const row = (tab: Tab, name: string) => tab.page.getByRole('row').filter({ hasText: name });
+const ticks = (tab: Tab, name: string) => tab.page.getByLabel(`Choose ${name}`, { exact: true }).check();
+const fills = (tab: Tab, label: string, text: string) => tab.page.getByRole('dialog').getByLabel(label).fill(text);
+
+/** Makes machines, and a pool whose release is one script. */
+async function prepare(pool: string, names: string[]) {
+  await api('POST', '/apply', [
+    ...names.map((name) => ({ kind: 'machine', name, macs: [nextMac()] })),
+    { kind: 'task', name: `clean-${pool}`, script: 'echo clean\n' },
+    { kind: 'workflow', name: `give-back-${pool}`, steps: [{ task: `clean-${pool}` }] },
+    { kind: 'pool', name: pool, release_workflow: `give-back-${pool}` },
+  ]);
+}
+
+/** Searches, and waits for so many machines. */
+async function lists(tab: Tab, text: string, many: number) {
+  await tab.go(`/console/machines?q=${encodeURIComponent(text)}`);
+  await tab.sees(RegExp(`^${many} of \\d`));
+}
+
+async function lendsAMachineAndGetsItBack(tab: Tab) {
+  await prepare('lent', ['lent-1', 'lent-2']);
+  await lists(tab, 'lent-', 2);
+  await tab.page.getByLabel(/Choose all/).check();
+  await tab.press('Offer…');
+  await fills(tab, 'Pool', 'lent');
+  await tab.isAccessible();
+  await tab.press('Review…');
+  await tab.confirms('Offer 2 machines', 'muster machines offer lent-1 lent-2 --pool lent');
+  await lists(tab, 'pool=lent is:free', 2);
+
+  await ticks(tab, 'lent-2');
+  await tab.press('Claim…');
+  await fills(tab, 'Holder', 'build-42');
+  await tab.isAccessible();
+  await tab.press('Review…');
+  await tab.confirms('Claim', 'would hold lent-2', 'muster machines claim --pool lent --holder build-42');
+  await lists(tab, 'holder=build-42', 1);
+  await row(tab, 'lent-2').getByRole('cell', { name: 'build-42' }).waitFor();
+  await tab.isAccessible();
+
+  const nextScript = await agentOf('lent-2');
+  await tab.go('/console/machines/lent-2');
+  await tab.sees('Claimed by build-42');
+  await tab.isAccessible();
+  assert.equal(await tab.page.getByRole('button', { name: 'Withdraw…' }).count(), 0);
+  await tab.press('Release…');
+  await tab.confirms('Release', 'gives back lent-2', 'muster machines release lent-2');
+  await tab.sees('Being released');
+  await (await nextScript()).ends('the disk is busy\n', 'exit code 1');
+  await tab.sees('Release failed');
+  await tab.press('Release…');
+  await tab.confirms('Release');
+  await (await nextScript()).ends('clean\n');
+  await tab.sees('Free in pool lent');
+
+  await tab.press('Withdraw…');
+  await tab.confirms('Withdraw', 'muster machines withdraw lent-2');
+  await lists(tab, 'pool=lent', 1);
+}
+
+async function releasesOnlyForTheHolderOfTheReview(tab: Tab) {
+  await prepare('passed', ['passed-1']);
+  await api('POST', '/pooled/offer', { pool: 'passed', machines: ['passed-1'] });
+  await api('POST', '/claims', { pool: 'passed', holder: 'first' });
+  const nextScript = await agentOf('passed-1');
+  await tab.go('/console/machines/passed-1');
+  await tab.press('Release…');
+  await tab.sees('gives back passed-1');
+
+  await api('POST', '/claims/release', { holder: 'first' });
+  await (await nextScript()).ends('clean\n');
+  await api('POST', '/claims', { pool: 'passed', holder: 'second' });
+  await tab.press('Release');
+  await tab.sees('0 done, 1 refused.');
+  const { claim } = await api<{ claim: { phase: string; holder: string } }>('GET', '/machines/passed-1');
+  assert.deepEqual([claim.phase, claim.holder], ['held', 'second']);
+}
+
+async function claimsWithNoOtherRight(tab: Tab) {
+  await prepare('shared', ['shared-1', 'shared-2', 'shared-3']);
+  await api('POST', '/pooled/offer', { pool: 'shared', machines: ['shared-1', 'shared-2', 'shared-3'] });
+  await api('POST', '/roles', { name: 'claimer', rules: [{ verbs: ['claim'], kinds: ['pools'], names: ['shared'] }] });
+  await addUser('borrower', ['claimer']);
+  await tab.signOut();
+  await tab.signIn('borrower', USER_PASSWORD);
+  // The first page asks for what this role may not read.
+  tab.expected = /status of 40[139]/;
+  await tab.go('/console/pools');
+  await tab.press('Claim…');
+  await fills(tab, 'Holder', 'trial');
+  await fills(tab, 'How many', '2');
+  await tab.press('Review…');
+  await tab.confirms('Claim 2 machines', '--holder trial --count 2');
+  await row(tab, 'shared-2').getByRole('cell', { name: 'borrower' }).waitFor();
+  for (const width of [390, 1440]) {
+    await tab.page.setViewportSize({ width, height: 900 });
+    await tab.isAccessible();
+  }
+
+  await agentOf('shared-1');
+  await ticks(tab, 'shared-1');
+  await tab.press('Release…');
+  await tab.confirms('Release', 'muster machines release shared-1');
+  await row(tab, 'shared-1').getByRole('cell', { name: 'Being released' }).waitFor();
+}
+
+export const chapters = [lendsAMachineAndGetsItBack, releasesOnlyForTheHolderOfTheReview, claimsWithNoOtherRight];

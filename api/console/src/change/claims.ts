@@ -1,0 +1,109 @@
+// The plans that put machines into pools, claim them, and give them back.
+
+import { call, problemOf } from '../api/request';
+import type { Schema } from '../api/types';
+import type { Pooled } from '../site/claims';
+import { command, count, groupBy, some } from '../site/words';
+import { whom } from './machines';
+import { as, nothing, type Plan, type Run } from './plan.svelte';
+
+const post = <T>(path: string, body: object, how: Run) => call<T>(as({ method: 'POST', path, body }, how));
+const namesOf = (items: Pooled[]) => items.map((it) => it.machine);
+
+/** One write for all machines or none. */
+async function changePool(path: string, body: Schema['Offer'] | Schema['Withdrawal'], how: Run) {
+  const { items } = await post<{ items: Pooled[] }>(path, body, how);
+  const done = new Set(namesOf(items));
+  return { ...nothing(), done: [...done], unchanged: body.machines.filter((it) => !done.has(it)) };
+}
+
+export const offer = (machines: string[], pool: string): Plan => ({
+  title: `Offer ${whom(machines)} in pool ${pool}`,
+  verb: 'Offer',
+  command: command('machines', 'offer', ...machines, '--pool', pool),
+  async run(how) {
+    const outcome = await changePool('/pooled/offer', { pool, machines }, how);
+    return { ...outcome, notes: [`Whoever may claim from \`${pool}\` can get ${some(outcome.done)}.`] };
+  },
+  danger: 'An offer erases nothing. The first holder finds what is on the disks now, and may destroy it.',
+});
+
+export const withdraw = (machines: string[]): Plan => ({
+  title: `Withdraw ${whom(machines)}`,
+  verb: 'Withdraw',
+  command: command('machines', 'withdraw', ...machines),
+  async run(how) {
+    const outcome = await changePool('/pooled/withdraw', { machines }, how);
+    return { ...outcome, notes: [`Nobody can claim ${some(outcome.done)} any more.`] };
+  },
+});
+
+function claimCommand(body: Schema['NewClaim']): string {
+  const flags = {
+    '--count': (body.count ?? 1) > 1 && String(body.count),
+    '--where': body.where,
+    '--spread': body.spread,
+    '--bootenv': body.bootenv,
+    '--ssh-key-file': Boolean(body.ssh_keys?.length) && 'keys.pub',
+    '--user-data-file': body.user_data && 'user-data',
+  };
+  const given = Object.entries(flags).flatMap(([flag, value]) => (value ? [flag, value] : []));
+  const power = body.power ? ['--power'] : [];
+  return command('machines', 'claim', '--pool', body.pool, '--holder', body.holder, ...given, ...power);
+}
+
+export const claim = (body: Schema['NewClaim']): Plan => ({
+  title: `Claim ${count(body.count ?? 1, 'machine')} for ${body.holder}`,
+  verb: 'Claim',
+  command: claimCommand(body),
+  takesForce: true,
+  async run(how) {
+    const { machines, warnings } = await post<Schema['Claim']>('/claims', body, how);
+    const done = machines.map((it) => it.name);
+    const notes = [`\`${body.holder}\` would hold ${some(done)}. If somebody is quicker, it gets others that fit.`];
+    return { ...nothing(), done, notes, warnings: warnings ?? [] };
+  },
+  danger: body.bootenv ? `The install of ${body.bootenv} erases a disk of each new machine.` : undefined,
+});
+
+const releaseFor = async (body: Schema['Release'], how: Run) =>
+  (await post<{ items: Pooled[] }>('/claims/release', body, how)).items;
+
+export function release(machines: string[]): Plan {
+  let reviewed: [holder: string, items: Pooled[]][] = [];
+
+  async function review(how: Run) {
+    const items = await releaseFor({ machines }, how);
+    reviewed = groupBy(items, (it) => it.holder ?? '');
+    const notes = reviewed.map(([holder, own]) => `\`${holder}\` gives back ${some(namesOf(own))}.`);
+    const done = new Set(namesOf(items));
+    return { ...nothing(), done: [...done], notes, unchanged: machines.filter((it) => !done.has(it)) };
+  }
+
+  /** Each write names the holder of the review, so a machine that another one has got since is not erased. */
+  async function write(how: Run) {
+    const outcome = nothing();
+    for (const [holder, own] of reviewed) {
+      try {
+        const items = await releaseFor({ machines: namesOf(own), holder: holder || undefined }, how);
+        const done = new Set(namesOf(items));
+        const others = namesOf(own).filter((it) => !done.has(it));
+        outcome.done.push(...done);
+        outcome.refused.push(...others.map((key) => ({ key, reason: `\`${holder}\` no longer holds it` })));
+      } catch (error) {
+        const { detail, code } = problemOf(error);
+        outcome.refused.push(...namesOf(own).map((key) => ({ key, reason: detail, code })));
+      }
+    }
+    return outcome;
+  }
+
+  return {
+    title: `Release ${whom(machines)}`,
+    verb: 'Release',
+    command: command('machines', 'release', ...machines),
+    run: (how) => (how.isDry ? review(how) : write(how)),
+    danger: 'The workflow of the pool begins now. The usual one erases all disks, and that cannot be undone.',
+    isOrder: true,
+  };
+}
