@@ -230,3 +230,36 @@ fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
         (has_agent != is_wanted).then(|| it.finding("the agent does not follow `install-agent`"))
     }));
 }
+
+#[test]
+fn an_image_takes_user_data_and_the_installers_say_that_they_do_not() {
+    let site = Site::start();
+    let with = |data: &str| machine(&merged(&VALUES.base, &json!({"user-data": data})));
+    let data = "#cloud-config\npackages: [nginx]\n";
+    for system in systems().filter(|it| it.bootenv.installs && it.name != "image") {
+        assert_eq!(site.assign(system, &with(data)), None, "{}", system.name);
+        let checks = site
+            .render(system.bootenv.checks.as_ref().unwrap())
+            .unwrap();
+        assert!(
+            checks.contains("does not use the user data"),
+            "{}",
+            system.name
+        );
+    }
+    let image = systems().find(|it| it.name == "image").unwrap();
+    // Cloud-init ignores an archive in an archive.
+    for wrong in ["packages: [nginx]", "#cloud-config-archive\n[]"] {
+        let refusal = site.assign(image, &with(wrong)).unwrap();
+        assert!(refusal.contains("must begin with"), "{refusal}");
+    }
+    assert_eq!(site.assign(image, &with(data)), None);
+    let archive: Value = serde_yaml_ng::from_str(&site.render("image/user-data").unwrap()).unwrap();
+    assert!(
+        archive[0]["content"]
+            .as_str()
+            .unwrap()
+            .contains("ssh-ed25519")
+    );
+    assert_eq!(archive[1]["content"], data);
+}
