@@ -24,7 +24,7 @@ pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
 pub use hurts::{Proposed, hurts, told_of_hurts};
-pub use seal::{Sealing, open_secret, reseal, sealing};
+pub use seal::{Sealing, open_secret, reseal, resealed, sealing};
 pub use size::weight;
 pub use steps::step_warnings;
 pub use warnings::{Warning, told, warnings, warnings_for};

@@ -4,11 +4,13 @@
 //! `available` and `problems` added, and with secrets taken out.
 
 mod certificate;
+mod claims;
 mod hardware;
 mod jobs;
 mod nodes;
 mod placed;
 
+pub use claims::{pool_usage, pooled};
 pub use hardware::{discovered, inventory, power};
 pub use jobs::{check_fetch, job, job_machine, shown_phase};
 pub use nodes::{node_status, nodes};
@@ -132,7 +134,15 @@ pub fn object(state: &State, checks: &Checks, record: &Record<Object>) -> Value 
         Object::Machine(machine) => {
             let install = state.install(machine.uuid).map(|it| install(state, it));
             let locked = state.lock(machine.uuid).map(|it| lock(state, it));
-            add(&mut shown, &OfMachine { install, locked });
+            let claim = state.pooled(machine.uuid).map(|it| pooled(state, it));
+            add(
+                &mut shown,
+                &OfMachine {
+                    install,
+                    locked,
+                    claim,
+                },
+            );
         }
         Object::User(user) => add(&mut shown, &of_user(state, user)),
         Object::Certificate(it) => certificate::describe(state, it, &mut shown),
@@ -400,6 +410,7 @@ pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timesta
         Subject::Schema(number) => json!({"schema": number}),
         Subject::Install(it) => to_json(&install(state, it)),
         Subject::Lock(it) => to_json(&lock(state, it)),
+        Subject::Pooled(it) => to_json(&pooled(state, it)),
         Subject::Power(it) => to_json(&power(state, it)),
         Subject::Job(it) => {
             json!({"id": it.job, "name": it.name, "phase": it.phase, "why": it.why})

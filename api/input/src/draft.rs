@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use muster_model::{HIDDEN, Object, ObjectKind, Revision, Sealed, WorkflowStep};
-use muster_types::fields::{ADDED, INSTALL, LOCKED};
+use muster_types::fields::{ADDED, CLAIM, INSTALL, LOCKED};
 use muster_types::nearest::{advice, nearest};
 use muster_types::{Code, Problem};
 use schemars::JsonSchema;
@@ -103,7 +103,7 @@ impl Draft {
         }
         if kind == ObjectKind::Machine {
             // The cluster adds these as objects. Anything else was written by hand, and is refused as unknown.
-            for name in [INSTALL, LOCKED] {
+            for name in [INSTALL, LOCKED, CLAIM] {
                 if fields.get(name).is_some_and(Value::is_object) {
                     fields.remove(name);
                 }

@@ -3,7 +3,7 @@
 use muster_model::access::{Rule, Scope};
 use muster_model::{ObjectKind, Role};
 use muster_types::Problem;
-use muster_types::fields::{ADDED, HARDWARE, INSTALL, LOCKED, POWER};
+use muster_types::fields::{ADDED, CLAIM, HARDWARE, INSTALL, LOCKED, POWER};
 use muster_types::nearest::advice;
 use serde_json::{Map, Value};
 
@@ -11,7 +11,9 @@ use super::findings::LISTED_MAX;
 use crate::shapes;
 
 /// What belongs to a machine, and counts as a field of it in rules.
-const MACHINE_PARTS: [&str; 6] = [INSTALL, LOCKED, POWER, HARDWARE, "report", "timeline"];
+const MACHINE_PARTS: [&str; 7] = [
+    INSTALL, LOCKED, CLAIM, POWER, HARDWARE, "report", "timeline",
+];
 
 /// Turns selectors that are written as text into maps, and refuses limits without a value.
 pub fn read_limits(rules: Option<&mut Value>) -> Result<(), Vec<Problem>> {
@@ -84,6 +86,7 @@ fn unknown_kind(rule: &Rule) -> Option<String> {
         .iter()
         .find(|word| *word != "*" && Scope::named(word).is_none())?;
     let advice = match word.trim_end_matches('s') {
+        "claim" => "claims belong to `pools`".to_owned(),
         "token" => "tokens belong to `users`".to_owned(),
         part @ ("install" | "lock" | "report" | "timeline") => {
             format!("{part}s belong to `machines`")

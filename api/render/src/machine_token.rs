@@ -39,11 +39,31 @@ pub enum Grant {
 /// The token for a machine now: of the attempt to install it that is open, or of a boot that begins
 /// now. Absent when the cluster has no keyring.
 pub fn issue(state: &State, keyring: &Keyring, machine: Uuid, now: Timestamp) -> Option<String> {
-    let grant = match open_attempt(state, machine) {
-        Some(attempt) => Grant::Install(attempt),
-        None => Grant::Boot(end_of_boot(steady(state, now))),
+    match open_attempt(state, machine) {
+        Some(attempt) => text(keyring, machine, Grant::Install(attempt)),
+        None => {
+            let grant = Grant::Boot(end_of_boot(steady(state, now)));
+            text(keyring, bearer(state, machine), grant)
+        }
+    }
+}
+
+/// For whom the token of a boot is signed. For a machine of a pool this changes with each claim and each release, so
+/// that nobody reads the secrets of the next holder.
+fn bearer(state: &State, machine: Uuid) -> Uuid {
+    match state.tenancy(machine) {
+        Some(revision) => Uuid::new_v5(&machine, &revision.0.to_be_bytes()),
+        None => machine,
+    }
+}
+
+/// As [`read`], for the machine as it is now: the token of a boot under a former holder grants nothing.
+pub fn read_now(cluster: &Cluster, keyring: &Keyring, machine: Uuid, token: &str) -> Option<Grant> {
+    let signed_for = match token.starts_with(BOOT) {
+        true => cluster.read(|state| bearer(state, machine)),
+        false => machine,
     };
-    text(keyring, machine, grant)
+    read(keyring, signed_for, token)
 }
 
 fn open_attempt(state: &State, machine: Uuid) -> Option<Attempt> {
@@ -87,7 +107,7 @@ pub fn is_good(cluster: &Cluster, machine: Uuid, token: &str) -> bool {
     let Ok(keyring) = cluster.keyring() else {
         return false;
     };
-    match read(&keyring, machine, token) {
+    match read_now(cluster, &keyring, machine, token) {
         Some(Grant::Install(attempt)) => cluster.read(|state| state.admits(machine, attempt)),
         // What is read while a machine is installed is for who installs it.
         Some(Grant::Boot(until)) => {

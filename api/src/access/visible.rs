@@ -3,9 +3,13 @@
 //! A field that may be read is shown as it is, even if it names a hidden profile or bootenv. Names that the cluster
 //! adds, such as that of the machine of a lease, are taken out.
 
+mod claims;
 mod events;
 
-pub use events::{OF_PROFILE, act, change, scopes_of, subject};
+pub use claims::{claim, pooled};
+pub use events::{
+    OF_PROFILE, act, change, is_before_claim, machine_of, machine_of_object, scopes_of, subject,
+};
 
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};

@@ -22,6 +22,17 @@ const OTHERS: &[(&str, &[&str])] = &[
     ),
     ("lock", &["created", "deleted"]),
     (
+        "claim",
+        &[
+            "offered",
+            "withdrawn",
+            "claimed",
+            "released",
+            "freed",
+            "failed",
+        ],
+    ),
+    (
         "power",
         &["ordered", "done", "failed", "unknown", "cancelled"],
     ),

@@ -169,15 +169,17 @@ pub fn reseal(keyring: &Keyring, object: &mut Object) -> Result<(), Problem> {
     let (kind, key) = (object.kind(), object.key());
     let owner = Owner { kind, key: &key };
     for (name, sealed) in object.sealed_mut() {
-        let place = owner.place(&name);
-        let secret = keyring
-            .open_sealed(Purpose::Params, sealed, &place)
-            .or_problem()?;
-        *sealed = keyring
-            .seal(Purpose::Params, &secret, &place)
-            .or_problem()?;
+        *sealed = resealed(keyring, sealed, &owner.place(&name))?;
     }
     Ok(())
+}
+
+/// One secret, encrypted again with the newest key.
+pub fn resealed(keyring: &Keyring, sealed: &Sealed, place: &str) -> Result<Sealed, Problem> {
+    let secret = keyring
+        .open_sealed(Purpose::Params, sealed, place)
+        .or_problem()?;
+    keyring.seal(Purpose::Params, &secret, place).or_problem()
 }
 
 /// Decrypts the secret of a webhook, the private key of a certificate, or the password of a controller.

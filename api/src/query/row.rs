@@ -74,6 +74,7 @@ impl Field {
                 Resource::MACHINES,
                 "install"
                     | "locked"
+                    | fields::CLAIM
                     | "address"
                     | "phase"
                     | "last_seen"
@@ -292,6 +293,9 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
             .inventory(uuid)
             .map(|it| to_json(&view::inventory(it))),
         "locked" => state.lock(uuid).map(|it| to_json(&view::lock(state, it))),
+        fields::CLAIM => state
+            .pooled(uuid)
+            .map(|it| to_json(&view::pooled(state, it))),
         "phase" => state
             .install(uuid)
             .and_then(|it| serde_json::to_value(it.phase).ok()),

@@ -77,6 +77,12 @@ fn shown(
     newest: &Object,
     version: &Version,
 ) -> Option<ObjectVersion> {
+    if let Object::Machine(machine) = newest
+        && let Some(now) = state.machine(&machine.name)
+        && visible::is_before_claim(rights, state, now.uuid, version.revision)
+    {
+        return None;
+    }
     let readable = |object: &Object| {
         let fields = view::version_fields(state, object, version.revision);
         let then = visible::object(rights, state, object, fields)?;

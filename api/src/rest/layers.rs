@@ -199,6 +199,7 @@ fn rests_on_state(response: &Response) -> bool {
                 | Code::Exists
                 | Code::Conflict
                 | Code::InUse
+                | Code::NoMachines
                 | Code::Locked
                 | Code::Stale
                 | Code::Unrenderable

@@ -4,6 +4,7 @@ mod accounts;
 mod apply;
 mod audit;
 mod bulk;
+mod claims;
 mod cluster;
 mod events;
 mod exec;
@@ -54,6 +55,9 @@ fn handlers() -> Handlers {
         apply::sets::bind,
         audit::bind,
         bulk::bind,
+        claims::bind,
+        claims::order::bind,
+        claims::pools::bind,
         cluster::bind,
         cluster::backup::bind,
         cluster::diagnosis::bind,

@@ -31,6 +31,10 @@ const INTRODUCTION: &str = "Muster provisions bare-metal servers. Any node of th
 const TAGS: &[(&str, &str)] = &[
     ("audit", "who did what"),
     ("tokens", "how people and programs show who they are"),
+    (
+        "claims",
+        "free machines that people and programs take from pools, and give back",
+    ),
     ("cluster", "status, membership, upgrades and backups"),
     ("events", "changes, as streams or as history"),
     ("jobs", "tasks and workflows that run on machines"),
@@ -121,6 +125,7 @@ fn tag(route: &Route) -> &str {
         "dhcp" => "leases",
         "boot" | "boots" | "discovered" | "hosts" | "import" => "machines",
         "built-in" => "content",
+        "pooled" | "pool-usage" => "claims",
         "exec" => "jobs",
         "profile-secrets" => "profiles",
         "diagnosis" => "cluster",

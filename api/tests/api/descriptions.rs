@@ -22,6 +22,7 @@ fn small(kind: ObjectKind) -> Value {
         ObjectKind::Expected => json!({"serial": "7XK2Q53"}),
         ObjectKind::Task => json!({"script": "true"}),
         ObjectKind::Workflow => json!({"steps": [{"reboot": true}]}),
+        ObjectKind::MachinePool => json!({"release_workflow": "restart"}),
         _ => json!({}),
     }
 }

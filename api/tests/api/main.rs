@@ -15,6 +15,7 @@ mod backup;
 mod bulk;
 mod bundle;
 mod certificates;
+mod claims;
 mod conditions;
 mod connections;
 mod descriptions;

@@ -35,6 +35,8 @@ STREAMS = {"watch": "list=true", "get_events": "after=0&limit=20"}
 INSTALL = ("POST", "machines/m1/install", {"bootenv": "debian"})
 UNRESERVE = ("DELETE", "reservations/10.77.0.50", None)
 UNUSE = ("PUT", "bootenvs/debian", {})
+OFFER = ("POST", "pooled/offer", {"pool": "ci", "machines": ["m1"]})
+CLAIM = ("POST", "claims", {"pool": "ci", "holder": "build-42"})
 # What must be done before an example can succeed, or has something to show.
 BEFORE = {
     **dict.fromkeys(["get_install", "cancel_install", "explain_boot", "get_machine"], [INSTALL]),
@@ -42,6 +44,8 @@ BEFORE = {
     "cancel_power": [("POST", "machines/m1/power", {"action": "on"})],
     "get_hardware": [("POST", f"discovered/{NEW_MAC}/accept", {"same_as": "m1"})],
     "unlock_machine": [("PUT", "machines/m1/lock", {})],
+    **dict.fromkeys(["claim_machines", "withdraw_machines"], [OFFER]),
+    **dict.fromkeys(["release_machines", "list_claims", "list_pooled"], [OFFER, CLAIM]),
     "delete_machine": [UNRESERVE],
     "delete_profile": [("PATCH", "machines/m1", {"profiles": []})],
     "delete_param": [("PATCH", "machines/m1", {"params": None})],

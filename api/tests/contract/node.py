@@ -120,6 +120,16 @@ class Node:
         self.call("POST", "/agent/v1/call", headers=login, json={"boot": "0" * 32, "process": "0" * 32})
         return str(job["id"])
 
+    def empty_pools(self):
+        """Deletes the machines of pools. No release succeeds here, so they would never be free again."""
+        for item in self.call("GET", f"{API}/pooled").json()["items"]:
+            self.call("DELETE", f"{API}/machines/{item['uuid']}/lock", check=False)
+            released = self.call("POST", f"{API}/claims/release", json={"machines": [item["uuid"]]}).json()["items"]
+            for job in (it["job"] for it in released if it["phase"] == "releasing"):
+                self.call("POST", f"{API}/jobs/{job}/steer", json={"action": "cancel"})
+            self.call("DELETE", self.example_path("reservations"), check=False)
+            self.call("DELETE", f"{API}/machines/{item['uuid']}?force=true")
+
     def restore(self):
         """Undoes what earlier requests did to the example objects."""
         if self.call("GET", "/healthz").headers["Muster-Revision"] == self.restored_at:
@@ -128,6 +138,7 @@ class Node:
             self.call("POST", f"{API}/jobs/{job['id']}/steer", json={"action": "cancel"})
         for path in ["machines/m1/lock", "machines/m1/install", "machines/m1/power"]:
             self.call("DELETE", f"{API}/{path}", check=False)
+        self.empty_pools()
         self.call("PUT", f"{API}/settings/cluster", json=SETTINGS)
         self.call("PUT", self.example_path("artifacts"), data=FILE)
         schemas = self.document["components"]["schemas"]

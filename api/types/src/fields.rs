@@ -38,6 +38,9 @@ pub const INSTALL: &str = "install";
 /// What is added to a machine that is locked.
 pub const LOCKED: &str = "locked";
 
+/// What is added to a machine that was offered to a pool.
+pub const CLAIM: &str = "claim";
+
 /// The state of a machine that has a controller.
 pub const POWER: &str = "power";
 

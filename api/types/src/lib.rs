@@ -16,6 +16,7 @@ pub mod apply;
 pub mod audit;
 pub mod bearer;
 pub mod bulk;
+pub mod claims;
 pub mod cluster;
 pub mod dhcp;
 pub mod discovery;

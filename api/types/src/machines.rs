@@ -172,7 +172,36 @@ words! {
     pub enum Architecture from Arch { X86_64 = "x86_64", Arm64 = "arm64" }
 }
 
+words! {
+    /// Where a machine stands in its pool.
+    pub enum PoolState {
+        Free = "free", Held = "held", Releasing = "releasing", Failed = "release_failed", Withdrawn = "withdrawn",
+    }
+}
+
 answers! {
+    /// A machine that was offered to a pool.
+    pub struct PooledMachine {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// UUID of the machine.
+        pub uuid: String = UUID,
+        /// Its pool.
+        pub pool: String = "ci",
+        /// Where it stands.
+        pub phase: PoolState,
+        /// Since when it has this phase.
+        pub since: Time,
+        /// Who holds it. Until its release has succeeded: who has held it.
+        pub holder: Option<String> = "build-42",
+        /// The user who has claimed it.
+        pub user: Option<String> = "deploy",
+        /// The job of its release.
+        pub job: Option<u64> = 7,
+        /// Why its release has failed, or why it was withdrawn.
+        pub why: Option<String> = "the job was cancelled",
+    }
+
     /// A machine as other tools need it. What you may not read is empty.
     pub struct InventoryHost {
         /// Its name.

@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 
 use crate::endpoint::Needs::{OfKind, Owner};
 use crate::endpoint::{Dry, Endpoint, Media, delete, get, patch, post, put};
-use crate::machines::{Install, Lock};
+use crate::machines::{Install, Lock, PooledMachine};
 use crate::resource::Resource;
 use crate::values::{Done, Page, REVISION, Time};
 use crate::writes::Told;
@@ -192,6 +192,8 @@ answers! {
         pub install?: Option<Install>,
         /// Its lock, if it is locked.
         pub locked?: Option<Lock>,
+        /// Its pool and its holder, if it was offered.
+        pub claim?: Option<PooledMachine>,
     }
 
     /// What the cluster adds to a user.

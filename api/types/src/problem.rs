@@ -62,6 +62,7 @@ codes! {
     Conflict = "conflict", CONFLICT, "The request conflicts with the current state";
     InUse = "in_use", CONFLICT, "The object is used by another object";
     TooManyDeletions = "too_many_deletions", CONFLICT, "The apply would delete more objects than the request allows";
+    NoMachines = "no_machines", CONFLICT, "The pool has too few free machines that fit";
     NotMet = "not_met", CONFLICT, "The condition was not met in time";
     UnsupportedMediaType = "unsupported_media_type", UNSUPPORTED_MEDIA_TYPE, "The body has a type or an encoding that the API does not read";
     Locked = "locked", LOCKED, "The machine is locked";
@@ -94,6 +95,7 @@ impl From<&Rejection> for Code {
             Rejection::NotFound { .. } => Self::NotFound,
             Rejection::Exists { .. } => Self::Exists,
             Rejection::Conflict(_) => Self::Conflict,
+            Rejection::NoMachines(_) => Self::NoMachines,
             Rejection::Stale { .. } => Self::Stale,
             Rejection::Invalid { .. } => Self::Invalid,
             Rejection::InUse { .. } => Self::InUse,
@@ -273,6 +275,7 @@ impl From<Rejection> for Problem {
             Rejection::NotFound { .. }
             | Rejection::Exists { .. }
             | Rejection::Conflict(_)
+            | Rejection::NoMachines(_)
             | Rejection::InUse { .. }
             | Rejection::Locked { .. }
             | Rejection::AddressTaken { .. }

@@ -37,6 +37,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         apply::ENDPOINTS,
         audit::ENDPOINTS,
         bulk::ENDPOINTS,
+        crate::claims::ENDPOINTS,
         cluster::ENDPOINTS,
         discovery::ENDPOINTS,
         events::ENDPOINTS,

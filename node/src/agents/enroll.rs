@@ -67,13 +67,15 @@ pub(super) async fn answer(
 /// What a token stands for, if the cluster may have made it.
 fn admission(cluster: &Cluster, machine: Uuid, token: &str) -> Result<Option<Admission>, Refusal> {
     let keyring = cluster.keyring().map_err(Refusal::unavailable)?;
-    Ok(match machine_token::read(&keyring, machine, token) {
-        Some(Grant::Install(attempt)) => Some(Admission::Install(attempt)),
-        Some(Grant::Boot(_)) => {
-            machine_token::is_good(cluster, machine, token).then_some(Admission::Boot)
-        }
-        None => token
-            .starts_with(INVITATION)
-            .then(|| Admission::Invitation(digest(token.as_bytes()))),
-    })
+    Ok(
+        match machine_token::read_now(cluster, &keyring, machine, token) {
+            Some(Grant::Install(attempt)) => Some(Admission::Install(attempt)),
+            Some(Grant::Boot(_)) => {
+                machine_token::is_good(cluster, machine, token).then_some(Admission::Boot)
+            }
+            None => token
+                .starts_with(INVITATION)
+                .then(|| Admission::Invitation(digest(token.as_bytes()))),
+        },
+    )
 }

@@ -4,7 +4,7 @@
 
 use muster_input::options;
 use muster_storage::State;
-use muster_storage::model::Machine;
+use muster_storage::model::{Machine, MachineClaim};
 use serde_json::{Map, Value, json};
 
 /// The file that has all params.
@@ -35,6 +35,7 @@ pub fn text(
 ) -> Option<String> {
     let on_disk = path.strip_prefix(ON_DISK);
     let cloud_config = |value: Value| format!("#cloud-config\n{value:#}\n");
+    let claimed = user_data(state, machine, params);
     Some(match on_disk.unwrap_or(path) {
         "meta-data" => {
             let mut meta = json!({"instance-id": machine.uuid});
@@ -43,26 +44,48 @@ pub fn text(
             }
             document(&meta)
         }
-        "user-data" => {
-            let mut user = json!({});
-            if let Some(name) = host_name(machine) {
-                user["hostname"] = name.into();
-                if let Some(domain) = domain(state, machine) {
-                    user["fqdn"] = format!("{name}.{domain}").into();
-                }
-            }
-            let keys = ssh_keys(params);
-            if !keys.is_empty() {
-                user[SSH_KEYS] = keys.into();
-            }
-            cloud_config(user)
-        }
+        "user-data" => match claimed {
+            Some(text) => text.to_owned(),
+            None => cloud_config(own_config(state, machine, params)),
+        },
+        // Cloud-init merges both, and lets the user data win.
+        "vendor-data" if claimed.is_some() => cloud_config(own_config(state, machine, params)),
         "vendor-data" => cloud_config(json!({})),
         "network-config" => document(&network(state, machine, on_disk.is_some())),
         "ignition.json" => document(&ignition(machine, ssh_keys(params))),
         PARAMS => document(&Value::Object(params.clone())),
         _ => return None,
     })
+}
+
+/// The user data that the claim of a machine has brought. A site may mean something else by a param of this name.
+pub fn user_data<'a>(
+    state: &State,
+    machine: &Machine,
+    params: &'a Map<String, Value>,
+) -> Option<&'a str> {
+    let claim = state.claim_of(machine.uuid)?;
+    let is_brought = claim.sealed.contains_key(MachineClaim::USER_DATA);
+    params
+        .get(MachineClaim::USER_DATA)
+        .filter(|_| is_brought)?
+        .as_str()
+}
+
+/// The host name and the keys, for cloud-init.
+fn own_config(state: &State, machine: &Machine, params: &Map<String, Value>) -> Value {
+    let mut config = json!({});
+    if let Some(name) = host_name(machine) {
+        config["hostname"] = name.into();
+        if let Some(domain) = domain(state, machine) {
+            config["fqdn"] = format!("{name}.{domain}").into();
+        }
+    }
+    let keys = ssh_keys(params);
+    if !keys.is_empty() {
+        config[SSH_KEYS] = keys.into();
+    }
+    config
 }
 
 fn document(value: &Value) -> String {

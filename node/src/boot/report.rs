@@ -150,7 +150,7 @@ fn verdict(
             "this node cannot check tokens right now; try again",
         ));
     };
-    let attempt = match machine_token::read(&keyring, machine, token) {
+    let attempt = match machine_token::read_now(tree.cluster(), &keyring, machine, token) {
         Some(Grant::Install(attempt)) => attempt,
         Some(Grant::Boot(until)) if !machine_token::has_ended(tree.cluster(), until) => {
             return Ok(None);

@@ -5,8 +5,8 @@ use std::process;
 
 use crate::support::{MAC, Site, UUID};
 use muster_raft::Purpose;
-use muster_storage::command::{Bind, DhcpClient};
-use muster_storage::model::{NodeId, ObjectKind, Octets};
+use muster_storage::command::{Bind, ClaimCommand, ClaimOrder, DhcpClient};
+use muster_storage::model::{MachineClaim, NodeId, ObjectKind, Octets};
 use muster_storage::{Command, State};
 use serde_json::{Value, json};
 
@@ -426,4 +426,35 @@ async fn a_lease_under_a_client_identifier_counts_in_scripts_and_metadata() {
     let token = token(&site).await.unwrap();
     let told = site.get(&path(&token, "user-data")).await.ok_text();
     assert!(told.contains("m1.lab.example"), "{told}");
+}
+
+#[tokio::test]
+async fn the_user_data_of_a_claim_is_served_and_the_keys_become_vendor_data() {
+    let site = site().await;
+    site.apply(r#"{"machine_pool": {"name": "ci"}}"#).await;
+    let offer = ClaimCommand::Offer {
+        pool: "ci".to_owned(),
+        machines: vec![UUID.parse().unwrap()],
+    };
+    site.propose(offer.into()).await.result.unwrap();
+    let earlier = token(&site).await.unwrap();
+    let keyring = site.cluster.keyring().unwrap();
+    let place = MachineClaim::place("db", MachineClaim::USER_DATA);
+    let sealed = keyring.seal(Purpose::Params, br##""#!/bin/sh""##, &place);
+    let claim = ClaimCommand::Claim(ClaimOrder {
+        pool: "ci".to_owned(),
+        holder: "db".to_owned(),
+        count: 1,
+        sealed: [(MachineClaim::USER_DATA.to_owned(), sealed.unwrap())].into(),
+        ..ClaimOrder::default()
+    });
+    site.propose(claim.into()).await.result.unwrap();
+    assert_eq!(site.get(&path(&earlier, "user-data")).await.status, 403);
+    let token = token(&site).await.unwrap();
+    assert_eq!(
+        site.get(&path(&token, "user-data")).await.ok_text(),
+        "#!/bin/sh"
+    );
+    let own = site.get(&path(&token, "vendor-data")).await.ok_text();
+    assert!(own.contains("ssh-ed25519") && own.contains("m1"), "{own}");
 }

@@ -143,6 +143,13 @@ impl Sample<'_> {
             };
             fields.insert("value".to_owned(), fitting.into());
         }
+        let is_about_claims = name == "limit" && !value.is_null() || *value == json!(["claim"]);
+        if self.kind == ObjectKind::Role && is_about_claims {
+            // Only a rule for claims has a limit, and it is about pools.
+            fields.clear();
+            fields.insert("verbs".to_owned(), json!(["claim"]));
+            fields.insert("kinds".to_owned(), json!(["pools"]));
+        }
         if self.kind == ObjectKind::User && name == "password" {
             // Without one it is a robot, which needs roles.
             fields.insert("roles".to_owned(), json!([]));

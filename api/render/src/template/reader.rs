@@ -27,7 +27,8 @@ pub fn readable_params<'a>(
         let field = format!("params.{name}");
         on_machine(&field)
             && match from.kind {
-                ObjectKind::Machine => true,
+                // The params of a claim count as those of its machines.
+                ObjectKind::Machine | ObjectKind::MachinePool => true,
                 ObjectKind::Param => on_owner("default"),
                 _ => on_owner(&field) && (from.key == GLOBAL || on_machine("profiles")),
             }
@@ -39,7 +40,7 @@ pub fn readable_params<'a>(
 /// get the secrets of that profile.
 pub fn may_open(rights: &Rights, machine: &Machine, owner: Owner<'_>) -> bool {
     rights.may(Verb::Secrets, &Target::machine(machine))
-        && (owner.kind == ObjectKind::Machine
+        && (matches!(owner.kind, ObjectKind::Machine | ObjectKind::MachinePool)
             || rights.may(Verb::Secrets, &Target::named(owner.kind, owner.key)))
 }
 

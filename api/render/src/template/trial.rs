@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use muster_raft::Keyring;
 use muster_storage::State;
 use muster_storage::model::{Bootenv, Listed, Machine, Object, ObjectKind, Param, Subnet};
-use muster_storage::state::resolve;
+use muster_storage::state::{ParamValue, resolve};
 use muster_types::writes::{InTemplate, RenderFailure};
 
 use super::context::MEDIUM;
@@ -273,7 +273,7 @@ impl<'a> Overlay<'a> {
             nodes: nodes.to_vec(),
             token: Some(machine_token::HIDDEN.to_owned()),
         };
-        let params = resolve(Some(machine), |name| self.get(name), self.declared());
+        let params = self.params(machine);
         let seen = context.seen(self.state, bootenv, params).with_address();
         let public = |text: &str| seen.text(&self.sources, text);
         let private = |name: &str| Job {
@@ -318,6 +318,13 @@ impl<'a> Overlay<'a> {
         })
     }
 
+    /// The params that a machine would have after the write, with those of its claim.
+    fn params<'s>(&'s self, machine: &'s Machine) -> BTreeMap<&'s str, ParamValue<'s>> {
+        let mut params = resolve(Some(machine), |name| self.get(name), self.declared());
+        params.extend(self.state.params_of_claim(Some(machine)));
+        params
+    }
+
     /// A template by name, for a machine.
     pub fn template(
         &self,
@@ -332,7 +339,7 @@ impl<'a> Overlay<'a> {
             nodes,
             token: Some(machine_token::HIDDEN.to_owned()),
         };
-        let params = resolve(Some(machine), |name| self.get(name), self.declared());
+        let params = self.params(machine);
         context
             .seen(self.state, context.bootenv_with(self.state, name), params)
             .named(&self.sources, name)

@@ -4,7 +4,8 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use muster_storage::access::Target;
-use muster_storage::command::PutMode;
+use muster_storage::command::{ClaimCommand, PutMode};
+use muster_storage::model::MachineClaim;
 use muster_storage::{Command, State as Remembered};
 use muster_types::cluster::{self as api, Rotation};
 use muster_types::{Code, Problem};
@@ -18,6 +19,9 @@ use crate::{App, Shared, prepare};
 
 /// How many objects are encrypted again in one write.
 const PART: usize = 500;
+
+/// The same for claims, whose user data can be large.
+const CLAIMS_PART: usize = 10;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::ROTATE_KEYS, rotate);
@@ -89,7 +93,7 @@ async fn reseal_some(app: &App, caller: Caller, key: u32) -> Result<usize, Probl
     };
     let part = app.cluster.read(part);
     if part.is_empty() {
-        return Ok(0);
+        return reseal_claims(app, caller, key).await;
     }
     let keyring = app.cluster.keyring().or_problem()?;
     let mut commands = Vec::with_capacity(2 * part.len());
@@ -107,4 +111,38 @@ async fn reseal_some(app: &App, caller: Caller, key: u32) -> Result<usize, Probl
     }
     write(app, caller, None, Command::Many(commands)).await?;
     Ok(part.len())
+}
+
+/// As [`reseal_some`], for the secrets of claims.
+async fn reseal_claims(app: &App, caller: Caller, key: u32) -> Result<usize, Problem> {
+    let claims: Vec<MachineClaim> = app.cluster.read(|state| {
+        let old = state.claims_sealed_below(key);
+        old.take(CLAIMS_PART).cloned().collect()
+    });
+    let count = claims.len();
+    if count == 0 {
+        return Ok(0);
+    }
+    let keyring = app.cluster.keyring().or_problem()?;
+    let mut commands = Vec::with_capacity(count);
+    for MachineClaim {
+        holder,
+        pool,
+        id,
+        mut sealed,
+        ..
+    } in claims
+    {
+        for (name, secret) in &mut sealed {
+            *secret = prepare::resealed(&keyring, secret, &MachineClaim::place(&holder, name))?;
+        }
+        commands.push(Command::from(ClaimCommand::Reseal {
+            holder,
+            pool,
+            id,
+            sealed,
+        }));
+    }
+    write(app, caller, None, Command::Many(commands)).await?;
+    Ok(count)
 }

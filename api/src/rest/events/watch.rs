@@ -11,7 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
 use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::{Action, Subject};
-use muster_storage::model::{Machine, Object, Record, Trouble};
+use muster_storage::model::{Machine, Object, Record};
 use muster_storage::{Change, Revision};
 use muster_types::events::{self as api, EventAction, WatchQuery};
 use muster_types::resource::{Resource, event_kind, event_kinds};
@@ -42,13 +42,14 @@ const IDLE_PAUSE: std::time::Duration = std::time::Duration::from_millis(100);
 const STEPS_SINCE: u16 = 3;
 
 /// The kinds of events that can be about a machine.
-const OF_MACHINES: [&str; 11] = [
+const OF_MACHINES: [&str; 12] = [
     "machine",
     "reservation",
     "lease",
     "report",
     "install",
     "lock",
+    "claim",
     "alert",
     "step",
     "power",
@@ -163,7 +164,7 @@ impl Watch {
         let mut first = Event::default().id(after.to_string());
         if list {
             let whole = Resource::all().map(|resource| (resource, resource.singular()));
-            let parts = ["install", "lock"].map(|kind| (Resource::MACHINES, kind));
+            let parts = ["install", "lock", "claim"].map(|kind| (Resource::MACHINES, kind));
             for (resource, kind) in whole.chain(parts) {
                 if self.kinds.contains(kind) && self.rights.sees(&Target::any(resource.scope())) {
                     self.list(resource, kind).await?;
@@ -280,6 +281,7 @@ impl Watch {
                     let (key, object) = match kind {
                         "install" => (whole["uuid"].clone(), &whole[fields::INSTALL]),
                         "lock" => (whole["uuid"].clone(), &whole[fields::LOCKED]),
+                        "claim" => (whole["uuid"].clone(), &whole[fields::CLAIM]),
                         _ => (item.key().into(), &whole),
                     };
                     if object.is_null() {
@@ -316,7 +318,7 @@ impl Watch {
             Subject::Object(Object::Machine(machine)) if self.is_narrowed() => self
                 .show_machine(change, machine)
                 .filter(|_| self.kinds.contains("machine")),
-            _ if self.wants(subject.kind(), machine_of(subject)) => self.visible(change),
+            _ if self.wants(subject.kind(), visible::machine_of(subject)) => self.visible(change),
             _ => None,
         }
     }
@@ -370,41 +372,10 @@ impl Watch {
     }
 }
 
-fn machine_of_object(object: &Object) -> Option<Uuid> {
-    match object {
-        Object::Machine(machine) => Some(machine.uuid),
-        Object::Reservation(reservation) => reservation.machine,
-        _ => None,
-    }
-}
-
 fn machine_of_item(item: &Item) -> Option<Uuid> {
     match item {
-        Item::Object(record) => machine_of_object(&record.object),
+        Item::Object(record) => visible::machine_of_object(&record.object),
         Item::Lease(record) => record.object.machine,
         Item::Node(_) => None,
-    }
-}
-
-fn machine_of(subject: &Subject) -> Option<Uuid> {
-    match subject {
-        Subject::Object(object) => machine_of_object(object),
-        Subject::Lease(it) => it.machine,
-        Subject::Report(it) => Some(it.machine),
-        Subject::Install(it) => Some(it.machine),
-        Subject::Lock(it) => Some(it.machine),
-        Subject::Step(it) => Some(it.machine),
-        Subject::Power(it) => Some(it.machine),
-        Subject::Run(it) => Some(it.machine),
-        Subject::Hardware(machine) => Some(*machine),
-        Subject::Alert(alert) => match alert.trouble {
-            Trouble::InstallFailed { machine, .. }
-            | Trouble::BootStalled { machine, .. }
-            | Trouble::JobPaused { machine, .. }
-            | Trouble::WrongHost { machine, .. }
-            | Trouble::PowerFailed { machine, .. } => Some(machine),
-            _ => None,
-        },
-        Subject::Member(_) | Subject::Schema(_) | Subject::Discovered(_) | Subject::Job(_) => None,
     }
 }

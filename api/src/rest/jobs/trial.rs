@@ -201,7 +201,9 @@ pub async fn try_bootenvs(
     let mut taken = BTreeSet::new();
     for run in plan.runs.iter().take(BOOTS_TRIED_MAX) {
         for (bootenv, needs_agent, is_certain) in bootenvs_of(&plan.job, run, &mut taken) {
-            let tried = trial::try_bootenv(app, caller.rights(), run.machine, bootenv).await?;
+            let params = BTreeMap::new();
+            let tried =
+                trial::try_bootenv(app, caller.rights(), run.machine, bootenv, &params).await?;
             let mut problems = tried.map(|(_, problems, _)| problems).unwrap_or_default();
             let has_agent = |state: &State| {
                 let arch = state.arch_of(state.machine_with_uuid(run.machine));

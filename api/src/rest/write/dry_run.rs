@@ -251,7 +251,7 @@ fn difference(
         Action::Deleted => writes::Change::Deleted,
     };
     let key = match subject {
-        Subject::Install(_) | Subject::Lock(_) | Subject::Power(_) => {
+        Subject::Install(_) | Subject::Lock(_) | Subject::Power(_) | Subject::Pooled(_) => {
             real.machine(&subject.key())?.name.clone()
         }
         _ => subject.key(),
@@ -281,6 +281,7 @@ fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
         Subject::Install(it) => to_json(&view::install(state, state.install(it.machine)?)),
         Subject::Lock(it) => to_json(&view::lock(state, state.lock(it.machine)?)),
         Subject::Power(it) => to_json(&view::power(state, state.power(it.machine)?)),
+        Subject::Pooled(it) => to_json(&view::pooled(state, state.pooled(it.machine)?)),
         Subject::Job(it) => {
             let (_, status) = state.job(it.job)?;
             json!({"id": it.job, "name": it.name, "phase": status.phase, "why": status.why})

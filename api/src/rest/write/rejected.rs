@@ -40,7 +40,10 @@ pub fn without_hidden(rights: &Rights, state: &State, text: &str) -> String {
         && let Some((quoted, after)) = after.split_once('`')
     {
         let word = before.split_whitespace().next_back().unwrap_or_default();
-        if Scope::named(word).is_some_and(|scope| !rights.sees(&target(state, scope, quoted))) {
+        let is_own_name = (word, quoted) == ("user", rights.user());
+        if !is_own_name
+            && Scope::named(word).is_some_and(|scope| !rights.sees(&target(state, scope, quoted)))
+        {
             let start = before.trim_end().strip_suffix(word).unwrap_or_default();
             told += &format!("{start}some {word} that you may not read");
             hidden.push(quoted);

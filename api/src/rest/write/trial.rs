@@ -2,7 +2,7 @@
 
 pub mod insight;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use muster_render::kernel::Loaders;
 use muster_render::template::trial::{Case, Failure, Overlay, Tried, run};
@@ -14,7 +14,7 @@ use muster_types::query::Force;
 use muster_types::values::to_json;
 use muster_types::writes::{RenderFailure, Trial};
 use muster_types::{Code, Problem};
-use serde_json::json;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::access::visible;
@@ -163,6 +163,18 @@ pub async fn before_install(
     rights: &Rights,
     machine: Uuid,
     bootenv: &str,
+    force: Force,
+) -> Result<Option<Report>, Problem> {
+    before_install_with(app, rights, machine, bootenv, &BTreeMap::new(), force).await
+}
+
+/// As [`before_install`], for a machine that is about to get these params.
+pub async fn before_install_with(
+    app: &App,
+    rights: &Rights,
+    machine: Uuid,
+    bootenv: &str,
+    params: &BTreeMap<String, Value>,
     Force { force }: Force,
 ) -> Result<Option<Report>, Problem> {
     // The order itself is refused if the bootenv does not exist or does not install anything.
@@ -173,7 +185,9 @@ pub async fn before_install(
     {
         return Ok(None);
     }
-    let Some((machine, problems, tried)) = try_bootenv(app, rights, machine, bootenv).await? else {
+    let Some((machine, problems, tried)) =
+        try_bootenv(app, rights, machine, bootenv, params).await?
+    else {
         return Ok(None);
     };
     let told = problems.get(..TOLD_MAX).unwrap_or(&problems);
@@ -191,19 +205,22 @@ pub async fn before_install(
     Err(Problem::new(Code::Unrenderable, detail).with("problems", json!(told)))
 }
 
-/// The name of a machine, why it could not boot a bootenv, and what was tried. `None` if either does not exist.
+/// The name of a machine, why it could not boot a bootenv, and what was tried. `None` if either does not exist. The
+/// machine is tried with `params` before its own.
 pub async fn try_bootenv(
     app: &App,
     rights: &Rights,
     machine: Uuid,
     bootenv: &str,
+    params: &BTreeMap<String, Value>,
 ) -> Result<Option<(String, Vec<String>, Tried)>, Problem> {
     let cases = Cases::new(app);
     let prepared = app.cluster.read(|state| {
-        let machine = Machine {
+        let mut machine = Machine {
             bootenv: bootenv.to_owned(),
             ..state.machine_with_uuid(machine)?.clone()
         };
+        machine.params.extend(params.clone());
         let bootenv = state.bootenv(bootenv)?;
         let mut missing = state.lacking(bootenv, Some(&machine));
         let medium = state.medium_of(&bootenv.name, Some(&machine));

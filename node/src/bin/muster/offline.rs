@@ -269,6 +269,16 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
             to_json(&view::install(state, &install)),
         ),
         Row::Lock(lock) => (whole, "lock".into(), to_json(&view::lock(state, &lock))),
+        Row::Pooled(it) => (whole, "pooled".into(), to_json(&view::pooled(state, &it))),
+        Row::Claim(it) => {
+            let sealed: Map<String, Value> = it
+                .sealed
+                .keys()
+                .map(|name| (name.clone(), SEALED.into()))
+                .collect();
+            let object = json!({"holder": it.holder, "pool": it.pool, "user": it.user.0, "since": view::time(it.since), "bootenv": it.bootenv, "params": it.params, "sealed": sealed});
+            (it.id, "claim".into(), object)
+        }
         Row::Power(power) => (whole, "power".into(), to_json(&view::power(state, &power))),
         Row::Discovered(found) => (whole, "discovered".into(), json!(found)),
         Row::Inventory(inventory) => (whole, "hardware".into(), json!(inventory)),

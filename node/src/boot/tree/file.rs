@@ -108,7 +108,17 @@ impl Tree {
                 let text = metadata::text(state, machine, &params, path)?;
                 let has_all = path.ends_with(metadata::PARAMS);
                 let given = params.keys().filter(|it| has_all || *it == ssh_keys::PARAM);
-                let secrets = given.filter(|it| state.is_secure(it)).cloned().collect();
+                let mut secrets = Vec::from_iter(given.filter(|it| state.is_secure(it)).cloned());
+                if (has_all || path.ends_with("user-data"))
+                    && metadata::user_data(state, machine, &params).is_some()
+                {
+                    // The default files must not show what the bootenv's own file protects.
+                    let own = file_of(state, machine, "user-data");
+                    if !is_https && own.is_some_and(|(_, file)| file.https_only) {
+                        return refused(Problem::HttpsOnly);
+                    }
+                    secrets.push(model::MachineClaim::USER_DATA.to_owned());
+                }
                 return Some((
                     Found::Metadata(text, secrets),
                     Provenance::of(state, Some(machine), None, []),

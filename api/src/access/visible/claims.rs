@@ -1,0 +1,120 @@
+//! Who may read a claim: whoever may read the field `claim` of its machines.
+
+use muster_storage::State;
+use muster_storage::access::{Rights, Target};
+use muster_storage::model::{HIDDEN, Machine, MachineClaim, Pooled};
+use muster_types::claims::{Claim, ClaimedMachine};
+use muster_types::fields::{CLAIM, INSTALL, POWER};
+use serde_json::{Map, Value};
+
+use super::{field, machine};
+use crate::view;
+
+/// Whether it may be read where a machine stands in its pool. Who has released it sees how that ends.
+pub fn pooled(rights: &Rights, state: &State, pooled: &Pooled) -> bool {
+    let is_own = pooled
+        .user
+        .as_ref()
+        .is_some_and(|user| user.0 == rights.user());
+    is_own && !pooled.is_held() || field(rights, &machine(state, pooled.machine), CLAIM)
+}
+
+/// A claim, with those of its `held` machines that may be read. None if there is none.
+pub fn claim(
+    rights: &Rights,
+    state: &State,
+    claim: &MachineClaim,
+    held: &[&Pooled],
+) -> Option<Claim> {
+    let mut machines: Vec<(&Machine, &Pooled)> = held
+        .iter()
+        .filter(|it| pooled(rights, state, it))
+        .filter_map(|it| Some((state.machine_with_uuid(it.machine)?, *it)))
+        .collect();
+    machines.sort_by(|(left, _), (right, _)| left.name.cmp(&right.name));
+    // All its machines have its params, so the right on one of them is enough.
+    let target = Target::machine(machines.first()?.0);
+    let plain = claim
+        .params
+        .iter()
+        .map(|(name, value)| (name.clone(), value.clone()));
+    let sealed = claim
+        .sealed
+        .keys()
+        .map(|name| (name.clone(), Value::from(HIDDEN)));
+    let mut params: Map<String, Value> = plain.chain(sealed).collect();
+    params.retain(|name, _| field(rights, &target, &format!("params.{name}")));
+    let keys = params
+        .remove(MachineClaim::SSH_KEYS)
+        .filter(|keys| *keys != HIDDEN);
+    let has_user_data = params.remove(MachineClaim::USER_DATA).is_some();
+    Some(Claim {
+        holder: claim.holder.clone(),
+        pool: claim.pool.clone(),
+        user: claim.user.0.clone(),
+        id: claim.id.0,
+        since: claim.since.into(),
+        bootenv: claim.bootenv.clone(),
+        ssh_keys: keys.map(texts).unwrap_or_default(),
+        has_user_data,
+        params: params.into(),
+        machines: machines
+            .iter()
+            .map(|(machine, pooled)| claimed(rights, state, machine, pooled))
+            .collect(),
+        warnings: Vec::new(),
+    })
+}
+
+/// The items of a list, or the lines of a text.
+fn texts(value: Value) -> Vec<String> {
+    match value {
+        Value::String(text) => text.lines().map(str::to_owned).collect(),
+        list => serde_json::from_value(list).unwrap_or_default(),
+    }
+}
+
+fn claimed(rights: &Rights, state: &State, machine: &Machine, pooled: &Pooled) -> ClaimedMachine {
+    let target = Target::machine(machine);
+    let reads = |name: &str| field(rights, &target, name);
+    let mut shown = ClaimedMachine {
+        name: machine.name.clone(),
+        uuid: machine.uuid.to_string(),
+        ..ClaimedMachine::default()
+    };
+    if reads("address") {
+        shown.addresses = addresses(state, machine);
+        shown.address = shown.addresses.first().cloned();
+    }
+    if reads("macs") {
+        shown.macs = machine.macs.iter().map(ToString::to_string).collect();
+    }
+    shown.labels.clone_from(&machine.labels);
+    shown
+        .labels
+        .retain(|name, _| reads(&format!("labels.{name}")));
+    if reads(INSTALL) {
+        let install = state
+            .install(machine.uuid)
+            .filter(|it| it.order >= pooled.revision);
+        shown.install = install.map(|it| view::install(state, it));
+    }
+    if reads(POWER) {
+        let order = state
+            .power(machine.uuid)
+            .and_then(|it| view::power(state, it).order);
+        shown.power = order.filter(|it| it.id >= pooled.revision.0);
+    }
+    shown
+}
+
+/// The address that the name of a machine stands for, and then its other leased ones.
+fn addresses(state: &State, machine: &Machine) -> Vec<String> {
+    let mut addresses = Vec::from_iter(state.address_of_machine(machine, state.time()));
+    for lease in state.leases_on_cards(machine) {
+        if !addresses.contains(&lease.address) {
+            addresses.push(lease.address);
+        }
+    }
+    addresses.iter().map(ToString::to_string).collect()
+}

@@ -1,0 +1,140 @@
+//! Who holds which machines, and their releases.
+
+pub mod order;
+pub mod pools;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::Json;
+use axum::extract::State;
+use muster_storage::access::Rights;
+use muster_storage::command::ClaimCommand;
+use muster_storage::model::Pooled;
+use muster_storage::{Command, Effect};
+use muster_types::claims::{self as api, Claim, ClaimsQuery, PooledMachine, Release};
+use muster_types::values::Page;
+use muster_types::{Code, Problem};
+use uuid::Uuid;
+
+use super::handlers::Handlers;
+use super::lookup;
+use super::request::body::Document;
+use super::request::extract::Params;
+use super::write::{On, write};
+use crate::access::{Access, visible};
+use crate::{App, Shared, view};
+
+/// How many machines a request can name: all of a large site.
+const NAMED_MAX: usize = 10_000;
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_CLAIMS, list);
+    handlers.on(&api::RELEASE_MACHINES, release);
+}
+
+async fn list(
+    State(app): State<Shared>,
+    access: Access,
+    Params(query): Params<ClaimsQuery>,
+) -> Result<Json<Page<Claim>>, Problem> {
+    Ok(Json(app.cluster.read(|state| {
+        Page::whole(claims(&access.rights, state, &query), state.revision())
+    })))
+}
+
+/// The claims that are asked for and may be read, in the order of their holders.
+fn claims(rights: &Rights, state: &muster_storage::State, query: &ClaimsQuery) -> Vec<Claim> {
+    let mut held = BTreeMap::<(&str, &str), Vec<&Pooled>>::new();
+    for pooled in state
+        .all_pooled()
+        .filter(|it| it.is_held() && is_meant(query, it))
+    {
+        let holder = pooled.holder.as_deref().unwrap_or_default();
+        held.entry((holder, pooled.pool.as_str()))
+            .or_default()
+            .push(pooled);
+    }
+    let shown = held.into_iter().filter_map(|((holder, pool), machines)| {
+        visible::claim(rights, state, state.claim(holder, pool)?, &machines)
+    });
+    shown.collect()
+}
+
+fn is_meant(ClaimsQuery { holder, pool }: &ClaimsQuery, pooled: &Pooled) -> bool {
+    (holder.is_none() || *holder == pooled.holder)
+        && pool.as_ref().is_none_or(|name| *name == pooled.pool)
+}
+
+async fn release(
+    State(app): State<Shared>,
+    On(caller): On,
+    body: Document<Release>,
+) -> Result<Json<Page<PooledMachine>>, Problem> {
+    let Release { machines, holder } = body.read()?;
+    let command = match (machines.is_empty(), holder) {
+        // The first try has ended the rights on the machines. The cluster answers with its outcome.
+        _ if caller.repeats(&app) => Command::Many(Vec::new()),
+        (true, None) => {
+            return Err(Problem::invalid(
+                "machines",
+                "name the machines to release, or their `holder`",
+            ));
+        }
+        (true, holder) => ClaimCommand::Release {
+            machines: Vec::new(),
+            holder,
+        }
+        .into(),
+        (false, holder) => {
+            let machines = named(&app, caller.rights(), &machines)?;
+            ClaimCommand::Release { machines, holder }.into()
+        }
+    };
+    let outcome = write(&app, caller.clone(), None, command).await?;
+    let Ok(Effect::Claimed(released)) = outcome.result else {
+        return Err(Problem::new(
+            Code::Internal,
+            "the cluster confirmed something other than a release",
+        ));
+    };
+    Ok(Json(caller.read_written(&app, |state| {
+        page(
+            state,
+            released.iter().filter_map(|uuid| state.pooled(*uuid)),
+        )
+    })))
+}
+
+/// The UUIDs of the machines that a request names, each once.
+fn named(app: &App, rights: &Rights, keys: &[String]) -> Result<Vec<Uuid>, Problem> {
+    if keys.is_empty() {
+        return Err(Problem::invalid(
+            "machines",
+            "must name at least one machine",
+        ));
+    }
+    Problem::if_too_many("machines", keys.len(), NAMED_MAX)?;
+    let found: Result<BTreeSet<Uuid>, Problem> = app.read_for(keys.len(), |state| {
+        keys.iter().map(|key| uuid_of(rights, state, key)).collect()
+    });
+    found.map(Vec::from_iter)
+}
+
+/// Who has released a machine no longer sees it, but may name it to release it again.
+fn uuid_of(rights: &Rights, state: &muster_storage::State, key: &str) -> Result<Uuid, Problem> {
+    let pooled = state.machine(key).and_then(|it| state.pooled(it.uuid));
+    match pooled.filter(|it| visible::pooled(rights, state, it)) {
+        Some(pooled) => Ok(pooled.machine),
+        None => lookup::machine(rights, state, key).map(|it| it.uuid),
+    }
+}
+
+/// These machines, in the order of their names.
+fn page<'a>(
+    state: &muster_storage::State,
+    machines: impl Iterator<Item = &'a Pooled>,
+) -> Page<PooledMachine> {
+    let mut items = Vec::from_iter(machines.map(|it| view::pooled(state, it)));
+    items.sort_by(|left, right| left.machine.cmp(&right.machine));
+    Page::whole(items, state.revision())
+}

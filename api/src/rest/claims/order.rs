@@ -1,0 +1,244 @@
+//! Claims machines. The state chooses them, so claims that come at the same time neither collide nor try again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::Json;
+use axum::extract::State;
+use muster_input::no_value;
+use muster_input::params::ssh_keys;
+use muster_raft::Purpose;
+use muster_storage::Command;
+use muster_storage::access::{Rights, Scope};
+use muster_storage::command::{ClaimCommand, ClaimOrder};
+use muster_storage::model::{HIDDEN, MachineClaim, Object};
+use muster_types::claims::{self as api, Claim, ClaimsQuery, NewClaim};
+use muster_types::fields::HARDWARE;
+use muster_types::query::Force;
+use muster_types::resource::Resource;
+use muster_types::values::json_len;
+use muster_types::{Code, Problem};
+use serde_json::Value;
+use uuid::Uuid;
+
+use crate::access::visible;
+use crate::cluster_error::OrProblem as _;
+use crate::param_schemas::Declared;
+use crate::query::{Condition, Item, Order, Scan};
+use crate::rest::handlers::Handlers;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::Forced;
+use crate::rest::write::{Caller, On, permit, rejected, trial, write};
+use crate::{App, Shared};
+
+/// The most bytes in the params of a claim, with its keys and its user data. Clouds allow 16 to 256 KiB of user data.
+const PARAMS_MAX: usize = 256 << 10;
+
+/// For how many machines the install is tried first. Each trial renders all files of the bootenv.
+const TRIED_MAX: usize = 20;
+
+/// The fields by which everybody may choose, though they may not read free machines.
+const OPEN_FIELDS: [&str; 5] = ["name", "uuid", "macs", "labels", HARDWARE];
+
+type Values = BTreeMap<String, Value>;
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::CLAIM_MACHINES, claim);
+}
+
+async fn claim(
+    State(app): State<Shared>,
+    On(caller): On,
+    Forced(force): Forced,
+    body: Document<NewClaim>,
+) -> Result<Json<Claim>, Problem> {
+    let new: NewClaim = body.read()?;
+    let mut order = ClaimOrder {
+        pool: new.pool.clone(),
+        holder: new.holder.clone(),
+        count: new.count.unwrap_or(1),
+        spread: new.spread.clone(),
+        limit: caller.rights().claim_limit(&new.pool),
+        bootenv: new.bootenv.clone(),
+        power: new.power,
+        ..ClaimOrder::default()
+    };
+    permit::command(&app, caller.rights(), &command(&order))?;
+    let values = values(&app, &new)?;
+    add_values(&app, &mut order, &values)?;
+    if let Some(condition) = &new.r#where {
+        order.among = Some(matching(&app, caller.rights(), &new.pool, condition).await?);
+    }
+    let warnings = match caller.repeats(&app) {
+        true => Vec::new(),
+        false => try_out(&app, &caller, &order, &values, force).await?,
+    };
+    write(&app, caller.clone(), None, command(&order)).await?;
+    let shown = held(&app, &caller, &order)?;
+    Ok(Json(Claim { warnings, ..shown }))
+}
+
+fn command(order: &ClaimOrder) -> Command {
+    ClaimCommand::Claim(order.clone()).into()
+}
+
+/// The params, the keys and the user data as params that fit their schemas.
+fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
+    let mut values = new.params.clone();
+    let keys = (!new.ssh_keys.is_empty()).then(|| Value::from(new.ssh_keys.clone()));
+    let user_data = new.user_data.clone().map(Value::from);
+    for (field, name, value) in [
+        ("ssh_keys", MachineClaim::SSH_KEYS, keys),
+        ("user_data", MachineClaim::USER_DATA, user_data),
+    ] {
+        if let Some(value) = value
+            && values.insert(name.to_owned(), value).is_some()
+        {
+            return Err(Problem::invalid(
+                field,
+                format!("is also given as the param `{name}`; give it only once"),
+            ));
+        }
+    }
+    if json_len(&values) > PARAMS_MAX {
+        let why = format!(
+            "can have at most {PARAMS_MAX} bytes with the keys and the user data; upload large files as artifacts"
+        );
+        return Err(Problem::invalid("params", why));
+    }
+    if let Some(wrong) = values
+        .get(MachineClaim::SSH_KEYS)
+        .and_then(ssh_keys::problem)
+    {
+        return Err(Problem::invalid("ssh_keys", wrong.to_string()));
+    }
+    if values
+        .get(MachineClaim::USER_DATA)
+        .is_some_and(|it| !it.is_string())
+    {
+        return Err(Problem::invalid("user_data", "must be a text"));
+    }
+    let schemas = app.cluster.read(Declared::of).schemas();
+    let typed = values.into_iter().map(|(name, value)| {
+        if value == HIDDEN {
+            return Err(Problem::invalid(&format!("params.{name}"), no_value()));
+        }
+        match schemas.typed(&name, value) {
+            Ok(value) => Ok((name, value)),
+            Err((field, why)) => Err(Problem::invalid(&field, why)),
+        }
+    });
+    typed.collect()
+}
+
+/// Gives the order its params. The secure ones and the user data are encrypted.
+fn add_values(app: &App, order: &mut ClaimOrder, values: &Values) -> Result<(), Problem> {
+    let secrets: BTreeSet<&String> = app.cluster.read(|state| {
+        let is_secret = |name: &&String| *name == MachineClaim::USER_DATA || state.is_secure(name);
+        values.keys().filter(is_secret).collect()
+    });
+    for (name, value) in values {
+        if secrets.contains(&name) {
+            let keyring = app.cluster.keyring().or_problem()?;
+            let place = MachineClaim::place(&order.holder, name);
+            let sealed = keyring.seal(Purpose::Params, value.to_string().as_bytes(), &place);
+            order.sealed.insert(name.clone(), sealed.or_problem()?);
+        } else {
+            order.params.insert(name.clone(), value.clone());
+        }
+    }
+    Ok(())
+}
+
+/// The machines of a pool that meet a condition, whether they are free or not.
+async fn matching(
+    app: &App,
+    rights: &Rights,
+    pool: &str,
+    text: &str,
+) -> Result<Vec<Uuid>, Problem> {
+    let condition = Condition::selector(Resource::MACHINES, Some(text), None)?;
+    let closed = condition
+        .fields()
+        .into_iter()
+        .find(|it| !OPEN_FIELDS.contains(&it.split().0));
+    if let Some(field) = closed.filter(|_| !visible::all(rights, Scope::MACHINES)) {
+        let why = format!(
+            "you may not choose by `{}`; use {}",
+            field.path,
+            OPEN_FIELDS.join(", ")
+        );
+        return Err(Problem::invalid("where", why));
+    }
+    let reader = match closed {
+        Some(_) => rights.clone(),
+        None => Rights::of_root(),
+    };
+    let mut scan = Scan::new(
+        &reader,
+        &app.cluster,
+        Resource::MACHINES,
+        condition,
+        Order::default(),
+        None,
+    );
+    let mut found = Vec::new();
+    while let Some(matches) = scan.next().await? {
+        for (_, item) in matches {
+            if let Item::Object(record) = item
+                && let Object::Machine(machine) = &record.object
+            {
+                found.push(machine.uuid);
+            }
+        }
+    }
+    app.cluster
+        .read(|state| found.retain(|uuid| state.pooled(*uuid).is_some_and(|it| it.pool == pool)));
+    Ok(found)
+}
+
+/// Refuses what the state would refuse, so that a client that waits writes nothing. Then tries the install of the
+/// machines that would be chosen now, and returns its warnings.
+async fn try_out(
+    app: &App,
+    caller: &Caller,
+    order: &ClaimOrder,
+    values: &Values,
+    force: Force,
+) -> Result<Vec<String>, Problem> {
+    let rights = caller.rights();
+    let chosen = app.cluster.read(|state| {
+        let needs = state.check_needs(&command(order));
+        needs.map_err(|it| Problem::new(Code::Conflict, it.to_string()))?;
+        let chosen = state.choose(order, &caller.access.actor);
+        chosen.map_err(|rejection| rejected::problem(rights, state, rejection))
+    })?;
+    let mut warnings = Vec::new();
+    let Some(bootenv) = &order.bootenv else {
+        return Ok(warnings);
+    };
+    for machine in chosen.into_iter().take(TRIED_MAX) {
+        let report =
+            trial::before_install_with(app, rights, machine, bootenv, values, force).await?;
+        warnings.extend(report.iter().flat_map(trial::Report::warnings));
+    }
+    Ok(warnings)
+}
+
+/// The claim as it is after the write, which has given the caller rights on its machines.
+fn held(app: &App, caller: &Caller, order: &ClaimOrder) -> Result<Claim, Problem> {
+    let query = ClaimsQuery {
+        holder: Some(order.holder.clone()),
+        pool: Some(order.pool.clone()),
+    };
+    let now = app.cluster.now();
+    caller.read_written(app, |state| {
+        let rights = caller.access.rights_now(state, now)?;
+        let claim = super::claims(&rights, state, &query).pop();
+        claim.ok_or_else(|| {
+            Problem::new(
+                Code::Conflict,
+                "the machines were claimed, and have been released since",
+            )
+        })
+    })
+}

@@ -1,0 +1,118 @@
+//! Puts machines into pools, takes them out, and shows what the pools have.
+
+use axum::Json;
+use axum::extract::State;
+use muster_storage::Command;
+use muster_storage::access::Target;
+use muster_storage::command::{ClaimCommand, PutMode};
+use muster_storage::model::{MachinePool, Object, ObjectKind};
+use muster_types::Problem;
+use muster_types::claims::{
+    self as api, ClaimsQuery, Offer, PoolState, PoolUsage, PooledMachine, Withdrawal,
+};
+use muster_types::values::Page;
+
+use super::{is_meant, named, page};
+use crate::access::{Access, visible};
+use crate::rest::handlers::Handlers;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::Params;
+use crate::rest::write::{On, write};
+use crate::{Shared, view};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::OFFER_MACHINES, offer);
+    handlers.on(&api::WITHDRAW_MACHINES, withdraw);
+    handlers.on(&api::LIST_POOLED, list);
+    handlers.on(&api::LIST_POOL_USAGE, usage);
+}
+
+async fn offer(
+    State(app): State<Shared>,
+    On(caller): On,
+    body: Document<Offer>,
+) -> Result<Json<Page<PooledMachine>>, Problem> {
+    let Offer { pool, machines } = body.read()?;
+    let machines = named(&app, caller.rights(), &machines)?;
+    let mut command = Command::from(ClaimCommand::Offer {
+        pool: pool.clone(),
+        machines: machines.clone(),
+    });
+    if app
+        .cluster
+        .read(|state| state.get::<MachinePool>(&pool).is_none())
+    {
+        let object = Object::MachinePool(MachinePool {
+            name: pool,
+            description: None,
+            release_workflow: None,
+        });
+        let mode = PutMode::Create;
+        command = Command::Many(vec![Command::Put { object, mode }, command]);
+    }
+    write(&app, caller.clone(), None, command).await?;
+    Ok(Json(caller.read_written(&app, |state| {
+        page(
+            state,
+            machines.iter().filter_map(|uuid| state.pooled(*uuid)),
+        )
+    })))
+}
+
+async fn withdraw(
+    State(app): State<Shared>,
+    On(caller): On,
+    body: Document<Withdrawal>,
+) -> Result<Json<Page<PooledMachine>>, Problem> {
+    let Withdrawal { machines } = body.read()?;
+    let machines = named(&app, caller.rights(), &machines)?;
+    // Afterwards a free machine has no row.
+    let mut answer = app.cluster.read(|state| {
+        page(
+            state,
+            machines.iter().filter_map(|uuid| state.pooled(*uuid)),
+        )
+    });
+    write(
+        &app,
+        caller,
+        None,
+        ClaimCommand::Withdraw { machines }.into(),
+    )
+    .await?;
+    for item in &mut answer.items {
+        item.phase = PoolState::Withdrawn;
+    }
+    Ok(Json(answer))
+}
+
+async fn list(
+    State(app): State<Shared>,
+    access: Access,
+    Params(query): Params<ClaimsQuery>,
+) -> Result<Json<Page<PooledMachine>>, Problem> {
+    Ok(Json(app.cluster.read(|state| {
+        let meant = state.all_pooled().filter(|it| is_meant(&query, it));
+        page(
+            state,
+            meant.filter(|it| visible::pooled(&access.rights, state, it)),
+        )
+    })))
+}
+
+async fn usage(
+    State(app): State<Shared>,
+    access: Access,
+) -> Result<Json<Page<PoolUsage>>, Problem> {
+    Ok(Json(app.cluster.read(|state| {
+        let items = state
+            .all::<MachinePool>()
+            .filter(|it| {
+                access
+                    .rights
+                    .sees(&Target::named(ObjectKind::MachinePool, it.name.as_str()))
+            })
+            .map(|it| view::pool_usage(state, &it.name));
+        Page::whole(items.collect(), state.revision())
+    })))
+}

@@ -1,0 +1,301 @@
+//! Machines of pools: offers, claims and releases, and what their users see.
+
+use futures::future::join_all;
+use muster_render::machine_token;
+use serde_json::{Value, json};
+
+use crate::common::rack::column;
+use crate::common::{Answer, Api};
+
+const KEY: &str =
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana";
+
+/// The pool `ci` with the machines `m1` to `mN`, and one more machine outside it. A release ends when a person says yes.
+async fn site(count: usize) -> Api {
+    let api = Api::with_machines(count + 1).await;
+    let workflow = json!({"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]});
+    api.apply(&json!([workflow])).await.expect(200);
+    let machines = Vec::from_iter((1..=count).map(|number| format!("m{number}")));
+    let offer = json!({"pool": "ci", "machines": machines});
+    api.post("/api/v1/pooled/offer", &offer).await.expect(200);
+    api
+}
+
+fn order(holder: &str, mut more: Value) -> Value {
+    more["pool"] = "ci".into();
+    more["holder"] = holder.into();
+    more
+}
+
+async fn claim(api: &Api, holder: &str, more: Value) -> Answer {
+    api.post("/api/v1/claims", &order(holder, more)).await
+}
+
+/// The names of the machines of a claim, joined by spaces.
+fn names(claim: Answer) -> String {
+    column(
+        &json!({"items": claim.expect(200).json()["machines"]}),
+        "name",
+    )
+}
+
+async fn phases(api: &Api) -> String {
+    column(&api.get("/api/v1/pooled").await.expect(200).json(), "phase")
+}
+
+/// Releases the machines of a holder, and lets their jobs succeed.
+async fn free(api: &Api, holder: &str) {
+    let released = api
+        .post("/api/v1/claims/release", &json!({"holder": holder}))
+        .await;
+    let released = released.expect(200).json();
+    for item in released["items"].as_array().unwrap() {
+        assert_eq!(item["phase"], "releasing", "{item}");
+        let path = format!("/api/v1/jobs/{}/steer", item["job"]);
+        api.post(&path, &json!({"action": "approve"}))
+            .await
+            .expect(200);
+    }
+}
+
+async fn claimer(api: &Api, name: &str) -> String {
+    let rules = json!([{"verbs": ["claim"], "kinds": ["pools"], "names": ["ci"], "limit": 2}]);
+    api.robot(name, rules).await
+}
+
+#[tokio::test]
+async fn a_claim_gets_all_machines_or_none_and_the_same_ones_again() {
+    let api = site(3).await;
+    let (code, detail) = claim(&api, "a", json!({"count": 4})).await.problem(409);
+    assert_eq!(code, "no_machines");
+    assert!(detail.contains("3 free"), "{detail}");
+    assert_eq!(phases(&api).await, "free free free");
+    for _ in 0..2 {
+        assert_eq!(names(claim(&api, "a", json!({"count": 2})).await), "m1 m2");
+    }
+    assert_eq!(api.names("claim.holder=a").await, "m1 m2");
+    assert_eq!(api.names("claim.phase=free").await, "m3");
+    let usage = api.get("/api/v1/pool-usage").await.expect(200).json();
+    let counts =
+        json!({"pool": "ci", "free": 1, "busy": 0, "held": 2, "releasing": 0, "failed": 0});
+    assert_eq!(usage["items"], json!([counts]));
+    free(&api, "a").await;
+    assert_eq!(phases(&api).await, "free free free");
+    assert_eq!(api.get("/api/v1/claims").await.json()["items"], json!([]));
+}
+
+#[tokio::test]
+async fn claims_that_come_at_once_get_different_machines() {
+    let api = site(8).await;
+    let holders = Vec::from_iter((0..10).map(|number| format!("h{number}")));
+    let answers = join_all(holders.iter().map(|it| claim(&api, it, json!({})))).await;
+    let granted = answers.into_iter().filter(|it| it.status != 409);
+    let mut machines = Vec::from_iter(granted.map(names));
+    machines.sort();
+    assert_eq!(machines.join(" "), "m1 m2 m3 m4 m5 m6 m7 m8");
+}
+
+#[tokio::test]
+async fn dry_runs_name_the_machines_and_write_nothing() {
+    let api = site(2).await;
+    claim(&api, "a", json!({})).await.expect(200);
+    let before = api.revision();
+    let foreseen = api
+        .post("/api/v1/dry-run/claims", &order("b", json!({})))
+        .await;
+    assert_eq!(names(foreseen), "m2");
+    for (path, body, machine, phase) in [
+        ("claims/release", json!({"holder": "a"}), "m1", "releasing"),
+        (
+            "pooled/withdraw",
+            json!({"machines": ["m2"]}),
+            "m2",
+            "withdrawn",
+        ),
+        (
+            "pooled/offer",
+            json!({"pool": "new", "machines": ["m3"]}),
+            "m3",
+            "free",
+        ),
+    ] {
+        let answer = api.post(&format!("/api/v1/dry-run/{path}"), &body).await;
+        let answer = answer.expect(200).json();
+        assert_eq!(column(&answer, "machine"), machine, "{path}");
+        assert_eq!(column(&answer, "phase"), phase, "{path}");
+    }
+    assert_eq!(api.revision(), before);
+}
+
+#[tokio::test]
+async fn a_machine_that_was_read_with_its_claim_can_be_written_back() {
+    let api = site(1).await;
+    claim(&api, "a", json!({})).await.expect(200);
+    let mut machine = api.get("/api/v1/machines/m1").await.json();
+    machine["claim"]["holder"] = "b".into();
+    machine["description"] = "new".into();
+    let written = api.put("/api/v1/machines/m1", &machine).await;
+    assert_eq!(written.expect(200).json()["claim"]["holder"], "a");
+}
+
+#[tokio::test]
+async fn what_a_claim_brings_is_rendered_is_kept_secret_and_goes_with_it() {
+    let api = site(1).await;
+    let contents = r#"{% for name in ["motd", "secret", "user-data"] %}{{ params[name] | default(value="-") }} {% endfor %}"#;
+    let template = json!({"kind": "template", "name": "all", "contents": contents});
+    api.apply(&json!([template])).await.expect(200);
+    let brings = json!({"ssh_keys": [KEY], "user_data": "#!classified", "params": {"motd": "hi", "secret": "classified"}});
+    let shown = claim(&api, "a", brings).await.expect(200).json();
+    assert_eq!(shown["ssh_keys"], json!([KEY]));
+    assert_eq!(shown["has_user_data"], true);
+    assert_eq!(shown["params"], json!({"motd": "hi", "secret": "<secure>"}));
+    for path in [
+        "claims",
+        "machines/m1",
+        "machines/m1/params",
+        "hosts",
+        "audit",
+    ] {
+        let answer = api.get(&format!("/api/v1/{path}")).await.expect(200);
+        assert!(
+            !answer.text.contains("classified"),
+            "{path}: {}",
+            answer.text
+        );
+    }
+    api.post("/api/v1/cluster/rotate-keys", &json!({}))
+        .await
+        .expect(200);
+    let render = "/api/v1/machines/m1/render?template=all";
+    assert_eq!(
+        api.get(render).await.expect(200).text.trim(),
+        "hi classified #!classified"
+    );
+    free(&api, "a").await;
+    assert_eq!(api.get(render).await.expect(200).text.trim(), "- - -");
+}
+
+#[tokio::test]
+async fn a_wrong_claim_names_its_field_and_takes_nothing() {
+    let api = site(1).await;
+    for (more, field) in [
+        (json!({"count": 0}), "count"),
+        (json!({"ssh_keys": ["ssh-ed25519 cut"]}), "ssh_keys"),
+        (
+            json!({"user_data": "a", "params": {"user-data": "b"}}),
+            "user_data",
+        ),
+        (json!({"user_data": "a".repeat(300_000)}), "params"),
+        (json!({"params": {"secret": "<secure>"}}), "params.secret"),
+    ] {
+        let refusal = claim(&api, "a", more).await.expect(422).json();
+        assert_eq!(refusal["field"], field, "{refusal}");
+    }
+    assert_eq!(phases(&api).await, "free");
+}
+
+#[tokio::test]
+async fn the_install_of_a_claim_is_tried_with_its_params() {
+    let api = site(1).await;
+    let bootenv = json!({"kind": "bootenv", "name": "picky", "kernel": "vmlinuz", "installs": true, "kernel_args": "{{ params.motd }}"});
+    api.apply(&json!([bootenv])).await.expect(200);
+    let (code, _) = claim(&api, "a", json!({"bootenv": "picky"}))
+        .await
+        .problem(422);
+    assert_eq!(code, "unrenderable");
+    let with_param = json!({"bootenv": "picky", "params": {"motd": "hi"}});
+    let shown = claim(&api, "a", with_param).await.expect(200).json();
+    assert_eq!(shown["machines"][0]["install"]["phase"], "armed");
+    let machine = api.get("/api/v1/machines/m1").await.json();
+    assert_eq!(machine["available"], true, "{machine}");
+}
+
+#[tokio::test]
+async fn a_claimer_chooses_among_machines_that_it_cannot_read_and_sees_only_its_own() {
+    let api = site(4).await;
+    let (ana, bob) = (claimer(&api, "ana").await, claimer(&api, "bob").await);
+    let guess = order("a", json!({"where": "params.motd=hi"}));
+    api.by(&ana, "POST /claims", guess).await.expect(422);
+    let even = order("a", json!({"where": "labels.rack=r0", "count": 2}));
+    assert_eq!(names(api.by(&ana, "POST /claims", even).await), "m2 m4");
+    let (_, detail) = api
+        .by(&ana, "POST /claims", order("b", json!({})))
+        .await
+        .problem(409);
+    assert!(detail.contains("`ana` may hold at most 2"), "{detail}");
+    for (user, machines) in [(&ana, "m2 m4"), (&bob, "")] {
+        let listed = api.by(user, "GET /pooled", Value::Null).await;
+        assert_eq!(column(&listed.expect(200).json(), "machine"), machines);
+    }
+    let claims = api.by(&bob, "GET /claims", Value::Null).await;
+    assert_eq!(claims.expect(200).json()["items"], json!([]));
+    let release = json!({"holder": "a"});
+    api.by(&bob, "POST /claims/release", release.clone())
+        .await
+        .expect(403);
+    api.by(&ana, "POST /claims/release", release)
+        .await
+        .expect(200);
+    api.by(&ana, "GET /machines/m2", Value::Null)
+        .await
+        .expect(404);
+    let listed = api.by(&ana, "GET /pooled?holder=a", Value::Null).await;
+    assert_eq!(
+        column(&listed.expect(200).json(), "phase"),
+        "releasing releasing"
+    );
+}
+
+#[tokio::test]
+async fn a_holder_does_not_learn_who_has_held_its_machine_before() {
+    let api = site(1).await;
+    let ana = claimer(&api, "ana").await;
+    let events = format!("GET /events?after={}&kind=claim", api.revision());
+    claim(&api, "former", json!({})).await.expect(200);
+    api.change("m1", json!({"description": "of former"})).await;
+    api.change("m1", json!({"description": "clean"})).await;
+    free(&api, "former").await;
+    api.by(&ana, "POST /claims", order("a", json!({})))
+        .await
+        .expect(200);
+    let seen = api.by(&ana, &events, Value::Null).await.expect(200).json();
+    assert_eq!(column(&seen, "actor"), "ana");
+    api.change("m1", json!({"description": "of ana"})).await;
+    let history = api.by(&ana, "GET /history/machines/m1", Value::Null).await;
+    let history = history.expect(200).text;
+    assert!(
+        history.contains("of ana") && !history.contains("former"),
+        "{history}"
+    );
+}
+
+#[tokio::test]
+async fn the_token_of_a_boot_ends_with_the_claim() {
+    let api = site(1).await;
+    claim(&api, "a", json!({})).await.expect(200);
+    let (keyring, now) = (api.cluster.keyring().unwrap(), api.cluster.now());
+    let uuid = api.cluster.read(|state| state.machine("m1").unwrap().uuid);
+    let token = api
+        .cluster
+        .read(|state| machine_token::issue(state, &keyring, uuid, now))
+        .unwrap();
+    assert!(machine_token::is_good(&api.cluster, uuid, &token));
+    free(&api, "a").await;
+    claim(&api, "b", json!({})).await.expect(200);
+    assert!(!machine_token::is_good(&api.cluster, uuid, &token));
+}
+
+#[tokio::test]
+async fn a_locked_machine_is_not_released_and_the_record_has_the_claim() {
+    let api = site(1).await;
+    claim(&api, "a", json!({})).await.expect(200);
+    api.lock("m1").await;
+    let release = json!({"machines": ["m1"]});
+    api.post("/api/v1/claims/release", &release)
+        .await
+        .problem(423);
+    assert_eq!(phases(&api).await, "held");
+    let record = api.get("/api/v1/audit?kind=claim&order=oldest").await;
+    let actions = column(&record.expect(200).json(), "action");
+    assert!(actions.starts_with("offered claimed"), "{actions}");
+}

@@ -1,0 +1,178 @@
+//! Pools of machines: offers, claims and releases. A pool itself is an object.
+
+use std::collections::BTreeMap;
+
+use muster_model::access::{Scope, Verb};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::endpoint::Needs::{Anywhere, Right};
+use crate::endpoint::{Dry, Endpoint, get, post};
+use crate::machines::{Install, UUID};
+pub use crate::machines::{PoolState, PooledMachine};
+use crate::power::PowerOrder;
+use crate::values::{ADDRESS, Fields, MAC, Page, REVISION, Time};
+use crate::writes::CHECK_WARNING;
+
+endpoints! {
+    /// Claim free machines of a pool: all that are asked for, or none. The same claim again gives the same machines.
+    pub const CLAIM_MACHINES: Endpoint<Claim, NewClaim> = post("/claims", Right(Verb::Claim, Scope::POOLS)).dry(Dry::OwnAnswer);
+    /// Who holds which machines, and since when.
+    pub const LIST_CLAIMS: Endpoint<Page<Claim>, (), ClaimsQuery> = get("/claims", Anywhere(Verb::Read));
+    /// Give machines back, which runs the workflow of their pool. Needs `claim` on the pool, or `write` for those of others.
+    pub const RELEASE_MACHINES: Endpoint<Page<PooledMachine>, Release> =
+        post("/claims/release", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[423]);
+    /// Put machines into a pool, where they can be claimed at once. A pool that does not exist is created.
+    pub const OFFER_MACHINES: Endpoint<Page<PooledMachine>, Offer> =
+        post("/pooled/offer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[423]);
+    /// Take machines that nobody holds out of their pools.
+    pub const WITHDRAW_MACHINES: Endpoint<Page<PooledMachine>, Withdrawal> =
+        post("/pooled/withdraw", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer);
+    /// The machines in pools. Those that you have held are listed until they are free again.
+    pub const LIST_POOLED: Endpoint<Page<PooledMachine>, (), ClaimsQuery> = get("/pooled", Anywhere(Verb::Read));
+    /// How many machines of each pool are free.
+    pub const LIST_POOL_USAGE: Endpoint<Page<PoolUsage>> = get("/pool-usage", Right(Verb::Read, Scope::POOLS));
+}
+
+queries! {
+    /// Which claims or machines.
+    pub struct ClaimsQuery {
+        /// Only those of this holder.
+        pub holder: Option<String>,
+        /// Only those of this pool.
+        pub pool: Option<String>,
+    }
+}
+
+/// An order for free machines.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"pool": "ci", "holder": "build-42"}))]
+#[serde(deny_unknown_fields)]
+pub struct NewClaim {
+    /// The pool that the machines come from.
+    pub pool: String,
+    /// A name for what the machines are used for. With the pool, it identifies the claim.
+    pub holder: String,
+    /// How many machines the holder then has from this pool. Default: 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub count: Option<u32>,
+    /// Only machines that meet this condition, as in a search. It can use `name`, `uuid`, `macs`, `labels` and `hardware`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub r#where: Option<String>,
+    /// Spread the machines evenly over the values of this label.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spread: Option<String>,
+    /// Install the machines with this bootenv.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bootenv: Option<String>,
+    /// The public SSH keys of those who may log in. They are the param `ssh_authorized_keys`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ssh_keys: Vec<String>,
+    /// User data for cloud-init. It is the param `user-data`, and is stored as a secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user_data: Option<String>,
+    /// Params that the machines have while they are held. They come before those of the machines.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub params: BTreeMap<String, Value>,
+    /// Switch on the machines that have controllers. With `bootenv`, they boot from the network.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub power: bool,
+}
+
+/// Machines that are given back. Give `machines`, `holder` or both.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"holder": "build-42"}))]
+#[serde(deny_unknown_fields)]
+pub struct Release {
+    /// Their names, UUIDs, MACs or addresses. Default: all of the holder.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub machines: Vec<String>,
+    /// Only machines of this holder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub holder: Option<String>,
+}
+
+/// Machines for a pool.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"pool": "ci", "machines": ["m1"]}))]
+#[serde(deny_unknown_fields)]
+pub struct Offer {
+    /// The name of the pool.
+    pub pool: String,
+    /// Their names, UUIDs, MACs or addresses.
+    pub machines: Vec<String>,
+}
+
+/// Machines that leave their pools.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"machines": ["m1"]}))]
+#[serde(deny_unknown_fields)]
+pub struct Withdrawal {
+    /// Their names, UUIDs, MACs or addresses.
+    pub machines: Vec<String>,
+}
+
+answers! {
+    /// The machines that a holder has from one pool.
+    pub struct Claim {
+        /// What the machines are used for.
+        pub holder: String = "build-42",
+        /// Their pool.
+        pub pool: String = "ci",
+        /// The user who has claimed them.
+        pub user: String = "deploy",
+        /// The revision of the claim. A later claim of the same holder has another one.
+        pub id: u64 = REVISION,
+        /// When it was made.
+        pub since: Time,
+        /// The bootenv that it has brought.
+        pub bootenv: Option<String> = "debian",
+        /// The SSH keys that it has brought, unless their param is secure.
+        pub ssh_keys: Vec<String> = ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana"],
+        /// Whether it has brought user data.
+        pub has_user_data: bool,
+        /// Its other params. Secrets are hidden.
+        pub params: Fields = json!({"timezone": "Europe/Paris"}),
+        /// The machines, in the order of their names.
+        pub machines: Vec<ClaimedMachine>,
+        /// In the answer to the order: what the checks of the bootenv warn about.
+        pub warnings?: Vec<String> = [CHECK_WARNING],
+    }
+
+    /// A machine of a claim. What you may not read is empty.
+    pub struct ClaimedMachine {
+        /// Its name.
+        pub name: String = "m1",
+        /// Its UUID.
+        pub uuid: String = UUID,
+        /// The address that its name stands for: a leased one, or else a reserved one.
+        pub address: Option<String> = ADDRESS,
+        /// This address, and then the others that its cards have leased.
+        pub addresses: Vec<String> = [ADDRESS],
+        /// The MACs of its network cards.
+        pub macs: Vec<String> = [MAC],
+        /// Its labels.
+        pub labels: BTreeMap<String, String> = json!({"rack": "r1"}),
+        /// Its latest install since it was claimed.
+        pub install?: Option<Install>,
+        /// Its latest power order since it was claimed.
+        pub power?: Option<PowerOrder>,
+    }
+
+    /// How the machines of a pool are used.
+    pub struct PoolUsage {
+        /// Name of the pool.
+        pub pool: String = "ci",
+        /// How many can be claimed now.
+        pub free: usize = 12,
+        /// How many have no holder, but are locked, in a job or being installed.
+        pub busy: usize = 0,
+        /// How many have a holder.
+        pub held: usize = 3,
+        /// How many are being released.
+        pub releasing: usize = 1,
+        /// How many wait for a person, because their release has failed.
+        pub failed: usize = 0,
+    }
+}
