@@ -1,13 +1,14 @@
 //! Metrics that are computed at each scrape. A recorder would keep reporting subnets and pools that were deleted.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use metrics::{Unit, describe_gauge};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Stream;
-use muster_storage::model::{BmcCause, JobPhase};
+use muster_storage::model::{BmcCause, JobPhase, MachineClaim, MachinePool};
 use muster_storage::state::Budget;
 use muster_types::cluster::ServiceAddress;
 
@@ -84,6 +85,19 @@ const JOBS: Family = (
     "Jobs that have not ended, by phase: running, paused; the same on every node",
 );
 
+const POOL_MACHINES: Family = (
+    "muster_pool_machines",
+    "Machines of a pool, by pool and phase: free, busy, held, releasing, release_failed; the same on every node",
+);
+const CLAIM_MACHINES: Family = (
+    "muster_claim_machines",
+    "Machines of a claim, by pool, holder and user, for the 2,000 largest claims; the same on every node",
+);
+const CLAIM_START: Family = (
+    "muster_claim_start_timestamp_seconds",
+    "When a claim was made, by pool, holder and user, for the 2,000 largest claims; the same on every node",
+);
+
 const BUDGET_SPENT: Family = (
     "muster_budget_spent_bytes",
     "Estimated memory of a part of the state, by budget; the same on every node",
@@ -94,7 +108,10 @@ const BUDGET_SIZE: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 18] = [
+const FAMILIES: [Family; 21] = [
+    POOL_MACHINES,
+    CLAIM_MACHINES,
+    CLAIM_START,
     BUDGET_SPENT,
     BUDGET_SIZE,
     ADDRESS_HELD,
@@ -146,6 +163,8 @@ pub fn read(cluster: &Cluster, addresses: &[ServiceAddress]) -> String {
     family(&mut text, ADDRESS_HELD, held);
     cluster.read(|state| of_state(&mut text, state));
     cluster.read(|state| of_machines(&mut text, state));
+    cluster.read(|state| of_pools(&mut text, state));
+    cluster.read(|state| of_claims(&mut text, state));
     cluster.read(|state| of_budgets(&mut text, state));
     of_journal(&mut text, cluster);
     let now = cluster.now();
@@ -196,6 +215,56 @@ fn of_machines(text: &mut String, state: &State) {
     );
     let waiting = state.all_discovered().filter(|it| !it.ignored).count();
     family(text, DISCOVERED, [([].as_slice(), waiting as u64)]);
+}
+
+fn of_pools(text: &mut String, state: &State) {
+    let pools = state.all::<MachinePool>().take(SERIES_MAX);
+    let usages = Vec::from_iter(pools.map(|it| muster_api::view::pool_usage(state, &it.name)));
+    let series = usages.iter().flat_map(|usage| {
+        let counts = [
+            ("free", usage.free),
+            ("busy", usage.busy),
+            ("held", usage.held),
+            ("releasing", usage.releasing),
+            ("release_failed", usage.failed),
+        ];
+        counts.map(|(phase, count)| {
+            (
+                [("pool", usage.pool.as_str()), ("phase", phase)],
+                count as u64,
+            )
+        })
+    });
+    family(text, POOL_MACHINES, series);
+}
+
+fn of_claims(text: &mut String, state: &State) {
+    let mut counts = BTreeMap::<(&str, &str), u64>::new();
+    for pooled in state.all_pooled().filter(|it| it.is_held()) {
+        let holder = pooled.holder.as_deref().unwrap_or_default();
+        *counts.entry((holder, pooled.pool.as_str())).or_default() += 1;
+    }
+    let mut claims: Vec<(&MachineClaim, u64)> = counts
+        .into_iter()
+        .filter_map(|((holder, pool), count)| Some((state.claim(holder, pool)?, count)))
+        .collect();
+    fullest(&mut claims, |(_, count)| *count);
+    let sizes = claims
+        .iter()
+        .map(|(claim, count)| (labels_of(claim), *count));
+    family(text, CLAIM_MACHINES, sizes);
+    let starts = claims
+        .iter()
+        .map(|(claim, _)| (labels_of(claim), claim.since.0 / 1000));
+    family(text, CLAIM_START, starts);
+}
+
+fn labels_of(claim: &MachineClaim) -> [(&str, &str); 3] {
+    [
+        ("pool", claim.pool.as_str()),
+        ("holder", claim.holder.as_str()),
+        ("user", claim.user.0.as_str()),
+    ]
 }
 
 fn of_budgets(text: &mut String, state: &State) {

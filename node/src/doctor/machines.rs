@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use muster_storage::State;
-use muster_storage::model::{BmcCause, DiscoveryRule, JobPhase, Machine, Subnet};
+use muster_storage::model::{BmcCause, DiscoveryRule, JobPhase, Machine, PoolPhase, Subnet};
 use muster_storage::state::{Budget, DISCOVERY};
 
 /// What the state says about controllers, discovery and jobs.
@@ -25,6 +25,8 @@ pub struct Machines {
     pub paused_jobs: Vec<(u64, String)>,
     /// The budgets of memory of which less than a tenth is left.
     pub short_budgets: Vec<Budget>,
+    /// The machines of pools whose release has failed, each with the reason.
+    pub failed_releases: Vec<(String, String)>,
 }
 
 impl Machines {
@@ -79,6 +81,16 @@ impl Machines {
                 .all_jobs()
                 .filter(|(_, it)| it.phase == JobPhase::Paused)
                 .map(|(job, it)| (job.id, it.why.clone()))
+                .collect(),
+            failed_releases: state
+                .all_pooled()
+                .filter(|it| it.phase == PoolPhase::Failed && !it.is_withdrawn)
+                .filter_map(|it| {
+                    Some((
+                        state.machine_with_uuid(it.machine)?.name.clone(),
+                        it.why.clone(),
+                    ))
+                })
                 .collect(),
             discovered: state.all_discovered().len(),
             short_budgets: (Budget::ALL.into_iter())

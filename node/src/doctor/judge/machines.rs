@@ -112,7 +112,15 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(full)
         .chain(jobs)
         .chain(budgets)
+        .chain(facts.failed_releases.iter().take(MANY).map(of_release))
         .collect()
+}
+
+fn of_release((machine, why): &(String, String)) -> Finding {
+    let finding = format!("the release of machine `{machine}` has failed: {why}");
+    let meaning = "nobody can claim it, and its disks may still have the data of its last holder";
+    let next = format!("mend the cause, then run `muster machines release {machine}`");
+    found(Severity::Warning, "claims", finding, meaning, next).about("machine", machine)
 }
 
 fn of_controllers(cause: BmcCause, machines: &[String]) -> String {
