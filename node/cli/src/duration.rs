@@ -5,6 +5,8 @@ use std::time::Duration;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 
+use crate::Error;
+
 /// `--timeout` of a command that waits, if it was typed. The global flag with this name hands down its default and its
 /// variable, which are meant for short commands.
 #[derive(Debug)]
@@ -17,6 +19,19 @@ impl Timeout {
     pub fn flag() -> Arg {
         let flag = Arg::new("timeout").long("timeout").value_name("TIME");
         flag.value_parser(duration).help(Self::HELP)
+    }
+
+    /// Waits for `work` until the time is up. `advice` says how it goes on then.
+    pub async fn limit<T>(
+        self,
+        work: impl Future<Output = Result<T, Error>>,
+        advice: &str,
+    ) -> Result<T, Error> {
+        let Some(limit) = self.0 else {
+            return work.await;
+        };
+        let in_time = tokio::time::timeout(limit, work).await;
+        in_time.map_err(|_| Error::TimedOut(format!("the time is up; {advice}")))?
     }
 }
 

@@ -4,7 +4,7 @@ pub mod agent;
 pub mod exec;
 mod files;
 mod logs;
-mod params;
+pub mod params;
 pub mod run;
 mod steps;
 mod wait;

@@ -2,10 +2,13 @@
 
 mod bmc;
 mod boot;
+mod claim;
 mod discovered;
 mod import;
 mod install;
+mod pools;
 mod power;
+mod release;
 
 use std::collections::BTreeMap;
 
@@ -55,6 +58,26 @@ pub enum MachineVerb {
     /// What can be done with machines that nobody knows.
     #[command(flatten)]
     Discovery(discovered::DiscoveryVerb),
+    /// Put machines into a pool, from which they can be claimed.
+    ///
+    /// They are free at once, with their disks as they are. A pool that does not exist is created.
+    Offer(pools::OfferOptions),
+    /// Take machines that nobody holds out of their pools.
+    Withdraw(pools::WithdrawOptions),
+    /// Take free machines from a pool: all that are asked for, or none.
+    ///
+    /// The same command again gives the same machines, and installs nothing. A higher count adds machines. The keys,
+    /// the user data and the params belong to the claim, and end with it.
+    Claim(Box<claim::ClaimOptions>),
+    /// Give claimed machines back to their pools.
+    ///
+    /// This runs the workflow of the pool, which by default erases all disks. A machine is free again when that has
+    /// succeeded. If it has failed, release the machine again by its name.
+    Release(release::ReleaseOptions),
+    /// List the machines of pools: who holds them, and since when.
+    Claims(pools::ClaimsOptions),
+    /// List the pools, each with how many of its machines are free.
+    Pools,
     /// Set what a machine boots from now on, for example `rescue` or `memtest`; `local` is its disk.
     Boot {
         /// Name, UUID, MAC or IP address of the machine.
@@ -151,6 +174,12 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Bmc(verb) => bmc::run(context, verb).await,
         MachineVerb::Import(options) => import::run(context, options).await,
         MachineVerb::Discovery(verb) => discovered::run(context, verb).await,
+        MachineVerb::Offer(options) => pools::offer(context, options).await,
+        MachineVerb::Withdraw(options) => pools::withdraw(context, options).await,
+        MachineVerb::Claim(options) => claim::run(context, *options).await,
+        MachineVerb::Release(options) => release::run(context, options).await,
+        MachineVerb::Claims(options) => pools::claims(context, options).await,
+        MachineVerb::Pools => pools::usage(context).await,
         MachineVerb::Boot {
             machine,
             bootenv,

@@ -9,6 +9,7 @@ mod apply;
 mod audit;
 mod backup;
 mod certificates;
+mod claims;
 mod completion;
 mod content;
 mod contexts;

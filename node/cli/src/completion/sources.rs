@@ -63,7 +63,7 @@ impl Source {
             (
                 _,
                 "machine" | "bootenv" | "template" | "subnet" | "profile" | "node" | "param"
-                | "role" | "user",
+                | "role" | "user" | "pool",
             ) => keys(&format!("{id}s")),
             ("media", "system") => Some(Self::Systems),
             ("content", "name" | "names") => Some(Self::Content),

@@ -9,10 +9,10 @@ use serde_json::Value;
 use crate::params::read_for_order;
 use crate::{Context, Error};
 
-/// Params for one job. Each flag can be repeated.
+/// Params for one job or claim. Each flag can be repeated.
 #[derive(Debug, Args)]
 pub struct Params {
-    /// Give a param this value, for this job only. Repeat the flag for several.
+    /// Give a param this value, for this job or claim only. Repeat the flag for several.
     #[arg(short, long = "param", value_name = "NAME=VALUE", value_parser = pair)]
     params: Vec<(String, String)>,
     /// As --param, with the value from a file; `-` for standard input.

@@ -55,12 +55,7 @@ pub async fn until_over(
         }
         Ok(Some(job).filter(|it| !goes_on_by_itself(it)))
     });
-    let job = match timeout {
-        None => over.await?,
-        Some(limit) => tokio::time::timeout(limit, over)
-            .await
-            .map_err(|_| Error::TimedOut(format!("the time is up; {goes_on}")))??,
-    };
+    let job = Timeout(timeout).limit(over, &goes_on).await?;
     bar.finish_and_clear();
     show(context, &job).await?;
     verdict(&job)

@@ -9,7 +9,7 @@ use muster_client::Error as ClientError;
 pub use muster_input::yaml::document;
 use muster_model::Command;
 use muster_model::{LOCAL, ObjectKind, Role, User};
-use muster_types::fields::{ADDED, INSTALL, LOCKED, OWNED_BY};
+use muster_types::fields::{ADDED, CLAIM, INSTALL, LOCKED, OWNED_BY};
 use serde_json::{Map, Value, json};
 
 use crate::requests::{list_of, pages};
@@ -103,7 +103,9 @@ pub fn writable(object: Value) -> Map<String, Value> {
     let Value::Object(mut fields) = object else {
         return Map::new();
     };
-    fields.retain(|name, _| !ADDED.contains(&name.as_str()) && name != INSTALL && name != LOCKED);
+    fields.retain(|name, _| {
+        !ADDED.contains(&name.as_str()) && ![INSTALL, LOCKED, CLAIM].contains(&name.as_str())
+    });
     fields
 }
 

@@ -1,0 +1,231 @@
+//! `muster machines claim`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use muster_client::{Call, Error as ClientError};
+use muster_input::params::ssh_keys;
+use muster_types::Code;
+use muster_types::claims::{
+    CLAIM_MACHINES, Claim, ClaimedMachine, ClaimsQuery, LIST_CLAIMS, NewClaim,
+};
+use muster_types::machines::Phase;
+use muster_types::power::Progress;
+use serde_json::{Value, json};
+
+use crate::duration::Timeout;
+use crate::jobs::params::Params;
+use crate::requests::{forced, items, read};
+use crate::resource::{Mode, Selector, until};
+use crate::{Context, Error, file_text};
+
+const GO_ON: &str = "the same command goes on, and keeps the machines that the holder has";
+
+/// What `claim` takes.
+#[derive(Debug, Args)]
+#[command(arg = Timeout::flag())]
+pub struct ClaimOptions {
+    /// Take the machines from this pool.
+    #[arg(long, value_name = "POOL")]
+    pool: String,
+    /// A name for what the machines are used for. It identifies the claim.
+    #[arg(long, value_name = "NAME")]
+    holder: String,
+    /// How many machines the holder then has from this pool.
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    count: u32,
+    #[command(flatten)]
+    selector: Selector,
+    /// Spread the machines evenly over the values of this label, such as `rack`.
+    #[arg(long, value_name = "LABEL")]
+    spread: Option<String>,
+    /// Install the machines with this bootenv.
+    #[arg(long, value_name = "NAME")]
+    bootenv: Option<String>,
+    /// Let the public SSH keys in this file log in. Repeat the flag for several.
+    #[arg(long = "ssh-key-file", value_name = "FILE")]
+    ssh_key_files: Vec<PathBuf>,
+    /// Give this file to cloud-init as user data; `-` for standard input. It is stored as a secret.
+    #[arg(long, value_name = "FILE")]
+    user_data_file: Option<PathBuf>,
+    #[command(flatten)]
+    params: Params,
+    /// Switch on the machines that have controllers. With --bootenv, they boot from the network.
+    #[arg(long)]
+    power: bool,
+    /// Wait until enough machines are free, and then until they are switched on and installed.
+    #[arg(long)]
+    wait: bool,
+    /// Claim the machines even if they cannot boot the bootenv as they are now.
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    mode: Mode,
+    #[command(flatten)]
+    timeout: Timeout,
+}
+
+type Order = Call<Claim, NewClaim>;
+
+pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> {
+    let mode = options.mode;
+    let user_data = options.user_data_file.as_deref().map(file_text::text);
+    let new = NewClaim {
+        pool: options.pool,
+        holder: options.holder,
+        count: Some(options.count),
+        r#where: options.selector.condition()?,
+        spread: options.spread,
+        bootenv: options.bootenv,
+        ssh_keys: keys_in(&options.ssh_key_files)?,
+        user_data: user_data.transpose()?,
+        params: options.params.read(context).await?,
+        power: options.power,
+    };
+    let order = forced(
+        Call::to(&CLAIM_MACHINES, &[]).body(&new).newer(),
+        options.force,
+    );
+    if mode.dry_run || !options.wait {
+        let answer = context.client.json(mode.of(order)).await?;
+        warn(&answer)?;
+        print(context, &answer)?;
+        mode.remind();
+        return Ok(());
+    }
+    let ready = async {
+        warn(&claim_when_free(context, &order).await?)?;
+        until_ready(context, &new).await
+    };
+    let answer = options.timeout.limit(ready, GO_ON).await?;
+    print(context, &answer)?;
+    verdict(&read(&answer)?)
+}
+
+fn keys_in(files: &[PathBuf]) -> Result<Vec<String>, Error> {
+    let mut keys = Vec::new();
+    for file in files {
+        let found = ssh_keys::read(&file_text::text(file)?);
+        keys.extend(found.map_err(|why| Error::Usage(format!("{}: {why}", file.display())))?);
+    }
+    Ok(keys)
+}
+
+/// Claims the machines as soon as the pool has them.
+async fn claim_when_free(context: &Context, order: &Order) -> Result<Value, Error> {
+    match send(context, order.clone()).await? {
+        Ok(answer) => return Ok(answer),
+        Err(why) => eprintln!("muster: waiting: {why}"),
+    }
+    until(GO_ON, async || {
+        // A dry run that finds nothing is not in the audit record.
+        if send(context, order.clone().dry_run()).await?.is_err() {
+            return Ok(None);
+        }
+        Ok(send(context, order.clone()).await?.ok())
+    })
+    .await
+}
+
+/// The answer to an order, or why too few machines fit.
+async fn send(context: &Context, order: Order) -> Result<Result<Value, String>, Error> {
+    match context.client.json(order).await {
+        Ok(answer) => Ok(Ok(answer)),
+        Err(ClientError::Problem { code, detail, .. }) if code == Code::NoMachines.word() => {
+            Ok(Err(detail))
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Waits until all machines of the claim are ready or have failed, and returns the claim.
+async fn until_ready(context: &Context, new: &NewClaim) -> Result<Value, Error> {
+    let query = ClaimsQuery {
+        holder: Some(new.holder.clone()),
+        pool: Some(new.pool.clone()),
+    };
+    until(GO_ON, async || {
+        let call = Call::to(&LIST_CLAIMS, &[]).with(&query).newer();
+        let Some(answer) = items(context.client.json(call).await?).pop() else {
+            return Err(Error::Failed(
+                "somebody has released the machines".to_owned(),
+            ));
+        };
+        let claim: Claim = read(&answer)?;
+        let has_ended = claim
+            .machines
+            .iter()
+            .all(|it| !is_at_work(it) || failure(it).is_some());
+        Ok(has_ended.then_some(answer))
+    })
+    .await
+}
+
+fn is_at_work(machine: &ClaimedMachine) -> bool {
+    match (&machine.install, &machine.power) {
+        (Some(install), _) => install.ended_at.is_none(),
+        (None, Some(order)) => order.ended_at.is_none(),
+        (None, None) => false,
+    }
+}
+
+/// Why a machine will not become ready by itself.
+fn failure(machine: &ClaimedMachine) -> Option<String> {
+    let name = &machine.name;
+    match machine
+        .install
+        .as_ref()
+        .map(|it| (&it.phase, it.why.as_deref()))
+    {
+        Some((Phase::Failed | Phase::Cancelled, why)) => Some(format!(
+            "{name} was not installed: {}",
+            why.unwrap_or_default()
+        )),
+        // It has booted, whatever its controller has said.
+        Some((Phase::Open | Phase::Installed, _)) => None,
+        _ => {
+            let order = machine
+                .power
+                .as_ref()
+                .filter(|it| it.phase == Progress::Failed)?;
+            Some(format!(
+                "{name} was not switched on: {}",
+                order.why.as_deref().unwrap_or_default()
+            ))
+        }
+    }
+}
+
+fn verdict(claim: &Claim) -> Result<(), Error> {
+    let failures = Vec::from_iter(claim.machines.iter().filter_map(failure));
+    if failures.is_empty() {
+        return Ok(());
+    }
+    Err(Error::PartlyDone(format!(
+        "{}\nmuster: the machines stay claimed; `muster machines release --holder {}` gives them back",
+        failures.join("\nmuster: "),
+        claim.holder
+    )))
+}
+
+fn warn(answer: &Value) -> Result<(), Error> {
+    for warning in read::<Claim>(answer)?.warnings {
+        eprintln!("muster: warning: {warning}");
+    }
+    Ok(())
+}
+
+/// Programs get the whole claim, and people its machines.
+fn print(context: &Context, answer: &Value) -> Result<(), Error> {
+    if context.printer.for_programs() {
+        return context.printer.object(answer);
+    }
+    let claim: Claim = read(answer)?;
+    let rows = claim.machines.iter().map(|machine| {
+        let phase = machine.install.as_ref().map(|it| it.phase.as_str());
+        json!({"name": machine.name, "address": machine.address, "macs": machine.macs, "phase": phase})
+    });
+    context
+        .printer
+        .list(rows.collect(), &["name", "address", "macs", "phase"])
+}

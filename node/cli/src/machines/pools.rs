@@ -1,0 +1,139 @@
+//! `muster machines offer`, `withdraw`, `claims` and `pools`.
+
+use clap::Args;
+use muster_client::Call;
+use muster_model::MachinePool;
+use muster_types::claims::{
+    ClaimsQuery, LIST_POOL_USAGE, LIST_POOLED, OFFER_MACHINES, Offer, WITHDRAW_MACHINES, Withdrawal,
+};
+use muster_types::objects::GET_OBJECT;
+use serde_json::Value;
+
+use crate::requests::items;
+use crate::resource::bulk::Many;
+use crate::resource::{Mode, stored};
+use crate::{Context, Error, confirm, content};
+
+/// The built-in content that has the default workflow of a release.
+const CONTENT: &str = "pools";
+
+/// What a table shows of the machines of pools.
+const COLUMNS: &[&str] = &[
+    "machine", "pool", "phase", "holder", "user", "since", "job", "why",
+];
+
+/// What `offer` takes.
+#[derive(Debug, Args)]
+pub struct OfferOptions {
+    /// Names, UUIDs, MACs or IP addresses of the machines.
+    #[arg(
+        value_name = "MACHINE",
+        required_unless_present = "selector",
+        conflicts_with = "selector"
+    )]
+    machine: Vec<String>,
+    /// Put them into this pool.
+    #[arg(long, value_name = "POOL")]
+    pool: String,
+    #[command(flatten)]
+    many: Many,
+}
+
+/// What `withdraw` takes.
+#[derive(Debug, Args)]
+pub struct WithdrawOptions {
+    /// Names, UUIDs, MACs or IP addresses of the machines.
+    #[arg(value_name = "MACHINE", required = true)]
+    machine: Vec<String>,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+/// What `claims` takes.
+#[derive(Debug, Args)]
+pub struct ClaimsOptions {
+    /// Only the machines of this pool.
+    #[arg(long, value_name = "POOL")]
+    pool: Option<String>,
+    /// Only the machines of this holder.
+    #[arg(long, value_name = "NAME")]
+    holder: Option<String>,
+}
+
+pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error> {
+    let OfferOptions {
+        machine,
+        pool,
+        many,
+    } = options;
+    let machines = match many.selects() {
+        true => many.keys(context, "machines").await?,
+        false => machine,
+    };
+    if machines.is_empty() {
+        eprintln!("muster: no machine matches; nothing was done");
+        return Ok(());
+    }
+    if many.selects() && !many.yes && !many.mode.dry_run && confirm::can_ask() {
+        let names = confirm::some_of(&machines);
+        eprintln!(
+            "muster: whoever may claim from pool {pool} can then read and erase the disks of {names}"
+        );
+        confirm::require("Continue?")?;
+    }
+    let offer = Offer { pool, machines };
+    let call = Call::to(&OFFER_MACHINES, &[]).body(&offer).newer();
+    let answer = context.client.json(many.mode.of(call)).await?;
+    if !many.mode.dry_run
+        && let Err(error) = provide_workflow(context, &offer.pool).await
+    {
+        eprintln!("muster: warning: the pool may lack its workflow for releases: {error}");
+    }
+    print(context, answer, many.mode)
+}
+
+/// Installs the built-in content with the default workflow, if the pool needs that and the cluster lacks it.
+async fn provide_workflow(context: &Context, pool: &str) -> Result<(), Error> {
+    let call = Call::to(&GET_OBJECT, &["pools", pool]);
+    let pool = context.client.json(call).await?;
+    let default = MachinePool::DEFAULT_WORKFLOW;
+    let is_needed = pool["release_workflow"]
+        .as_str()
+        .is_none_or(|name| name == default);
+    if is_needed
+        && stored::find(context, &["workflows", default])
+            .await?
+            .is_none()
+    {
+        content::ensure(context, CONTENT).await?;
+    }
+    Ok(())
+}
+
+pub async fn withdraw(context: &Context, options: WithdrawOptions) -> Result<(), Error> {
+    let WithdrawOptions { machine, mode } = options;
+    let call = Call::to(&WITHDRAW_MACHINES, &[]).body(&Withdrawal { machines: machine });
+    let answer = context.client.json(mode.of(call.newer())).await?;
+    print(context, answer, mode)
+}
+
+pub async fn claims(context: &Context, options: ClaimsOptions) -> Result<(), Error> {
+    let ClaimsOptions { pool, holder } = options;
+    let call = Call::to(&LIST_POOLED, &[]).with(&ClaimsQuery { holder, pool });
+    let answer = context.client.json(call.newer()).await?;
+    print(context, answer, Mode::default())
+}
+
+pub async fn usage(context: &Context) -> Result<(), Error> {
+    let call = Call::to(&LIST_POOL_USAGE, &[]).newer();
+    let answer = context.client.json(call).await?;
+    let columns = ["pool", "free", "busy", "held", "releasing", "failed"];
+    context.printer.list(items(answer), &columns)
+}
+
+/// Prints a page of the machines of pools.
+pub fn print(context: &Context, page: Value, mode: Mode) -> Result<(), Error> {
+    context.printer.list(items(page), COLUMNS)?;
+    mode.remind();
+    Ok(())
+}

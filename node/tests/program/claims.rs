@@ -1,0 +1,101 @@
+//! The commands for pools of machines.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::process::workstation::{Site, Workstation};
+use crate::site_files::{logged_in, machines};
+
+/// A release in this pool ends when a person says yes.
+const POOL: &str = "\
+kind: workflow
+name: ask
+steps: [{approve: Clean}]
+---
+kind: pool
+name: ci
+release_workflow: ask
+";
+
+/// A site with `m9` in rack `r0`, and `m10` and `m11` in `r1`. All are in the pool `ci`.
+fn offered() -> (Workstation, Site) {
+    let (user, site) = logged_in();
+    fs::write(
+        user.path("site.yaml"),
+        format!("{POOL}{}", machines(9..=11)),
+    )
+    .unwrap();
+    user.done("apply -f site.yaml");
+    user.check("machines offer -l rack --pool ci", 0, "free");
+    (user, site)
+}
+
+#[test]
+fn machines_are_claimed_released_and_withdrawn() {
+    let (user, _site) = offered();
+    let claim = "machines claim --pool ci --holder db --count 2 --spread rack -o json";
+    let shown: Value = serde_json::from_str(&user.done(claim)).unwrap();
+    assert_eq!(shown["machines"][0]["name"], "m10");
+    assert_eq!(shown["machines"][1]["name"], "m9");
+    user.check(
+        "machines claim --pool ci --holder web -l rack=r0",
+        4,
+        "1 held",
+    );
+    user.check("machines claims --holder db", 0, "admin");
+    user.check("machines pools -o json", 0, "\"held\": 2");
+    user.check("machines withdraw m9", 4, "is held by `db`");
+    user.check("machines withdraw m11", 0, "withdrawn");
+    assert!(!user.done("export").contains("holder"));
+
+    user.check("machines release m9 --wait --timeout 2s", 7, "goes on");
+    user.done("jobs approve 1");
+    user.check(
+        "machines claim --pool ci --holder web -l rack=r0 --wait",
+        0,
+        "m9",
+    );
+}
+
+#[test]
+fn a_release_asks_on_a_terminal_and_a_claim_waits_for_it() {
+    let (user, _site) = offered();
+    user.done("machines claim --pool ci --holder db --count 3");
+    let mut refused = user.terminal("muster machines release --holder db");
+    assert!(refused.shows("[y/N]").contains("m10 of db"));
+    refused.press("n\n");
+    assert_eq!(refused.exit_code(), 1);
+
+    let waiting = user.terminal("muster machines claim --pool ci --holder web --wait");
+    waiting.shows("3 held");
+    user.check("machines release m11", 0, "releasing");
+    user.done("jobs approve 1");
+    waiting.shows("m11");
+    assert_eq!(waiting.exit_code(), 0);
+}
+
+#[test]
+fn a_new_pool_gets_the_default_workflow_and_a_failed_release_is_told() {
+    let (user, _site) = logged_in();
+    user.done("machines offer a-1 --pool lab");
+    user.check("workflows get release", 0, "purge");
+    user.done("machines claim --pool lab --holder db");
+    // The site has no rescue system.
+    user.check(
+        "machines release --holder db --wait",
+        1,
+        "the release of a-1 has failed",
+    );
+    user.check(
+        "machines claim --pool lab --holder web",
+        4,
+        "release that has failed",
+    );
+    let findings = user.command("doctor").output().unwrap();
+    let findings = crate::process::said(&findings);
+    assert!(
+        findings.contains("muster machines release a-1"),
+        "{findings}"
+    );
+}
