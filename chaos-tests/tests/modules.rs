@@ -17,6 +17,7 @@ const ROOTS: &[&str] = &[
     "api/render/src",
     "node/src",
     "node/cli/src",
+    "node/terraform/src",
 ];
 
 /// The names that a file takes from the root.

@@ -1,0 +1,64 @@
+//! What all resources have in common: what is kept of them, and how they are planned and changed.
+
+use crate::value::Value;
+
+/// A resource in the state.
+pub struct Kept {
+    /// Its attributes. Null if it does not exist.
+    pub state: Value,
+    /// What only the provider reads.
+    pub private: Vec<u8>,
+}
+
+impl Kept {
+    /// A resource without private data.
+    pub fn of(state: Value) -> Self {
+        Self {
+            state,
+            private: Vec::new(),
+        }
+    }
+}
+
+/// What an apply will do to a resource.
+pub struct Plan {
+    /// Its attributes afterwards.
+    pub state: Value,
+    /// The attributes whose change destroys it and creates another one.
+    pub replaced_by: Vec<&'static str>,
+}
+
+impl Plan {
+    /// A plan that replaces the resource if one of the `fixed` attributes changes.
+    pub fn new(prior: &Value, state: Value, fixed: &[&'static str]) -> Self {
+        let changes = |name: &&'static str| !prior.is_null() && state.get(name) != prior.get(name);
+        let replaced_by = fixed.iter().copied().filter(changes).collect();
+        Self { state, replaced_by }
+    }
+}
+
+/// A plan that is to be carried out.
+pub struct Change {
+    pub prior: Kept,
+    pub planned: Value,
+    pub config: Value,
+}
+
+/// What has become of a resource.
+pub struct Applied {
+    pub kept: Kept,
+    pub warnings: Vec<String>,
+    /// Why it is not as planned. A new resource is tainted then, so that the next apply replaces it.
+    pub error: Option<String>,
+}
+
+impl Applied {
+    /// A success.
+    pub fn to(kept: Kept) -> Self {
+        Self {
+            kept,
+            warnings: Vec::new(),
+            error: None,
+        }
+    }
+}

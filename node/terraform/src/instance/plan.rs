@@ -1,0 +1,267 @@
+//! The attributes of an instance, and when a plan replaces it. Only a replacement installs a machine again.
+
+use muster_model::HIDDEN;
+use muster_types::claims::{Claim, ClaimedMachine, NewClaim};
+use muster_types::selector::label_condition;
+use serde_json::{Value as Json, json};
+
+use super::timeouts::{self, TIMEOUTS, Wait};
+use crate::change::Plan;
+use crate::schema::{Attribute, Role, Type};
+use crate::value::Value;
+
+/// The attributes that make the claim. A change of one replaces the instance.
+const OF_CLAIM: [&str; 8] = [
+    "pool",
+    "holder",
+    "labels",
+    "where",
+    "bootenv",
+    "ssh_keys",
+    "user_data",
+    "params",
+];
+
+/// The `where` of an imported instance. The cluster does not keep how a machine was chosen.
+const IMPORTED: &str = "<imported>";
+
+/// The attributes of `muster_instance`.
+pub fn attributes() -> Vec<Attribute> {
+    let needed = |name: &str, about: &str| Attribute::new(name, Type::Text, Role::Required, about);
+    let given =
+        |name: &str, kind: Type, about: &str| Attribute::new(name, kind, Role::Either, about);
+    let got =
+        |name: &str, kind: Type, about: &str| Attribute::new(name, kind, Role::Computed, about);
+    let labels = Type::Map(Box::new(Type::Text));
+    vec![
+        needed("pool", "The pool that the machine comes from."),
+        needed("holder", "A name that only this instance has."),
+        given("labels", labels, "Only a machine with these labels."),
+        given("where", Type::Text, "Only a machine that meets this."),
+        given("bootenv", Type::Text, "The system to install."),
+        given("ssh_keys", Type::texts(), "Public SSH keys."),
+        given("user_data", Type::Text, "For cloud-init.").sensitive(),
+        given("params", Type::Any, "Params of the claim.").sensitive(),
+        given("power", Type::Bool, "Switch it on. Default: true."),
+        timeouts::attribute(),
+        got("id", Type::Text, "The holder."),
+        got("name", Type::Text, "The name of the machine."),
+        got("uuid", Type::Text, "Its UUID."),
+        got("macs", Type::texts(), "Its MACs."),
+        got("address", Type::Text, "Its main address."),
+        got("addresses", Type::texts(), "All its addresses."),
+    ]
+}
+
+/// The text of an attribute that every instance has.
+pub fn text<'a>(instance: &'a Value, name: &str) -> &'a str {
+    instance.get(name).text().unwrap_or_default()
+}
+
+/// The plan.
+pub fn planned(prior: &Value, config: &Value) -> Result<Plan, String> {
+    for wait in Wait::ALL {
+        wait.of(config)?;
+    }
+    let params = config.get("params").json();
+    if !params.is_null() && !params.is_object() {
+        return Err("params: must be an object, as in { timezone = \"UTC\" }".to_owned());
+    }
+    let stays = |name: &str| !prior.is_null() && is_same(name, prior, config);
+    let state = Value::object(&attributes(), |it| {
+        let (before, given) = (prior.get(&it.name), config.get(&it.name));
+        match it.role {
+            Role::Computed if prior.is_null() => Value::Unknown,
+            Role::Computed => before.clone(),
+            // A plan must not have null where the configuration has a value.
+            _ if stays(&it.name) && !before.is_null() => before.clone(),
+            _ if it.name == "power" && given.is_null() => Value::Bool(true),
+            _ => given.clone(),
+        }
+    });
+    let changed: Vec<&'static str> = OF_CLAIM.into_iter().filter(|name| !stays(name)).collect();
+    Ok(Plan::new(prior, state, &changed))
+}
+
+/// Whether the configuration asks for nothing new in this attribute of an instance that exists.
+fn is_same(name: &str, prior: &Value, config: &Value) -> bool {
+    let is_imported = text(prior, "where") == IMPORTED;
+    let given = config.get(name);
+    match name {
+        "power" => true,
+        "labels" | "where" if is_imported => true,
+        _ if !given.is_known() => false,
+        TIMEOUTS => Wait::DELETE.of(prior) == Wait::DELETE.of(config),
+        _ if is_imported && given.is_null() => true,
+        "ssh_keys" => keys(prior) == keys(config),
+        _ => {
+            let (before, given) = (prior.get(name).json(), given.json());
+            (is_empty(&before) && is_empty(&given)) || fits(&before, &given)
+        }
+    }
+}
+
+/// Its SSH keys, one by one. A file may have several, and comments.
+fn keys(instance: &Value) -> Vec<String> {
+    let Value::List(texts) = instance.get("ssh_keys") else {
+        return Vec::new();
+    };
+    let lines = texts.iter().filter_map(Value::text).flat_map(str::lines);
+    let keys = lines
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with('#'));
+    keys.map(str::to_owned).collect()
+}
+
+fn is_empty(json: &Json) -> bool {
+    [Json::Null, json!(""), json!([]), json!({})].contains(json)
+}
+
+/// Whether two values mean the same. A hidden secret fits any value.
+fn fits(before: &Json, given: &Json) -> bool {
+    match (before, given) {
+        (Json::String(hidden), _) if hidden == HIDDEN => true,
+        // The cluster gives a text the type of its param, and an import reads it so.
+        (Json::Bool(_) | Json::Number(_), Json::String(text)) => {
+            serde_json::from_str::<Json>(text).is_ok_and(|read| read == *before)
+        }
+        (Json::Array(before), Json::Array(given)) => {
+            before.len() == given.len()
+                && before
+                    .iter()
+                    .zip(given)
+                    .all(|(one, other)| fits(one, other))
+        }
+        (Json::Object(before), Json::Object(given)) => {
+            let is_given = |(name, one): (&String, &Json)| {
+                given.get(name).is_some_and(|other| fits(one, other))
+            };
+            before.len() == given.len() && before.iter().all(is_given)
+        }
+        _ => before == given,
+    }
+}
+
+/// The claim that a plan asks for.
+pub fn order(planned: &Value) -> NewClaim {
+    let given = |name: &str| Some(text(planned, name).to_owned()).filter(|it| !it.is_empty());
+    let mut conditions: Vec<String> = Vec::new();
+    if let Value::Map(labels) = planned.get("labels") {
+        for (name, value) in labels {
+            conditions.extend(
+                value
+                    .text()
+                    .map(|it| label_condition(&format!("{name}={it}"))),
+            );
+        }
+    }
+    conditions.extend(given("where").map(|it| format!("({it})")));
+    NewClaim {
+        pool: text(planned, "pool").to_owned(),
+        holder: text(planned, "holder").to_owned(),
+        r#where: Some(conditions.join(" and ")).filter(|it| !it.is_empty()),
+        bootenv: given("bootenv"),
+        ssh_keys: keys(planned),
+        user_data: given("user_data"),
+        params: serde_json::from_value(planned.get("params").json()).unwrap_or_default(),
+        power: *planned.get("power") == Value::Bool(true),
+        ..NewClaim::default()
+    }
+}
+
+/// The instance with what the cluster says of its machine.
+pub fn with_machine(instance: &Value, machine: &ClaimedMachine) -> Value {
+    let mut shown = json!(machine);
+    shown["id"] = text(instance, "holder").into();
+    Value::object(&attributes(), |it| match it.role {
+        Role::Computed => Value::of(&shown[&it.name], &it.kind),
+        _ => instance.get(&it.name).clone(),
+    })
+}
+
+/// The instance that an import makes of a claim.
+pub fn imported(claim: &Claim, machine: &ClaimedMachine) -> Value {
+    let user_data = claim.has_user_data.then_some(HIDDEN);
+    let known = json!({
+        "pool": claim.pool, "holder": claim.holder, "where": IMPORTED, "bootenv": claim.bootenv,
+        "ssh_keys": claim.ssh_keys, "user_data": user_data, "params": claim.params, "power": true, "timeouts": {},
+    });
+    with_machine(&Value::of(&known, &Type::Object(attributes())), machine)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn config(more: Json) -> Value {
+        let mut all = json!({"pool": "lab", "holder": "web-0", "bootenv": "image", "labels": {"rack": "r1"},
+            "ssh_keys": ["ssh-ed25519 AAAA\n"], "user_data": "#cloud-config\n", "params": {"key": "herons"}});
+        let fields = all.as_object_mut().unwrap();
+        fields.extend(more.as_object().unwrap().clone());
+        Value::config(&attributes(), &all)
+    }
+
+    fn created() -> Value {
+        let plan = planned(&Value::Null, &config(json!({}))).unwrap();
+        with_machine(&plan.state, &ClaimedMachine::default())
+    }
+
+    #[test]
+    fn a_change_of_the_claim_replaces_the_instance() {
+        for (name, value) in [
+            ("pool", json!("ci")),
+            ("bootenv", json!("debian")),
+            ("bootenv", json!("unknown")),
+            ("user_data", Json::Null),
+            ("ssh_keys", json!([])),
+            ("params", json!({"key": "otters"})),
+        ] {
+            let plan = planned(&created(), &config(json!({name: value}))).unwrap();
+            assert_eq!(plan.replaced_by, [name]);
+        }
+    }
+
+    #[test]
+    fn nothing_else_replaces_it() {
+        let unchanged = planned(&created(), &config(json!({"power": false}))).unwrap();
+        assert_eq!(unchanged.state, created());
+        let more = json!({"where": "", "timeouts": {"delete": "9h"}});
+        let plan = planned(&created(), &config(more)).unwrap();
+        assert!(plan.replaced_by.is_empty());
+        assert_eq!(Wait::DELETE.of(&plan.state).unwrap().as_secs(), 9 * 3600);
+    }
+
+    #[test]
+    fn a_plan_after_an_import_is_empty_unless_it_wants_another_system() {
+        let claim = json!({"pool": "lab", "holder": "web-0", "bootenv": "image", "has_user_data": true,
+            "ssh_keys": ["ssh-ed25519 AAAA"], "params": {"key": "<secure>"}});
+        let claim: Claim = serde_json::from_value(claim).unwrap();
+        let prior = imported(&claim, &ClaimedMachine::default());
+        let more = json!({"where": "name=m1", "timeouts": {"create": "5m"}});
+        assert_eq!(planned(&prior, &config(more)).unwrap().state, prior);
+        let other = planned(&prior, &config(json!({"bootenv": "debian"}))).unwrap();
+        assert_eq!(other.replaced_by, ["bootenv"]);
+    }
+
+    #[test]
+    fn a_param_that_the_cluster_has_typed_replaces_nothing() {
+        let claim = json!({"pool": "lab", "holder": "web-0", "bootenv": "image", "has_user_data": true,
+            "ssh_keys": ["ssh-ed25519 AAAA"], "params": {"minutes": 5}});
+        let claim: Claim = serde_json::from_value(claim).unwrap();
+        let prior = imported(&claim, &ClaimedMachine::default());
+        let replaced_by = |minutes: &str| {
+            let given = config(json!({"params": {"minutes": minutes}}));
+            planned(&prior, &given).unwrap().replaced_by
+        };
+        assert!(replaced_by("5").is_empty());
+        assert_eq!(replaced_by("6"), ["params"]);
+    }
+
+    #[test]
+    fn labels_and_the_condition_both_hold() {
+        let plan = planned(&Value::Null, &config(json!({"where": "a or b"}))).unwrap();
+        let order = order(&plan.state);
+        assert_eq!(order.r#where.unwrap(), r#""labels.rack"="r1" and (a or b)"#);
+        assert!(order.power);
+    }
+}

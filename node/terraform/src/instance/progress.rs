@@ -1,0 +1,105 @@
+//! Whether the install or the release of a machine has ended. Any state but the goal and a failure means «not yet».
+
+use muster_types::claims::{ClaimedMachine, PoolState, PooledMachine};
+use muster_types::machines::Phase;
+use muster_types::power::Progress as Power;
+
+/// How far something has come.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Progress {
+    Done,
+    /// With what to say if the wait ends now.
+    Pending(String),
+    Failed(String),
+}
+
+/// Whether a claimed machine is ready: installed, or switched on if it gets no system.
+pub fn of_claim(machine: &ClaimedMachine) -> Progress {
+    let name = &machine.name;
+    let look = format!("see `muster machines timeline {name}`");
+    if let Some(install) = &machine.install {
+        let (phase, why) = (&install.phase, install.why.as_deref().unwrap_or_default());
+        match phase {
+            Phase::Installed => return Progress::Done,
+            Phase::Failed | Phase::Cancelled => {
+                return Progress::Failed(format!(
+                    "the install of `{name}` has ended as {phase}: {why}; {look}"
+                ));
+            }
+            Phase::Armed | Phase::Open | Phase::Other(_) => {}
+        }
+    }
+    let has_booted = machine.install.as_ref().is_some_and(|it| it.attempt > 0);
+    let power = machine.power.as_ref();
+    if let Some(order) = power.filter(|it| it.phase == Power::Failed && !has_booted) {
+        let why = order.why.as_deref().unwrap_or_default();
+        return Progress::Failed(format!("machine `{name}` cannot be switched on: {why}"));
+    }
+    let is_switching = power.is_some_and(|it| matches!(it.phase, Power::Waiting | Power::Running));
+    match (machine.install.is_some(), is_switching) {
+        (true, _) => Progress::Pending(format!("machine `{name}` is not installed yet; {look}")),
+        (false, true) => Progress::Pending(format!("machine `{name}` is not on yet")),
+        (false, false) => Progress::Done,
+    }
+}
+
+/// Whether the release of a machine has ended. A machine that is free is no longer listed for its holder.
+pub fn of_release(listed: Option<&PooledMachine>) -> Progress {
+    let Some(pooled) = listed else {
+        return Progress::Done;
+    };
+    let name = &pooled.machine;
+    match &pooled.phase {
+        PoolState::Free | PoolState::Held | PoolState::Withdrawn => Progress::Done,
+        PoolState::Failed => Progress::Failed(format!(
+            "the release of `{name}` has failed: {}; mend that, and run `muster machines release {name}`",
+            pooled.why.as_deref().unwrap_or_default()
+        )),
+        PoolState::Releasing | PoolState::Other(_) => Progress::Pending(format!(
+            "machine `{name}` is not free yet; its release goes on"
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn word(progress: &Progress) -> &'static str {
+        match progress {
+            Progress::Done => "done",
+            Progress::Pending(_) => "pending",
+            Progress::Failed(_) => "failed",
+        }
+    }
+
+    #[test]
+    fn only_the_goal_and_a_failure_end_the_wait_for_a_machine() {
+        for (install, attempt, power, expected) in [
+            (None, 0, "done", "done"),
+            (None, 0, "running", "pending"),
+            (Some("armed"), 0, "unknown", "pending"),
+            (Some("armed"), 0, "failed", "failed"),
+            (Some("open"), 1, "failed", "pending"),
+            (Some("of-a-newer-node"), 1, "done", "pending"),
+            (Some("cancelled"), 1, "done", "failed"),
+            (Some("installed"), 1, "failed", "done"),
+        ] {
+            let install = install.map(|phase| json!({"phase": phase, "attempt": attempt}));
+            let shown = json!({"install": install, "power": {"phase": power}});
+            let machine: ClaimedMachine = serde_json::from_value(shown.clone()).unwrap();
+            assert_eq!(word(&of_claim(&machine)), expected, "{shown}");
+        }
+    }
+
+    #[test]
+    fn a_release_ends_when_the_machine_is_free_or_cannot_be_erased() {
+        assert_eq!(of_release(None), Progress::Done);
+        for (phase, expected) in [("releasing", "pending"), ("release_failed", "failed")] {
+            let pooled: PooledMachine = serde_json::from_value(json!({"phase": phase})).unwrap();
+            assert_eq!(word(&of_release(Some(&pooled))), expected, "{phase}");
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! How the provider logs in to a cluster, and reads from it.
+
+use std::time::{Duration, Instant};
+
+use muster_client::{Call, Client, Error};
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use crate::schema::{Attribute, Role, Type};
+
+/// How long a request is tried while no node can answer it. An election takes a few seconds.
+pub const PATIENCE: Duration = Duration::from_secs(30);
+
+/// How long one node may take to answer a read.
+const ANSWER_WAIT: Duration = Duration::from_secs(5);
+
+/// The pause before a request is repeated. Fifty instances that wait make fifty reads a second.
+pub const PAUSE: Duration = Duration::from_secs(1);
+
+/// Makes a client. The command line does that, because it knows the variables and the contexts.
+pub type Connect = fn(&Login) -> Result<Client, String>;
+
+/// What the block `provider` says. Each field means what the flag with its name means.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Login {
+    /// As `--context`.
+    pub context: Option<String>,
+    /// As `--endpoint`.
+    pub endpoints: Option<Vec<String>>,
+    /// As `--socket`.
+    pub socket: Option<String>,
+    /// As `--ca-file`.
+    pub ca_file: Option<String>,
+    /// As `--token`.
+    pub token: Option<String>,
+    /// As `--username`.
+    pub username: Option<String>,
+    /// As `--password`.
+    pub password: Option<String>,
+}
+
+/// The attributes of the block `provider`.
+pub fn attributes() -> Vec<Attribute> {
+    let text = |name: &str, about: &str| Attribute::new(name, Type::Text, Role::Optional, about);
+    let endpoints = "The URLs of all nodes. Default: MUSTER_ENDPOINT.";
+    vec![
+        Attribute::new("endpoints", Type::texts(), Role::Optional, endpoints),
+        text(
+            "context",
+            "A context of `muster login`. Default: the current one.",
+        ),
+        text("socket", "The socket of a node on this host."),
+        text("ca_file", "The CA certificate. Default: MUSTER_CA_FILE."),
+        text("token", "A bearer token. Default: MUSTER_TOKEN.").sensitive(),
+        text(
+            "username",
+            "Whose password it is. Default: MUSTER_USERNAME.",
+        ),
+        text("password", "A password. Default: MUSTER_PASSWORD.").sensitive(),
+    ]
+}
+
+/// Why a request has failed.
+pub struct Failure {
+    pub text: String,
+    /// Whether it may succeed later, as after an election.
+    pub may_pass: bool,
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        let may_pass = match &error {
+            Error::Problem { status, .. } => matches!(status, 429 | 502..=504),
+            Error::Unreachable { advice, .. } => !advice.lasting,
+            Error::Unknown { .. } => true,
+            Error::OlderNode(_) | Error::Unreadable(_) | Error::Setup(_) | Error::File { .. } => {
+                false
+            }
+        };
+        let text = match &error {
+            Error::Problem { status: 401, .. } => format!(
+                "{error}; give the provider a `token`, set MUSTER_TOKEN, or run `muster login URL`"
+            ),
+            _ => error.to_string(),
+        };
+        Self { text, may_pass }
+    }
+}
+
+impl From<Failure> for String {
+    fn from(failure: Failure) -> Self {
+        failure.text
+    }
+}
+
+/// An error of the client, for people.
+pub fn told(error: Error) -> String {
+    Failure::from(error).text
+}
+
+/// Whether a node has refused with this code.
+pub fn has_code(error: &Error, wanted: &str) -> bool {
+    matches!(error, Error::Problem { code, .. } if code == wanted)
+}
+
+/// Reads something that may not exist. Only an answer that a quorum has confirmed counts, because a plan would create
+/// again what an old answer lacks.
+pub async fn read(client: &Client, call: &Call) -> Result<Option<Json>, Failure> {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        match read_once(client, call).await {
+            Err(failure) if failure.may_pass && Instant::now() < deadline => {}
+            result => return result,
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
+/// As [`read`], but asks each node at most once.
+pub async fn read_once(client: &Client, call: &Call) -> Result<Option<Json>, Failure> {
+    let mut texts: Vec<String> = Vec::new();
+    let mut may_pass = false;
+    // These clients are not shared, so each knows whether this very answer was stale.
+    for node in client.each() {
+        let answer = node.json(call.clone().once().patience(ANSWER_WAIT)).await;
+        let failure = match answer {
+            _ if node.was_stale() => Failure {
+                text: "a node has no quorum; start the nodes that are not live".to_owned(),
+                may_pass: true,
+            },
+            Ok(json) => return Ok(Some(json)),
+            Err(error) if has_code(&error, "not_found") => return Ok(None),
+            Err(
+                error @ Error::Problem {
+                    status: 401 | 403, ..
+                },
+            ) => return Err(error.into()),
+            Err(error) => Failure::from(error),
+        };
+        may_pass |= failure.may_pass;
+        texts.push(failure.text);
+    }
+    texts.dedup();
+    Err(Failure {
+        text: texts.join("\n"),
+        may_pass,
+    })
+}
