@@ -34,6 +34,7 @@ use super::resource::kinds::ObjectCommand;
 use super::resource::{ApplyOptions, Look, SiteOptions};
 use super::sets::SetVerb;
 use super::support::SupportCommand;
+use super::terraform::TerraformVerb;
 use super::tokens::TokenVerb;
 use super::users::UserVerb;
 use super::zones::ZoneVerb;
@@ -165,6 +166,9 @@ pub enum Command {
     /// Hosts have `ansible_host`, and params without secrets. Labels and profiles become groups. Ansible evaluates no
     /// text of it as a template.
     AnsibleInventory(InventoryOptions),
+    /// Use Muster from OpenTofu and Terraform.
+    #[command(subcommand)]
+    Terraform(TerraformVerb),
     /// Manage media: the ISOs and boot files of operating systems.
     #[command(subcommand)]
     Media(MediaVerb),

@@ -15,7 +15,7 @@ use crate::{Cli, Connection};
 #[rustfmt::skip]
 const FIRST: &[(HelpGroup, &[&str])] = &[
     (HelpGroup::GetStarted, &["serve", "login", "context", "whoami", "explain", "completion"]),
-    (HelpGroup::SiteFiles, &["apply", "diff", "export", "sets"]),
+    (HelpGroup::SiteFiles, &["apply", "diff", "export", "sets", "terraform"]),
     (HelpGroup::MoveIn, &["import", "dhcp"]),
     (HelpGroup::AddMachines, &["machines"]),
     (HelpGroup::Install, &["media"]),

@@ -54,6 +54,7 @@ mod resource;
 mod secret_params;
 mod sets;
 mod support;
+mod terraform;
 mod tokens;
 mod trust;
 mod upgrade;
@@ -86,6 +87,9 @@ use support::SupportCommand;
 pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
     // One provider for TLS in the whole program; an error means that it is installed already.
     let _ = muster_client::outbound::crypto().install_default();
+    if muster_terraform::is_started() {
+        return muster_terraform::main(|login| terraform::connect(Cli::command(), login));
+    }
     let (
         Cli {
             mut connection,
@@ -167,6 +171,7 @@ fn execute(
         Command::Explain { path } => return explain::run(printer, path.as_deref()),
         Command::Backup(options) if options.check => return backup::check(printer, host, &options),
         Command::Import(options) => return import::run(printer, &options),
+        Command::Terraform(verb) => return terraform::run(printer, verb),
         Command::Manual { dir } => return Ok(manual::write(&dir)?),
         Command::Completion(options) => return completion::run(printer, Cli::command(), &options),
         Command::Context(command) => return contexts::run(printer, connection, &command),
@@ -270,6 +275,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         | Command::Login(_)
         | Command::Context(_)
         | Command::Completion(_)
+        | Command::Terraform(_)
         | Command::Manual { .. }
         | Command::Doctor(_)
         | Command::Explain { .. }
