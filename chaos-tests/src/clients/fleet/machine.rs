@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use dhcproto::v4::{Architecture, DhcpOption, OptionCode, UnknownOption};
 
 use super::ipxe::{self, End, Image, Platform};
-use super::progress::{Journal, Stage};
+use super::progress::{Journal, Stage, System};
 use super::segment::{self, Behavior, OfferChoice, Segment};
 use crate::clients::dhcp::{Client, Reply};
 use crate::clients::ethernet::mac_text;
@@ -212,8 +212,21 @@ impl<'a> Machine<'a> {
         }
     }
 
+    /// Boots once by the iPXE of its card, until its system has an address. None if that is the one on its disk.
+    pub fn start(&self, journal: &mut Journal) -> Result<Option<System>> {
+        let args = self.load(Entry::Ipxe, journal)?;
+        let address = self.address_of_system(journal)?;
+        Ok(args.map(|args| System { address, args }))
+    }
+
     /// Runs one entry of the boot order, up to the callback.
     fn boot(&self, entry: Entry, journal: &mut Journal) -> Result<()> {
+        let args = self.load(entry, journal)?.context("it boots its disk")?;
+        self.system(&args, journal)
+    }
+
+    /// Runs one entry of the boot order, up to the start of a kernel. Returns its arguments, or None for the disk.
+    fn load(&self, entry: Entry, journal: &mut Journal) -> Result<Option<Vec<String>>> {
         let mut image = match entry {
             Entry::Ipxe => self.loader(journal)?,
             _ => {
@@ -230,10 +243,10 @@ impl<'a> Machine<'a> {
                 } => {
                     self.check(&kernel, &initrds)?;
                     journal.done(Stage::Kernel);
-                    return self.system(&args, journal);
+                    return Ok(Some(args));
                 }
                 End::Loader(_) => self.loader(journal)?,
-                End::Disk => bail!("it boots its disk"),
+                End::Disk => return Ok(None),
                 End::Exit { code } => bail!("its script exits with {code}"),
             }
         }
@@ -298,8 +311,8 @@ impl<'a> Machine<'a> {
         ipxe::run(&mut booting, &octets)
     }
 
-    /// Simulates the kernel and its payload: asks for an address and calls back.
-    fn system(&self, args: &[String], journal: &mut Journal) -> Result<()> {
+    /// Simulates the DHCP client of an operating system.
+    fn address_of_system(&self, journal: &mut Journal) -> Result<Ipv4Addr> {
         let mut client = self.client.clone();
         client
             .options
@@ -307,6 +320,12 @@ impl<'a> Machine<'a> {
         let ack = self.acquire(&client, &SYSTEM, |_| true)?;
         ensure!(!ack.boots(), "an operating system is told what to boot");
         journal.done(Stage::System);
+        Ok(ack.address())
+    }
+
+    /// Simulates the kernel and its payload: asks for an address and calls back.
+    fn system(&self, args: &[String], journal: &mut Journal) -> Result<()> {
+        let address = self.address_of_system(journal)?;
         let value = |name| args.iter().find_map(|word| word.strip_prefix(name));
         let first = value("lab.report=").context("no lab.report")?;
         let others = value("lab.urls=").unwrap_or_default().split(',');
@@ -316,11 +335,11 @@ impl<'a> Machine<'a> {
         for _ in 0..PAYLOAD_ROUNDS {
             for url in &urls {
                 let body = format!("{} is up", mac_text(self.client.mac));
-                match http::post(ack.address(), url, body.as_bytes(), PAYLOAD) {
+                match http::post(address, url, body.as_bytes(), PAYLOAD) {
                     Ok(()) => {
                         journal.done(Stage::Callback);
-                        let (address, args) = (ack.address(), args.to_vec());
-                        journal.system = Some(super::progress::System { address, args });
+                        let args = args.to_vec();
+                        journal.system = Some(System { address, args });
                         return Ok(());
                     }
                     Err(error) => journal.fell_back(&error),

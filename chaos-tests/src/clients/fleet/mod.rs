@@ -2,8 +2,9 @@
 //! callback. Hundreds share one host: each sends DHCP with its own MAC, and the host takes their addresses.
 //!
 //! [`machine`] simulates one machine, [`segment`] does its DHCP, [`ipxe`] runs its script, and [`progress`] records its
-//! stages.
+//! stages. The machines of a [`hall`] boot when their controllers switch them on.
 
+pub mod hall;
 pub mod ipxe;
 pub mod machine;
 pub mod progress;
