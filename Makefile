@@ -25,7 +25,7 @@ suites := python3 -B $(scripts)/suites
 	check test test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
 	test-long test-content test-api test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
 	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-licences fmt clean \
-	rocksdb setup previous payload kubernetes-lab compile-tests package-lab
+	rocksdb setup previous payload kubernetes-lab terraform-lab compile-tests package-lab
 
 # Building
 
@@ -315,6 +315,9 @@ payload: setup agent
 kubernetes-lab: setup agent
 	$(timed) "make the machines for Kubernetes" $(scripts)/kubernetes-root.sh
 	$(timed) "get the programs of Kubernetes" $(scripts)/kubernetes-programs.sh
+
+terraform-lab: setup
+	$(timed) "get OpenTofu" $(scripts)/opentofu.sh
 
 compile-tests: rocksdb console
 	@# The packages that tests call are installed meanwhile.

@@ -137,6 +137,11 @@ pub fn kubernetes() -> Result<PathBuf> {
     assemble("kubernetes", &["helm", "etcdctl", old, new])
 }
 
+/// The program `tofu`.
+pub fn opentofu() -> Result<PathBuf> {
+    Ok(assemble("opentofu", &["tofu"])?.join("tofu"))
+}
+
 /// The agent, as `make agent` leaves it.
 pub fn agent() -> Result<PathBuf> {
     project::file("target/bin/muster-agent")
@@ -159,6 +164,7 @@ fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> 
         "ipxe" => "scripts/newer-ipxe.sh".to_owned(),
         "kubernetes" => "scripts/kubernetes-programs.sh".to_owned(),
         "kubernetes-root" => "scripts/kubernetes-root.sh".to_owned(),
+        "opentofu" => "scripts/opentofu.sh".to_owned(),
         "readers" => "scripts/metadata-readers.sh".to_owned(),
         "sushy" => "scripts/redfish-emulator.sh".to_owned(),
         "udebs" => "scripts/stand-in-udebs.sh".to_owned(),

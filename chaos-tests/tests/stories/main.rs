@@ -28,6 +28,7 @@ mod monitoring;
 mod package;
 mod power;
 mod service_address;
+mod terraform;
 mod upgrade;
 
 use std::path::PathBuf;

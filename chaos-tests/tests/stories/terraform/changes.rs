@@ -1,0 +1,148 @@
+//! What a plan says after an apply, after an import, and after others have changed the site.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+
+use super::site::Site;
+
+const INSTANCES: &str = include_str!("../../../fixtures/terraform/instances.tf");
+const OBJECTS: &str = include_str!("../../../fixtures/terraform/objects.tf");
+const SOURCES: &str = include_str!("../../../fixtures/terraform/sources.tf");
+
+/// A part of the user data in `instances.tf`.
+const SECRET: &str = "six-quiet-otters";
+
+/// The resources of `objects.tf`, each with the word of its kind and its key.
+const RESOURCES: [(&str, &str, &str); 4] = [
+    ("muster_machine.db", "machines", "db1"),
+    ("muster_profile.db", "profiles", "db"),
+    ("muster_reservation.db", "reservations", "192.0.2.20"),
+    ("muster_subnet.edge", "subnets", "edge"),
+];
+
+/// Lets OpenTofu forget a resource, and find it again.
+fn import_again(site: &Site, resource: &str, id: &str) -> Result<()> {
+    let script = format!("tofu state rm '{resource}'; tofu import '{resource}' {id}");
+    site.desk.run(&script).map(drop)
+}
+
+/// Applies one instance, in a pool of all machines. Returns the name of its machine.
+fn create_instance(site: &Site, apply: &str) -> Result<String> {
+    site.offer_all()?;
+    site.desk.init(INSTANCES)?;
+    site.desk.run(apply)?;
+    site.held()?.remove("web-0").context("web-0 holds nothing")
+}
+
+#[test]
+fn objects_are_imported_and_changes_by_others_show() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        desk.init(OBJECTS)?;
+        desk.run("tofu apply")?;
+        desk.plans(&[])?;
+        for (resource, _, key) in RESOURCES {
+            import_again(site, resource, key)?;
+        }
+        desk.plans(&[])?;
+
+        desk.run(
+            "muster subnets patch edge --yes -p 'lease_secs: 9000'
+             muster machines label db1 rack=r8
+             muster params set timezone UTC --profile db
+             muster reservations delete 192.0.2.20 --yes",
+        )?;
+        desk.plans(&[
+            "update muster_machine.db",
+            "update muster_profile.db",
+            "create muster_reservation.db",
+            "update muster_subnet.edge",
+        ])?;
+        desk.run("tofu apply")?;
+        desk.plans(&[])?;
+        let subnet = site.muster("subnets get edge")?;
+        ensure!(subnet["lease_secs"] == 7200, "{subnet}");
+
+        desk.write("sources.tf", SOURCES)?;
+        desk.run("tofu apply")?;
+        let read = desk.output("read")?;
+        let expected = json!(["10.77.0.0/24", "r0", "Databases", "52:54:00:ab:cd:01"]);
+        ensure!(read == expected, "the data sources say {read}");
+
+        desk.run("tofu destroy")?;
+        for (_, kind, key) in RESOURCES {
+            let answer = site.cluster.cli(&[kind, "get", key])?;
+            ensure!(answer.code == 3, "{key} is still there: {answer:?}");
+        }
+        // What was only read stays.
+        desk.run("muster machines get p0; muster subnets get lab")
+            .map(drop)
+    })
+}
+
+#[test]
+fn an_instance_is_installed_again_only_if_the_plan_says_so() -> Result<()> {
+    Site::run(2, |site| {
+        let desk = &site.desk;
+        create_instance(site, "tofu apply")?;
+        desk.write("terraform.tfvars", "greeting = \"another\"\n")?;
+        desk.plans(&["delete+create muster_instance.web[0]"])?;
+        desk.run("tofu apply")?;
+        site.check_totals(2, 1)?;
+        for name in site.check_instances(1)? {
+            let seed = site.history(&name)?.seed.unwrap_or_default();
+            ensure!(
+                seed.contains("another") && !seed.contains(SECRET),
+                "{name} has: {seed}"
+            );
+        }
+
+        import_again(site, "muster_instance.web[0]", "web-0")?;
+        desk.plans(&[])?;
+        desk.run("tofu apply")?;
+        site.check_totals(2, 1)?;
+
+        desk.run("muster machines release --holder web-0 --wait")?;
+        site.check_all_free()?;
+        desk.plans(&["create muster_instance.web[0]"])
+    })
+}
+
+#[test]
+fn a_locked_instance_is_not_destroyed() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        let name = create_instance(site, "tofu apply")?;
+        site.muster(&format!("machines lock {name} --reason database"))?;
+        desk.run_in_vain("tofu destroy", "locked")?;
+        desk.plans(&[])?;
+        site.check_totals(1, 0)?;
+        site.muster(&format!("machines unlock {name}"))?;
+        desk.run("tofu destroy")?;
+        site.check_all_free()
+    })
+}
+
+#[test]
+fn no_log_has_the_user_data_or_the_token() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        let name = create_instance(site, "TF_LOG=trace tofu apply")?;
+        let seed = site.history(&name)?.seed.unwrap_or_default();
+        ensure!(seed.contains(SECRET), "{name} has: {seed}");
+
+        let mut texts = vec![
+            ("the output of OpenTofu", desk.read("output")?),
+            ("the log of OpenTofu", desk.read("tofu.log")?),
+            ("the audit record", desk.run("muster audit list -o json")?),
+        ];
+        let nodes = site.cluster.nodes().iter();
+        texts.extend(nodes.map(|node| (node.name(), node.log())));
+        for (what, text) in texts {
+            ensure!(!text.is_empty(), "{what} is empty");
+            ensure!(!text.contains(SECRET), "{what} has the user data");
+            ensure!(!text.contains(&desk.token()), "{what} has the token");
+        }
+        Ok(())
+    })
+}

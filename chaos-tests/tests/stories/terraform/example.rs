@@ -1,0 +1,60 @@
+//! The examples of `docs/operate/claims.md` run as they are printed, with the rights of the role on that page.
+
+use anyhow::{Context, Result, ensure};
+
+use super::site::Site;
+use super::workstation::KEY;
+
+const PAGE: &str = include_str!("../../../../docs/operate/claims.md");
+
+/// A part of the user data in the example.
+const USER_DATA: &str = "packages: [nginx]";
+
+/// The block of the page that is in this language, and has these words.
+fn block(language: &str, words: &str) -> Result<&'static str> {
+    let fence = format!("```{language}\n");
+    let rests = PAGE.split(fence.as_str()).skip(1);
+    let mut blocks = rests.filter_map(|rest| rest.split("```").next());
+    let found = blocks.find(|block| block.contains(words));
+    found.with_context(|| format!("the page has no {language} with {words:?}"))
+}
+
+/// Does the part of the operator, which offers four of ten machines, and goes on as the robot.
+fn prepare(site: &Site) -> Result<()> {
+    let desk = &site.desk;
+    desk.run(block("bash", "machines offer")?)?;
+    desk.write("role.yaml", block("yaml", "kind: role")?)?;
+    desk.run(block("bash", "tokens create")?)?;
+    desk.use_token("ci.token")
+}
+
+#[test]
+fn the_configuration_of_the_manual_is_applied_and_destroyed() -> Result<()> {
+    Site::run(10, |site| {
+        let desk = &site.desk;
+        prepare(site)?;
+        desk.write("main.tf", block("hcl", "muster_instance")?)?;
+        desk.run(block("bash", "tofu apply")?)?;
+        for name in site.check_instances(2)? {
+            let seed = site.history(&name)?.seed.unwrap_or_default();
+            ensure!(
+                seed.contains(KEY) && seed.contains(USER_DATA),
+                "{name} has: {seed}"
+            );
+        }
+        desk.plans(&[])?;
+        desk.run("tofu destroy")?;
+        site.check_all_free()?;
+        site.check_totals(2, 2)
+    })
+}
+
+#[test]
+fn the_commands_of_the_manual_claim_and_release() -> Result<()> {
+    Site::run(10, |site| {
+        prepare(site)?;
+        site.desk.run(block("bash", "machines claim ")?)?;
+        site.check_all_free()?;
+        site.check_totals(2, 2)
+    })
+}

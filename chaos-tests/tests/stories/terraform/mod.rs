@@ -1,0 +1,12 @@
+//! Real OpenTofu, with `muster` as its provider, against three nodes and a hall of simulated servers.
+
+mod changes;
+mod example;
+mod faults;
+mod site;
+mod workstation;
+
+use std::time::Duration;
+
+/// How long any one wait may take.
+const PATIENCE: Duration = Duration::from_secs(120);
