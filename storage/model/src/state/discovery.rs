@@ -254,6 +254,10 @@ impl State {
         let mut changes = Vec::new();
         if let Some(known) = self.inventory(machine).cloned() {
             sighting = known.with_links(sighting);
+            if self.hides_disk(machine, &known.sighting.hardware, &sighting.hardware) {
+                let disks = &known.sighting.hardware.disks;
+                sighting.hardware.disks.clone_from(disks);
+            }
             let (old, new) = (&known.sighting.hardware, &sighting.hardware);
             changes = known.changes;
             changes.extend(match self.knows_shared_marks() {

@@ -8,7 +8,9 @@ use crate::command::{ClaimOrder, Rejection};
 use crate::rules::invalid;
 use crate::state::budgets::{Budget, row_cost, too_costly};
 use crate::state::table::{Context, State};
-use crate::{Actor, MachineClaim, PoolPhase, Pooled, PowerAction, Revision, Sealed};
+use crate::{
+    Actor, Disk, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction, Revision, Sealed,
+};
 
 impl State {
     /// Gives all machines of the claim, in the order of their names.
@@ -137,6 +139,24 @@ impl State {
             pooled.kept.extend(names);
             self.put_pooled(pooled);
         }
+    }
+
+    /// Whether a report lacks a disk that a release must still erase. It may come from the holder. To let a machine
+    /// report a disk that was really replaced, a person withdraws it.
+    pub(in crate::state) fn hides_disk(
+        &self,
+        machine: Uuid,
+        old: &Hardware,
+        new: &Hardware,
+    ) -> bool {
+        let is_in_use = |it: &Pooled| it.phase != PoolPhase::Free && !it.is_withdrawn;
+        let is_own = |disk: &&Disk| !disk.removable && !disk.remote;
+        let is_missing = |disk: &Disk| {
+            let mut reported = new.disks.iter().filter(is_own);
+            !reported.any(|it| it.serial == disk.serial)
+        };
+        self.pooled(machine).is_some_and(is_in_use)
+            && old.disks.iter().filter(is_own).any(is_missing)
     }
 
     /// The machines of a deleted user stay as they are, but a later user with the same name must not get them.

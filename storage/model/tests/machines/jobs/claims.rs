@@ -1,12 +1,12 @@
 //! No machine has two holders, and none is free before its release has succeeded.
 
-use muster_model::command::{ClaimCommand, ClaimOrder, JobCommand, Steering};
+use muster_model::command::{ClaimCommand, ClaimOrder, DiscoveryCommand, JobCommand, Steering};
 use muster_model::{Command, Effect, Machine, ObjectKind, Octets, PowerAction, Sealed, Work};
 use serde_json::json;
 use uuid::Uuid;
 
 use super::{FIRST, site};
-use crate::machines::{World, has, mac, put, server, server_with};
+use crate::machines::{World, disk, has, mac, put, server, server_with};
 
 /// So many machines, all in the pool `lab`. Its release runs two scripts in their systems.
 pub(super) fn lab(machines: u16) -> World {
@@ -288,6 +288,29 @@ fn a_job_of_the_holder_does_not_replace_a_param_of_the_machine() {
     has(world.run_of("m1").message(), "not to its claim");
     let params = &world.state.machine("m1").unwrap().params;
     assert_eq!(params["erase-disks"], json!(["D1"]));
+}
+
+#[test]
+fn no_report_hides_a_disk_from_a_release() {
+    let mut world = lab(1);
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    world.workflow("release", json!([{"boot": "ram"}, {"task": "erase"}]));
+    world.put("pool", json!({"name": "lab"}));
+    let machine = world.uuid("m1");
+    let report = |sighting| DiscoveryCommand::Inventory { machine, sighting };
+    let other_disk = || server_with(1, |it| it.disks = vec![disk("sda", 960, "OTHER1")]);
+    world.run(report(server(1)));
+    world.run(claim("a", 1));
+    world.run(report(server_with(1, |it| it.disks[0].remote = true)));
+    world.run(report(other_disk()));
+    world.run(release("a"));
+    assert_eq!(world.run_of("m1").disks, ["DISK1"]);
+
+    world.steer(Steering::Cancel, &[]);
+    world.run(withdraw(machine));
+    world.run(report(other_disk()));
+    world.run(release("a"));
+    assert_eq!(world.run_of("m1").disks, ["OTHER1"]);
 }
 
 #[test]
