@@ -4,8 +4,20 @@
 #   model    a part of `Model` of the system
 #   source   where the quirk is described
 #
+#   boot_mode            whether a request for a network boot leaves out BIOS or UEFI (`omit`), or names it (`firmware`)
+#   busy                 words of errors after which a request is sent again
+#   serial               the property that has the serial, if it is not `SerialNumber`
+#   settings             the path of the settings object, if the controller does not name it
+#   reset_by_cycle_secs  a reset hangs the machine, so it is switched off for this long instead
+#
 # What many vendors need is done for all: the order of attempts with ETags, the settings object, paths with and without
-# a slash at the end, sessions, redirects, pages, and reading the state after every answer.
+# a slash at the end, sessions, redirects, pages, and reading the state after every answer. Also:
+#
+# - A 403 for want of a free session (Lenovo), and an override that stays `Disabled`, are tried again.
+# - A board of accelerators that is listed as a system (NVIDIA HGX), and members that are gone, are passed over.
+# - Kinds of reset are also read from `ActionInfo`. Without `ForceRestart`, the machine is cycled.
+# - MACs are the permanent ones and those in use, also from the adapters of the chassis.
+# - By IPMI, an answer with cipher suite 3 to a request for 17 is accepted (virtualbmc, pyghmi).
 
 - vendor: Dell
   source: openstack/ironic, drivers/modules/drac; a change of the mode starts a job and one more boot
