@@ -7,4 +7,5 @@ pub mod fleet;
 pub mod http;
 pub mod one_address;
 pub mod tftp;
+pub mod tls;
 pub mod writers;

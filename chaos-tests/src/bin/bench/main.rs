@@ -6,7 +6,6 @@ mod dhcp;
 mod dns;
 mod jobs;
 mod table;
-mod tls;
 
 use clap::Parser;
 

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
+use muster_chaos::clients::tls::{Credentials, Target};
 use rcgen::{BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair};
 use tonic::transport::Channel;
 
 use super::load::Caller;
 use super::process::{Process, free_ports};
 use super::{CHANNELS, VALUE_BYTES};
-use crate::tls::{Credentials, Target};
 
 mod proto {
     #![allow(missing_docs, clippy::all)]

@@ -13,6 +13,7 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::{http1, http2};
 use hyper::{Method, Request, header};
 use hyper_util::rt::{TokioExecutor, TokioIo};
+use muster_chaos::clients::tls::{Credentials, Target};
 use muster_chaos::lab::node::{self, Status};
 use muster_chaos::lab::wait_until;
 use muster_model::command::PutMode;
@@ -30,7 +31,6 @@ use uuid::Uuid;
 use super::load::Caller;
 use super::process::{Process, free_ports};
 use super::{CHANNELS, VALUE_BYTES};
-use crate::tls::{Credentials, Target};
 
 mod proto {
     #![allow(missing_docs, clippy::all)]

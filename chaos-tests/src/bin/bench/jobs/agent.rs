@@ -7,13 +7,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use muster_chaos::clients::tls::Target;
 use rustls::client::Resumption;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
-
-use crate::tls::Target;
 
 /// For how long a node holds a call, on average.
 const HOLD: Duration = Duration::from_secs(45);

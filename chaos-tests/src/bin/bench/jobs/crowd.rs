@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
+use muster_chaos::clients::tls::{Credentials, Target};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::node::Node;
 use muster_chaos::lab::socket::Call;
@@ -20,7 +21,6 @@ use super::agent::{Agent, Counts};
 use super::{Flags, Part, STEPS, prepare, run_steps};
 use crate::dhcp::Setup;
 use crate::table::{median, progress, ratios, table};
-use crate::tls::{Credentials, Target};
 
 /// Machines in one apply, and machines that enroll at a time.
 const BUNDLE: usize = 1000;

@@ -17,6 +17,7 @@ use tonic::transport::{Channel, Endpoint};
 
 /// Who a client is, and whom it trusts; all PEM.
 pub struct Credentials {
+    /// The authority.
     pub ca: String,
     /// Certificate and key.
     pub own: Option<(String, String)>,
@@ -25,11 +26,13 @@ pub struct Credentials {
 /// Where a server is, and how to speak with it.
 #[derive(Clone)]
 pub struct Target {
+    /// Its address and port.
     pub address: SocketAddr,
     /// The clients' source address.
     pub from: Ipv4Addr,
     /// A name in the server's certificate.
     pub name: ServerName<'static>,
+    /// Whom the clients trust, and who they are.
     pub tls: Arc<ClientConfig>,
 }
 
