@@ -3,7 +3,7 @@
 pub mod emulators;
 mod redfish;
 
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use parking_lot::{Mutex, MutexGuard};
 use rustls::ServerConfig;
+use socket2::SockRef;
 use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
 
@@ -26,7 +27,61 @@ pub const USER: &str = "root";
 pub const PASSWORD: &str = "seven-green-herons";
 /// The host of all simulated controllers. Each has a port of its own, from the first one on.
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 7);
-const FIRST_PORT: usize = 20_000;
+const FIRST_PORT: u16 = 20_000;
+/// The network behind this host, if each controller has an address of its own instead, and the first of these.
+const NETWORK: &str = "10.81.0.0/16";
+const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 81, 0, 1);
+/// How many connections may wait at a listener. A leader polls up to 1,024 controllers at once.
+const BACKLOG: i32 = 2048;
+
+/// What tells one controller from another.
+#[derive(Clone, Copy, Debug)]
+enum Wiring {
+    Ports,
+    Addresses,
+}
+
+impl Wiring {
+    /// Where a controller is reached.
+    fn socket(self, number: usize) -> SocketAddr {
+        match self {
+            Self::Ports => (ADDRESS, FIRST_PORT + number as u16).into(),
+            Self::Addresses => {
+                let address = Ipv4Addr::from_bits(FIRST_ADDRESS.to_bits() + number as u32);
+                (address, FIRST_PORT).into()
+            }
+        }
+    }
+
+    /// Which controller is reached there.
+    fn number(self, socket: SocketAddr) -> Option<usize> {
+        let SocketAddr::V4(socket) = socket else {
+            return None;
+        };
+        match self {
+            Self::Ports => socket.port().checked_sub(FIRST_PORT).map(usize::from),
+            Self::Addresses => {
+                let number = socket.ip().to_bits().checked_sub(FIRST_ADDRESS.to_bits())?;
+                usize::try_from(number).ok()
+            }
+        }
+    }
+
+    /// Listens for so many controllers.
+    fn listen(self, count: usize) -> Result<Vec<TcpListener>> {
+        let sockets = match self {
+            Self::Ports => Vec::from_iter((0..count).map(|number| self.socket(number))),
+            Self::Addresses => vec![SocketAddr::from((Ipv4Addr::UNSPECIFIED, FIRST_PORT))],
+        };
+        let listen = |socket: SocketAddr| {
+            let listener = TcpListener::bind(socket).context("listening as a controller")?;
+            SockRef::from(&listener).listen(BACKLOG)?;
+            listener.set_nonblocking(true)?;
+            anyhow::Ok(listener)
+        };
+        sockets.into_iter().map(listen).collect()
+    }
+}
 
 /// Whose quirks a simulated controller has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -90,14 +145,26 @@ pub struct Controller {
 pub struct Controllers {
     /// The SHA-256 of their certificate.
     pub certificate: String,
-    all: Vec<Arc<Mutex<Controller>>>,
+    all: Arc<[Mutex<Controller>]>,
+    wiring: Wiring,
     _runtime: Runtime,
-    _host: Host,
+    host: Host,
 }
 
 impl Controllers {
     /// Plugs in this many. Their machines are off.
     pub fn start(lab: &Lab, count: usize) -> Result<Self> {
+        Self::start_by(lab, count, Wiring::Ports)
+    }
+
+    /// The same behind a router, to which `clients` get a route. All together need only one open file.
+    pub fn start_routed(lab: &Lab, count: usize, clients: &[&Host]) -> Result<Self> {
+        let controllers = Self::start_by(lab, count, Wiring::Addresses)?;
+        controllers.host.play_network(NETWORK, clients)?;
+        Ok(controllers)
+    }
+
+    fn start_by(lab: &Lab, count: usize, wiring: Wiring) -> Result<Self> {
         let host = lab.host("controllers", Some(ADDRESS))?;
         let made = rcgen::generate_simple_self_signed(["controller".to_owned()])?;
         let key = made.signing_key.serialize_der().try_into();
@@ -115,28 +182,24 @@ impl Controllers {
         let files = nix::sys::resource::Resource::RLIMIT_NOFILE;
         let (_, most) = nix::sys::resource::getrlimit(files)?;
         nix::sys::resource::setrlimit(files, most, most)?;
-        let listen = |number| {
-            TcpListener::bind((ADDRESS, u16::try_from(FIRST_PORT + number)?))
-                .context("listening as a controller")
-        };
-        let listeners = host.inside(|| (0..count).map(listen).collect::<Result<Vec<_>>>())?;
-        let mut all = Vec::new();
-        for (number, listener) in listeners.into_iter().enumerate() {
-            let controller = Arc::new(Mutex::new(Controller {
+        let controller = |number: usize| {
+            Mutex::new(Controller {
                 serial: format!("SN{number:05}X"),
                 mac: format!("3c:ec:ef:00:{:02x}:{:02x}", number >> 8, number & 0xff),
                 ..Controller::default()
-            }));
-            listener.set_nonblocking(true)?;
-            runtime.spawn(serve(listener, acceptor.clone(), Arc::clone(&controller)));
-            all.push(controller);
+            })
+        };
+        let all: Arc<[Mutex<Controller>]> = (0..count).map(controller).collect();
+        for listener in host.inside(|| wiring.listen(count))? {
+            runtime.spawn(serve(listener, acceptor.clone(), Arc::clone(&all), wiring));
         }
         let certificate = muster_model::journal::digest(made.cert.der()).to_string();
         Ok(Self {
             certificate,
             all,
+            wiring,
             _runtime: runtime,
-            _host: host,
+            host,
         })
     }
 
@@ -147,7 +210,7 @@ impl Controllers {
 
     /// The URL of one controller.
     pub fn url(&self, number: usize) -> String {
-        format!("https://{ADDRESS}:{}", FIRST_PORT + number)
+        format!("https://{}", self.wiring.socket(number))
     }
 
     /// Documents for `apply`: the machines `p0`, `p1` … with these controllers, all with the label `rack=power`.
@@ -170,20 +233,24 @@ impl Controllers {
 async fn serve(
     listener: TcpListener,
     acceptor: TlsAcceptor,
-    controller: Arc<Mutex<Controller>>,
+    all: Arc<[Mutex<Controller>]>,
+    wiring: Wiring,
 ) -> Result<()> {
     let listener = tokio::net::TcpListener::from_std(listener)?;
     loop {
         let (mut stream, _) = listener.accept().await?;
-        let (acceptor, controller) = (acceptor.clone(), Arc::clone(&controller));
+        let (acceptor, all) = (acceptor.clone(), Arc::clone(&all));
         tokio::spawn(async move {
+            let number = wiring.number(stream.local_addr()?);
+            let controller = all.get(number.context("no controller")?);
+            let controller = controller.context("no such controller")?;
             if controller.lock().health == Health::Dead {
                 tokio::io::copy(&mut stream, &mut tokio::io::sink()).await?;
                 return anyhow::Ok(());
             }
             stream.set_nodelay(true)?;
             let stream = TokioIo::new(acceptor.accept(stream).await?);
-            let service = hyper::service::service_fn(|request| answer(&controller, request));
+            let service = hyper::service::service_fn(|request| answer(controller, request));
             Ok(hyper::server::conn::http1::Builder::new()
                 .serve_connection(stream, service)
                 .await?)

@@ -273,6 +273,23 @@ impl Host {
         self.lab.ip(namespace, &format!("link set {far} up"))
     }
 
+    /// Makes this host a router, and all hosts of a network behind it. `clients` get a route there. However large the
+    /// network is, it takes one entry of their neighbour tables.
+    pub fn play_network(&self, network: &str, clients: &[&Self]) -> Result<()> {
+        let router = self.address.context("a router has an address")?;
+        self.lab.ip(
+            &self.namespace,
+            &format!("route add local {network} dev lo"),
+        )?;
+        for client in clients {
+            self.lab.ip(
+                &client.namespace,
+                &format!("route add {network} via {router}"),
+            )?;
+        }
+        Ok(())
+    }
+
     /// A command that runs on this host; its process id is that of the program itself.
     pub fn command(&self, program: impl AsRef<OsStr>) -> Command {
         enter(&self.namespace, program)

@@ -384,6 +384,10 @@ impl<'a> Machine<'a> {
         acceptable: impl Fn(&Reply) -> bool,
     ) -> Result<Reply> {
         let ack = self.segment.acquire(client, behavior, acceptable)?;
+        // The host of a relay has all addresses of its network from the start.
+        if self.segment.is_relayed() {
+            return Ok(ack);
+        }
         let address = format!("{}/32", ack.address());
         self.host
             .run("ip", &["address", "replace", &address, "dev", "eth0"])?;

@@ -82,6 +82,11 @@ impl<'a> Segment<'a> {
         self.over.store(true, Ordering::Relaxed);
     }
 
+    /// Whether its clients are behind a relay.
+    pub fn is_relayed(&self) -> bool {
+        matches!(self.port, Port::Relay(_))
+    }
+
     /// The number of retransmissions, by kind of client and message.
     pub fn repeats(&self) -> BTreeMap<&'static str, usize> {
         let repeats = self.repeats.lock();
