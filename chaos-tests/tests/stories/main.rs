@@ -28,6 +28,7 @@ mod monitoring;
 mod package;
 mod power;
 mod service_address;
+mod site;
 mod terraform;
 mod upgrade;
 

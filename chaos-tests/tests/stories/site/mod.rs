@@ -1,0 +1,256 @@
+//! A full site: its machines are discovered, switched on, installed and given a task. In each of the three phases, one
+//! more node is drained and restarted. `docs/performance.md` has the figures.
+//!
+//! The operator has a list of serials and controllers, and no MACs. `MUSTER_SITE_MACHINES` sets the size of the long test.
+
+mod checks;
+mod floor;
+mod server;
+
+use std::fs;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::controllers::{PASSWORD, USER};
+use muster_chaos::lab::{content, wait_until};
+use serde_json::Value;
+
+use self::floor::{Floor, SUBNET, Stage};
+use crate::{BOOT, TIMEOUT, with_logs};
+
+const NODES: u8 = 3;
+
+/// The machines with one label `rack`. They are installed by one command.
+const RACK: usize = 200;
+
+/// The time between two looks at the servers.
+const LOOK: Duration = Duration::from_millis(250);
+
+/// The installer refuses a system to which nobody can log in.
+const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPnUhf33KMxPkoWPKNpIU0Zp1deg/fHn9IEpRwxeBP4B site@example.org";
+
+const TASK: &str = "kind: task\nname: hello\nscript: 'echo {{ machine.name }}'\n";
+
+cases! {
+    forty_machines_come_into_service_while_nodes_restart: site(40);
+}
+
+mod long {
+    #[test]
+    fn ten_thousand_machines_come_into_service_while_nodes_restart() -> anyhow::Result<()> {
+        match std::env::var("MUSTER_SITE_MACHINES") {
+            Ok(count) => super::site(count.parse()?),
+            Err(_) => super::site(10_000),
+        }
+    }
+}
+
+fn site(count: usize) -> Result<()> {
+    let cluster = Cluster::found(NODES)?;
+    let floor = Floor::new(&cluster, count)?;
+    let mut operator = Operator {
+        cluster: &cluster,
+        floor: &floor,
+        began: Instant::now(),
+        ends: Vec::new(),
+        peaks_kib: [None; NODES as usize],
+    };
+    with_logs(&cluster, || {
+        operator.prepare()?;
+        floor.play(|| operator.bring_into_service())
+    })
+}
+
+struct Operator<'a> {
+    cluster: &'a Cluster,
+    floor: &'a Floor,
+    began: Instant,
+    /// When each phase has ended.
+    ends: Vec<(&'static str, Duration)>,
+    /// The most memory that each node had before its restart. None until then.
+    peaks_kib: [Option<u64>; NODES as usize],
+}
+
+impl Operator<'_> {
+    fn prepare(&mut self) -> Result<()> {
+        self.import_medium("discovery", "muster-agent")?;
+        self.import_medium("image", "disk.img.gz")?;
+        let program = self.cluster.lab().dir().join("made-up-agent");
+        fs::write(&program, "made up")?;
+        content::upload(self.cluster, &program, "muster/agent-x86_64")?;
+        for (name, value) in [("ssh_authorized_keys", KEY), ("install-agent", "true")] {
+            self.cluster.cli(&["params", "set", name, value])?.ok()?;
+        }
+        self.cluster.apply(&[SUBNET, TASK].join("---\n"))?;
+        let expected = Vec::from_iter((0..self.floor.count()).map(|number| self.expected(number)));
+        for rack in expected.chunks(RACK) {
+            self.cluster.apply(&rack.join("---\n"))?;
+        }
+        self.cluster.wait_settled(BOOT)?;
+        self.end("preparation");
+        Ok(())
+    }
+
+    fn import_medium(&self, system: &str, file: &str) -> Result<()> {
+        let folder = self.cluster.lab().dir().join(format!("medium-{system}"));
+        fs::create_dir_all(&folder)?;
+        fs::write(folder.join("vmlinuz"), &self.floor.content.kernel)?;
+        fs::write(folder.join("initrd.img"), &self.floor.content.initrd)?;
+        fs::write(folder.join("about.txt"), "version: lab\n")?;
+        fs::write(folder.join(file), "made up")?;
+        let folder = folder.display().to_string();
+        let import = ["media", "import", &folder, "--as", system];
+        self.cluster.cli(&import)?.ok().map(drop)
+    }
+
+    fn expected(&self, number: usize) -> String {
+        let controllers = &self.floor.controllers;
+        let serial = controllers.get(number).serial.clone();
+        let url = controllers.url(number);
+        let certificate = &controllers.certificate;
+        let rack = number / RACK;
+        format!(
+            "kind: expected\nname: p{number}\nserial: {serial}\nlabels: {{rack: r{rack}}}\n\
+             bmc: {{address: '{url}', user: {USER}, password: {PASSWORD}, certificate: '{certificate}'}}\n"
+        )
+    }
+
+    fn bring_into_service(&mut self) -> Result<()> {
+        let (cluster, floor) = (self.cluster, self.floor);
+        self.phase("discovery", Stage::WaitsForPower, |_| Ok(()))?;
+
+        // Two racks are under way at a time. With more, servers would wait for a thread until their boots stall.
+        let mut ordered = 0;
+        self.phase("power and installs", Stage::WaitsForTask, |reached| {
+            if ordered < floor.count() && ordered <= reached + RACK {
+                install(cluster, ordered / RACK)?;
+                ordered += RACK;
+            }
+            Ok(())
+        })?;
+
+        let job: Value = cluster
+            .cli(&["run", "hello", "-l", "rack", "--yes"])?
+            .json()?;
+        let job = job["id"].as_u64().context("the job has no number")?;
+        self.phase("task", Stage::Done, |_| Ok(()))?;
+
+        println!("{}", self.figures()?);
+        checks::all(cluster, floor, &job.to_string())
+    }
+
+    /// Waits until all servers have reached a stage, and restarts a node when a third has. Meanwhile it tells `tend`
+    /// how many have.
+    fn phase(
+        &mut self,
+        name: &'static str,
+        goal: Stage,
+        mut tend: impl FnMut(usize) -> Result<()>,
+    ) -> Result<()> {
+        let floor = self.floor;
+        let mut work = || {
+            wait_for(floor, floor.count() / 3, goal, &mut tend)?;
+            self.restart_next(goal)?;
+            wait_for(floor, floor.count(), goal, &mut tend)
+        };
+        work().with_context(|| format!("in the phase `{name}`:\n{}", floor.behind(goal)))?;
+        self.end(name);
+        Ok(())
+    }
+
+    /// Restarts the leader, or another node if the leader has had its turn. When it is down, all servers may go on.
+    fn restart_next(&mut self, goal: Stage) -> Result<()> {
+        let cluster = self.cluster;
+        let leader = cluster.wait_leader(BOOT)?;
+        let mut indexes = std::iter::once(leader).chain(0..self.peaks_kib.len());
+        let index = indexes.find(|index| self.peaks_kib[*index].is_none());
+        let index = index.context("all nodes were restarted already")?;
+        let node = cluster.node(index);
+        wait_until("a node to be drained", BOOT, || {
+            cluster
+                .cli(&["cluster", "drain", node.name(), "--wait", "10s"])?
+                .ok()
+                .map(Some)
+        })?;
+        self.peaks_kib[index] = Some(node.memory_kib("VmHWM")?);
+        let status = node.stop(TIMEOUT)?;
+        ensure!(status.success(), "{} has ended with {status}", node.name());
+        self.floor.allow(goal);
+        node.start()?;
+        cluster.wait_settled(BOOT)?;
+        let elapsed = self.began.elapsed();
+        println!(
+            "{elapsed:.0?}: {} is restarted; it led: {}",
+            node.name(),
+            index == leader
+        );
+        Ok(())
+    }
+
+    fn end(&mut self, phase: &'static str) {
+        let elapsed = self.began.elapsed();
+        println!("{elapsed:.0?}: end of {phase}");
+        self.ends.push((phase, elapsed));
+    }
+
+    /// The seconds of the phases and the memory of the nodes, as tables.
+    fn figures(&self) -> Result<String> {
+        let mut text = format!(
+            "\n| {} machines | seconds |\n|---|---:|\n",
+            self.floor.count()
+        );
+        let mut last = Duration::ZERO;
+        for (phase, end) in self.ends.iter().copied() {
+            text += &format!("| {phase} | {} |\n", (end - last).as_secs());
+            last = end;
+        }
+        text += &format!("| total | {} |\n\n", last.as_secs());
+        text += "| node | peak MiB | final MiB |\n|---|---:|---:|\n";
+        for (node, before) in self.cluster.nodes().iter().zip(self.peaks_kib) {
+            let peak = node.memory_kib("VmHWM")?.max(before.unwrap_or_default());
+            let now = node.memory_kib("VmRSS")?;
+            text += &format!("| {} | {} | {} |\n", node.name(), peak / 1024, now / 1024);
+        }
+        Ok(text)
+    }
+}
+
+/// Orders the installs of a rack. The command may be repeated.
+fn install(cluster: &Cluster, rack: usize) -> Result<()> {
+    let line = format!(
+        "machines install -l rack=r{rack} --bootenv image --power --at-once 100 --no-wait --yes"
+    );
+    let words = Vec::from_iter(line.split(' '));
+    wait_until("the order for a rack", TIMEOUT, || {
+        cluster.cli(&words)?.ok().map(Some)
+    })
+    .map(drop)
+}
+
+/// Waits until so many servers have reached a stage. Fails if no further one does for long.
+fn wait_for(
+    floor: &Floor,
+    wanted: usize,
+    goal: Stage,
+    tend: &mut impl FnMut(usize) -> Result<()>,
+) -> Result<()> {
+    let mut most = 0;
+    let mut since = Instant::now();
+    loop {
+        let reached = floor.reached(goal);
+        if reached >= wanted {
+            return Ok(());
+        }
+        if reached > most {
+            most = reached;
+            since = Instant::now();
+        }
+        ensure!(
+            since.elapsed() < BOOT,
+            "{reached} servers have reached {goal:?}, and no more for {BOOT:?}"
+        );
+        tend(reached)?;
+        std::thread::sleep(LOOK);
+    }
+}
