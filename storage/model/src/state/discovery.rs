@@ -30,8 +30,11 @@ pub const DISCOVERY: &str = "discovery";
 /// The most machines on the list. Anybody on a subnet can add to it.
 pub const DISCOVERED_MAX: usize = 5000;
 
-/// The most machines that come onto the list in a minute.
-pub const DISCOVERED_PER_MINUTE: u32 = 120;
+/// The most machines that come onto the list in a minute. A site of 10,000 then needs 17 minutes.
+pub const DISCOVERED_PER_MINUTE: u32 = 600;
+
+/// The same limit until the upgrade to schema 6 is finalized.
+const DISCOVERED_PER_MINUTE_OF_SCHEMA_5: u32 = 120;
 
 /// More than the largest report costs.
 const REPORT_COST_MAX: u64 = 512 << 10;
@@ -105,13 +108,17 @@ impl State {
             .tallies
             .get(NEW)
             .map_or(0, |it| it.within(60, now));
+        let per_minute = match self.schema() >= 6 {
+            true => DISCOVERED_PER_MINUTE,
+            false => DISCOVERED_PER_MINUTE_OF_SCHEMA_5,
+        };
         let why = if self.discovery.discovered.len() >= DISCOVERED_MAX {
             format!(
                 "{DISCOVERED_MAX} discovered machines are waiting already; accept or forget some"
             )
-        } else if lately >= DISCOVERED_PER_MINUTE {
+        } else if lately >= per_minute {
             format!(
-                "{DISCOVERED_PER_MINUTE} machines were discovered in the last minute; this one tries again"
+                "{per_minute} machines were discovered in the last minute; this one tries again"
             )
         } else {
             return self.check_room(Budget::Discovered, 0, REPORT_COST_MAX);
