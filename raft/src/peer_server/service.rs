@@ -326,11 +326,8 @@ impl proto::peer_server::Peer for Service {
     }
 
     async fn propose(&self, request: Request<proto::ProposeRequest>) -> Reply<proto::ProposeReply> {
-        let (from, request) = self.guard(request)?;
-        let reply = self.parts.proposals.serve(request).await?;
-        // A node that acknowledges a write is to know of it when the client comes back.
-        self.parts.node.links.hurry(from);
-        Ok(Response::new(reply))
+        let (_, request) = self.guard(request)?;
+        Ok(Response::new(self.parts.proposals.serve(request).await?))
     }
 
     async fn read_index(
