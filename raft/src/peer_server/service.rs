@@ -330,6 +330,26 @@ impl proto::peer_server::Peer for Service {
         Ok(Response::new(self.parts.proposals.serve(request).await?))
     }
 
+    type ProposeEachStream = Replies<proto::ProposeReply>;
+
+    async fn propose_each(
+        &self,
+        request: Request<Streaming<proto::ProposeRequest>>,
+    ) -> Reply<Self::ProposeEachStream> {
+        let caller = self.check(request.metadata(), request.extensions(), false)?;
+        let service = self.clone();
+        let replies = request.into_inner().then(move |request| {
+            // The call may outlive the membership.
+            let admitted = service.admit(&caller, false);
+            let proposals = Arc::clone(&service.parts.proposals);
+            async move {
+                admitted?;
+                proposals.serve(request?).await
+            }
+        });
+        Ok(Response::new(Box::pin(replies)))
+    }
+
     async fn read_index(
         &self,
         request: Request<proto::ReadIndexRequest>,

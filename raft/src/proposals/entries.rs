@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{Command, Entry};
+use muster_storage::Entry;
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::{Notify, Semaphore, mpsc};
 use tokio::time::Instant;
 
 use super::batch::{BATCH_BYTES, Batches, Limits};
-use super::ticket::{Ticket, Why, encode, give_up_late, settle};
+use super::ticket::{Ticket, Why, are_leases, encode, give_up_late, settle};
 use crate::cluster_time;
 use crate::node::Node;
 use crate::types::EntryBytes;
@@ -85,9 +85,8 @@ async fn write(node: &Node, mut tickets: Vec<Ticket>) {
     if let Some(outcomes) = crate::sim::outcomes_before_commit(node, &bytes) {
         return settle(tickets, outcomes.into_iter().map(Ok).collect());
     }
-    // Only leases are so many that the news of their commit waits for the next entry.
-    let is_lease = |ticket: &Ticket| matches!(ticket.proposal.command, Command::Bind(_));
-    let is_urgent = !tickets.iter().all(is_lease);
+    // The news that leases are committed waits for the next entry.
+    let is_urgent = !are_leases(&tickets);
     let start = Instant::now();
     let why = match node.raft.client_write(EntryBytes(bytes)).await {
         Ok(response) => {

@@ -4,12 +4,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{Outcome, Timestamp, schema};
+use muster_storage::{Outcome, State, Timestamp, schema};
 use tokio::sync::{Semaphore, mpsc};
-use tonic::{Code, Status};
+use tonic::{Code, Response, Status};
 
 use super::batch::{BATCH_BYTES, Batches, Limits};
-use super::ticket::{PROPOSAL_BYTES_MAX, Ticket, Why, encode, give_up_late, octets, settle};
+use super::ticket::{
+    PROPOSAL_BYTES_MAX, Ticket, Why, are_leases, encode, give_up_late, octets, settle,
+};
 use super::{DEADLINE, Proposals};
 use crate::node::Node;
 use crate::wire::proto;
@@ -52,7 +54,7 @@ pub async fn dispatch(proposals: Arc<Proposals>, queue: mpsc::Receiver<Ticket>) 
         }
         match leader {
             Some(leader) => {
-                let forwarder = Arc::clone(node);
+                let forwarder = Arc::clone(&proposals);
                 node.spawn(async move {
                     forward(&forwarder, leader, tickets).await;
                     drop(permit);
@@ -67,7 +69,8 @@ pub async fn dispatch(proposals: Arc<Proposals>, queue: mpsc::Receiver<Ticket>) 
     }
 }
 
-async fn forward(node: &Node, leader: u64, mut tickets: Vec<Ticket>) {
+async fn forward(proposals: &Proposals, leader: u64, mut tickets: Vec<Ticket>) {
+    let node = &proposals.node;
     metrics::histogram!("muster_raft_forward_proposals").record(tickets.len() as f64);
     let bytes = match encode(Timestamp(0), &mut tickets) {
         Ok(bytes) => bytes,
@@ -80,11 +83,19 @@ async fn forward(node: &Node, leader: u64, mut tickets: Vec<Ticket>) {
         let results = tickets.iter().map(|_| Err(Why::NotLeader)).collect();
         return settle(tickets, results);
     };
-    let mut fast = link.fast;
-    let call = fast.propose(proto::ProposeRequest { proposals: bytes });
+    let mut client = link.fast;
+    let request = proto::ProposeRequest { proposals: bytes };
+    // Leaders of 0.4.0 have no calls that stay open.
+    let stays_open = are_leases(&tickets) && node.memory.read(State::schema) >= 6;
+    let call = async {
+        match stays_open {
+            true => proposals.open_calls.propose(leader, client, request).await,
+            false => client.propose(request).await.map(Response::into_inner),
+        }
+    };
     let results = tokio::select! {
         reply = tokio::time::timeout(DEADLINE, call) => match reply {
-            Ok(Ok(reply)) => reply.into_inner().results.into_iter().map(decode_result).collect(),
+            Ok(Ok(reply)) => reply.results.into_iter().map(decode_result).collect(),
             Ok(Err(status)) => {
                 let why = if certainly_not_done(&status) { Why::NotLeader } else { Why::Unknown };
                 tickets.iter().map(|_| Err(why)).collect()

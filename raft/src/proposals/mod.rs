@@ -8,6 +8,7 @@ mod author;
 mod batch;
 mod entries;
 mod forward;
+mod open_calls;
 mod propose;
 mod ticket;
 
@@ -22,6 +23,7 @@ use uuid::Uuid;
 
 use crate::Error;
 use crate::node::Node;
+use open_calls::OpenCalls;
 use ticket::Ticket;
 
 /// Proposals that may wait on a node.
@@ -36,6 +38,8 @@ pub struct Proposals {
     local: mpsc::Sender<Ticket>,
     /// Those that go into the log if this node leads.
     log_queue: mpsc::Sender<Ticket>,
+    /// They take leases to the leader if this node follows.
+    open_calls: OpenCalls,
 }
 
 impl Proposals {
@@ -47,6 +51,7 @@ impl Proposals {
             node: Arc::clone(node),
             local,
             log_queue,
+            open_calls: OpenCalls::default(),
         });
         node.spawn(forward::dispatch(Arc::clone(&proposals), made_here));
         node.spawn(entries::run(Arc::clone(node), for_the_log));

@@ -78,6 +78,12 @@ pub fn give_up_late(tickets: &mut Vec<Ticket>) {
     }
 }
 
+/// Whether all tickets are for leases. Only these are so many that they get ways of their own.
+pub fn are_leases(tickets: &[Ticket]) -> bool {
+    let is_lease = |ticket: &Ticket| matches!(ticket.proposal.command, Command::Bind(_));
+    tickets.iter().all(is_lease)
+}
+
 /// Octets of a proposal, encoded.
 pub fn octets(proposal: &Proposal) -> Result<usize, Error> {
     struct Counter(usize);

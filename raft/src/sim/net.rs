@@ -226,7 +226,7 @@ impl Line {
         self.gate.leave(&Ok(()));
         let (parts, body) = request.into_parts();
         let mut asked = None;
-        let body = if matches!(&*called, "Append" | "Pulse" | "Snapshot") {
+        let body = if matches!(&*called, "Append" | "Pulse" | "ProposeEach" | "Snapshot") {
             self.stream(body, self.from, self.to, &self.dead, &there.dead, &called)
         } else {
             let bytes = body.collect().await?.to_bytes();
@@ -251,7 +251,7 @@ impl Line {
             response = there.server.call(request) => response?,
         };
         let (parts, body) = response.into_parts();
-        let body = if matches!(&*called, "Append" | "Pulse" | "Fetch") {
+        let body = if matches!(&*called, "Append" | "Pulse" | "ProposeEach" | "Fetch") {
             self.stream(body, self.to, self.from, &dead, &self.dead, "")
         } else {
             let body = tokio::select! {
