@@ -1,10 +1,11 @@
-//! The UDP socket of one address. It reads queries in batches, and never waits to send.
+//! The UDP socket of one address. It reads queries and sends responses in batches, and never waits to send.
 
-use std::io::{self, IoSliceMut};
+use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{SocketAddr, SocketAddrV4, SocketAddrV6};
 use std::os::fd::{AsRawFd as _, RawFd};
 
 use nix::sys::socket::{MsgFlags, MultiHeaders, SockaddrStorage, recvmmsg};
+use rustix::net::{MMsgHdr, SendAncillaryBuffer, SendFlags, SocketAddrAny, sendmmsg};
 use socket2::Socket;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -15,7 +16,7 @@ pub const QUERY_MAX: usize = 4096;
 /// The most queries that one system call returns.
 const BATCH_MAX: usize = 16;
 
-/// A packet, and who has sent it.
+/// A packet, and its client.
 pub type Datagram = (Vec<u8>, SocketAddr);
 
 /// Room for a batch.
@@ -55,10 +56,32 @@ impl Datagrams {
         }
     }
 
-    /// Sends a response, if the socket has room for it. A client whose response is lost asks again.
-    pub fn send(&self, response: &[u8], client: SocketAddr) {
-        let _ = self.0.get_ref().send_to(response, &client.into());
+    /// Sends responses, as far as the socket has room for them. A client whose response is lost asks again.
+    pub fn send(&self, mut responses: &[Datagram]) {
+        while !responses.is_empty() {
+            // The kernel stops at a response that it cannot send. That one is left out.
+            let done = write(self.0.get_ref(), responses).unwrap_or(0).max(1);
+            responses = responses.get(done..).unwrap_or_default();
+        }
     }
+}
+
+/// Returns how many responses were sent.
+fn write(socket: &Socket, responses: &[Datagram]) -> rustix::io::Result<usize> {
+    let mut parts = Vec::with_capacity(responses.len());
+    for (bytes, client) in responses {
+        let no_options = SendAncillaryBuffer::default();
+        parts.push((
+            SocketAddrAny::from(*client),
+            [IoSlice::new(bytes)],
+            no_options,
+        ));
+    }
+    let mut messages: Vec<MMsgHdr<'_>> = parts
+        .iter_mut()
+        .map(|(client, bytes, options)| MMsgHdr::new_with_addr(client, bytes, options))
+        .collect();
+    sendmmsg(socket, &mut messages, SendFlags::DONTWAIT)
 }
 
 fn read(socket: RawFd, buffers: &mut Buffers) -> io::Result<Vec<Datagram>> {
@@ -88,6 +111,7 @@ fn address_of(stored: &SockaddrStorage) -> Option<SocketAddr> {
 #[cfg(test)]
 mod tests {
     use std::net::UdpSocket;
+    use std::time::Duration;
 
     use super::*;
 
@@ -110,6 +134,25 @@ mod tests {
                 received.extend(server.receive(&mut buffers).await.unwrap());
             }
             assert_eq!(received, sent);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_response_that_cannot_be_sent_holds_up_no_other() {
+        let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let client = UdpSocket::bind("127.0.0.1:0").unwrap();
+        client
+            .set_read_timeout(Some(Duration::from_secs(30)))
+            .unwrap();
+        let good = client.local_addr().unwrap();
+        let without_port = SocketAddr::new(good.ip(), 0);
+        let clients = [without_port, good, without_port, good, good];
+        let responses: Vec<Datagram> = (0..).map(|number| vec![number]).zip(clients).collect();
+        Datagrams::new(socket.into()).unwrap().send(&responses);
+        for expected in [1, 3, 4] {
+            let mut received = [0];
+            client.recv(&mut received).unwrap();
+            assert_eq!(received, [expected]);
         }
     }
 }

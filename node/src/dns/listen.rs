@@ -78,7 +78,7 @@ async fn datagrams(socket: Datagrams, server: Server) {
                 Some(Either::Left(response)) => responses.push((response, client)),
                 Some(Either::Right(forwarded)) => {
                     let socket = Arc::clone(&socket);
-                    tokio::spawn(async move { socket.send(&forwarded.await, client) });
+                    tokio::spawn(async move { socket.send(&[(forwarded.await, client)]) });
                 }
                 None => {}
             }
@@ -86,9 +86,8 @@ async fn datagrams(socket: Datagrams, server: Server) {
             consume_budget().await;
         }
         // Together, so that a client with many queries wakes less often.
-        for (response, client) in responses.drain(..) {
-            socket.send(&response, client);
-        }
+        socket.send(&responses);
+        responses.clear();
     }
 }
 
