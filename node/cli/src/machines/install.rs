@@ -22,7 +22,7 @@ pub struct InstallOptions {
     /// Install the machine with this bootenv.
     #[arg(long, value_name = "NAME")]
     bootenv: String,
-    /// Also boot the machine from the network now, by its controller. If the boot stalls, it is cycled again.
+    /// Also boot the machine from the network now, by its controller. If it does not fetch its kernel, it is cycled again.
     #[arg(long)]
     power: bool,
     /// Allow this many boots for the install [default: the setting `install_attempts`].

@@ -100,7 +100,7 @@ pub struct Rule {
     /// Kinds of objects, or `leases`, `cluster`, `metrics`, `audit` and `backups`. `*` stands for all.
     #[schemars(extend("examples" = [["machines"]]))]
     pub kinds: Vec<String>,
-    /// Only machines that have all of these labels with exactly these values, and their leases and reservations.
+    /// Only machines that have all of these labels with exactly these values, their leases, and the reservations that name them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [{"rack": "r1"}]))]
     pub selector: Option<Labels>,

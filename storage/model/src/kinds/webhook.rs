@@ -25,7 +25,7 @@ pub struct Webhook {
     /// Where events are posted. To change it, you must give the secret again. Only who may change it sees its path.
     #[schemars(extend("examples" = ["https://cmdb.example.org/muster"]))]
     pub url: String,
-    /// The events to send: `KIND` or `KIND.ACTION`, as in the audit record. Default: all.
+    /// The events to send: `KIND` or `KIND.ACTION`, as in the audit record. Default: all but those of `lease`.
     #[serde(default)]
     #[schemars(extend("examples" = [["machine", "install.failed"]]))]
     pub events: Vec<String>,
