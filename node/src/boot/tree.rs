@@ -248,7 +248,7 @@ impl Tree {
         matches!(timeout(budget, read).await, Ok(Ok(())))
     }
 
-    /// Catches up if an address should have a lease, and this node knows of none. Another node may have acknowledged it
+    /// Catches up if an address should have a lease, and this node knows of none. A node may have acknowledged it
     /// a moment ago, and the news of that waits for the next entry.
     async fn hear_of_lease(&self, address: IpAddr) {
         let is_missing = |state: &State| {

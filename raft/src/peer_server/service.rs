@@ -6,8 +6,8 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
-use muster_storage::NodeId;
 use muster_storage::model::Sha256;
+use muster_storage::{NodeId, State};
 use openraft::raft::VoteRequest;
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Response, Status, Streaming};
@@ -120,6 +120,22 @@ impl Service {
             Known::Nothing | Known::NotYet if for_raft => Ok(()),
             Known::Nothing | Known::NotYet => not_yet(),
         }
+    }
+
+    /// Answers one request of a call that stays open, and so may outlive the membership.
+    async fn serve_leases(
+        &self,
+        caller: &Caller,
+        request: proto::ProposeRequest,
+    ) -> Result<proto::ProposeReply, Status> {
+        self.admit(caller, false)?;
+        let reply = self.parts.proposals.serve(request).await?;
+        // A lease can bring a name. The node that acknowledges it tells that name to the client, and must not deny it.
+        let node = &self.parts.node;
+        if node.memory.read_unless_busy(State::serves_dns) != Some(false) {
+            node.links.hurry(caller.id);
+        }
+        Ok(reply)
     }
 
     /// A call that only members make.
@@ -326,8 +342,11 @@ impl proto::peer_server::Peer for Service {
     }
 
     async fn propose(&self, request: Request<proto::ProposeRequest>) -> Reply<proto::ProposeReply> {
-        let (_, request) = self.guard(request)?;
-        Ok(Response::new(self.parts.proposals.serve(request).await?))
+        let (from, request) = self.guard(request)?;
+        let reply = self.parts.proposals.serve(request).await?;
+        // A node of 0.4.0 relies on knowing a lease that it has acknowledged when the client comes back.
+        self.parts.node.links.hurry(from);
+        Ok(Response::new(reply))
     }
 
     type ProposeEachStream = Replies<proto::ProposeReply>;
@@ -339,13 +358,8 @@ impl proto::peer_server::Peer for Service {
         let caller = self.check(request.metadata(), request.extensions(), false)?;
         let service = self.clone();
         let replies = request.into_inner().then(move |request| {
-            // The call may outlive the membership.
-            let admitted = service.admit(&caller, false);
-            let proposals = Arc::clone(&service.parts.proposals);
-            async move {
-                admitted?;
-                proposals.serve(request?).await
-            }
+            let (service, caller) = (service.clone(), caller.clone());
+            async move { service.serve_leases(&caller, request?).await }
         });
         Ok(Response::new(Box::pin(replies)))
     }

@@ -86,7 +86,7 @@ async fn forward(proposals: &Proposals, leader: u64, mut tickets: Vec<Ticket>) {
     let mut client = link.fast;
     let request = proto::ProposeRequest { proposals: bytes };
     // Leaders of 0.4.0 have no calls that stay open.
-    let stays_open = are_leases(&tickets) && node.memory.read(State::schema) >= 6;
+    let stays_open = are_leases(&tickets) && node.memory.read_unless_busy(State::schema) >= Some(6);
     let call = async {
         match stays_open {
             true => proposals.open_calls.propose(leader, client, request).await,

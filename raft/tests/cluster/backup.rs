@@ -6,12 +6,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use muster_raft::{Backup, Cluster, Error, Inspection, Purpose, Start, restore};
-use muster_storage::command::{Bind, DhcpClient, PutMode};
+use muster_storage::command::PutMode;
 use muster_storage::model::{Artifact, JoinToken, Object, Sha256, Token};
-use muster_storage::state::{Claim, Row};
-use muster_storage::{Actor, Command, Mac, State, Timestamp};
+use muster_storage::state::Row;
+use muster_storage::{Actor, Command, State, Timestamp};
 
 use crate::common::{found, has, options, proposal, until, write};
+use crate::leases;
 
 const PASSPHRASE: &str = "correct horse";
 
@@ -22,31 +23,9 @@ async fn done(cluster: &Cluster, command: Command) {
 
 /// Objects, a lease, tokens and an artifact.
 async fn fill(cluster: &Cluster) {
-    let subnet = serde_json::json!({
-        "name": "lab", "cidr": "10.0.0.0/24", "pools": ["10.0.0.100-10.0.0.199"]
-    });
+    done(cluster, leases::subnet()).await;
+    done(cluster, leases::bind(cluster, 100)).await;
     let mode = PutMode::Create;
-    let object = Object::Subnet(serde_json::from_value(subnet).unwrap());
-    done(cluster, Command::Put { object, mode }).await;
-    let client = DhcpClient {
-        mac: Some(Mac([2, 0, 0, 0, 0, 1])),
-        client_id: None,
-        boots: false,
-        link: vec![[10, 0, 0, 1].into()],
-        requested: None,
-        lease_secs: None,
-        hostname: None,
-        relay: None,
-        traits: Default::default(),
-    };
-    let offer = |state: &State| state.offer(&client, &|_| Claim::None, state.time());
-    let bind = Command::Bind(Box::new(Bind {
-        address: cluster.read(offer).unwrap().address,
-        client: client.clone(),
-        node: cluster.node_id(),
-        sent: None,
-    }));
-    done(cluster, bind).await;
     let mut blob = cluster.blobs().writer().unwrap();
     blob.write(b"kernel").unwrap();
     let (sha256, size) = blob.finish(None).unwrap();

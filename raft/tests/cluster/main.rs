@@ -14,6 +14,7 @@ mod dead_follower;
 mod directory;
 mod diverged;
 mod drain;
+mod leases;
 mod membership;
 mod recover;
 mod replace;
