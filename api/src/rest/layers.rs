@@ -218,13 +218,15 @@ pub async fn idempotency(mut request: Request, next: Next) -> Result<Response, P
         let detail = format!("an Idempotency-Key must have 1 to {KEY_OCTETS_MAX} characters");
         return Err(Problem::new(Code::Malformed, detail));
     }
+    // Over HTTP/2 the URI also has the node, and a request is repeated at another one.
+    let target = request.uri().path_and_query().map_or("", |it| it.as_str());
     // With the key, the digest is never that of a password alone.
     let asked = sha2::Sha256::new()
         .chain_update(&key)
         .chain_update(" ")
         .chain_update(request.method().as_str())
         .chain_update(" ")
-        .chain_update(request.uri().to_string())
+        .chain_update(target)
         .chain_update(" ");
     // An upload is not read here, and does not use the key: if it is sent again, it is stored again.
     let path = request.uri().path();

@@ -35,6 +35,18 @@ async fn what_is_sent_again_is_done_once() {
 }
 
 #[tokio::test]
+async fn a_request_is_the_same_at_each_node_and_in_each_version_of_http() {
+    let api = Api::new().await;
+    let body = json!({"name": "t", "contents": "one"}).to_string();
+    for node in ["https://n1:8092", "https://n2:8092", ""] {
+        let uri = format!("{node}/api/v1/templates");
+        api.call("POST", &uri, &[KEY], body.clone())
+            .await
+            .expect(201);
+    }
+}
+
+#[tokio::test]
 async fn a_key_is_for_one_request() {
     let api = Api::new().await;
     let body = |contents: &str| json!({"contents": contents}).to_string();
