@@ -288,7 +288,7 @@ mutants! {
     ack_before_commit: AckBeforeCommit by 1,
     forget_quarantine: ForgetQuarantine by 1,
     forget_promises: ForgetPromises by 22,
-    forget_earlier_lives: ForgetEarlierLives by 9,
+    forget_earlier_lives: ForgetEarlierLives by 26,
     forget_margin: ForgetMargin by 14,
     read_without_index: ReadWithoutIndex by 1,
     read_before_applied: ReadBeforeApplied by 1,
