@@ -87,6 +87,7 @@ fn a_new_pool_gets_the_default_workflow_and_a_failed_release_is_told() {
         1,
         "the release of a-1 has failed",
     );
+    user.check("machines release a-1", 1, "the release of a-1 has failed");
     user.check(
         "machines claim --pool lab --holder web",
         4,

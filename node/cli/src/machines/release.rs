@@ -53,14 +53,18 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
         eprintln!("muster: there is nothing to release");
     }
     pools::print(context, json, mode)?;
-    if mode.dry_run || !options.wait {
+    if mode.dry_run {
         for failure in failures(&page.items) {
             eprintln!("muster: warning: {failure}");
         }
         return Ok(());
     }
-    let ended = until_ended(context, release.holder, &page.items);
-    let failures = options.timeout.limit(ended, GOES_ON).await?;
+    let failures = if options.wait {
+        let ended = until_ended(context, release.holder, &page.items);
+        options.timeout.limit(ended, GOES_ON).await?
+    } else {
+        failures(&page.items)
+    };
     match failures.len() {
         0 => Ok(()),
         count if count < page.items.len() => Err(Error::PartlyDone(failures.join("\nmuster: "))),

@@ -11,7 +11,7 @@ use crate::Error;
 #[derive(Clone, Debug, Default, Args)]
 #[group(id = "selector", multiple = true)]
 pub struct Selector {
-    /// Only machines with this label: NAME, NAME=VALUE or NAME!=VALUE. Repeat the flag or use commas for several.
+    /// Only those with this label: NAME, NAME=VALUE or NAME!=VALUE. Repeat the flag or use commas for several.
     #[arg(short, long, value_name = "LABEL[=VALUE]")]
     pub label: Vec<String>,
     /// Only those that meet this condition, as in 'name~web* and not locked'.

@@ -97,7 +97,7 @@ impl State {
         self.take_from_claim(context, &pooled)?;
         let (phase, job, why) = match self.order_release(context, &pooled) {
             Ok(job) => (PoolPhase::Releasing, Some(job), String::new()),
-            Err(why) => (PoolPhase::Failed, None, why.to_string().replace("\n ", "")),
+            Err(why) => (PoolPhase::Failed, None, in_one_line(&why)),
         };
         let released = Pooled {
             phase,
@@ -108,7 +108,11 @@ impl State {
             kept: BTreeSet::new(),
             ..pooled
         };
-        self.write_pooled(context, released);
+        self.write_pooled(context, released.clone());
+        // A job whose steps are all skipped has ended already, and never moves.
+        if let Some(job) = job {
+            self.follow_release(context, job, released);
+        }
         Ok(())
     }
 
@@ -258,4 +262,9 @@ impl State {
         };
         self.write_pooled(context, freed);
     }
+}
+
+/// A refusal has one line for each obstacle.
+fn in_one_line(why: &Rejection) -> String {
+    why.to_string().replace(":\n  ", ": ").replace("\n  ", "; ")
 }

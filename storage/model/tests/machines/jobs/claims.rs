@@ -242,6 +242,17 @@ fn only_a_release_that_succeeds_makes_a_machine_free() {
 }
 
 #[test]
+fn a_release_that_has_nothing_to_do_ends_at_once() {
+    let mut world = lab(1);
+    let steps = json!([{"approve": "Clean?", "when": "machine.name == \"other\""}]);
+    world.put("workflow", json!({"name": "none", "steps": steps}));
+    world.put("pool", json!({"name": "lab", "release_workflow": "none"}));
+    world.run(claim("a", 1));
+    world.run(release("a"));
+    assert_eq!(world.pool_phases(), "free");
+}
+
+#[test]
 fn a_release_that_cannot_begin_ends_the_claim_and_says_why() {
     let mut world = lab(1);
     world.put("pool", json!({"name": "lab"}));
