@@ -144,7 +144,9 @@ async fn what_a_claim_brings_is_rendered_is_kept_secret_and_goes_with_it() {
     let contents = r#"{% for name in ["motd", "secret", "user-data"] %}{{ params[name] | default(value="-") }} {% endfor %}"#;
     let template = json!({"kind": "template", "name": "all", "contents": contents});
     api.apply(&json!([template])).await.expect(200);
-    let brings = json!({"ssh_keys": [KEY], "user_data": "#!classified", "params": {"motd": "hi", "secret": "classified"}});
+    // As saved on Windows.
+    let key = format!("\u{feff}{KEY}");
+    let brings = json!({"ssh_keys": [key], "user_data": "\u{feff}#!classified\r\n", "params": {"motd": "hi", "secret": "classified"}});
     let shown = claim(&api, "a", brings).await.expect(200).json();
     assert_eq!(shown["ssh_keys"], json!([KEY]));
     assert_eq!(shown["has_user_data"], true);

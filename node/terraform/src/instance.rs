@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
-use muster_client::{Call, Client};
+use muster_client::{Call, Client, Error};
+use muster_types::Code;
 use muster_types::claims::{
     CLAIM_MACHINES, Claim, ClaimedMachine, ClaimsQuery, LIST_CLAIMS, LIST_POOLED, NewClaim,
     PooledMachine, RELEASE_MACHINES, Release,
@@ -32,6 +33,9 @@ use timeouts::Wait;
 
 /// The private data of an instance that was planned. A replacement is planned twice, and has it the second time.
 pub const PLANNED: &[u8] = b"planned";
+
+/// The holder in a dry run. The real one still has its former claim, which cannot change.
+const TRIAL_HOLDER: &str = "trial-of-a-plan";
 
 /// The instances of one run of OpenTofu.
 pub struct Instances {
@@ -57,10 +61,9 @@ impl Instances {
 
     /// The plan. It refuses two instances with one holder, which would share a machine.
     pub fn plan(&self, prior: &Kept, config: &Value) -> Result<Plan, String> {
-        let is_second_time = prior.state.is_null() && !prior.private.is_empty();
         if let Some(pool) = config.get("pool").text()
             && let Some(holder) = config.get("holder").text()
-            && !is_second_time
+            && !is_replacement(prior)
             && !self
                 .planned
                 .borrow_mut()
@@ -253,6 +256,29 @@ impl Instances {
     }
 }
 
+/// Whether this is the second plan of an instance that is replaced: that of its successor.
+pub fn is_replacement(prior: &Kept) -> bool {
+    prior.state.is_null() && !prior.private.is_empty()
+}
+
+/// Fails if the cluster would refuse what a claim brings. A typo must not show only after a machine has been erased.
+pub async fn try_out(client: &Client, planned: &Value) -> Result<(), String> {
+    let order = NewClaim {
+        holder: TRIAL_HOLDER.to_owned(),
+        ..plan::order(planned)
+    };
+    let call = Call::to(&CLAIM_MACHINES, &[]).newer().body(&order);
+    // The release makes room in a full pool, and the user of a plan may have fewer rights than that of the apply.
+    let is_mistake = |error: &Error| {
+        let codes = [Code::Invalid, Code::NotFound, Code::Unrenderable];
+        codes.iter().any(|code| has_code(error, code.word()))
+    };
+    match client.json(call.dry_run()).await {
+        Err(error) if is_mistake(&error) => Err(site::told(error)),
+        _ => Ok(()),
+    }
+}
+
 /// The instance as it is now. Null if its holder no longer has the machine.
 pub async fn read(client: &Client, instance: &Value) -> Result<Kept, String> {
     let page = site::read(client, &claims_of(text(instance, "holder"))).await?;
@@ -310,7 +336,7 @@ fn items<T: DeserializeOwned>(page: Option<Json>) -> Result<Vec<T>, String> {
     let page =
         page.ok_or("this cluster has no claims; upgrade it, and run `muster cluster finalize`")?;
     serde_json::from_value(page["items"].clone())
-        .map_err(|error| muster_client::Error::Unreadable(error).to_string())
+        .map_err(|error| Error::Unreadable(error).to_string())
 }
 
 /// A wait outlasts the death of a node, and an election.

@@ -84,8 +84,9 @@ fn command(order: &ClaimOrder) -> Command {
 /// The params, the keys and the user data as params that fit their schemas.
 fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
     let mut values = new.params.clone();
-    let keys = (!new.ssh_keys.is_empty()).then(|| Value::from(new.ssh_keys.clone()));
-    let user_data = new.user_data.clone().map(Value::from);
+    let keys = Value::from_iter(new.ssh_keys.iter().map(|it| as_on_linux(it)));
+    let keys = (!new.ssh_keys.is_empty()).then_some(keys);
+    let user_data = new.user_data.as_deref().map(as_on_linux).map(Value::from);
     for (field, name, value) in [
         ("ssh_keys", MachineClaim::SSH_KEYS, keys),
         ("user_data", MachineClaim::USER_DATA, user_data),
@@ -128,6 +129,15 @@ fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
         }
     });
     typed.collect()
+}
+
+/// A text without what editors on Windows add. sshd, cloud-init and the kernel would not know its first line.
+fn as_on_linux(text: &str) -> String {
+    let text = text.trim_start_matches('\u{feff}');
+    match text.split_once('\n') {
+        Some((first, _)) if first.ends_with('\r') => text.replace("\r\n", "\n"),
+        _ => text.to_owned(),
+    }
 }
 
 /// Gives the order its params. The secure ones and the user data are encrypted.

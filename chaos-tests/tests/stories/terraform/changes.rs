@@ -7,6 +7,7 @@ use super::site::Site;
 
 const INSTANCES: &str = include_str!("../../../fixtures/terraform/instances.tf");
 const OBJECTS: &str = include_str!("../../../fixtures/terraform/objects.tf");
+const RENAMED: &str = include_str!("../../../fixtures/terraform/renamed.tf");
 const SOURCES: &str = include_str!("../../../fixtures/terraform/sources.tf");
 
 /// A part of the user data in `instances.tf`.
@@ -81,10 +82,25 @@ fn objects_are_imported_and_changes_by_others_show() -> Result<()> {
 }
 
 #[test]
+fn a_machine_with_a_reservation_gets_another_name() -> Result<()> {
+    Site::run(1, |site| {
+        site.desk.init(RENAMED)?;
+        site.desk
+            .run("tofu apply -var name=one; tofu apply -var name=other")?;
+        let reservation = site.muster("reservations get 10.77.0.50")?;
+        ensure!(reservation["machine"] == "other", "{reservation}");
+        Ok(())
+    })
+}
+
+#[test]
 fn an_instance_is_installed_again_only_if_the_plan_says_so() -> Result<()> {
     Site::run(2, |site| {
         let desk = &site.desk;
         create_instance(site, "tofu apply")?;
+        desk.run_in_vain("tofu apply -var bootenv=imgae", "imgae")?;
+        site.check_totals(1, 0)?;
+
         desk.write("terraform.tfvars", "greeting = \"another\"\n")?;
         desk.plans(&["delete+create muster_instance.web[0]"])?;
         desk.run("tofu apply")?;

@@ -108,7 +108,7 @@ fn keys(instance: &Value) -> Vec<String> {
     };
     let lines = texts.iter().filter_map(Value::text).flat_map(str::lines);
     let keys = lines
-        .map(str::trim)
+        .map(|line| line.trim_start_matches('\u{feff}').trim())
         .filter(|line| !line.is_empty() && !line.starts_with('#'));
     keys.map(str::to_owned).collect()
 }
@@ -155,7 +155,9 @@ pub fn order(planned: &Value) -> NewClaim {
             );
         }
     }
-    conditions.extend(given("where").map(|it| format!("({it})")));
+    // A configuration that was generated from an import has the mark.
+    let condition = given("where").filter(|it| it != IMPORTED);
+    conditions.extend(condition.map(|it| format!("({it})")));
     NewClaim {
         pool: text(planned, "pool").to_owned(),
         holder: text(planned, "holder").to_owned(),
@@ -263,5 +265,12 @@ mod tests {
         let order = order(&plan.state);
         assert_eq!(order.r#where.unwrap(), r#""labels.rack"="r1" and (a or b)"#);
         assert!(order.power);
+    }
+
+    #[test]
+    fn a_configuration_that_an_import_has_generated_can_be_claimed() {
+        let generated = config(json!({"where": IMPORTED, "labels": {}}));
+        let plan = planned(&Value::Null, &generated).unwrap();
+        assert_eq!(order(&plan.state).r#where, None);
     }
 }

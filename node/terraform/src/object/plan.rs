@@ -163,7 +163,7 @@ impl Objects {
     /// The plan. The attributes in `same` keep their values.
     pub fn planned(&self, prior: &Kept, config: &Value, same: &BTreeSet<String>) -> Plan {
         let memory = Memory::of(prior);
-        let fixed = self.fixed();
+        let mut fixed = self.fixed();
         let state = Value::object(&self.attributes, |it| {
             let given = config.get(&it.name);
             let was_set = memory.set.contains(&it.name) && !fixed.contains(&it.name.as_str());
@@ -177,6 +177,10 @@ impl Objects {
                 prior.state.get(&it.name).clone()
             }
         });
+        // A machine with another name is another machine, and the old one cannot go while its reservation stays.
+        if self.kind == ObjectKind::Reservation && !prior.state.get("machine").is_null() {
+            fixed.push("machine");
+        }
         Plan::new(&prior.state, state, &fixed)
     }
 
