@@ -235,12 +235,21 @@ impl Case<'_> {
         }
         let has_begun = |steps: &Range<usize>| {
             self.acts_of(machine)
-                .any(|it| steps.contains(&it.turn.step))
+                .any(|it| steps.contains(&it.turn.step) && !self.may_stand_in(it))
         };
         let cleans_up = around
             .iter()
             .any(|it| it.cleanup.contains(&step) && has_begun(&it.numbers));
         cleans_up || !self.is_cancelled(machine, u64::MAX)
+    }
+
+    /// After a cancel, a machine that has begun nothing may do a step of `always` with `one` for those that have.
+    fn may_stand_in(&self, act: &Act) -> bool {
+        let step = act.turn.step;
+        let around = self.drawn.workflow.cleaning_around(step);
+        self.is_cancelled(act.turn.machine, act.began)
+            && self.path_to(step).iter().any(|it| it.one)
+            && around.iter().any(|it| it.cleanup.contains(&step))
     }
 
     fn done_is_done(&self) -> Verdict {
