@@ -1,5 +1,5 @@
 //! A full site: its machines are discovered, switched on, installed and given a task. In each of the three phases, one
-//! more node is drained and restarted. `docs/performance.md` has the figures.
+//! more node is drained and restarted. The story prints its times.
 //!
 //! The operator has a list of serials and controllers, and no MACs. `MUSTER_SITE_MACHINES` sets the size of the long test.
 
