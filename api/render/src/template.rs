@@ -41,7 +41,7 @@ use std::time::Duration;
 
 use muster_raft::Keyring;
 use muster_storage::State;
-use muster_storage::model::{Machine, Medium};
+use muster_storage::model::{Machine, Medium, Object};
 use muster_types::Code;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -51,7 +51,7 @@ use tokio::sync::Semaphore;
 pub const OUTPUT_MAX: usize = 4 << 20;
 
 /// Longest template, in bytes.
-pub const TEMPLATE_MAX: usize = 1 << 20;
+pub const TEMPLATE_MAX: usize = Object::OCTETS_MAX;
 
 /// Size of all templates together, in bytes. To render one, all are compiled.
 pub const TEMPLATES_MAX: usize = 8 << 20;

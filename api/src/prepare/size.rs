@@ -1,19 +1,12 @@
 //! Limits the size of objects. Every node keeps all objects in memory, and they appear in lists and in the history.
 
-use muster_render::template::TEMPLATE_MAX;
 use muster_storage::State;
-use muster_storage::model::{Object, ObjectKind, cost};
+use muster_storage::model::{Object, cost};
 use muster_storage::state::{OBJECT_COST_MAX, too_costly};
 use muster_types::Problem;
 use serde_json::Value;
 
 use super::check::Found;
-
-/// Largest size of a stored object, in bytes.
-pub const OBJECT_MAX: usize = 1 << 20;
-
-/// The same for a template: the limit for its contents, and some room for its name.
-const TEMPLATE_OCTETS_MAX: usize = TEMPLATE_MAX + 1024;
 
 /// How much an object may still grow that was too large before there was a limit: enough for a label or another
 /// bootenv.
@@ -33,10 +26,7 @@ pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
 
 /// For an object above the limit: its largest field, and what to do.
 pub fn too_large(object: &Object) -> Option<(String, String)> {
-    let limit = match object.kind() {
-        ObjectKind::Template => TEMPLATE_OCTETS_MAX,
-        _ => OBJECT_MAX,
-    };
+    let limit = object.octets_allowed();
     let octets = object.octets();
     // The state refuses it too, but by then every node has read it.
     let memory = cost(object);

@@ -2,15 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use muster_model::{MacPattern, Object, ObjectKind};
+use muster_model::{MacPattern, Object};
 
 use crate::report::{Place, Report};
-
-/// The largest object that the API takes, in bytes.
-const OBJECT_MAX: usize = 1 << 20;
-
-/// The same for a template, which has some room for its name.
-const TEMPLATE_MAX: usize = OBJECT_MAX + 1024;
 
 /// More MACs than this are hard to keep equal in several subnets.
 const REPEATED_MACS_MAX: usize = 16;
@@ -18,11 +12,7 @@ const REPEATED_MACS_MAX: usize = 16;
 /// Names the objects that a cluster refuses for their size. `place` stands for the whole source.
 pub fn report_too_large(objects: &[Object], place: &Place, report: &mut Report) {
     for object in objects {
-        let limit = match object.kind() {
-            ObjectKind::Template => TEMPLATE_MAX,
-            _ => OBJECT_MAX,
-        };
-        if object.octets() > limit {
+        if object.octets() > object.octets_allowed() {
             let subject = format!(
                 "{} {}: {} bytes",
                 object.kind(),
