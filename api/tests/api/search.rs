@@ -207,6 +207,7 @@ async fn patterns_of_other_tools_work_or_are_refused() {
         ("description~50%", "db1"),
         ("description~c++", "db1"),
         ("name~n[20-30]", ""),
+        ("name~web-??.*", ""),
     ] {
         assert_eq!(api.names(condition).await, names, "{condition}");
     }
