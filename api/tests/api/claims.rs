@@ -178,6 +178,24 @@ async fn what_a_claim_brings_is_rendered_is_kept_secret_and_goes_with_it() {
 }
 
 #[tokio::test]
+async fn keys_and_user_data_are_stored_as_linux_reads_them() {
+    let api = site(1).await;
+    let contents = r#"[{{ params["user-data"] }}]"#;
+    let template = json!({"kind": "template", "name": "data", "contents": contents});
+    api.apply(&json!([template])).await.expect(200);
+    let data = KEY.split(' ').nth(1).unwrap();
+    let of_putty = format!(
+        "---- BEGIN SSH2 PUBLIC KEY ----\r\nComment: \"ana\"\r\n{data}\r\n---- END SSH2 PUBLIC KEY ----\r\n"
+    );
+    let brings =
+        json!({"ssh_keys": [of_putty], "params": {"user-data": "\u{feff}#!/bin/sh\r\ntrue"}});
+    let shown = claim(&api, "a", brings).await.expect(200).json();
+    assert_eq!(shown["ssh_keys"], json!([KEY]));
+    let rendered = api.get("/api/v1/machines/m1/render?template=data").await;
+    assert_eq!(rendered.expect(200).text.trim(), "[#!/bin/sh\ntrue]");
+}
+
+#[tokio::test]
 async fn a_wrong_claim_names_its_field_and_takes_nothing() {
     let api = site(1).await;
     for (more, field) in [

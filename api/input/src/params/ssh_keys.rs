@@ -111,6 +111,11 @@ pub fn problem(value: &Value) -> Option<KeyError> {
     }
 }
 
+/// The keys of several texts, such as those of files. If they cannot be read, they are given back for [`problem`].
+pub fn one_by_one(texts: Vec<String>) -> Vec<String> {
+    read(&texts.join("\n")).unwrap_or(texts)
+}
+
 /// Rewrites a value of the param, unless it has one clean key on each line or cannot be read.
 pub(crate) fn mend(value: &mut Node) {
     let Ok(text) = text_of(value) else { return };

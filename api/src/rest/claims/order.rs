@@ -84,9 +84,8 @@ fn command(order: &ClaimOrder) -> Command {
 /// The params, the keys and the user data as params that fit their schemas.
 fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
     let mut values = new.params.clone();
-    let keys = Value::from_iter(new.ssh_keys.iter().map(|it| as_on_linux(it)));
-    let keys = (!new.ssh_keys.is_empty()).then_some(keys);
-    let user_data = new.user_data.as_deref().map(as_on_linux).map(Value::from);
+    let keys = (!new.ssh_keys.is_empty()).then(|| Value::from(new.ssh_keys.clone()));
+    let user_data = new.user_data.clone().map(Value::from);
     for (field, name, value) in [
         ("ssh_keys", MachineClaim::SSH_KEYS, keys),
         ("user_data", MachineClaim::USER_DATA, user_data),
@@ -106,17 +105,18 @@ fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
         );
         return Err(Problem::invalid("params", why));
     }
-    if let Some(wrong) = values
-        .get(MachineClaim::SSH_KEYS)
-        .and_then(ssh_keys::problem)
-    {
-        return Err(Problem::invalid("ssh_keys", wrong.to_string()));
+    if let Some(keys) = values.get_mut(MachineClaim::SSH_KEYS) {
+        if let Some(wrong) = ssh_keys::problem(keys) {
+            return Err(Problem::invalid("ssh_keys", wrong.to_string()));
+        }
+        if let Ok(texts) = serde_json::from_value(keys.clone()) {
+            *keys = ssh_keys::one_by_one(texts).into();
+        }
     }
-    if values
-        .get(MachineClaim::USER_DATA)
-        .is_some_and(|it| !it.is_string())
-    {
-        return Err(Problem::invalid("user_data", "must be a text"));
+    match values.get_mut(MachineClaim::USER_DATA) {
+        Some(Value::String(text)) => *text = as_on_linux(text),
+        Some(_) => return Err(Problem::invalid("user_data", "must be a text")),
+        None => {}
     }
     let schemas = app.cluster.read(Declared::of).schemas();
     let typed = values.into_iter().map(|(name, value)| {
@@ -131,7 +131,7 @@ fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
     typed.collect()
 }
 
-/// A text without what editors on Windows add. sshd, cloud-init and the kernel would not know its first line.
+/// A text without what editors on Windows add. cloud-init and the kernel would not know its first line.
 fn as_on_linux(text: &str) -> String {
     let text = text.trim_start_matches('\u{feff}');
     match text.split_once('\n') {

@@ -1,5 +1,6 @@
 //! The attributes of an instance, and when a plan replaces it. Only a replacement installs a machine again.
 
+use muster_input::params::ssh_keys;
 use muster_model::HIDDEN;
 use muster_types::claims::{Claim, ClaimedMachine, NewClaim};
 use muster_types::selector::label_condition;
@@ -106,11 +107,8 @@ fn keys(instance: &Value) -> Vec<String> {
     let Value::List(texts) = instance.get("ssh_keys") else {
         return Vec::new();
     };
-    let lines = texts.iter().filter_map(Value::text).flat_map(str::lines);
-    let keys = lines
-        .map(|line| line.trim_start_matches('\u{feff}').trim())
-        .filter(|line| !line.is_empty() && !line.starts_with('#'));
-    keys.map(str::to_owned).collect()
+    let texts = texts.iter().filter_map(Value::text).map(str::to_owned);
+    ssh_keys::one_by_one(texts.collect())
 }
 
 fn is_empty(json: &Json) -> bool {
@@ -195,9 +193,12 @@ pub fn imported(claim: &Claim, machine: &ClaimedMachine) -> Value {
 mod tests {
     use super::*;
 
+    const KEY: &str =
+        "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana";
+
     fn config(more: Json) -> Value {
         let mut all = json!({"pool": "lab", "holder": "web-0", "bootenv": "image", "labels": {"rack": "r1"},
-            "ssh_keys": ["ssh-ed25519 AAAA\n"], "user_data": "#cloud-config\n", "params": {"key": "herons"}});
+            "ssh_keys": [format!("# from a file\n{KEY}\n")], "user_data": "#cloud-config\n", "params": {"key": "herons"}});
         let fields = all.as_object_mut().unwrap();
         fields.extend(more.as_object().unwrap().clone());
         Value::config(&attributes(), &all)
@@ -236,7 +237,7 @@ mod tests {
     #[test]
     fn a_plan_after_an_import_is_empty_unless_it_wants_another_system() {
         let claim = json!({"pool": "lab", "holder": "web-0", "bootenv": "image", "has_user_data": true,
-            "ssh_keys": ["ssh-ed25519 AAAA"], "params": {"key": "<secure>"}});
+            "ssh_keys": [KEY], "params": {"key": "<secure>"}});
         let claim: Claim = serde_json::from_value(claim).unwrap();
         let prior = imported(&claim, &ClaimedMachine::default());
         let more = json!({"where": "name=m1", "timeouts": {"create": "5m"}});
@@ -248,7 +249,7 @@ mod tests {
     #[test]
     fn a_param_that_the_cluster_has_typed_replaces_nothing() {
         let claim = json!({"pool": "lab", "holder": "web-0", "bootenv": "image", "has_user_data": true,
-            "ssh_keys": ["ssh-ed25519 AAAA"], "params": {"minutes": 5}});
+            "ssh_keys": [KEY], "params": {"minutes": 5}});
         let claim: Claim = serde_json::from_value(claim).unwrap();
         let prior = imported(&claim, &ClaimedMachine::default());
         let replaced_by = |minutes: &str| {
