@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
+use crate::process::said;
 use crate::process::workstation::{Site, Workstation};
 use crate::site_files::{logged_in, machines};
 
@@ -44,6 +45,7 @@ fn machines_are_claimed_released_and_withdrawn() {
         "1 held",
     );
     user.check("machines claims --holder db", 0, "admin");
+    user.check("machines claims --pool cj", 3, "`cj` does not exist");
     user.check("machines pools -o json", 0, "\"held\": 2");
     user.check("machines withdraw m9", 4, "is held by `db`");
     user.check("machines withdraw m11", 0, "withdrawn");
@@ -56,6 +58,22 @@ fn machines_are_claimed_released_and_withdrawn() {
         0,
         "m9",
     );
+}
+
+#[test]
+fn metrics_count_the_machines_of_pools_and_claims() {
+    let (user, site) = offered();
+    user.done("machines claim --pool ci --holder db --count 2");
+    let mut scrape = user.program("curl");
+    scrape.args(["-sSf", "http://node/metrics", "--unix-socket"]);
+    let metrics = said(&scrape.arg(site.dir.join("muster.sock")).output().unwrap());
+    for line in [
+        r#"muster_pool_machines{pool="ci",phase="free"} 1"#,
+        r#"muster_pool_machines{pool="ci",phase="held"} 2"#,
+        r#"muster_claim_machines{pool="ci",holder="db",user="admin"} 2"#,
+    ] {
+        assert!(metrics.lines().any(|it| it == line), "{line}: {metrics}");
+    }
 }
 
 #[test]

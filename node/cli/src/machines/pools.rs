@@ -119,8 +119,15 @@ pub async fn withdraw(context: &Context, options: WithdrawOptions) -> Result<(),
 
 pub async fn claims(context: &Context, options: ClaimsOptions) -> Result<(), Error> {
     let ClaimsOptions { pool, holder } = options;
-    let call = Call::to(&LIST_POOLED, &[]).with(&ClaimsQuery { holder, pool });
+    let query = ClaimsQuery { holder, pool };
+    let call = Call::to(&LIST_POOLED, &[]).with(&query);
     let answer = context.client.json(call.newer()).await?;
+    let is_empty = answer["items"].as_array().is_some_and(Vec::is_empty);
+    if let Some(pool) = query.pool.filter(|_| is_empty) {
+        // This fails if its name is misspelled.
+        let call = Call::to(&GET_OBJECT, &["pools", &pool]);
+        context.client.json(call).await?;
+    }
     print(context, answer, Mode::default())
 }
 
