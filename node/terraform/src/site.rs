@@ -82,6 +82,8 @@ impl From<Error> for Failure {
             Error::Problem { status: 401, .. } => format!(
                 "{error}; give the provider a `token`, set MUSTER_TOKEN, or run `muster login URL`"
             ),
+            // The advice is written for the command line.
+            Error::Unreachable { .. } => error.to_string().replace("--endpoint", "`endpoints`"),
             _ => error.to_string(),
         };
         Self { text, may_pass }
