@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use muster_input::options::{self, Written};
 use muster_storage::State;
-use muster_storage::model::{LeaseState, Object, Subnet};
+use muster_storage::model::{Class, LeaseState, Object, Subnet};
 use muster_storage::state::addresses_in;
 
 /// The option for routers.
@@ -76,6 +76,15 @@ pub(super) fn clashes(state: &State, object: &Object) -> Vec<String> {
         _ => {}
     }
     warnings
+}
+
+/// Warnings about conditions that name a class which does not exist.
+pub(super) fn unknown_classes(state: &State, object: &Object) -> Vec<String> {
+    match object {
+        Object::Subnet(subnet) => Class::missing_in(&subnet.classes, &state.site_dhcp().classes),
+        Object::Settings(settings) => Class::missing_in(&settings.dhcp.classes, &[]),
+        _ => Vec::new(),
+    }
 }
 
 fn is_host_name_option(key: &str) -> bool {

@@ -1,6 +1,6 @@
 //! Warnings about objects that are accepted, but probably not what somebody meant.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use muster_input::outdated_advice;
@@ -50,7 +50,7 @@ const RULES: &[Rule] = &[
 ];
 
 /// As [`RULES`], but their warnings tell of other objects or of leases.
-const SITE_RULES: &[Rule] = &[dhcp::clashes, has_unfit_media];
+const SITE_RULES: &[Rule] = &[dhcp::clashes, dhcp::unknown_classes, has_unfit_media];
 
 /// Similar names for names that do not exist. Cached, because many objects may use the same wrong name.
 type Meant = BTreeMap<(ObjectKind, String), Option<String>>;
@@ -196,6 +196,8 @@ fn names_nothing(
 ) -> Vec<String> {
     let missing = state.missing(object.references());
     let missing = missing.filter(|it| rights.sees(&Target::named(it.kind, &*it.key)));
+    let mut told = BTreeSet::new();
+    let missing = missing.filter(|it| told.insert((it.kind, it.key.to_string())));
     let texts = missing.map(|named| {
         let name = (named.kind, named.key.to_string());
         let near = meant

@@ -147,6 +147,23 @@ async fn a_router_outside_its_subnet_is_written_with_a_warning() {
 }
 
 #[tokio::test]
+async fn a_missing_class_or_task_gets_one_warning() {
+    let api = Api::new().await;
+    let site = json!([
+        {"kind": "subnet", "name": "lab", "cidr": "10.77.0.0/24",
+            "classes": [{"name": "doors", "match": {"classes": ["cameras"]}}]},
+        {"kind": "workflow", "name": "w", "steps": [{"task": "drain"}], "always": [{"task": "drain"}]},
+    ]);
+    assert_eq!(
+        warnings(&api.apply(&site).await.expect(200).json()),
+        [
+            "subnet `lab`: class `cameras` does not exist",
+            "workflow `w`: task `drain` does not exist"
+        ]
+    );
+}
+
+#[tokio::test]
 async fn the_newer_of_two_names_that_differ_in_letter_case_gets_a_warning() {
     let api = Api::new().await;
     for (kind, name, older) in [

@@ -325,7 +325,11 @@ fn faulty(cluster: &Cluster) -> (Vec<Unavailable>, Vec<Unavailable>) {
             };
             let problems = state.problems(object);
             let warnings = prepare::warnings(state, [object]).into_iter();
-            let told = |text: &String| problems.iter().any(|problem| text.starts_with(problem));
+            // A warning may add advice to a problem, and a problem may add a place to a warning.
+            let told = |text: &String| {
+                let is_same = |it: &String| text.starts_with(it) || it.ends_with(text);
+                problems.iter().any(is_same)
+            };
             let others = warnings.map(|it| it.text).filter(|text| !told(text));
             let others: Vec<String> = others.collect();
             if !others.is_empty() && doubtful.len() < TOLD_MAX {

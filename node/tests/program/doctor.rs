@@ -123,6 +123,24 @@ fn a_node_that_runs_tells_of_itself_and_of_what_is_not_available() {
     assert_eq!(node.stop(), 0);
 }
 
+#[test]
+fn what_an_object_lacks_is_told_once() {
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = scratch.path().join("n1");
+    let _node = started(serve(&dir).arg("--found"), &dir);
+    let file = scratch.path().join("objects.yaml");
+    let objects = "kind: profile\nname: p\nloaders: {bios: not/there}\n---\n\
+         kind: workflow\nname: w\nsteps: [{task: drain}]\nalways: [{task: drain}]\n";
+    std::fs::write(&file, objects).unwrap();
+    done(&dir, &["apply", "-f", file.to_str().unwrap()]);
+    let (_, findings) = diagnosed(&dir, &[]);
+    let objects = of(&findings, "objects").into_iter();
+    let told = String::from_iter(objects.filter_map(|it| it["finding"].as_str()));
+    for missing in ["`not/there`", "`drain`"] {
+        assert_eq!(told.matches(missing).count(), 1, "{told}");
+    }
+}
+
 /// All that is in an archive, by path.
 fn unpacked(file: &Path) -> Vec<(String, String)> {
     let mut archive = tar::Archive::new(GzDecoder::new(File::open(file).unwrap()));

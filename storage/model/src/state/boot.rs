@@ -1,5 +1,7 @@
 //! Decides what a machine boots. DHCP, TFTP and HTTP all use this answer.
 
+use std::collections::BTreeSet;
+
 use super::table::State;
 use super::{DISCOVERY, no_medium};
 use crate::{
@@ -189,7 +191,11 @@ impl State {
 
     /// Why an object does not work now.
     pub fn problems(&self, object: &Object) -> Vec<String> {
-        object.problems(self)
+        let mut problems = object.problems(self);
+        // Several steps or classes may name the same thing.
+        let mut told = BTreeSet::new();
+        problems.retain(|problem| told.insert(problem.clone()));
+        problems
     }
 
     /// What is wrong with the objects that another one names: they do not exist, or cannot be booted.

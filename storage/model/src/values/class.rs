@@ -110,7 +110,7 @@ impl Class {
     }
 
     /// The classes that a list names, and that neither it nor the site has. No client is in them.
-    pub(crate) fn missing_in(classes: &[Self], of_site: &[Self]) -> Vec<String> {
+    pub fn missing_in(classes: &[Self], of_site: &[Self]) -> Vec<String> {
         let all = BTreeSet::from_iter(classes.iter().chain(of_site).map(|it| &it.name));
         let named = classes.iter().flat_map(|it| it.condition.named_classes());
         named
