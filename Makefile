@@ -134,8 +134,9 @@ suite: rocksdb
 	@$(suites) one $(NAME)
 
 # The suites that are due, on the last commit and in the background. `make suites ALL=1` runs all, also the long ones.
+# TESTS has parts of the names of the tests to run now: `make suites ALL=1 TESTS='rolling::long site::long'`.
 suites: setup
-	@$(suites) start $(if $(ALL),--all)
+	@$(suites) start $(if $(ALL),--all) --only $(TESTS)
 
 suites-status:
 	@$(suites) status

@@ -44,7 +44,7 @@ def name_left_out(layout: Plan, known: Verdicts, left_out: set[str]) -> None:
         print(f"  {suite.name:11}{count:4} tests  {', '.join(notes)}".rstrip())
 
 
-def run_together(runs: list[SuiteRun]) -> bool:
+def run_together(runs: list[SuiteRun], parts: list[str]) -> bool:
     """Runs the tests of suites that have not passed. They run side by side, because some wait while others compute."""
     if not runs:
         return True
@@ -64,7 +64,7 @@ def run_together(runs: list[SuiteRun]) -> bool:
     tests = nextest.Tests()
     for run in runs:
         run.begin(runner.items_of(run.suite, tests))
-    runner.run({test for run in runs for test in run.left()}, tests, tell)
+    runner.run({test for run in runs for test in run.chosen(parts)}, tests, tell)
     return not any(run.failed() for run in runs)
 
 
@@ -74,26 +74,30 @@ def one(layout: Plan, known: Verdicts, name: str) -> bool:
     is_committed = not any(map(layout.is_code, history.changed_since("HEAD") or []))
     if not is_committed:
         print("suites: there are changes that are not committed, so the verdicts are not kept", flush=True)
-    return run_together([SuiteRun(suite, known if is_committed else None, passed=[])])
+    return run_together([SuiteRun(suite, known if is_committed else None, passed=[])], parts=[])
 
 
-def due(layout: Plan, known: Verdicts, everything: bool) -> bool:
+def due(layout: Plan, known: Verdicts, everything: bool, parts: list[str]) -> bool:
     judge = Judge(layout, strict=everything)
     runs = [SuiteRun(suite, known, judge.passed(suite, known)) for suite in layout.suites]
-    results = [run_together([run for run in runs if not run.suite.long and judge.is_due(run.suite, known)])]
+    short = [run for run in runs if not run.suite.long and judge.is_due(run.suite, known)]
+    results = [run_together(short, parts)]
     if everything:
         # A long suite that has passed may have got new tests, and runs only those.
-        results += [run_together([run]) for run in runs if run.suite.long]
-    print("suites: all have passed" if all(results) else "suites: some have FAILED", flush=True)
+        results += [run_together([run], parts) for run in runs if run.suite.long]
+    if parts and not any(run.has_run for run in runs):
+        raise Problem(f"no test that is due has {' or '.join(parts)} in its name")
+    which = "all that were chosen" if parts else "all"
+    print(f"suites: {which} have passed" if all(results) else "suites: some have FAILED", flush=True)
     return all(results)
 
 
-def start(layout: Plan, known: Verdicts, everything: bool) -> bool:
+def start(layout: Plan, known: Verdicts, everything: bool, parts: list[str]) -> bool:
     judge = Judge(layout)
     if not everything and not any(judge.is_due(suite, known) for suite in layout.suites if not suite.long):
         print("suites: no short suite is due")
         return True
-    background.start(layout, ["--all"] * everything)
+    background.start(layout, ["--all"] * everything + ["--only", *parts])
     print(f"suites: running on {history.head()}; see `make suites-status`, and {background.LOG}")
     return True
 
@@ -126,14 +130,15 @@ def main() -> bool:
     parser.add_argument("action", choices=["gate", "one", "due", "start", "stop", "status", "require-passed"])
     parser.add_argument("name", nargs="?", default="", help="a part of the gate, or a suite")
     parser.add_argument("--all", action="store_true")
+    parser.add_argument("--only", nargs="*", default=[], help="parts of the names of the tests to run")
     arguments = parser.parse_args()
     layout = plan.read()
     known = Verdicts(arguments.verdicts)
     actions: dict[str, Callable[[], bool]] = {
         "gate": lambda: gate(layout, known, arguments.name),
         "one": lambda: one(layout, known, arguments.name),
-        "due": lambda: due(layout, known, arguments.all),
-        "start": lambda: start(layout, known, arguments.all),
+        "due": lambda: due(layout, known, arguments.all, arguments.only),
+        "start": lambda: start(layout, known, arguments.all, arguments.only),
         "stop": stop,
         "status": lambda: status(layout, known),
         "require-passed": lambda: require_passed(layout, known),

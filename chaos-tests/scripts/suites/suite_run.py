@@ -14,6 +14,7 @@ class SuiteRun:
         self.commit = history.head()
         self.results = {verdict.test: verdict for verdict in passed}
         self.tests: set[str] = set()
+        self.has_run = False
 
     def begin(self, tests: set[str]) -> None:
         self.tests = tests
@@ -23,10 +24,15 @@ class SuiteRun:
     def left(self) -> set[str]:
         return self.tests - self.results.keys()
 
+    def chosen(self, parts: list[str]) -> set[str]:
+        """Those that are left and have one of these parts in their name. Without parts, all that are left."""
+        return {test for test in self.left() if not parts or any(part in test for part in parts)}
+
     def failed(self) -> list[str]:
         return [test for test, verdict in self.results.items() if not verdict.passed]
 
     def record(self, test: str, has_passed: bool, seconds: float) -> None:
+        self.has_run = True
         self.results[test] = Verdict(self.suite.name, has_passed, self.commit, round(seconds), test)
         if self.known:
             self.known.add(self.suite, self.results[test])

@@ -98,6 +98,18 @@ class Suites(unittest.TestCase):
         again.record("c", True, 3)
         self.assertEqual(self.known.of(suite), [Verdict("cluster", True, history.head(), 6, WHOLE)])
 
+    def test_a_suite_passes_when_all_its_parts_have(self) -> None:
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.commit({"Cargo.toml": 'version = "1.1.0"'})
+        suite = self.plan.suite("long")
+        for parts, chosen, is_due in [(["up", "si"], {"upgrade", "site"}, True), ([], {"boot"}, False)]:
+            run = SuiteRun(suite, self.known, Judge(self.plan).passed(suite, self.known))
+            run.begin({"boot", "site", "upgrade"})
+            self.assertEqual(run.chosen(parts), chosen)
+            for test in chosen:
+                run.record(test, True, 1)
+            self.assertEqual("long" in self.due(), is_due)
+
     def test_the_gate_has_the_cheap_tests_and_the_stories_that_it_names(self) -> None:
         tests = [*TESTS, "program long::a", "stories cluster::restart::long::a"]
         chosen = [test for test in tests if self.plan.is_in_gate(test, "test")]
