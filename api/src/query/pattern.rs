@@ -82,8 +82,8 @@ pub fn of_value(text: &str) -> Result<Option<Regex>, String> {
 
 /// What somebody may have meant by a text that looks like a pattern of another tool, and how to write that.
 pub fn second_reading(text: &str, is_pattern: bool) -> Option<(Regex, String)> {
-    // Beside a `?`, `.*` is the end of a shell's pattern, as in `web-??.*`.
-    let has_any_text = text.contains(".*") && !text.contains('?');
+    // Beside `??`, `.*` is the end of a shell's pattern, as in `web-??.*`.
+    let has_any_text = text.contains(".*") && !text.contains("??");
     let expression = if has_any_text && !text.starts_with('^') && !text.ends_with('$') {
         format!("^{text}")
     } else if text.contains("[0-9]") || text.contains("[a-z]") {
