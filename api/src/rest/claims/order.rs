@@ -109,7 +109,9 @@ fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
         if let Some(wrong) = ssh_keys::problem(keys) {
             return Err(Problem::invalid("ssh_keys", wrong.to_string()));
         }
-        if let Ok(texts) = serde_json::from_value(keys.clone()) {
+        if let Value::String(text) = keys {
+            *text = ssh_keys::one_by_one(vec![text.clone()]).join("\n");
+        } else if let Ok(texts) = serde_json::from_value(keys.clone()) {
             *keys = ssh_keys::one_by_one(texts).into();
         }
     }
