@@ -1,7 +1,7 @@
 //! `muster machines offer`, `withdraw`, `claims` and `pools`.
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::{Call, Error as ClientError};
 use muster_model::MachinePool;
 use muster_types::claims::{
     ClaimsQuery, LIST_POOL_USAGE, LIST_POOLED, OFFER_MACHINES, Offer, WITHDRAW_MACHINES, Withdrawal,
@@ -124,9 +124,13 @@ pub async fn claims(context: &Context, options: ClaimsOptions) -> Result<(), Err
     let answer = context.client.json(call.newer()).await?;
     let is_empty = answer["items"].as_array().is_some_and(Vec::is_empty);
     if let Some(pool) = query.pool.filter(|_| is_empty) {
-        // This fails if its name is misspelled.
+        // Its name may be misspelled. A user who may not read pools is not told.
         let call = Call::to(&GET_OBJECT, &["pools", &pool]);
-        context.client.json(call).await?;
+        if let Err(missing @ ClientError::Problem { status: 404, .. }) =
+            context.client.json(call).await
+        {
+            return Err(missing.into());
+        }
     }
     print(context, answer, Mode::default())
 }
