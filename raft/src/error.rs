@@ -39,6 +39,9 @@ pub enum Error {
     #[error("{} has a log, but node.json is missing. Without this file the node must not vote: restore the file, \
              or empty the directory and join again", .0.display())]
     IdentityMissing(PathBuf),
+    /// A file of the node's identity belongs to another user, as after a restore by root.
+    #[error("this user may not read {}; give the data directory to the user that runs the node, with `chown -R`", .0.display())]
+    NotOwner(PathBuf),
     /// A file of the node's identity is damaged.
     #[error("{file}: {problem}; restore it from a copy, or empty the directory and join again")]
     BadIdentity {

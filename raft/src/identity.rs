@@ -189,6 +189,9 @@ impl Files {
         match fs::read(self.dir.join(name)) {
             Ok(bytes) => Ok(Some(bytes)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                Err(Error::NotOwner(self.dir.join(name)))
+            }
             Err(error) => Err(self.bad(name, error)),
         }
     }

@@ -135,3 +135,26 @@ fn the_console_is_served_without_credentials_and_beside_the_api() {
         assert_eq!(get(path, &[]).split(' ').nth(1), Some(status), "{path}");
     }
 }
+
+#[test]
+fn a_node_that_may_not_read_its_files_does_not_advise_to_delete_them() {
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = scratch.path().join("n1");
+    assert_eq!(started(serve(&dir).arg("--found"), &dir).stop(), 0);
+    let identity = dir.join("node.json");
+    std::fs::set_permissions(identity, std::fs::Permissions::from_mode(0o000)).unwrap();
+    let node = serve(&dir);
+    let refused = Command::new("setpriv")
+        .args([
+            "--inh-caps=-all",
+            "--bounding-set=-dac_override,-dac_read_search",
+        ])
+        .arg(node.get_program())
+        .args(node.get_args())
+        .output();
+    let advice = crate::process::said(&refused.unwrap());
+    assert!(
+        advice.contains("chown") && !advice.contains("empty"),
+        "{advice}"
+    );
+}
