@@ -63,7 +63,8 @@ fn machines_are_claimed_released_and_withdrawn() {
 #[test]
 fn metrics_count_the_machines_of_pools_and_claims() {
     let (user, site) = offered();
-    user.done("machines claim --pool ci --holder db --count 2");
+    let claim = "machines claim --pool ci --holder db --count 2 --power";
+    user.check(claim, 0, "m10 has got no power order");
     let mut scrape = user.program("curl");
     scrape.args(["-sSf", "http://node/metrics", "--unix-socket"]);
     let metrics = said(&scrape.arg(site.dir.join("muster.sock")).output().unwrap());

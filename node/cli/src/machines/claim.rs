@@ -88,13 +88,13 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
     );
     if mode.dry_run || !options.wait {
         let answer = context.client.json(mode.of(order)).await?;
-        warn(&answer)?;
+        warn(&answer, options.power && !mode.dry_run)?;
         print(context, &answer)?;
         mode.remind();
         return Ok(());
     }
     let ready = async {
-        warn(&claim_when_free(context, &order).await?)?;
+        warn(&claim_when_free(context, &order).await?, options.power)?;
         until_ready(context, &new).await
     };
     let answer = options.timeout.limit(ready, GO_ON).await?;
@@ -208,9 +208,17 @@ fn verdict(claim: &Claim) -> Result<(), Error> {
     )))
 }
 
-fn warn(answer: &Value) -> Result<(), Error> {
-    for warning in read::<Claim>(answer)?.warnings {
+fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), Error> {
+    let claim: Claim = read(answer)?;
+    for warning in claim.warnings {
         eprintln!("muster: warning: {warning}");
+    }
+    let unswitched = claim.machines.iter().filter(|it| it.power.is_none());
+    for machine in unswitched.filter(|_| has_ordered_power) {
+        let name = &machine.name;
+        eprintln!(
+            "muster: warning: {name} has got no power order; if it has no controller, switch it on yourself"
+        );
     }
     Ok(())
 }
