@@ -216,7 +216,7 @@ impl Drain {
             match tokio::time::timeout(ASKING, call).await {
                 Ok(Ok(reply)) if reply.get_ref().draining => Err(Error::Refused(format!(
                     "node `{name}` is draining, and two nodes must not drain at the same time; wait until it has \
-                     been restarted"
+                     been restarted, or run `muster cluster drain {name} --end`"
                 ))),
                 Ok(Ok(_)) => Ok(()),
                 // Of a version that cannot say so.

@@ -17,7 +17,10 @@ pub enum Error {
     #[error("{0}")]
     Failed(String),
     /// The cluster answers, but has no quorum.
-    #[error("the cluster has no quorum and accepts no writes; start the nodes that are not live")]
+    #[error(
+        "the cluster has no quorum and accepts no writes; start the nodes that are not live. If all are live, ask \
+         another node: this one may have been removed"
+    )]
     NoQuorum,
     /// The result of `diff` if something differs, and of `users can` for no. It prints nothing.
     #[error("the cluster differs from the file")]

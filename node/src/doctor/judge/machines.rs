@@ -21,11 +21,13 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         )
     });
     let problems = facts.problems.iter().map(|(cause, (names, first))| {
-        let finding = format!(
-            "the controllers of {} machines cannot be used; for `{}`: {first}",
-            names.len(),
-            names.first().map_or("", |it| it)
-        );
+        let name = names.first().map_or("", |it| it);
+        let finding = match names.len() {
+            1 => format!("the controller of `{name}` cannot be used: {first}"),
+            count => {
+                format!("the controllers of {count} machines cannot be used; for `{name}`: {first}")
+            }
+        };
         warning(
             "power",
             finding,
