@@ -116,7 +116,7 @@ enum Escape {
     #[default]
     None,
     Started,
-    Parameters,
+    Parameters(String),
 }
 
 impl Machine {
@@ -329,24 +329,31 @@ impl Drop for Machine {
 impl Console {
     fn take(&mut self, bytes: &[u8], at: Duration) {
         for byte in bytes {
-            match (&self.escape, byte) {
+            match (&mut self.escape, byte) {
                 (Escape::None, 0x1b) => self.escape = Escape::Started,
                 (Escape::None, b'\n' | b'\t' | b' '..=b'~') => self.text.push(char::from(*byte)),
                 (Escape::None, _) => {}
-                (Escape::Started, b'[') => self.escape = Escape::Parameters,
+                (Escape::Started, b'[') => self.escape = Escape::Parameters(String::new()),
                 (Escape::Started, _) => self.escape = Escape::None,
-                // A cursor move counts as a new line.
-                (Escape::Parameters, b'H') => {
+                (Escape::Parameters(place), b'H') => {
+                    let column = place.split_once(';').and_then(|(_, it)| it.parse().ok());
                     self.escape = Escape::None;
-                    if !self.text.ends_with('\n') {
-                        self.text.push('\n');
-                    }
+                    self.move_cursor(column.unwrap_or(1));
                 }
-                (Escape::Parameters, b'@'..=b'~') => self.escape = Escape::None,
-                (Escape::Parameters, _) => {}
+                (Escape::Parameters(_), b'@'..=b'~') => self.escape = Escape::None,
+                (Escape::Parameters(so_far), _) => so_far.push(char::from(*byte)),
             }
         }
         self.marks.push((self.text.len(), at));
+    }
+
+    /// A move counts as a new line, unless the line goes on there. SeaBIOS may place the cursor inside a word.
+    fn move_cursor(&mut self, column: usize) {
+        let line = self.text.rsplit('\n').next().unwrap_or_default();
+        let goes_on = !line.is_empty() && column == line.len() + 1;
+        if !goes_on && !self.text.ends_with('\n') {
+            self.text.push('\n');
+        }
     }
 }
 
@@ -409,5 +416,12 @@ mod tests {
             console.marks.last(),
             Some(&(console.text.len(), Duration::from_secs(2)))
         );
+    }
+
+    #[test]
+    fn a_cursor_move_to_the_end_of_a_line_does_not_break_it() {
+        let mut console = Console::default();
+        console.take(b"m\x1b[25;02Huster\x1b[25;01Hnext", Duration::ZERO);
+        assert_eq!(console.text, "muster\nnext");
     }
 }
