@@ -48,6 +48,10 @@ const BOOTS_MAX: usize = 32;
 /// would be slower than the nodes allow.
 const UNKNOWN_MAX: usize = 400;
 
+/// How many servers make a TLS handshake with one node at a time. Real ones have a processor each. If thousands of these
+/// began together, as after the restart of a node, each would be slower than a node allows, and begin again.
+const HANDSHAKES_MAX: usize = 32;
+
 /// The open files that are needed beside one for each agent: for polls, boots and installers.
 const SPARE_FILES: usize = 3000;
 
@@ -92,6 +96,8 @@ pub struct Floor {
     pub content: Content,
     /// Where agents reach the nodes.
     pub nodes: Vec<Target>,
+    /// The places for handshakes with each of them.
+    pub handshakes: Vec<Semaphore>,
     /// An unknown server needs a place here to be switched on.
     pub unknown: Semaphore,
     records: Vec<Mutex<Record>>,
@@ -129,6 +135,7 @@ impl Floor {
                 kernel: b"kernel".repeat(1000),
                 initrd: b"initrd".repeat(1000),
             },
+            handshakes: Vec::from_iter(addresses.iter().map(|_| Semaphore::new(HANDSHAKES_MAX))),
             nodes: addresses.into_iter().map(target).collect::<Result<_>>()?,
             unknown: Semaphore::new(UNKNOWN_MAX),
             records: Vec::from_iter((0..count).map(|_| Mutex::default())),

@@ -239,13 +239,15 @@ impl Server {
         from: Ipv4Addr,
         request: &str,
     ) -> Result<(Value, TcpStream)> {
-        let nodes = &self.floor.nodes;
+        let index = (self.number + turn) % self.floor.nodes.len();
         let node = Target {
             from,
             tls: Arc::clone(&self.tls),
-            ..nodes[(self.number + turn) % nodes.len()].clone()
+            ..self.floor.nodes[index].clone()
         };
+        let place = self.floor.handshakes[index].acquire().await?;
         let mut stream = timeout(ANSWER, node.connect()).await??;
+        drop(place);
         let (status, body) = exchange(&mut stream, request).await?;
         ensure!(status == 200, "{} answers {status}: {body}", node.address);
         Ok((serde_json::from_str(&body)?, stream.into_inner().0))
