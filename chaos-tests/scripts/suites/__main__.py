@@ -79,17 +79,28 @@ def one(layout: Plan, known: Verdicts, name: str) -> bool:
 
 def due(layout: Plan, known: Verdicts, everything: bool, parts: list[str]) -> bool:
     judge = Judge(layout, strict=everything)
-    runs = [SuiteRun(suite, known, judge.passed(suite, known)) for suite in layout.suites]
-    short = [run for run in runs if not run.suite.long and judge.is_due(run.suite, known)]
-    results = [run_together(short, parts)]
-    if everything:
-        # A long suite that has passed may have got new tests, and runs only those.
-        results += [run_together([run], parts) for run in runs if run.suite.long]
-    if parts and not any(run.has_run for run in runs):
-        raise Problem(f"no test that is due has {' or '.join(parts)} in its name")
+    # A long suite that has passed may have got new tests, and runs only those.
+    suites = [suite for suite in layout.suites if (everything if suite.long else judge.is_due(suite, known))]
+    runs = [SuiteRun(suite, known, judge.passed(suite, known)) for suite in suites]
+    if parts:
+        runs = with_chosen_tests(runs, parts)
+    results = [run_together([run for run in runs if not run.suite.long], parts)]
+    results += [run_together([run], parts) for run in runs if run.suite.long]
     which = "all that were chosen" if parts else "all"
     print(f"suites: {which} have passed" if all(results) else "suites: some have FAILED", flush=True)
     return all(results)
+
+
+def with_chosen_tests(runs: list[SuiteRun], parts: list[str]) -> list[SuiteRun]:
+    """The other suites need not be prepared."""
+    runner.make("compile-tests")
+    tests = nextest.Tests()
+    for run in runs:
+        run.begin(runner.items_of(run.suite, tests))
+    runs = [run for run in runs if run.chosen(parts)]
+    if not runs:
+        raise Problem(f"no test that is due has {' or '.join(parts)} in its name")
+    return runs
 
 
 def start(layout: Plan, known: Verdicts, everything: bool, parts: list[str]) -> bool:

@@ -14,7 +14,6 @@ class SuiteRun:
         self.commit = history.head()
         self.results = {verdict.test: verdict for verdict in passed}
         self.tests: set[str] = set()
-        self.has_run = False
 
     def begin(self, tests: set[str]) -> None:
         self.tests = tests
@@ -32,7 +31,6 @@ class SuiteRun:
         return [test for test, verdict in self.results.items() if not verdict.passed]
 
     def record(self, test: str, has_passed: bool, seconds: float) -> None:
-        self.has_run = True
         self.results[test] = Verdict(self.suite.name, has_passed, self.commit, round(seconds), test)
         if self.known:
             self.known.add(self.suite, self.results[test])
