@@ -20,6 +20,12 @@ stage_sources() {
     muster_report "" "The base system is on the disk" || true
 }
 
+# Secure Boot starts only the signed GRUB. The installer takes it as a recommended package, and a hook may turn those off.
+stage_signed_loader() {
+    [ -d /sys/firmware/efi ] || return 0
+    apt-install --no-recommends "grub-efi-$(udpkg --print-architecture)-signed"
+}
+
 # write PATH TEXT: adds to a file of the new system.
 write() {
     mkdir -p "/target${1%/*}" && printf '%s\n' "$2" >>"/target$1" || fail "Cannot write $1."

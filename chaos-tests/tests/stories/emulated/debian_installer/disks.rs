@@ -104,7 +104,12 @@ fn finish(site: &Site, machine: &mut Machine) -> Result<()> {
     site.wait_report(machine, "The base system is on the disk", 3 * STEP)?;
     site.cluster.node(site.cluster.leader()?).kill()?;
     site.wait_report(machine, "Debian is installed", 3 * STEP)?;
-    machine.wait_for("boots its local disk", STEP)?;
+    let sent_to_disk = match site.firmware {
+        // It is offered a file that does not exist, so no loader runs that could say why.
+        Firmware::SecureBoot => "signed/none.efi",
+        _ => "boots its local disk",
+    };
+    machine.wait_for(sent_to_disk, STEP)?;
     machine.wait_for("web1 login:", STEP)?;
     ensure!(site.phase()? == "installed", "the install has not ended");
     Ok(())

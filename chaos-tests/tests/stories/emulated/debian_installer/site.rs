@@ -35,7 +35,7 @@ pub(super) struct Site {
     admin: Host,
     key: String,
     system: &'static str,
-    firmware: Firmware,
+    pub(super) firmware: Firmware,
 }
 
 impl Site {
