@@ -80,23 +80,29 @@ fn install(
             DISKS.iter().try_for_each(|disk| is_untouched(site, disk))
         }
         End::Partitioned => {
-            site.wait_report(&mut machine, "erases /dev/vdb", STEP)?;
-            site.wait_screen(&mut machine, "Installing the base system")?;
-            println!(
-                "{name} is partitioned {} s after power-on",
-                machine.age().as_secs()
-            );
+            partition(site, &mut machine, name)?;
             drop(machine);
             site.cluster.cli(&["machines", "cancel", "web1"])?.ok()?;
             is_untouched(site, "data")
         }
         End::Reached(target) => {
+            partition(site, &mut machine, name)?;
             finish(site, &mut machine)?;
             println!("{}", site.ssh(target, &fixture(&format!("{name}.sh"))?)?);
             is_untouched(site, "data")?;
             site.record(Degree::Installed)
         }
     }
+}
+
+fn partition(site: &Site, machine: &mut Machine, name: &str) -> Result<()> {
+    site.wait_report(machine, "erases /dev/vdb", STEP)?;
+    site.wait_screen(machine, "Installing the base system")?;
+    println!(
+        "{name} is partitioned {} s after power-on",
+        machine.age().as_secs()
+    );
+    Ok(())
 }
 
 /// The machine reports while a node is dead, restarts, asks the network again and boots its disk.
