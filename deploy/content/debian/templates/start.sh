@@ -46,7 +46,7 @@ stage_start() {
     plan disks /lib/partman/init.d/00muster
     plan other_disks /lib/partman/init.d/51muster
     plan sources /usr/lib/post-base-installer.d/90muster
-    plan signed_loader /usr/lib/pre-pkgsel.d/90muster
+    plan efi_packages /usr/lib/pre-pkgsel.d/90muster
     plan system /usr/lib/finish-install.d/08muster
     plan done /usr/lib/finish-install.d/96muster
     mirror=mirror/$(debconf-get mirror/protocol)

@@ -20,10 +20,18 @@ stage_sources() {
     muster_report "" "The base system is on the disk" || true
 }
 
-# Secure Boot starts only the signed GRUB. The installer takes it as a recommended package, and a hook may turn those off.
-stage_signed_loader() {
-    [ -d /sys/firmware/efi ] || return 0
-    apt-install --no-recommends "grub-efi-$(udpkg --print-architecture)-signed"
+# Secure Boot starts only the signed GRUB, and efibootmgr sets the boot order. The installer takes both as recommended
+# packages, and a hook may turn those off.
+stage_efi_packages() {
+    # If told to ignore UEFI, the installer purges the signed GRUB. That fails, because the package is protected.
+    [ -d /sys/firmware/efi ] && [ ! -e /var/lib/partman/ignore_uefi ] || return 0
+    wanted="grub-efi-$(udpkg --print-architecture)-signed efibootmgr"
+    apt-install --no-recommends $wanted && return 0
+    {%- if params["secure-boot"] %}
+    fail "Param secure-boot needs these packages, and the installer cannot get them from the mirror: $wanted."
+    {%- else %}
+    echo "It cannot start under Secure Boot, because the installer did not get these packages: $wanted." >>$files/notes
+    {%- endif %}
 }
 
 # write PATH TEXT: adds to a file of the new system.
