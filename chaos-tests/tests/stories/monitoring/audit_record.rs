@@ -271,19 +271,22 @@ fn a_record_of_thousands_of_entries_is_sealed_and_verified() -> Result<()> {
     memory_growth(1, 12).map(drop)
 }
 
+/// Memory rises and falls by 60 MB within about 1,500 rounds, as the store fills and flushes its buffers. So its size is
+/// the median of twice as many rounds.
+const ROUNDS_MEASURED: u32 = 3000;
+
 /// Writes 200 entries in each round. Returns the megabytes by which memory grew after the warm-up.
 fn memory_growth(warm_up: u32, rounds: u32) -> Result<f64> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let node = cluster.node(0);
         let megabytes = || anyhow::Ok(node.metric("process_resident_memory_bytes")? / 1e6);
-        // Memory rises and falls as the store flushes its buffers, so this is the median of the last 1,000 writes.
         let megabytes_after = |versions: std::ops::Range<u32>| {
             let mut samples = Vec::new();
             for version in versions.clone() {
                 write_profiles(node, 200, version)?;
                 let left = versions.end - version;
-                if left < 1000 && left % 25 == 1 {
+                if left < ROUNDS_MEASURED && left % 25 == 1 {
                     samples.push(megabytes()?);
                 }
             }
@@ -322,7 +325,7 @@ mod long {
     /// Needs a release build to end within minutes.
     #[test]
     fn a_long_record_takes_little_memory() -> Result<()> {
-        let grown = memory_growth(2000, 5000)?;
+        let grown = memory_growth(5000, 5000)?;
         ensure!(grown < 20.0, "memory grew by {grown:.1} MB");
         Ok(())
     }
