@@ -5,9 +5,10 @@
 #   tool.sh cargo-deb|cargo-deny|cargo-nextest|cargo-cyclonedx|cargo-about
 set -euo pipefail
 
-options=() optimise=0
+options=()
 case "$1" in
-    cargo-deb) version=3.8.0 optimise=1 options=(--no-default-features --features gzip) ;;
+    # Without its default features, cargo-deb compresses with the host's xz.
+    cargo-deb) version=3.8.0 options=(--no-default-features) ;;
     cargo-deny) version=0.20.2 ;;
     cargo-nextest) version=0.9.114 options=(--no-default-features --features default-no-update) ;;
     cargo-cyclonedx) version=0.5.9 ;;
@@ -30,9 +31,9 @@ exec 9>"$root.lock"
 flock 9
 if [ ! -x "$root/bin/$1" ]; then
     echo "tool: building $1 $version with cargo, once" >&2
-    # The tools compute little, so they are not optimised. Only cargo-deb compresses.
+    # The tools compute little, so they are not optimised.
     export CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_DEBUG=false CARGO_PROFILE_RELEASE_CODEGEN_UNITS=64
-    export CARGO_PROFILE_RELEASE_OPT_LEVEL=$optimise CARGO_INCREMENTAL=0
+    export CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_INCREMENTAL=0
     work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
     trap 'rm -rf "$work"' EXIT
     cargo install "$1" --version "$version" --locked "${options[@]}" --target-dir "$work" --root "$root" \
