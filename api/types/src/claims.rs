@@ -17,18 +17,19 @@ use crate::writes::CHECK_WARNING;
 
 endpoints! {
     /// Claim free machines of a pool: all that are asked for, or none. The same claim again gives the same machines.
-    pub const CLAIM_MACHINES: Endpoint<Claim, NewClaim> = post("/claims", Right(Verb::Claim, Scope::POOLS)).dry(Dry::OwnAnswer);
+    pub const CLAIM_MACHINES: Endpoint<Claim, NewClaim> =
+        post("/claims", Right(Verb::Claim, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404]);
     /// Who holds which machines, and since when.
     pub const LIST_CLAIMS: Endpoint<Page<Claim>, (), ClaimsQuery> = get("/claims", Anywhere(Verb::Read));
     /// Give machines back, which runs the workflow of their pool. Needs `claim` on the pool, or `write` for those of others.
     pub const RELEASE_MACHINES: Endpoint<Page<PooledMachine>, Release> =
-        post("/claims/release", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[423]);
+        post("/claims/release", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Put machines into a pool, where they can be claimed at once. A pool that does not exist is created.
     pub const OFFER_MACHINES: Endpoint<Page<PooledMachine>, Offer> =
-        post("/pooled/offer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[423]);
+        post("/pooled/offer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Take machines that nobody holds out of their pools.
     pub const WITHDRAW_MACHINES: Endpoint<Page<PooledMachine>, Withdrawal> =
-        post("/pooled/withdraw", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer);
+        post("/pooled/withdraw", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404]);
     /// The machines in pools. Those that you have held are listed until they are free again.
     pub const LIST_POOLED: Endpoint<Page<PooledMachine>, (), ClaimsQuery> = get("/pooled", Anywhere(Verb::Read));
     /// How many machines of each pool are free.
