@@ -51,7 +51,7 @@ struct Effects {
     /// How often the machine went from off to on.
     starts: u32,
     got_on: bool,
-    /// The last state that a node has read for this order.
+    /// The last state that a node has read for this order, before a later order has sent a step.
     read: Option<PowerState>,
 }
 
@@ -95,6 +95,22 @@ impl Rack {
                 .oracle
                 .violated(format!("{order:?} is not true: {did:?}"));
         }
+    }
+
+    fn read(&self, by: Claimant) -> PowerState {
+        self.with(by.machine, |it| {
+            let state = if it.is_off {
+                PowerState::Off
+            } else {
+                PowerState::On
+            };
+            // A former leader may still look after the order has ended, and see what the next order has done.
+            let is_over = it.last.as_ref().is_some_and(|last| last.order > by.order);
+            if !is_over {
+                it.orders.entry(by.order).or_default().read = Some(state);
+            }
+            state
+        })
     }
 
     fn leaves(&self, by: Claimant, step: PowerStep) -> Sent {
@@ -175,18 +191,7 @@ impl Controller for Session {
                 detail: "no answer".into(),
             });
         }
-        let state = self.rack.with(self.by.machine, |it| {
-            let state = if it.is_off {
-                PowerState::Off
-            } else {
-                PowerState::On
-            };
-            *it.orders
-                .entry(self.by.order)
-                .or_default()
-                .read
-                .insert(state)
-        });
+        let state = self.rack.read(self.by);
         let identity = BmcIdentity {
             guid: Some(self.by.machine.to_string()),
             serial: None,
