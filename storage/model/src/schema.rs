@@ -14,7 +14,10 @@
 //!    reserved for it. Steps of boots are events.
 //! 4. Roles, named tokens, providers, certificates, webhooks and the journal.
 //! 5. Power, discovery, jobs, setting the time back, imported leases, zones, and DHCP options of reservations and the site.
-//! 6. The schema of the next release. Changed rules and new names begin with it.
+//! 6. Pools and claims. Conditions, delegates, clean-up and files in jobs, and corrected rules for their groups. What a
+//!    right has started ends with it. Agents are bound to their hosts. Budgets of memory, the journal's stream of
+//!    machines, PTR records, and further MACs, groups and classes of reservations.
+//! 7. The schema of the next release. Changed rules and new names begin with it.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -27,7 +30,7 @@ mod needs;
 pub use needs::needs;
 
 /// The newest schema that this binary supports.
-pub const CURRENT: u16 = 6;
+pub const CURRENT: u16 = 7;
 
 /// The oldest schema that this binary supports. Clusters with an older one have to be upgraded in several steps.
 pub const OLDEST: u16 = 1;

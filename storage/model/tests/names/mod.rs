@@ -16,12 +16,13 @@ use used::{Used, used_in};
 use walk::{Names, names_in};
 
 /// As in `src/schema/names`: a type or a variant, and what is in it.
-const RELEASED: [&str; 5] = [
+const RELEASED: [&str; 6] = [
     include_str!("../../src/schema/names/1.txt"),
     include_str!("../../src/schema/names/2.txt"),
     include_str!("../../src/schema/names/3.txt"),
     include_str!("../../src/schema/names/4.txt"),
     include_str!("../../src/schema/names/5.txt"),
+    include_str!("../../src/schema/names/6.txt"),
 ];
 
 /// Everything that an entry or a row can hold.
@@ -36,7 +37,10 @@ fn stored() -> Names {
 fn new() -> Names {
     let mut new = stored();
     for line in RELEASED.iter().flat_map(|list| list.lines()) {
-        let (of, names) = line.split_once(' ').expect("a type and its names");
+        // A type without members is never read by its name. Only the samples show that it is listed.
+        let Some((of, names)) = line.split_once(' ') else {
+            continue;
+        };
         for name in names.split(' ') {
             let known = new.get_mut(of).expect(of);
             let place = known.iter().position(|known| *known == name);
@@ -86,10 +90,11 @@ fn what_is_new_has_a_sample() {
 }
 
 /// The samples of each released schema. Schemas 1 and 2 have theirs in `golden`.
-const SAMPLES: [(u16, &str); 3] = [
+const SAMPLES: [(u16, &str); 4] = [
     (3, include_str!("3.jsonl")),
     (4, include_str!("4.jsonl")),
     (5, include_str!("5.jsonl")),
+    (6, include_str!("6.jsonl")),
 ];
 
 /// Whether stored bytes are read as a sample, and the bytes that it is stored as.
