@@ -9,11 +9,13 @@ mod cases;
 pub mod chance;
 mod schema_4;
 mod schema_5;
+mod schema_6;
 
 use std::fmt::Write as _;
 
 use cases::Case;
 use muster_model::journal::digest;
+use muster_model::state::Budget;
 use muster_model::{Actor, Entry, Proposal, RequestId, Revision, State, Timestamp, schema};
 use serde_json::{Value, from_value, json};
 use uuid::Uuid;
@@ -57,7 +59,7 @@ fn apply(state: &mut State, entry: &Entry) -> String {
 }
 
 /// Applies a log to an empty state, and shows each entry with its number and its result.
-fn run(cases: Vec<Case>, mut show: impl FnMut(usize, &Entry, String)) {
+fn run(cases: Vec<Case>, mut show: impl FnMut(usize, &Entry, String)) -> State {
     let (mut state, mut at) = (State::default(), BEGIN);
     for (case, number) in cases.into_iter().zip(1..) {
         at = at.plus_secs(case.after);
@@ -75,17 +77,34 @@ fn run(cases: Vec<Case>, mut show: impl FnMut(usize, &Entry, String)) {
         let result = apply(&mut state, &entry);
         show(number, &entry, result);
     }
+    state
 }
 
 /// The result of every so many entries of a log, and of its last one.
 fn results(cases: Vec<Case>, stride: usize) -> String {
+    results_and_state(cases, stride).0
+}
+
+/// The same, and what the log has spent of each budget. No row says that, but it decides when a write is refused.
+fn results_with_costs(cases: Vec<Case>, stride: usize) -> String {
+    let (told, state) = results_and_state(cases, stride);
+    told + &for_each_budget("spent", |budget| state.spent(budget))
+}
+
+/// A line with a number for each budget of schema 6.
+fn for_each_budget(title: &str, number: impl Fn(Budget) -> u64) -> String {
+    let numbers = schema_6::BUDGETS.map(|budget| number(budget).to_string());
+    format!("{title} {}\n", numbers.join(" "))
+}
+
+fn results_and_state(cases: Vec<Case>, stride: usize) -> (String, State) {
     let (mut told, last) = (String::new(), cases.len());
-    run(cases, |number, _, result| {
+    let state = run(cases, |number, _, result| {
         if number % stride == 0 || number == last {
             writeln!(told, "{number} {result}").unwrap();
         }
     });
-    told
+    (told, state)
 }
 
 /// Compares with the record of a version: its whole log, which ends in its schema, and the results of other logs.
@@ -176,4 +195,23 @@ fn up_to_schema_5_every_rule_is_that_of_0_4_0() {
         told += &results(schema_5::mixed(seed, 800), STRIDE);
     }
     check("0.4.0", 5, schema_5::upgrade, &told);
+}
+
+#[test]
+fn up_to_schema_6_every_rule_is_that_of_0_5_0() {
+    let mut told = for_each_budget("sizes", Budget::size);
+    told += &results_with_costs(founded_with(6, cases::cases()), 10);
+    let log = schema_4::mixed(with_small_templates(chance::log(6, 1100)));
+    told += &results_with_costs(founded_with(6, log), STRIDE);
+    for scene in schema_6::scenes_of_schema_5() {
+        told += &results_with_costs(scene, 10);
+    }
+    for scene in schema_6::scenes() {
+        told += &results_with_costs(scene, 1);
+    }
+    told += &results_with_costs(schema_6::many_strangers(), STRIDE);
+    for seed in [1, 2, 3] {
+        told += &results_with_costs(schema_6::mixed(seed, 1500), STRIDE);
+    }
+    check("0.5.0", 6, schema_6::upgrade, &told);
 }

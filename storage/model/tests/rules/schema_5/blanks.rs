@@ -14,6 +14,10 @@ pub const STEP: &str = "<step>";
 pub const START: &str = "<start>";
 /// The same, or a start that never was.
 pub const SCRIPT: &str = "<script>";
+/// The machine that does that step for it, or null.
+pub const DELEGATE: &str = "<delegate>";
+/// The id of the first claim.
+pub const CLAIM: &str = "<claim>";
 /// The last power order of the machine.
 pub const POWER_ORDER: &str = "<power order>";
 /// The turn at its controller, or null.
@@ -52,6 +56,8 @@ fn read(state: &State, machine: Uuid, blank: &str) -> Option<Value> {
         STEP => json!(run.map_or(0, |it| it.step)),
         START => json!(start),
         SCRIPT => json!(start.unwrap_or_default()),
+        DELEGATE => json!(run.and_then(|run| run.delegate)),
+        CLAIM => json!(state.claims().next().map_or(0, |claim| claim.id.0)),
         POWER_ORDER => json!(power_order.map_or(0, |it| it.order.0)),
         TURN => json!(power.and_then(|it| it.turn).map(|it| it.id)),
         ATTEMPT => json!({"order": install.map_or(0, |it| it.order.0),

@@ -4,35 +4,40 @@ use serde_json::{Value, json};
 
 use super::agents::{self, Agent};
 use super::{
-    MACHINES, blanks, discovery, founded, jobs, lock, machine, network, power, unlock, with,
+    Log, MACHINES, blanks, discovery, founded, jobs, lock, machine, network, power, unlock, with,
 };
 use crate::rules::cases::{Case, bind, client, delete, put};
 use crate::rules::chance::Chance;
 
 /// Workflows that are written at random. Each can run those after it.
-const WORKFLOWS: [&str; 3] = ["w1", "w2", "w3"];
+pub const WORKFLOWS: [&str; 3] = ["w1", "w2", "w3"];
 
 /// So many writes.
 pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
     let (mut log, chance) = (founded(), &mut Chance(seed));
     log.send([2, 1, 0].map(|level| workflow(chance, level)));
     while log.0.len() < length {
-        let number = chance.of(&MACHINES);
-        let commands = match chance.below(20) {
-            0..9 => agent(chance, number),
-            9..14 => vec![person(chance, number)],
-            14..17 => vec![controller(chance, number)],
-            17..19 => stranger(chance),
-            _ => site(chance, number),
-        };
-        log.send(commands);
-        match chance.below(200) {
-            0 => log.skip_an_hour(),
-            1..10 => log.after(chance.of(&[15, 200, 2000]), jobs::tidy()),
-            _ => {}
-        }
+        add_some(&mut log, chance);
     }
     log.0
+}
+
+/// Adds a few writes that belong together, and sometimes lets time pass.
+pub fn add_some(log: &mut Log, chance: &mut Chance) {
+    let number = chance.of(&MACHINES);
+    let commands = match chance.below(20) {
+        0..9 => agent(chance, number),
+        9..14 => vec![person(chance, number)],
+        14..17 => vec![controller(chance, number)],
+        17..19 => stranger(chance),
+        _ => site(chance, number),
+    };
+    log.send(commands);
+    match chance.below(200) {
+        0 => log.skip_an_hour(),
+        1..10 => log.after(chance.of(&[15, 200, 2000]), jobs::tidy()),
+        _ => {}
+    }
 }
 
 fn workflow(chance: &mut Chance, level: usize) -> Value {
@@ -40,7 +45,7 @@ fn workflow(chance: &mut Chance, level: usize) -> Value {
     jobs::workflow(WORKFLOWS[level], json!(steps))
 }
 
-fn step(chance: &mut Chance, level: usize) -> Value {
+pub fn step(chance: &mut Chance, level: usize) -> Value {
     let work = match (chance.below(12), WORKFLOWS.get(level + 1)) {
         (0..4, Some(inner)) => json!({"workflow": inner}),
         (4, _) => json!({"reboot": true}),

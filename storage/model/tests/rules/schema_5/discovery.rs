@@ -34,7 +34,7 @@ pub fn rule(name: &str, more: Value) -> Value {
 }
 
 /// A machine reports, and the rules decide.
-fn arrives(number: u8, hardware: Value) -> [Value; 2] {
+pub fn arrives(number: u8, hardware: Value) -> [Value; 2] {
     [found(number, hardware), judge(number)]
 }
 

@@ -30,7 +30,7 @@ pub fn tidy() -> Value {
     json!({"job": "tidy"})
 }
 
-fn uuids(machines: &[u8]) -> Vec<String> {
+pub fn uuids(machines: &[u8]) -> Vec<String> {
     machines.iter().copied().map(uuid).collect()
 }
 

@@ -2,14 +2,14 @@
 //!
 //! The scenes also hold what is surprising or wrong in 0.4.0: a correction must leave schema 5 as it is.
 
-mod agents;
+pub mod agents;
 pub mod blanks;
-mod chance;
-mod discovery;
-mod jobs;
+pub mod chance;
+pub mod discovery;
+pub mod jobs;
 mod limits;
-mod network;
-mod power;
+pub mod network;
+pub mod power;
 
 pub use chance::mixed;
 
@@ -19,34 +19,34 @@ use super::cases::{Case, artifact, case, delete, founding, mac, member, put, uui
 use super::founded_with;
 
 /// The numbers of the machines that the site has from its beginning.
-const MACHINES: [u8; 4] = [1, 2, 3, 4];
+pub const MACHINES: [u8; 4] = [1, 2, 3, 4];
 
-const HOUR: u64 = 3600;
-const DAY: u64 = 24 * HOUR;
+pub const HOUR: u64 = 3600;
+pub const DAY: u64 = 24 * HOUR;
 
 /// A log that is being written.
 #[derive(Default)]
-struct Log(Vec<Case>);
+pub struct Log(pub Vec<Case>);
 
 impl Log {
     /// Adds commands, one each second.
-    fn send(&mut self, commands: impl IntoIterator<Item = Value>) {
+    pub fn send(&mut self, commands: impl IntoIterator<Item = Value>) {
         self.0.extend(commands.into_iter().map(|it| case(1, it)));
     }
 
     /// Adds a command after so many seconds.
-    fn after(&mut self, secs: u64, command: Value) {
+    pub fn after(&mut self, secs: u64, command: Value) {
         self.0.push(case(secs, command));
     }
 
     /// Sets the time forward. The entries after that have the new time.
-    fn skip_an_hour(&mut self) {
+    pub fn skip_an_hour(&mut self) {
         self.send([json!({"correct_time": {"to": blanks::IN_AN_HOUR}})]);
         self.after(HOUR, json!("expire"));
     }
 
     /// Adds a command of a user who has signed on.
-    fn by(&mut self, user: &'static str, command: Value) {
+    pub fn by(&mut self, user: &'static str, command: Value) {
         let origin = json!({"proof": "password", "node": "n1", "address": "10.77.0.9"});
         self.0.push(Case {
             by: Some((user, origin)),
@@ -54,6 +54,50 @@ impl Log {
         });
     }
 }
+
+/// Adds commands that belong together to the log of a site.
+pub type Scene = fn(&mut Log);
+
+/// The scenes of [`upgrade`].
+pub const AFTER_THE_UPGRADE: &[Scene] = &[
+    network::imports,
+    network::zones,
+    network::service_addresses,
+    power::turns,
+    power::batches,
+    discovery::by_hand,
+    discovery::by_rules,
+    agents::invitations,
+    jobs::nested_groups,
+    jobs::failures,
+    jobs::reboots,
+    jobs::outputs,
+    jobs::time_outs,
+    jobs::boots,
+    jobs::installs,
+    jobs::refusals,
+    time_is_corrected,
+    restore,
+    a_month_passes,
+];
+
+/// Those of [`scenes`].
+pub const FURTHER: &[Scene] = &[
+    network::names_of_clients,
+    network::changes_that_hurt,
+    power::controllers,
+    power::netboots,
+    discovery::likenesses,
+    discovery::workflows,
+    agents::rights_end,
+    jobs::neighbours_of_a_failure,
+    jobs::dropped_machines,
+    jobs::lost_scripts,
+    jobs::power_steps,
+    jobs::params_of_orders,
+    limits::large_jobs,
+    limits::many_strangers,
+];
 
 /// A cluster of schema 4 that is raised to 5, and is then sent every new command.
 pub fn upgrade() -> Vec<Case> {
@@ -70,28 +114,7 @@ pub fn upgrade() -> Vec<Case> {
         raise,
     ]);
     site(&mut log);
-    let scenes = [
-        network::imports,
-        network::zones,
-        network::service_addresses,
-        power::turns,
-        power::batches,
-        discovery::by_hand,
-        discovery::by_rules,
-        agents::invitations,
-        jobs::nested_groups,
-        jobs::failures,
-        jobs::reboots,
-        jobs::outputs,
-        jobs::time_outs,
-        jobs::boots,
-        jobs::installs,
-        jobs::refusals,
-        time_is_corrected,
-        restore,
-        a_month_passes,
-    ];
-    for scene in scenes {
+    for scene in AFTER_THE_UPGRADE {
         scene(&mut log);
     }
     log.0
@@ -99,23 +122,7 @@ pub fn upgrade() -> Vec<Case> {
 
 /// Further scenes, each in a new cluster. The record has room only for their results.
 pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
-    let scenes = [
-        network::names_of_clients,
-        network::changes_that_hurt,
-        power::controllers,
-        power::netboots,
-        discovery::likenesses,
-        discovery::workflows,
-        agents::rights_end,
-        jobs::neighbours_of_a_failure,
-        jobs::dropped_machines,
-        jobs::lost_scripts,
-        jobs::power_steps,
-        jobs::params_of_orders,
-        limits::large_jobs,
-        limits::many_strangers,
-    ];
-    scenes.into_iter().map(|scene| {
+    FURTHER.iter().map(|scene| {
         let mut log = founded();
         scene(&mut log);
         log.0
@@ -123,7 +130,7 @@ pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
 }
 
 /// The site, in a cluster that was founded with schema 5.
-fn founded() -> Log {
+pub fn founded() -> Log {
     let mut log = Log(founded_with(5, vec![case(1, founding())]));
     site(&mut log);
     log
@@ -151,39 +158,39 @@ fn site(log: &mut Log) {
 }
 
 /// Machines 1 and 2 have the role `web`, and the others `db`.
-fn machine(number: u8) -> Value {
+pub fn machine(number: u8) -> Value {
     let role = if number <= 2 { "web" } else { "db" };
     json!({"uuid": uuid(number), "name": format!("m{number}"), "macs": [mac(number)],
         "labels": {"role": role}, "bmc": power::controller(&power::address(number))})
 }
 
 /// A node whose binary is 0.4.0's.
-fn node(name: &str, address: &str) -> Value {
+pub fn node(name: &str, address: &str) -> Value {
     let binary = json!({"version": "0.4.0", "max_schema": 5});
     with(member(name, address), binary)
 }
 
 /// An object with further or other fields.
-fn with(mut object: Value, more: Value) -> Value {
+pub fn with(mut object: Value, more: Value) -> Value {
     if let (Some(object), Value::Object(more)) = (object.as_object_mut(), more) {
         object.extend(more);
     }
     object
 }
 
-fn hash(number: u8) -> String {
+pub fn hash(number: u8) -> String {
     format!("{number:02x}").repeat(32)
 }
 
-fn sealed() -> Value {
+pub fn sealed() -> Value {
     json!({"key": 1, "octets": "0102"})
 }
 
-fn lock(machine: u8) -> Value {
+pub fn lock(machine: u8) -> Value {
     json!({"lock_machine": {"machine": uuid(machine), "reason": "db"}})
 }
 
-fn unlock(machine: u8) -> Value {
+pub fn unlock(machine: u8) -> Value {
     json!({"unlock_machine": {"machine": uuid(machine)}})
 }
 
