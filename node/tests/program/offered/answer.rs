@@ -64,6 +64,7 @@ const BY_CHANCE: &[&str] = &[
     "login",
     "start",
     "unable",
+    "valid_until",
 ];
 
 /// More members that people read, and the pace of agents. A new record leaves them open, also that of what is stored.

@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 
 use super::answer::{beyond, for_programs, lacks, parsed, steady};
 use super::{is_recorded_now, kept, openapi, read, releases, serve, three_runs};
+use crate::process::workstation::until;
 use crate::process::{Node, muster, said, started};
 
 /// A node of one, and what its callers remember.
@@ -69,6 +70,7 @@ impl Site {
         }
         match call.split_once(' ').unwrap() {
             ("muster", arguments) => self.run(arguments),
+            ("api", "GET /metrics") => self.metrics(),
             ("api", request) => exchange(self.socket(), request),
             ("outline", path) => {
                 openapi::outline(&exchange(self.socket(), &format!("GET {path}"))["body"])
@@ -82,6 +84,14 @@ impl Site {
 
     fn socket(&self) -> UnixStream {
         UnixStream::connect(self.dir.join("muster.sock")).unwrap()
+    }
+
+    /// A founder has the metric of its certificate only ten seconds after its start. A fast host asks sooner.
+    fn metrics(&self) -> Value {
+        const LATE: &str = "muster_raft_certificate_expiry_timestamp_seconds";
+        let ask = || exchange(self.socket(), "GET /metrics");
+        until(LATE, || ask()["body"].get(LATE).is_some());
+        ask()
     }
 
     /// `COUNT PATH`: the first events of a stream, each with its name.

@@ -35,12 +35,13 @@ agent() {
 report() {
     for _ in 1 2; do agent report "{\"mac\": \"52:54:00:00:02:0$1\", \"secret\": \"s$1\", \"hardware\": $2}" >/dev/null; done
 }
-# step MACHINE ENDING: an agent takes its script, and says how that has ended.
-step() {
-    local id='"00000000-0000-4000-8000-0000000000b1"' ticket
-    ticket=$(agent call "{\"boot\": $id, \"process\": $id}" "$1" | jq -ce .script.ticket)
-    agent ending "{\"ticket\": $ticket, $2}" "$1" >/dev/null
+# ticket MACHINE: an agent takes its script.
+ticket() {
+    local id='"00000000-0000-4000-8000-0000000000b1"'
+    agent call "{\"boot\": $id, \"process\": $id}" "$1" | jq -ce .script.ticket
 }
+# step MACHINE ENDING: an agent takes its script, and says how that has ended.
+step() { agent ending "{\"ticket\": $(ticket "$1"), $2}" "$1" >/dev/null; }
 invitation() { "$muster" --data-dir "$work/data" machines enroll "$1" 2>/dev/null | grep -o 'men_[0-9a-f]*'; }
 
 serve --found
@@ -162,9 +163,49 @@ SITE
         agent enroll "{\"token\": \"$(invitation w$number)\"}" 2$number >/dev/null
     done
     invitation m2 >/dev/null
-    # Neither job gets too old: a question has no time-out, and the newest job is never deleted.
+    # No job gets too old: a question has no time-out, and the newest job is never deleted.
     call run ask w1 --param color=blue --param password=hush
     step 21 '"done": true, "message": "said", "log": "dzEK", "outputs": {"made": "yes"}, "secrets": {"key": "1234"}'
+fi
+if since 0.5.0; then
+    call apply -f - <<'SITE'
+- {kind: subnet, name: far, cidr: 10.79.0.0/24, mode: "off", boot_file: far.kpxe, keep_option_66: true,
+   classes: [{name: laptops, match: {groups: [laptops]}, boot_file: laptop.efi}]}
+- {kind: reservation, address: 10.79.0.5, mac: "52:54:00:00:00:79", other_macs: ["52:54:00:00:00:7a"], boot_file: own.efi,
+   groups: [laptops], classes: [{name: uefi, match: {architectures: [7]}, lease_secs: 600}]}
+- {kind: zone, name: far.test, subnets: [far], records: [{name: 10.79.0.1, type: PTR, value: router}]}
+- {kind: machine, name: w3, uuid: 00000000-0000-4000-8000-000000000023, macs: ["52:54:00:00:00:23"], labels: {role: web}}
+- {kind: machine, name: p1, macs: ["52:54:00:00:00:31"]}
+- {kind: machine, name: p2, macs: ["52:54:00:00:00:32"]}
+- {kind: machine, name: p3, macs: ["52:54:00:00:00:33"]}
+- {kind: task, name: init, script: "true", keeps: [made], keeps_once: [key], profile: cluster, groups: {peers: role=web}}
+- {kind: workflow, name: upgrade, always: [{task: hello, when: job.failed}], steps: [
+    {task: init, on: role!=db, at_once: all, params: {verb: drain}, delegate_to: {on: w2, when: machine.has_agent}},
+    {task: hello, when: "outputs.made != 'yes'"}, {approve: "Go on?"}]}
+- {kind: workflow, name: clean, steps: [{approve: "Is it clean?"}]}
+- {kind: pool, name: lab, description: For tests, release_workflow: clean}
+- {kind: rule, name: offers, match: {model: R760}, pool: lab}
+- {kind: role, name: lab-user, rules: [{verbs: [claim], kinds: [pools], names: [lab], limit: 10}]}
+SITE
+    # Job 2 is deleted. In job 3 a delegate sends a file back.
+    agent enroll "{\"token\": \"$(invitation w3)\", \"host\": {\"serial\": \"7XK2Q23\", \"macs\": [\"52:54:00:00:00:23\"]}}" 23 >/dev/null
+    call run hello w3
+    call jobs cancel 2 --yes
+    call jobs delete 2 --yes
+    call run upgrade w3
+    file="{\"name\": \"etcd.db\", \"size\": 6, \"sha256\": \"$(sha256sum <"$work/file" | cut -d ' ' -f 1)\"}"
+    ticket=$(ticket 22)
+    ending="{\"ticket\": $ticket, \"done\": true, \"outputs\": {\"made\": \"yes\"}, \"secrets\": {\"key\": \"5678\"}, \"files\": [$file]}"
+    agent ending "$ending" 22 >/dev/null
+    agent "file/$(jq .start <<<"$ticket")/etcd.db" octets 22 >/dev/null
+    agent ending "$ending" 22 >/dev/null
+
+    # The first machine is held, the second is being released by job 4, and the third is free.
+    call machines offer p1 p2 p3 --pool lab --yes
+    echo '#cloud-config' | call machines claim --pool lab --holder ci --count 2 --user-data-file - --param color=blue
+    call machines release p2 --yes
+fi
+if since 0.4.0; then
     call run hello w2 --tolerate 1
     step 22 '"done": false, "message": "exit code 1", "log": "bm8K"'
 fi

@@ -63,6 +63,17 @@ const READ: &[&str] = &[
     "jobs/1/log?machine=w1",
     "jobs/2/machines",
     "jobs/2/log",
+    "jobs/3",
+    "jobs/3/machines",
+    "jobs/3/file?machine=w3&name=etcd.db",
+    "jobs/5/machines",
+    "jobs/5/log",
+    "pools",
+    "pooled",
+    "claims",
+    "machines/p1/secrets",
+    "profile-secrets/cluster",
+    "zones/far.test/names",
 ];
 
 /// A node on a directory, the port of its API, and what it reads, without what the node adds.
