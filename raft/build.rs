@@ -6,6 +6,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let files = protox::compile(["proto/peer.proto"], ["proto"])?;
     tonic_prost_build::configure()
         .bytes(".muster.peer.v1")
+        .btree_map(".muster.peer.v1")
         .emit_rerun_if_changed(false)
         .compile_fds(files)?;
     Ok(())

@@ -1,6 +1,8 @@
 # Upgrades a cluster, one node at a time, the leader last:
 #
-#   ansible-playbook -i hosts.ini upgrade.yml -e version=0.5.0 -e package=./muster_0.5.0_amd64.deb
+#   ansible-playbook -i hosts.ini upgrade.yml -e version=0.6.0 -e package=./muster_0.6.0_amd64.deb
+#
+# With --check it shows the order, and checks that the package exists and that a node may be taken down now.
 #
 # The hosts of the group `muster` are named as their nodes are. It can be run again at any time: nodes
 # that have the version are left alone, and one that was left draining is the next. It stops at the
@@ -13,12 +15,26 @@
   environment: &local_node
     MUSTER_CONTEXT: local
   tasks:
+    - name: Read the arguments
+      ansible.builtin.set_fact:
+        # Nodes of 0.5.0 do not understand a leading `v`.
+        target_version: "{{ version | string | regex_replace('^[vV]', '') }}"
+        # Ansible looks for a relative path beside the playbook. People mean their working directory.
+        package_file: "{{ package | realpath if package | realpath is file else package }}"
+
     - name: Look at the upgrade
       ansible.builtin.command:
-        argv: [muster, cluster, upgrade, status, --to, "{{ version }}", -o, json]
+        argv: [muster, cluster, upgrade, status, --to, "{{ target_version }}", -o, json]
       run_once: true
       changed_when: false
+      check_mode: false
       register: upgrade
+
+    - name: Stop if this version cannot be the next one
+      ansible.builtin.fail:
+        msg: "{{ (upgrade.stdout | from_json).warnings | join('; ') }}"
+      when: (upgrade.stdout | from_json).warnings | default([]) | length > 0
+      run_once: true
 
     - name: Put the nodes into their order
       ansible.builtin.add_host:
@@ -39,8 +55,9 @@
   tasks:
     - name: Wait until a node may be taken down
       ansible.builtin.command:
-        argv: [muster, cluster, upgrade, check, --to, "{{ version }}"]
+        argv: [muster, cluster, upgrade, check, --to, "{{ target_version }}"]
       changed_when: false
+      check_mode: false
       register: check
       until: check.rc == 0
       retries: 30
@@ -54,7 +71,7 @@
 
     - name: Bring the package
       ansible.builtin.copy:
-        src: "{{ package }}"
+        src: "{{ package_file }}"
         dest: "{{ place }}"
         mode: "0644"
 
@@ -67,11 +84,13 @@
     - name: Install the package
       ansible.builtin.apt:
         deb: "{{ place }}"
+      when: not ansible_check_mode
 
     - name: Wait until it is back, and nothing is amiss
       ansible.builtin.command:
-        argv: [muster, cluster, upgrade, check, --to, "{{ version }}"]
+        argv: [muster, cluster, upgrade, check, --to, "{{ target_version }}"]
       changed_when: false
+      when: not ansible_check_mode
       register: back
       until: back.rc == 0
       retries: 60

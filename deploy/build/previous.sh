@@ -24,16 +24,13 @@ if [ ! -x "$binary" ]; then
     mkdir -p "$source"
     git archive "$commit" | tar -x -C "$source"
 
-    # Its dependencies are those that the present tests have compiled, in the same versions, by the same
-    # profiles, and, because there is an example, with the features that tests want.
-    cp Cargo.lock "$source"
+    # It keeps the dependencies that it was released with. Those that have not changed since are compiled already: it
+    # gets the present profiles and, because there is an example, the features that tests want.
     sed -i '/^\[profile/,$d' "$source/Cargo.toml"
     sed -n '/^\[profile/,$p' Cargo.toml >>"$source/Cargo.toml"
-    # The patches are dependencies too. Cargo cannot tell two versions of one apart in one target directory.
-    for patches in node/patches raft/patches; do
-        rm -rf "${source:?}/$patches"
-        cp -a $patches "$source/$patches"
-    done
+    # Cargo cannot tell two versions of a patched crate apart in one target directory.
+    rm -rf "${source:?}/node/patches"
+    cp -a node/patches "$source/node/patches"
     mkdir -p "$source/node/examples"
     printf '//! Nothing.\nfn main() {}\n' >"$source/node/examples/nothing.rs"
     target=$(realpath -m "${CARGO_TARGET_DIR:-target}")

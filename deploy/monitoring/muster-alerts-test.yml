@@ -55,6 +55,41 @@ tests:
         eval_time: 8m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterMinority", alertstate="firing", severity="warning", cluster="s", instance="n1", job="muster"}', value: 1}
+  - name: MusterNodeUnhealthy
+    interval: 1m
+    input_series:
+      - {series: 'muster_health_state{cluster="s", instance="n1", job="muster", state="port_blocked"}', values: '0+0x5 1+0x20'}
+      - {series: 'muster_health_state{cluster="s", instance="n2", job="muster", state="healthy"}', values: '1+0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterNodeUnhealthy", alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterNodeUnhealthy", alertstate="firing"}'
+        eval_time: 8m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterNodeUnhealthy", alertstate="firing", severity="warning", cluster="s", instance="n1", job="muster", state="port_blocked"}', value: 1}
+  - name: MusterNoHealthyNode
+    interval: 1m
+    input_series:
+      - {series: 'muster_healthy{cluster="s", instance="n1", job="muster"}', values: '1+0x5 0+0x20'}
+      - {series: 'muster_healthy{cluster="s", instance="n2", job="muster"}', values: '0+0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterNoHealthyNode", alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterNoHealthyNode", alertstate="firing"}'
+        eval_time: 8m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterNoHealthyNode", alertstate="firing", severity="critical", cluster="s"}', value: 1}
+  - name: MusterBackupOverdue
+    interval: 1m
+    input_series:
+      - {series: 'muster_backup_age_seconds{cluster="s", instance="n1", job="muster"}', values: '0+60x200'}
+      - {series: 'muster_backup_interval_seconds{cluster="s", instance="n1", job="muster"}', values: '3600+0x200'}
+      - {series: 'muster_backup_age_seconds{cluster="s", instance="n2", job="muster"}', values: '90000+60x200'}
+      - {series: 'muster_backup_interval_seconds{cluster="s", instance="n2", job="muster"}', values: '3600+0x200'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterBackupOverdue", alertstate="firing"}', eval_time: 110m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterBackupOverdue", alertstate="firing"}'
+        eval_time: 125m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterBackupOverdue", alertstate="firing", severity="warning", cluster="s"}', value: 1}
   - name: MusterNoLeader
     interval: 1m
     input_series:

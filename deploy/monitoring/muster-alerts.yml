@@ -54,6 +54,39 @@ groups:
             Check the network between the nodes (TCP port 8093) and the clocks on both sides. Run `muster cluster
             status` on this node to see which nodes it reaches.
 
+      - alert: MusterNodeUnhealthy
+        expr: muster_health_state{state=~"rolled_back|port_blocked|large_packets_lost|stalled|catching_up"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs, but does not replicate: {{ $labels.state }}."
+          description: >-
+            The node may look live, but it does not keep up with the cluster's log. Its answers may be out of date, and it
+            cannot stand in for another node.
+          action: >-
+            Run `muster doctor`, which names the cause: a firewall, the MTU, or a disk that was rolled back. Do not stop
+            another node until `muster cluster status` shows this one as healthy.
+
+      - alert: MusterNoHealthyNode
+        expr: max by (cluster) (muster_healthy) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of cluster {{ $labels.cluster }} is healthy."
+          description: No node takes and commits log entries, so there are no new leases, changes or installs.
+          action: >-
+            Run `muster cluster status` on each node, and read the lines below the table. Do not delete any data.
+
+      - alert: MusterBackupOverdue
+        expr: min by (cluster) (muster_backup_age_seconds / muster_backup_interval_seconds) > 1.5
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no recent backup."
+          description: No node has a scheduled backup that is younger than one and a half intervals.
+          action: >-
+            Run `muster doctor`, which says why the backups fail. Until they work, make one with `muster backup`.
+
       - alert: MusterNoLeader
         expr: sum by (cluster) (muster_raft_is_leader) == 0
         for: 30s
@@ -86,10 +119,10 @@ groups:
           summary: "The state of {{ $labels.instance }} differs from the state of another node."
           description: >-
             Nodes that applied the same log have different data. A node that differs from the majority takes itself out
-            of service. The reason is faulty memory, a faulty disk or a bug.
+            of service. The reason is a rollback of other nodes, faulty memory, a faulty disk or a bug.
           action: >-
-            Run `muster cluster status` on every node and read the column FAULT. Copy the data directory of the faulty
-            node for a bug report. Then remove the node, empty its data directory and join it again:
+            Run `muster cluster status` on every node and read the column FAULT. Do not delete the data directory of the
+            faulty node: if other nodes were rolled back, it has the only copy of the latest writes. See
             docs/operate/cluster.md, "A node that differs".
 
       - alert: MusterNodeFault

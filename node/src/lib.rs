@@ -2,6 +2,7 @@
 
 pub mod agents;
 pub mod alert;
+pub mod backups;
 pub mod boot;
 pub mod dhcp;
 pub mod dns;

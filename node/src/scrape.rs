@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use metrics::{Unit, describe_gauge};
-use muster_raft::Cluster;
+use muster_raft::{Cluster, HealthState};
 use muster_storage::State;
 use muster_storage::journal::Stream;
 use muster_storage::model::{BmcCause, JobPhase, MachineClaim, MachinePool};
@@ -25,6 +25,14 @@ const BUILD: Family = (
 const DRAINING: Family = (
     "muster_draining",
     "1 on a node that is about to be stopped: it hands over leadership and takes no new work",
+);
+const HEALTHY: Family = (
+    "muster_healthy",
+    "1 on a node that takes and commits log entries, otherwise 0",
+);
+const HEALTH_STATE: Family = (
+    "muster_health_state",
+    "1 for the health verdict of this node, and 0 for all others, by state",
 );
 const LEASES: Family = (
     "muster_dhcp_leases",
@@ -108,7 +116,9 @@ const BUDGET_SIZE: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 21] = [
+const FAMILIES: [Family; 23] = [
+    HEALTHY,
+    HEALTH_STATE,
     POOL_MACHINES,
     CLAIM_MACHINES,
     CLAIM_START,
@@ -156,6 +166,15 @@ pub fn read(cluster: &Cluster, addresses: &[ServiceAddress]) -> String {
     family(&mut text, BUILD, [(own.as_slice(), 1)]);
     let draining = u64::from(cluster.is_draining());
     family(&mut text, DRAINING, [([].as_slice(), draining)]);
+    let health = cluster.health();
+    family(
+        &mut text,
+        HEALTHY,
+        [([].as_slice(), u64::from(health.is_healthy()))],
+    );
+    let states =
+        HealthState::ALL.map(|state| ([("state", state.name())], u64::from(state == health.state)));
+    family(&mut text, HEALTH_STATE, states);
     let held = addresses.iter().map(|it| {
         let holds = it.holders.iter().any(|name| name == cluster.node_name());
         ([("address", it.address.as_str())], u64::from(holds))

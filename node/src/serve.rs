@@ -1,5 +1,6 @@
 //! `muster serve`: builds a node, runs it, and drains it.
 
+mod address;
 mod api;
 mod bootstrap_tls;
 mod create_or_join;
@@ -26,6 +27,7 @@ pub use services::interfaces;
 use settings::Settings;
 
 use crate::agents::Agents;
+use crate::backups::{self, Backups};
 use crate::boot::{Recorder, Tree, https};
 use crate::doctor::site::Inspector;
 use crate::minority::Minority;
@@ -44,7 +46,8 @@ const FILES_MIN: u64 = 32_768;
 /// Why a node does not run.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The flags are wrong or do not fit together.
+    /// The flags are wrong or do not fit together. systemd does not restart the node after this, so it is only for
+    /// errors that cannot go away by themselves.
     #[error("{0}")]
     Usage(String),
     /// Logs or metrics.
@@ -82,7 +85,9 @@ fn system(doing: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
 
 /// Whether a node could start with these options, as far as that can be known before.
 pub fn check(data_dir: &Path, options: &ServeOptions) -> Result<(), Error> {
-    Settings::new(data_dir, options)?;
+    let address = settings::prepare(data_dir, options)?.find(Duration::ZERO)?;
+    Settings::new(options, address)?;
+    backups::Schedule::of(options).map_err(Error::Usage)?;
     services::dns_interfaces(options)?;
     interfaces(&options.dhcp_interfaces).map(drop)
 }
@@ -140,10 +145,16 @@ fn open_more_files() {
 }
 
 async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), Error> {
-    let settings = Settings::new(data_dir, options)?;
+    let address_finder = settings::prepare(data_dir, options)?;
+    let backups = Backups::new(backups::Schedule::of(options).map_err(Error::Usage)?);
     let metrics = telemetry::metrics()?;
     tokio::spawn(telemetry::keep_up(metrics.clone(), log.dropped.clone()));
     let mut stop_signal = StopSignal::new()?;
+
+    let settings = tokio::select! {
+        address = address_finder.wait() => Settings::new(options, address?)?,
+        () = stop_signal.wait() => return Ok(()),
+    };
 
     make_data_dir(data_dir)?;
     let api = Api::listen(data_dir, &settings).await?;
@@ -157,6 +168,7 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         return Ok(());
     };
     write_file(&data_dir.join("ca.pem"), cluster.ca_pem().as_ref(), 0o644)?;
+    address_finder.record(settings.advertise)?;
 
     let stopping = CancellationToken::new();
     let spans = match options.otlp_endpoint.as_deref() {
@@ -194,6 +206,7 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
             cluster: cluster.clone(),
             dhcp: dhcp.clone(),
             dns,
+            backups: backups.clone(),
             data_dir: data_dir.to_owned(),
             options: options.clone(),
         },
@@ -209,10 +222,17 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     let calls = agents.calls.clone().keep(cluster.clone());
     tokio::spawn(stopping.clone().run_until_cancelled_owned(calls));
     tokio::spawn(agents.run());
+    tokio::spawn(
+        stopping
+            .clone()
+            .run_until_cancelled_owned(backups.run(app.clone())),
+    );
     api.serving.set_for(router, &cluster);
     let mut services = services::start(
         &app, options, &settings, dhcp, minority, recorder, &stopping,
     );
+    // The status may still say that the node waits for its address.
+    notify("STATUS=");
     notify("READY=1");
     tokio::spawn(feed_watchdog(cluster.clone()));
     tracing::info!(

@@ -133,6 +133,7 @@ pub fn describe() {
     crate::minority::describe();
     crate::power::describe();
     crate::upkeep::describe();
+    crate::backups::describe();
     crate::event_log::describe();
     crate::scrape::describe();
     crate::spans::describe();

@@ -1,9 +1,10 @@
 //! The one handle on the cluster, which puts the parts of a node together.
 
+mod health;
+
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +25,8 @@ use crate::artifacts::{
 use crate::credentials::Credentials;
 use crate::drain::{Drain, Transfers};
 use crate::follow::Follow;
+use crate::fork::ForkGuard;
+use crate::health::HealthMonitor;
 use crate::keyring::Keyring;
 use crate::leadership::Leadership;
 use crate::lease_promises::{LeasePromises, VouchedByAll};
@@ -33,6 +36,7 @@ use crate::proposals::{Author, Proposals};
 use crate::pulse::Pulse;
 use crate::questions::{Answerer, Questions};
 use crate::reads::Reads;
+use crate::rollback::Rollback;
 use crate::secrets::Secrets;
 use crate::status::{self, Peer, Status};
 use crate::upgrade::{self, Schemas, Upgrade};
@@ -54,8 +58,9 @@ pub struct Parts {
     pub questions: Questions,
     pub copies: crate::copies::Copies,
     pub pulse: Arc<Pulse>,
-    /// Whether this node has once since its start been as far as a leader's commit.
-    pub caught_up: AtomicBool,
+    pub health: Arc<HealthMonitor>,
+    pub rollback: Arc<Rollback>,
+    pub fork_guard: Arc<ForkGuard>,
     /// The stop, once it has begun. All callers wait for the same one.
     pub stopped: OnceCell<()>,
 }
@@ -141,9 +146,9 @@ impl Cluster {
         self.parts.node.options.peer_port
     }
 
-    /// Whether this node has caught up with the leader at least once since it was started.
+    /// Whether this node has caught up with the leader at least once since it was started or rolled back.
     pub fn caught_up_once(&self) -> bool {
-        self.parts.caught_up.load(Ordering::Acquire)
+        self.parts.node.has_caught_up()
     }
 
     /// Why this node has stopped taking part, if it has: a failed disk, for example.
@@ -231,7 +236,7 @@ impl Cluster {
 
     /// The state of the cluster as this node sees it.
     pub fn status(&self) -> Status {
-        status::of(&self.parts.node, self.transfers())
+        status::of(&self.parts.node, &self.parts.health, self.transfers())
     }
 
     /// All members with what is needed to reach them; this node is flagged.
@@ -250,7 +255,7 @@ impl Cluster {
         .ok_or_else(|| Error::NoSuchNode(node.to_owned()))
     }
 
-    /// The ids of the live peers that are not about to stop, and a way to wait for changes.
+    /// The ids of the live peers that are neither about to stop nor left behind, and a way to wait for changes.
     pub fn serving(&self) -> watch::Receiver<Vec<u64>> {
         self.parts.node.peers.serving()
     }

@@ -117,7 +117,7 @@ pub fn why_refused(node: &Node, status: &Status) -> Option<String> {
     let message = status.message();
     (status.code() == Code::PermissionDenied && message.starts_with(REFUSAL)).then(|| {
         format!(
-            "{message}, so the data directory at {} is a copy; to make this host a node of its own, empty {} and join \
+            "{message}, so the data directory at {} is a copy; to make this host a node of its own, move the files in {} aside and join \
              under another --node-name",
             node.options.peer_address(),
             node.options.data_dir.display()

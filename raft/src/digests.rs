@@ -115,7 +115,9 @@ pub fn compare(node: &Arc<Node>, drain: &Arc<Drain>) {
             Verdict::Out => {
                 let why = format!(
                     "its state differs from that of the other members, at log entry {index} or earlier, so its answers \
-                     cannot be trusted; {}",
+                     cannot be trusted. If other nodes were rolled back to an older copy of their disks, this node may \
+                     have the only copy of later writes: see `A node was rolled back` in docs/operate/cluster.md. \
+                     Otherwise {}",
                     join_anew(&node.options.data_dir)
                 );
                 return step_out(node, drain, why);

@@ -10,9 +10,11 @@ use std::time::Duration;
 
 use muster_storage::NodeId;
 use tokio::sync::{Mutex, oneshot};
+use tokio::time::Instant;
 use tonic::Code;
 
 use crate::Error;
+use crate::health::{BrokenPath, Paths, health_of_peer};
 use crate::leadership::Leadership;
 use crate::node::{Node, View};
 use crate::peer::PeerClient;
@@ -54,6 +56,9 @@ const ASKING: Duration = Duration::from_secs(1);
 /// How long it takes at most, after a node may fail, until its peers see that it is gone.
 const FAILING: Duration = Duration::from_secs(2);
 
+/// How long a drain waits for peers that are live, but not healthy. One that has just started needs a moment.
+const RECOVERING: Duration = Duration::from_secs(2);
+
 const HINTS: Hints = Hints {
     not_live: ", so there is nothing to drain",
     old_version: "cannot be drained through another node; ask it directly with --endpoint",
@@ -68,6 +73,7 @@ const END_HINTS: Hints = Hints {
 pub struct Drain {
     node: Arc<Node>,
     leadership: Arc<Leadership>,
+    paths: Arc<Paths>,
     /// What would be lost by a stop.
     pub transfers: Transfers,
     /// Held while this node is being drained. It is taken before the node asks whether another one
@@ -79,10 +85,11 @@ pub struct Drain {
 
 impl Drain {
     /// Nothing is drained yet.
-    pub fn new(node: &Arc<Node>, leadership: &Arc<Leadership>) -> Arc<Self> {
+    pub fn new(node: &Arc<Node>, leadership: &Arc<Leadership>, paths: &Arc<Paths>) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             leadership: Arc::clone(leadership),
+            paths: Arc::clone(paths),
             transfers: Transfers::default(),
             claim: Mutex::default(),
             is_stopping: AtomicBool::new(false),
@@ -138,7 +145,7 @@ impl Drain {
         self.node.check_running()?;
         let _claim = self.claim.lock().await;
         self.leadership.settle().await?;
-        self.check_majority()?;
+        self.check_majority().await?;
         if !*self.node.draining.borrow() {
             self.check_no_other_drains().await?;
         }
@@ -167,7 +174,7 @@ impl Drain {
     }
 
     async fn is_spare(&self) -> Result<(), Error> {
-        self.check_majority()?;
+        self.check_majority().await?;
         self.check_no_other_drains().await?;
         match *self.node.draining.borrow() {
             true => Err(Error::Refused(format!(
@@ -191,10 +198,52 @@ impl Drain {
         }
     }
 
-    /// Refuses when the others would be no majority without this node.
-    fn check_majority(&self) -> Result<(), Error> {
+    /// Refuses when the other healthy voters would be no majority without this node.
+    async fn check_majority(&self) -> Result<(), Error> {
         let node = &self.node;
-        can_spare(&node.view(), node.id.0, |peer| node.peers.is_live(peer))
+        let deadline = Instant::now() + RECOVERING;
+        loop {
+            let view = node.view();
+            let is_live = |peer| node.peers.is_live(peer);
+            let is_healthy = |peer| node.peers.is_healthy(peer);
+            let broken = self.paths.broken(&view);
+            if is_unneeded(&view, node.id.0, node.has_quorum(), is_live)
+                || others_can_write(&view, node.id.0, &broken, is_healthy)
+            {
+                return Ok(());
+            }
+            if Instant::now() >= deadline || !others_can_write(&view, node.id.0, &[], is_live) {
+                return Err(self.majority_refusal(&view, &broken));
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    }
+
+    fn majority_refusal(&self, view: &View, broken: &[BrokenPath]) -> Error {
+        let node = &self.node;
+        let voters = view.all_voters();
+        let others = voters.iter().filter(|voter| **voter != node.id.0);
+        let unhealthy: Vec<String> = others
+            .filter_map(|voter| {
+                let health = health_of_peer(node, *voter);
+                (!health.is_healthy())
+                    .then(|| format!("node {}: {}", node.name_of(*voter), health.reason))
+            })
+            .collect();
+        let between_others = broken.iter().find(|path| !path.touches(node.id.0));
+        if let Some(path) = between_others.filter(|_| unhealthy.is_empty()) {
+            let reason = path.health(node).reason;
+            return Error::Refused(format!(
+                "without this node nothing could be written: {reason}"
+            ));
+        }
+        Error::Refused(format!(
+            "without this node only {} of {} voters would be live and healthy, so nothing could be written; bring \
+             others back or add nodes first ({})",
+            voters.len().saturating_sub(unhealthy.len() + 1),
+            voters.len(),
+            unhealthy.join("; ")
+        ))
     }
 
     /// Refuses when another node is draining.
@@ -232,25 +281,27 @@ impl Drain {
     }
 }
 
-/// Whether the cluster can still write after a node has stopped: the other live voters must be a
-/// majority of all. `live` is only called for the others.
-///
-/// If the node is the only voter, or if there is no majority anyway, stopping it makes nothing
-/// worse. So that is allowed.
-fn can_spare(view: &View, node: u64, live: impl Fn(u64) -> bool) -> Result<(), Error> {
+/// Whether stopping a node makes nothing worse: it does not vote, is the only voter, or there is no quorum anyway.
+fn is_unneeded(view: &View, node: u64, has_quorum: bool, is_live: impl Fn(u64) -> bool) -> bool {
     let voters = view.all_voters();
-    let without = |id| id != node && live(id);
-    let alone = voters.len() == 1;
-    let goes_on = view.is_quorum(without) || !view.is_quorum(|id| id == node || without(id));
-    if !voters.contains(&node) || alone || goes_on {
-        return Ok(());
-    }
-    Err(Error::Refused(format!(
-        "without this node only {} of {} voters would be live, so nothing could be written; bring \
-         others back or add nodes first, see `muster cluster status`",
-        voters.iter().filter(|id| without(**id)).count(),
-        voters.len()
-    )))
+    let is_lost_anyway = !has_quorum && !view.is_quorum(|id| id == node || is_live(id));
+    !voters.contains(&node) || voters.len() == 1 || is_lost_anyway
+}
+
+/// Whether another voter could lead a majority of all voters without this node. Only nodes for which `counts` holds
+/// take part.
+fn others_can_write(
+    view: &View,
+    node: u64,
+    broken: &[BrokenPath],
+    counts: impl Fn(u64) -> bool,
+) -> bool {
+    let takes_part = |id: u64| id != node && counts(id);
+    let can_lead = |leader: u64| {
+        let is_cut_off = |id: u64| broken.iter().any(|path| path.connects(leader, id));
+        takes_part(leader) && view.is_quorum(|id| takes_part(id) && !is_cut_off(id))
+    };
+    view.all_voters().into_iter().any(can_lead)
 }
 
 #[cfg(test)]
@@ -277,9 +328,10 @@ mod tests {
                 voters: vec![voters.iter().copied().collect()],
                 ..View::default()
             };
-            let result = can_spare(&view, node, |id| live.contains(&id));
+            let is_live = |id| live.contains(&id);
             assert_eq!(
-                result.is_ok(),
+                is_unneeded(&view, node, false, is_live)
+                    || others_can_write(&view, node, &[], is_live),
                 spared,
                 "{voters:?} without {node}, {live:?}"
             );

@@ -37,13 +37,13 @@ pub enum Error {
     NoCluster(PathBuf),
     /// There is a log, but no identity.
     #[error("{} has a log, but node.json is missing. Without this file the node must not vote: restore the file, \
-             or empty the directory and join again", .0.display())]
+             or move the data aside and join again", .0.display())]
     IdentityMissing(PathBuf),
     /// A file of the node's identity belongs to another user, as after a restore by root.
     #[error("this user may not read {}; give the data directory to the user that runs the node, with `chown -R`", .0.display())]
     NotOwner(PathBuf),
     /// A file of the node's identity is damaged.
-    #[error("{file}: {problem}; restore it from a copy, or empty the directory and join again")]
+    #[error("{file}: {problem}; restore it from a copy, or move the data aside and join again")]
     BadIdentity {
         /// Which file.
         file: String,

@@ -2,11 +2,13 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
+use std::net::IpAddr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
+use x509_parser::extensions::GeneralName;
 
 use crate::Error;
 use crate::tls::Sealer;
@@ -237,4 +239,27 @@ impl Files {
 pub fn belongs_to_cluster(data_dir: &Path) -> Result<bool, Error> {
     let files = Files::at(data_dir);
     Ok(files.identity()?.is_some_and(|identity| identity.complete))
+}
+
+/// The address at which the member in a data directory was last started, by its certificate. None if the certificate is
+/// missing or damaged, or if the member has had only a loopback address, as after a restore.
+pub fn certified_address(data_dir: &Path) -> Option<IpAddr> {
+    let pem = Files::at(data_dir).node_certificate().ok()??;
+    let (_, pem) = x509_parser::pem::parse_x509_pem(pem.as_bytes()).ok()?;
+    let certificate = pem.parse_x509().ok()?;
+    let names = certificate.subject_alternative_name().ok()??;
+    let mut addresses = names
+        .value
+        .general_names
+        .iter()
+        .filter_map(|name| match name {
+            GeneralName::IPAddress(octets) => {
+                let v4 = <[u8; 4]>::try_from(*octets).map(IpAddr::from);
+                v4.or_else(|_| <[u8; 16]>::try_from(*octets).map(IpAddr::from))
+                    .ok()
+            }
+            _ => None,
+        });
+    // The advertised address comes before the addresses on other links.
+    addresses.find(|address| !address.is_loopback())
 }

@@ -46,8 +46,10 @@ mod secrets;
 
 // Who belongs to the cluster, and who leads it.
 mod drain;
+mod health;
 mod leadership;
 mod membership;
+mod rollback;
 mod status;
 mod upgrade;
 
@@ -55,6 +57,7 @@ mod upgrade;
 mod artifacts;
 mod copies;
 mod digests;
+mod fork;
 mod lease_promises;
 mod pulse;
 mod questions;
@@ -76,18 +79,19 @@ mod start;
 mod sim;
 
 pub use artifacts::{Arriving, ArtifactWriter, Kept, Placement, UPLOAD_KEPT, Upload, UploadNote};
-pub use backup::{Backup, Restored, restore};
+pub use backup::{Backup, Restored, check_passphrase, restore};
 pub use cluster::Cluster;
 pub use credentials::{is_peer_name, site_names};
 pub use disk::room_for_artifacts;
 pub use drain::Transfers;
 pub use error::Error;
 pub use follow::Follow;
-pub use identity::belongs_to_cluster;
+pub use identity::{belongs_to_cluster, certified_address};
 pub use keyring::{Digester, Keyring, Purpose};
 pub use lease_promises::{Hold, Keeper, VouchedByAll};
 pub use muster_storage::backup::{ArtifactNote, Header};
 pub use muster_storage::state::Gone;
+pub use node::{ForeignCaller, Health, HealthState};
 pub use options::{Limits, Options, Start, Timing};
 pub use passwords::derive_from_password;
 pub use proposals::Author;

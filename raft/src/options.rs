@@ -151,24 +151,23 @@ impl Options {
             // which a follower waits for its own time-out.
             election_timeout_min: (election / 4).max(heartbeat.saturating_add(1)),
             election_timeout_max: election,
-            // A leader that lost power may have replicated entries that it lost itself; taking up
-            // its old term without a vote would put other entries under the same ids.
+            // A former leader that restarts must not campaign before its peers can tell it that it was rolled back.
             enable_leader_restore: Some(false),
             enable_pre_vote: Some(true),
+            // Otherwise a leader never sends a follower again what that follower has lost. `crate::rollback` makes it safe.
+            allow_log_reversion: Some(true),
             // A leader that can send but not hear must let others be elected.
             quorum_loss_probe_interval: Some(election.saturating_mul(2)),
             snapshot_policy: SnapshotPolicy::LogsSinceLast(snapshot_every),
             max_in_snapshot_log_to_keep: keep,
             purge_batch_size: (keep / 10).clamp(1, 10_000),
-            // Above the policy, or a snapshot would not cure a lag.
-            replication_lag_threshold: snapshot_every.saturating_add(keep).saturating_mul(2),
             // For the whole transfer; a peer that is gone is noticed by the transport.
             install_snapshot_timeout: 30 * 60 * 1000,
             max_payload_entries: 1024,
             api_channel_size: Some(4096),
             // Raft stops while this is full. Each commit that comes during a large entry takes a place.
             state_machine_channel_size: Some(1 << 16),
-            backoff: "100ms 200ms ...1000ms".into(),
+            backoff: Some("100ms 200ms ...1000ms".into()),
             ..Config::default()
         };
         config.validate().map_err(|error| {

@@ -4,6 +4,8 @@
 //! What it does not have is lost, even if it was acknowledged. The other nodes can never take part
 //! again with their old data, because this is another cluster now.
 
+mod owner;
+
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,6 +18,7 @@ use crate::Error;
 use crate::identity::{Files, Identity, RECOVERED};
 use crate::refound::{NewMember, Refounded, refound};
 use crate::store::Inspection;
+use owner::OwnerKeeper;
 
 /// The files and directories of a node, in the order in which they are moved aside. Without the
 /// first one, the directory does not belong to a node any more.
@@ -38,6 +41,8 @@ pub struct Survivor {
     inspection: Inspection,
     state: State,
     member: Member,
+    /// Dropped last, when the stores are closed.
+    _owner: OwnerKeeper,
 }
 
 /// What a survivor has. Everything after that is lost.
@@ -63,6 +68,7 @@ impl Survivor {
         if !dir.is_dir() {
             return Err(Error::NoCluster(dir.to_owned()));
         }
+        let owner = OwnerKeeper::new(dir);
         let files = Files::open(dir)?;
         resume_swap(dir)?;
         let identity = files.identity()?.filter(|identity| identity.complete);
@@ -82,6 +88,7 @@ impl Survivor {
             inspection,
             state,
             member,
+            _owner: owner,
         })
     }
 

@@ -8,7 +8,8 @@ use serde::Serialize;
 use uuid::Uuid;
 
 use crate::drain::Transfers;
-use crate::node::{Contact, Node};
+use crate::health::{HealthMonitor, health_of_peer};
+use crate::node::{Contact, Health, HealthState, Node};
 use crate::wire::proto;
 
 /// The cluster as one node sees it.
@@ -24,6 +25,8 @@ pub struct Status {
     pub quorum: bool,
     /// All members.
     pub nodes: Vec<NodeStatus>,
+    /// Broken network paths between nodes that are healthy, because they do not need them now.
+    pub broken_paths: Vec<String>,
 }
 
 /// A member as one node sees it.
@@ -47,6 +50,8 @@ pub struct NodeStatus {
     pub version: String,
     /// Whether it is live.
     pub live: bool,
+    /// Whether it takes and commits log entries.
+    pub health: Health,
     /// Why it does not take part, or must be doubted.
     pub fault: Option<String>,
     /// Whether it is live, but about to stop.
@@ -115,7 +120,8 @@ pub fn peers(node: &Node) -> Vec<Peer> {
 }
 
 /// The cluster as this node sees it. `transfers` are those that run on this node.
-pub fn of(node: &Node, transfers: &Transfers) -> Status {
+pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status {
+    let own_health = monitor.refresh();
     let view = node.exact_view();
     let progress = *node.progress.borrow();
     let members: Vec<Member> = node.memory.read(|state| state.members().cloned().collect());
@@ -144,6 +150,7 @@ pub fn of(node: &Node, transfers: &Transfers) -> Status {
                 last_contact_ms: Some(0),
                 version: node.options.version.clone(),
                 live: true,
+                health: own_health.clone(),
                 fault: node.fault(),
                 draining: *node.draining.borrow(),
                 transfers: Some(transfers.running()),
@@ -159,6 +166,7 @@ pub fn of(node: &Node, transfers: &Transfers) -> Status {
                 .as_ref()
                 .map(|contact| u64::try_from(age(contact)).unwrap_or(u64::MAX)),
             live: contact.as_ref().is_some_and(Contact::live),
+            health: health_of_peer(node, member.id.0),
             fault: fault_of(node, member.id, said),
             draining: node.peers.is_draining(member.id.0),
             transfers: said.and_then(|said| said.transfers),
@@ -169,12 +177,25 @@ pub fn of(node: &Node, transfers: &Transfers) -> Status {
         }
     });
     Status {
+        broken_paths: hidden_path_problems(node, monitor),
         cluster_id: node.cluster_id,
         leader: node.leader(),
         revision: progress.revision,
-        quorum: node.has_quorum(),
+        quorum: node.has_quorum() && own_health.state != HealthState::CannotCommit,
         nodes: nodes.collect(),
     }
+}
+
+/// The broken paths between nodes that are healthy all the same, in words. They matter when the leader changes.
+fn hidden_path_problems(node: &Node, monitor: &HealthMonitor) -> Vec<String> {
+    let is_healthy = |id: u64| {
+        node.peers.is_healthy(id) || (id == node.id.0 && node.health.borrow().is_healthy())
+    };
+    let broken = monitor.paths.broken(&node.view());
+    let hidden = broken
+        .iter()
+        .filter(|path| is_healthy(path.from) && is_healthy(path.to));
+    hidden.map(|path| path.health(node).reason).collect()
 }
 
 /// Why a peer does not take part, by its own word, or why this node doubts it.

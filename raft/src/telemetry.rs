@@ -97,6 +97,14 @@ pub fn describe_metrics() {
         "Elections that this node started because the leader's process had ended",
     );
     counter(
+        "muster_raft_step_downs_total",
+        "Times that this node gave up leadership because it could not commit, or peers could not reach it",
+    );
+    counter(
+        "muster_raft_rollbacks_total",
+        "Times that this node found that its disk had lost entries or votes, as after the rollback of a VM",
+    );
+    counter(
         "muster_raft_snapshots_installed_total",
         "Snapshots installed",
     );

@@ -65,7 +65,7 @@ openraft::declare_raft_types!(
 
 pub type LogId = openraft::alias::LogIdOf<TypeConfig>;
 pub type Vote = openraft::alias::VoteOf<TypeConfig>;
-pub type LogEntry = openraft::Entry<LeaderId, EntryPayload<EntryBytes, u64, Address>>;
+pub type LogEntry = openraft::Entry<LeaderId, EntryPayload<EntryBytes, Membership>>;
 pub type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
 pub type Membership = openraft::Membership<u64, Address>;
 pub type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;

@@ -3,6 +3,8 @@
 //! [`judge`] only gives advice to those who upgrade the nodes. [`crate::drain`] refuses by itself what would
 //! stop writes.
 
+mod target;
+
 use muster_storage::{Command, NodeId, State, Timestamp};
 use semver::Version;
 
@@ -34,6 +36,8 @@ pub struct Upgrade {
     pub under_way: Option<String>,
     /// Why no node may be taken down now. Empty: the first of `left` may be.
     pub not_now: Vec<String>,
+    /// Why the version cannot be the next one of this cluster.
+    pub warnings: Vec<String>,
 }
 
 /// What the state says of schemas.
@@ -67,6 +71,7 @@ pub fn judge(status: &Status, schemas: Schemas, to: Option<String>) -> Upgrade {
         let versions = status.nodes.iter().map(|node| &node.version);
         versions.max_by_key(|version| order(version)).cloned()
     };
+    let to = to.map(|typed| target::normalise(&typed));
     let to = to.or_else(newest).unwrap_or_default();
     let mut left: Vec<&NodeStatus> = status
         .nodes
@@ -83,6 +88,9 @@ pub fn judge(status: &Status, schemas: Schemas, to: Option<String>) -> Upgrade {
         raise_due: schemas.raise_due,
         not_now: not_now(status, under_way.map(|node| node.id)),
         under_way: under_way.map(|node| node.name.clone()),
+        warnings: target::warning(&to, &left, schemas.present)
+            .into_iter()
+            .collect(),
         left: left.iter().map(|node| node.name.clone()).collect(),
         to,
     }
@@ -95,7 +103,7 @@ fn order(version: &str) -> Option<Version> {
 
 /// Every reason why no other node may be stopped now. `under_way` is the node whose upgrade has begun.
 fn not_now(status: &Status, under_way: Option<NodeId>) -> Vec<String> {
-    let mut reasons = Vec::new();
+    let mut reasons = status.broken_paths.clone();
     if !status.quorum {
         reasons.push("there is no quorum".to_owned());
     }
@@ -110,6 +118,12 @@ fn not_now(status: &Status, under_way: Option<NodeId>) -> Vec<String> {
         }
         if let Some(fault) = &node.fault {
             reasons.push(format!("node `{name}`: {fault}"));
+        } else if !node.health.is_healthy() && (status.quorum || node.health.state.is_left_behind())
+        {
+            reasons.push(format!(
+                "node `{name}` is not healthy: {}",
+                node.health.reason
+            ));
         }
         if node.role == Role::Learner {
             reasons.push(format!("node `{name}` is still joining"));
@@ -172,6 +186,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
+    use crate::node::{Health, HealthState};
 
     fn node(id: u64, version: &str) -> NodeStatus {
         NodeStatus {
@@ -184,6 +199,7 @@ mod tests {
             last_contact_ms: Some(0),
             version: version.into(),
             live: true,
+            health: Health::HEALTHY,
             fault: None,
             draining: false,
             transfers: Some(0),
@@ -193,6 +209,7 @@ mod tests {
     /// Led by n2.
     fn cluster(versions: [&str; 3]) -> Status {
         Status {
+            broken_paths: Vec::new(),
             cluster_id: Uuid::nil(),
             leader: Some(NodeId(2)),
             revision: Revision(9),
@@ -221,6 +238,54 @@ mod tests {
     }
 
     #[test]
+    fn a_version_is_read_as_people_type_it() {
+        for typed in ["0.5.0", "v0.5.0", "V0.5.0", " 0.5.0\n", "0.5", "v0.5"] {
+            let upgrade = judge(
+                &cluster(["0.5.0"; 3]),
+                Schemas::default(),
+                Some(typed.to_owned()),
+            );
+            assert_eq!(
+                (&*upgrade.to, upgrade.left, upgrade.warnings),
+                ("0.5.0", vec![], vec![]),
+                "{typed}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_version_that_cannot_be_next_gets_a_warning() {
+        let newest = muster_storage::schema::CURRENT;
+        for (versions, schema, to, expected) in [
+            (["0.5.0"; 3], 6, "0.6.0", None),
+            (["0.5.0"; 3], 6, "0.5.3", None),
+            (["0.9.2"; 3], 6, "1.0.0", None),
+            (["0.5.0", "0.6.0", "0.6.0"], 6, "0.5.0", None),
+            (["0.5.0"; 3], 6, "0.7.0", Some("cannot go from 0.5.0")),
+            (
+                ["0.5.0", "0.6.0", "0.6.0"],
+                6,
+                "0.7.0",
+                Some("cannot go from 0.5.0"),
+            ),
+            (["0.6.0"; 3], 6, "0.4.0", Some("cannot go from 0.6.0")),
+            (["0.6.0"; 3], newest, "0.5.0", Some("finalized")),
+            (["0.6.0"; 3], newest, "latest", Some("not a version")),
+        ] {
+            let schemas = Schemas {
+                present: schema,
+                ..Schemas::default()
+            };
+            let warnings = judge(&cluster(versions), schemas, Some(to.to_owned())).warnings;
+            let is_right = match (&warnings[..], expected) {
+                ([warning], Some(words)) => warning.contains(words),
+                (warnings, expected) => warnings.is_empty() && expected.is_none(),
+            };
+            assert!(is_right, "{versions:?} to {to}: {warnings:?}");
+        }
+    }
+
+    #[test]
     fn what_was_begun_is_ended_first() {
         let mut status = cluster(["1.0.0", "1.0.0", "1.1.0"]);
         status.nodes.get_mut(1).unwrap().draining = true;
@@ -233,7 +298,14 @@ mod tests {
     #[test]
     fn nothing_is_taken_down_while_anything_is_amiss() {
         type Change = fn(&mut Status);
-        let cases: [(Change, &str); 6] = [
+        let cases: [(Change, &str); 7] = [
+            (
+                |status| {
+                    status.nodes.last_mut().unwrap().health =
+                        Health::new(HealthState::Stalled, "it is stuck")
+                },
+                "`n3` is not healthy: it is stuck",
+            ),
             (|it| it.quorum = false, "no quorum"),
             (
                 |it| it.nodes.last_mut().unwrap().live = false,

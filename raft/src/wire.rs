@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use openraft::EntryPayload;
 use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderRequest,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderRequest, VoteRequest,
+    VoteResponse,
 };
 use openraft::vote::{RaftLeaderId, RaftLeaderIdExt};
 
@@ -74,6 +74,14 @@ impl From<proto::Vote> for Vote {
             Self::new(vote.term, vote.node)
         }
     }
+}
+
+/// The term and the node of a vote. Votes are ordered by these.
+pub type Ballot = (u64, u64);
+
+/// What a vote is for, whether or not a quorum has granted it. A missing vote is the lowest.
+pub fn ballot_of(vote: Option<proto::Vote>) -> Ballot {
+    vote.map(|vote| (vote.term, vote.node)).unwrap_or_default()
 }
 
 impl From<&Membership> for proto::Membership {
@@ -179,6 +187,7 @@ impl From<AppendEntriesRequest<TypeConfig>> for proto::AppendRequest {
             previous: request.prev_log_id.as_ref().map(Into::into),
             commit: request.leader_commit.as_ref().map(Into::into),
             entries: request.entries.iter().map(Into::into).collect(),
+            acknowledged: 0,
         }
     }
 }
@@ -215,22 +224,22 @@ pub fn required_vote(vote: Option<proto::Vote>) -> Result<Vote, Malformed> {
     vote.map(Into::into).ok_or(Malformed("a vote is missing"))
 }
 
-impl From<StreamAppendResult<TypeConfig>> for proto::AppendReply {
-    fn from(result: StreamAppendResult<TypeConfig>) -> Self {
+impl From<AppendResult<TypeConfig>> for proto::AppendReply {
+    fn from(result: AppendResult<TypeConfig>) -> Self {
         use proto::append_reply::Result as Reply;
         Self {
             result: Some(match result {
                 Ok(id) => Reply::Stored(proto::MaybeLogId {
                     id: id.as_ref().map(Into::into),
                 }),
-                Err(StreamAppendError::Conflict(id)) => Reply::Conflict((&id).into()),
-                Err(StreamAppendError::HigherVote(vote)) => Reply::Newer((&vote).into()),
+                Err(AppendError::Conflict { log_id, .. }) => Reply::Conflict((&log_id).into()),
+                Err(AppendError::HigherVote(vote)) => Reply::Newer((&vote).into()),
             }),
         }
     }
 }
 
-impl TryFrom<proto::AppendReply> for StreamAppendResult<TypeConfig> {
+impl TryFrom<proto::AppendReply> for AppendResult<TypeConfig> {
     type Error = Malformed;
 
     fn try_from(reply: proto::AppendReply) -> Result<Self, Malformed> {
@@ -238,8 +247,11 @@ impl TryFrom<proto::AppendReply> for StreamAppendResult<TypeConfig> {
         Ok(
             match reply.result.ok_or(Malformed("an empty append reply"))? {
                 Reply::Stored(stored) => Ok(stored.id.map(Into::into)),
-                Reply::Conflict(id) => Err(StreamAppendError::Conflict(id.into())),
-                Reply::Newer(vote) => Err(StreamAppendError::HigherVote(vote.into())),
+                Reply::Conflict(id) => Err(AppendError::Conflict {
+                    log_id: id.into(),
+                    hint: None,
+                }),
+                Reply::Newer(vote) => Err(AppendError::HigherVote(vote.into())),
             },
         )
     }
@@ -250,7 +262,8 @@ impl From<(VoteRequest<TypeConfig>, bool)> for proto::VoteRequest {
         Self {
             vote: Some((&request.vote).into()),
             last: request.last_log_id.as_ref().map(Into::into),
-            transfer: request.leadership_transfer,
+            transfer: request.leadership_transfer_from.is_some(),
+            transfer_from: request.leadership_transfer_from.as_ref().map(Into::into),
             pre,
         }
     }
@@ -263,7 +276,7 @@ impl TryFrom<proto::VoteRequest> for VoteRequest<TypeConfig> {
         Ok(Self {
             vote: required_vote(request.vote)?,
             last_log_id: request.last.map(Into::into),
-            leadership_transfer: request.transfer,
+            leadership_transfer_from: request.transfer_from.map(Into::into),
         })
     }
 }

@@ -191,6 +191,7 @@ async fn upgrade(
         left: upgrade.left,
         under_way: upgrade.under_way,
         not_now: upgrade.not_now,
+        warnings: upgrade.warnings,
     })
 }
 

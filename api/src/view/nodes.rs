@@ -30,6 +30,8 @@ pub fn node_status(node: &NodeStatus, leader: Option<NodeId>) -> ClusterNode {
             lag: node.lag,
             last_contact_ms: node.last_contact_ms,
             live: node.live,
+            health: Some(node.health.state.name().to_owned()),
+            health_reason: (!node.health.is_healthy()).then(|| node.health.reason.clone()),
             fault: node.fault.clone(),
             draining: node.draining,
             transfers: node.transfers,

@@ -74,7 +74,7 @@ endpoints! {
 queries! {
     /// Which upgrade.
     pub struct UpgradeQuery {
-        /// The version to upgrade to. Default: the newest version that any node runs.
+        /// The version to upgrade to, such as `0.6.0` or `v0.6.0`. Default: the newest version that any node runs.
         pub to: Option<String>,
     }
 
@@ -175,7 +175,7 @@ answers! {
         pub leader: Option<u64> = 1,
         /// The last revision that this node has applied.
         pub revision: u64 = REVISION,
-        /// Whether this node reaches a quorum.
+        /// Whether this node reaches a quorum that commits writes.
         pub quorum: bool,
         /// The schema that the cluster uses.
         pub schema: u16 = 3,
@@ -252,6 +252,11 @@ answers! {
         pub last_contact_ms: Option<u64> = 40,
         /// Whether it was heard recently.
         pub live: bool,
+        /// Whether it takes and commits log entries: `healthy`, or else `down`, `fault`, `rolled_back`, `port_blocked`,
+        /// `large_packets_lost`, `no_quorum`, `cannot_commit`, `stalled` or `catching_up`. Later versions may add values.
+        pub health?: Option<String> = "healthy",
+        /// Why it is not healthy, and what to check.
+        pub health_reason?: Option<String> = "it is catching up with the leader",
         /// Why it does not take part.
         pub fault: Option<String> = "the disk is full",
         /// Whether it is about to stop.
@@ -316,6 +321,8 @@ answers! {
         pub under_way: Option<String> = "n1",
         /// Why no node may be taken down now.
         pub not_now: Vec<String> = ["node `n2` is not live"],
+        /// Why `to` cannot be the next version of this cluster.
+        pub warnings?: Vec<String> = ["`latest` is not a version"],
     }
 
     /// The end of an upgrade.

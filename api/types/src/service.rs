@@ -11,7 +11,7 @@ use crate::values::Raw;
 endpoints! {
     /// Whether the process is alive.
     pub const GET_HEALTH: Endpoint<Health> = get("/healthz", Nothing).at_root();
-    /// Whether this node serves and reaches a quorum.
+    /// Whether this node serves, reaches a quorum and is healthy.
     pub const GET_READINESS: Endpoint<Health> = get("/readyz", Nothing).at_root().refuses(&[503]);
     /// Metrics of this node, for Prometheus.
     pub const GET_METRICS: Endpoint<Raw> =

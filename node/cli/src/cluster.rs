@@ -5,15 +5,15 @@ use std::time::Duration;
 use clap::Subcommand;
 use muster_client::{Call, Payload};
 use muster_types::cluster::{
-    CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, DELETE_NODE, END_DRAIN, GET_CLUSTER, NewJoinToken,
-    NodeChoice, Nothing, RENEW_CERTIFICATES, REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS,
-    Replacement, ServiceAddress, TRANSFER_LEADERSHIP,
+    CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, ClusterNode, DELETE_NODE, END_DRAIN, GET_CLUSTER,
+    NewJoinToken, NodeChoice, Nothing, RENEW_CERTIFICATES, REPLACE_NODE, REVOKE_JOIN_TOKENS,
+    ROTATE_KEYS, Replacement, ServiceAddress, TRANSFER_LEADERSHIP,
 };
 use serde_json::json;
 
 use super::drill::DrillCommand;
 use super::duration::duration;
-use super::output::table;
+use super::output::{aligned, table};
 use super::upgrade::UpgradeCommand;
 use super::{Context, Error, upgrade};
 
@@ -219,6 +219,7 @@ fn for_people(status: &Cluster) -> String {
         "address",
         "role",
         "live",
+        "health",
         "draining",
         "revision",
         "lag",
@@ -235,11 +236,30 @@ fn for_people(status: &Cluster) -> String {
     };
     let addresses: String = status.service_addresses.iter().map(holder_lines).collect();
     format!(
-        "cluster {}  leader {}  revision {}  quorum {}{minority}{addresses}\n\n{}",
+        "cluster {}  leader {}  revision {}  quorum {}{minority}{addresses}\n\n{}{}",
         status.cluster_id.as_deref().unwrap_or("none"),
         leader.map_or("none", |node| &node.name),
         status.revision,
         if status.quorum { "yes" } else { "no" },
         table(&status.nodes, &columns),
+        health_lines(&status.nodes),
     )
+}
+
+/// A line for each node that is not healthy. The table has the reason for a fault.
+fn health_lines(nodes: &[ClusterNode]) -> String {
+    let rows = nodes.iter().filter_map(|node| {
+        let reason = node
+            .status
+            .health_reason
+            .clone()
+            .filter(|_| node.status.fault.is_none())?;
+        Some(vec![format!("{}:", node.identity.name), reason])
+    });
+    let lines = aligned(rows.collect());
+    if lines.is_empty() {
+        lines
+    } else {
+        format!("\n{lines}")
+    }
 }

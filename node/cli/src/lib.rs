@@ -76,6 +76,7 @@ use connection::Connection;
 pub use context::Context;
 use context::runtime;
 pub use error::Error;
+pub use file_text::secret as read_secret;
 use hints::Hints;
 use host::Host;
 pub use output::Printer;

@@ -110,7 +110,11 @@ pub async fn drain(context: &Context, node: &str, wait: Duration) -> Result<(), 
 
 async fn look(context: &Context, Wanted { to }: Wanted) -> Result<(Upgrade, Value), Error> {
     let call = Call::to(&GET_UPGRADE, &[]).with(&UpgradeQuery { to });
-    Ok(context.client.ask_with_json(call).await?)
+    let (upgrade, json) = context.client.ask_with_json(call).await?;
+    for warning in &upgrade.warnings {
+        eprintln!("muster: warning: {warning}");
+    }
+    Ok((upgrade, json))
 }
 
 async fn status(context: &Context, wanted: Wanted) -> Result<(), Error> {
@@ -124,6 +128,7 @@ async fn status(context: &Context, wanted: Wanted) -> Result<(), Error> {
         "version",
         "role",
         "live",
+        "health",
         "draining",
         "transfers",
         "lag",

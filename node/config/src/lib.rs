@@ -1,7 +1,13 @@
 //! How a node is started: the flags of `muster serve`, and their `MUSTER_*` environment variables.
 
+mod duration;
+
+pub use duration::duration;
+
 use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::builder::FalseyValueParser;
 use clap::{Args, ValueEnum};
@@ -15,7 +21,7 @@ pub struct ServeOptions {
     #[arg(long, env = "MUSTER_FOUND", value_parser = FalseyValueParser::new())]
     pub found: bool,
     /// Join the cluster of these nodes, if the data directory is empty: HOST:8093, separated by
-    /// commas. Ignored once the directory belongs to a cluster.
+    /// commas. A node that is a member already looks there for peers that have new addresses.
     #[arg(
         long,
         value_name = "HOST:PORT",
@@ -30,8 +36,8 @@ pub struct ServeOptions {
     /// Give the node this name in the cluster [default: the hostname].
     #[arg(long, value_name = "NAME", env = "MUSTER_NODE_NAME")]
     pub node_name: Option<String>,
-    /// Tell other nodes and machines to reach this node at this address [default: the host's only
-    /// global address].
+    /// Tell other nodes and machines to reach this node at this address [default: the address
+    /// that the node had before; at its first start, the host's only global address].
     #[arg(long, value_name = "IP", env = "MUSTER_ADVERTISE")]
     pub advertise: Option<IpAddr>,
     /// Serve DHCP on these interfaces: names separated by commas, `all` or `none`.
@@ -118,6 +124,26 @@ pub struct ServeOptions {
     /// password, written to DIR/admin-password].
     #[arg(long, value_name = "FILE", env = "MUSTER_ADMIN_PASSWORD_FILE")]
     pub admin_password_file: Option<PathBuf>,
+    /// Make backups on a schedule, into this directory. It must exist. Nodes may share it.
+    #[arg(long, value_name = "DIR", env = "MUSTER_BACKUP_DIR")]
+    pub backup_dir: Option<PathBuf>,
+    /// With `--backup-dir`, read the passphrase of the backups from this file.
+    #[arg(long, value_name = "FILE", env = "MUSTER_BACKUP_PASSPHRASE_FILE")]
+    pub backup_passphrase_file: Option<PathBuf>,
+    /// With `--backup-dir`, make a backup this often, such as 6h or 7d.
+    #[arg(long, value_name = "TIME", env = "MUSTER_BACKUP_EVERY", default_value = "24h", value_parser = duration)]
+    pub backup_every: Duration,
+    /// With `--backup-dir`, keep this many scheduled backups. Other files are never deleted.
+    #[arg(
+        long,
+        value_name = "COUNT",
+        env = "MUSTER_BACKUP_KEEP",
+        default_value = "7"
+    )]
+    pub backup_keep: NonZeroUsize,
+    /// With `--backup-dir`, include the contents of all artifacts.
+    #[arg(long, env = "MUSTER_BACKUP_ARTIFACTS", value_parser = FalseyValueParser::new())]
+    pub backup_artifacts: bool,
     /// Log from this level up: error, warn, info, debug or trace. Targets can have levels of their
     /// own, as in `info,muster::boots=warn`.
     #[arg(

@@ -139,6 +139,8 @@ struct Known {
     again: bool,
     /// Its progress, and when that was recorded.
     progress: Option<(Progress, Instant)>,
+    /// The peer that has told of this progress.
+    peer: Option<NodeId>,
 }
 
 /// Recent offers and exchanges.
@@ -153,8 +155,12 @@ pub struct Recent {
 }
 
 impl Recent {
-    /// Records a notice of this node or of a peer.
+    /// Records a notice of this node.
     pub fn note(&mut self, notice: Notice, now: Instant) {
+        self.note_from(None, notice, now);
+    }
+
+    fn note_from(&mut self, peer: Option<NodeId>, notice: Notice, now: Instant) {
         match notice {
             Notice::Offered(address, client) => {
                 // The first client that was offered the address keeps it.
@@ -176,6 +182,7 @@ impl Recent {
                 let known = self.exchanges.entry(exchange, now, ANSWER_KEPT);
                 if known.since(since) <= Some(progress) {
                     known.progress = Some((progress, now));
+                    known.peer = peer;
                 }
             }
         }
@@ -249,7 +256,16 @@ impl Recent {
         {
             self.only_here.entries.remove(&relay);
         }
-        self.note(notice, now);
+        self.note_from(Some(peer), notice, now);
+    }
+
+    /// The peer that has proposed the write for an exchange and has not answered yet, and when it said so.
+    pub fn proposer(&self, exchange: ExchangeHash, now: Instant) -> Option<(NodeId, Instant)> {
+        let known = self.exchanges.get(&exchange, now)?;
+        match known.progress? {
+            (Progress::Proposed, noted) => Some((known.peer?, noted)),
+            (Progress::Answered, _) => None,
+        }
     }
 
     /// Whether a relay has recently sent only to this node.

@@ -64,9 +64,6 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_millis(500);
 /// wait then starts again.
 const ELECTION_WAIT: Duration = Duration::from_millis(3500);
 
-/// How much longer to wait for a peer that has proposed the write.
-const PROPOSED_GRACE: Duration = Duration::from_millis(400);
-
 /// How old a packet may be when this node first handles it. After that, its sender has sent a copy or given
 /// up. A DECLINE is not repeated, and nobody waits for it.
 fn fresh_for(kind: MessageType) -> Duration {

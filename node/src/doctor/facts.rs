@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::access::Access;
+use crate::backups::BackupFacts;
 use crate::dhcp::links::Links;
 
 /// A site, as far as one node sees it or can ask the others.
@@ -65,6 +66,9 @@ pub struct ClusterFacts {
     /// Subnets whose clients ask the nodes for names, while the site has no forwarders.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_forwarders: Vec<String>,
+    /// Network paths that do not work, between nodes that are healthy all the same.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub broken_paths: Vec<String>,
 }
 
 /// A member.
@@ -87,6 +91,32 @@ pub struct Member {
     pub fault: Option<String>,
     /// Version of its binary.
     pub version: String,
+    /// Its health verdict, unless it is healthy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unhealthy: Option<Unhealthy>,
+    /// Whether a node of a second cluster answers at its address.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub displaced: bool,
+}
+
+/// Why a member does not take or commit log entries.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Unhealthy {
+    /// As in the API.
+    pub state: String,
+    /// What is wrong.
+    pub reason: String,
+}
+
+/// A node of another cluster that takes a host for one of its members.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ForeignCaller {
+    /// The id of its cluster.
+    pub cluster: String,
+    /// From where it calls.
+    pub address: String,
 }
 
 /// A subnet on which somebody is served.
@@ -180,6 +210,12 @@ pub struct Node {
     /// Forwarders that do not respond to it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub dead_forwarders: Vec<Ipv4Addr>,
+    /// Its scheduled backups, if it makes any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backups: Option<BackupFacts>,
+    /// A node of another cluster that keeps dialling it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub foreign_caller: Option<ForeignCaller>,
     /// The machine that it runs on.
     pub host: Host,
     /// How it was started.

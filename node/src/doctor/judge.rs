@@ -6,11 +6,13 @@ use muster_types::cluster::{Finding, Severity};
 use super::facts::Site;
 
 mod access;
+mod backups;
 mod causes;
 mod clocks;
 mod cluster;
 mod dhcp;
 mod dns;
+mod health;
 mod journal;
 mod loaders;
 mod machines;
@@ -25,6 +27,8 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     let mut findings = Vec::new();
     if let Some(cluster) = &site.cluster {
         findings.extend(cluster::findings(cluster, &site.nodes));
+        findings.extend(health::findings(cluster, &site.nodes));
+        findings.extend(backups::findings(site));
         findings.extend(service_addresses::findings(cluster));
         findings.extend(dns::of_cluster(cluster));
     }
@@ -61,5 +65,13 @@ fn found(
         key: None,
         cause: None,
         past: None,
+    }
+}
+
+/// The finding, as one about this node.
+fn on_node(name: &str, finding: Finding) -> Finding {
+    Finding {
+        node: Some(name.to_owned()),
+        ..finding
     }
 }

@@ -13,9 +13,11 @@ use muster_types::cluster::ServiceAddress;
 
 use super::access::Access;
 use super::facts::{
-    Clock, ClusterFacts, Host, Incomplete, Kept, Member, Node, Site, Subnet, Unavailable, Unheard,
+    Clock, ClusterFacts, ForeignCaller, Host, Incomplete, Kept, Member, Node, Site, Subnet,
+    Unavailable, Unhealthy, Unheard,
 };
 use super::{alerts, host};
+use crate::backups::Backups;
 use crate::boot::loaders::names;
 use crate::dhcp;
 use crate::dhcp::links::Links;
@@ -42,6 +44,8 @@ pub struct Inspector {
     pub dhcp: dhcp::Server,
     /// Its DNS service.
     pub dns: crate::dns::Server,
+    /// Its scheduled backups.
+    pub backups: Backups,
     /// The data directory of this node.
     pub data_dir: PathBuf,
     /// How this node was started.
@@ -82,6 +86,11 @@ impl Inspector {
             dns_problems: self.dns.problems(),
             dns_interfaces_absent: self.dns.absent_interfaces(),
             dead_forwarders,
+            backups: self.backups.facts(now),
+            foreign_caller: self.cluster.foreign_caller().map(|caller| ForeignCaller {
+                cluster: caller.cluster.to_string(),
+                address: caller.address.to_string(),
+            }),
             host: match host {
                 Ok(host) => self.with_artifacts(host.unwrap_or_default()),
                 Err(_) => Host {
@@ -176,7 +185,12 @@ impl Inspector {
         ClusterFacts {
             quorum: status.quorum,
             leader: status.leader.and_then(name),
-            members: status.nodes.iter().map(member).collect(),
+            members: status
+                .nodes
+                .iter()
+                .map(|node| member(&self.cluster, node))
+                .collect(),
+            broken_paths: self.cluster.status().broken_paths,
             subnets: subnets(&self.cluster),
             unavailable,
             doubtful,
@@ -200,7 +214,7 @@ fn days(now: Timestamp, end: Timestamp) -> i64 {
     days(end).saturating_sub(days(now))
 }
 
-fn member(node: &muster_raft::NodeStatus) -> Member {
+fn member(cluster: &Cluster, node: &muster_raft::NodeStatus) -> Member {
     Member {
         name: node.name.clone(),
         address: Some(node.address),
@@ -210,6 +224,11 @@ fn member(node: &muster_raft::NodeStatus) -> Member {
         lag: node.lag.unwrap_or_default(),
         fault: node.fault.clone(),
         version: node.version.clone(),
+        unhealthy: (!node.health.is_healthy()).then(|| Unhealthy {
+            state: node.health.state.name().to_owned(),
+            reason: node.health.reason.clone(),
+        }),
+        displaced: !node.live && cluster.is_displaced(node.id),
     }
 }
 

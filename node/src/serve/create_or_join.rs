@@ -26,14 +26,13 @@ pub(super) async fn create_or_join(
     settings: &Settings,
 ) -> Result<Cluster, Error> {
     if belongs_to_cluster(data_dir)? {
-        if options.found || !peers(options).is_empty() {
-            tracing::info!(
-                "this node belongs to a cluster already, so it ignores --found and --join"
-            );
+        if options.found {
+            tracing::info!("this node belongs to a cluster already, so it ignores --found");
         }
-        return Ok(
-            Cluster::start(cluster_options(data_dir, options, settings, Start::Resume)).await?,
-        );
+        let cluster =
+            Cluster::start(cluster_options(data_dir, options, settings, Start::Resume)).await?;
+        cluster.search_peers_at(peers(options));
+        return Ok(cluster);
     }
     if options.found {
         let admin_password_hash = first_password(data_dir, options).await?;

@@ -73,6 +73,7 @@ impl NodeApi {
 impl Node for NodeApi {
     fn metrics(&self) -> String {
         telemetry::read_process();
+        self.inspector.backups.measure(self.cluster.now());
         self.metrics.render() + &scrape::read(&self.cluster, &self.service_addresses())
     }
 

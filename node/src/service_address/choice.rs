@@ -43,6 +43,8 @@ impl Standing {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Lacks {
+    /// Its health is worse than that of its peers, so its answers may be out of date. Nodes of 0.5.0 do not say this.
+    pub replication: bool,
     pub dhcp: bool,
     pub dns: bool,
     pub tftp: bool,
@@ -122,6 +124,7 @@ mod tests {
     }
 
     const NO_DNS: Lacks = Lacks {
+        replication: false,
         dhcp: false,
         dns: true,
         tftp: false,
@@ -136,6 +139,21 @@ mod tests {
         assert!(should_hold(fit(1), false, &[claim(lacking, None)]));
         assert!(should_hold(fit(1), false, &[claim(lacking, Some(lacking))]));
         assert!(!should_hold(lacking, true, &[claim(fit(1), Some(fit(1)))]));
+    }
+
+    #[test]
+    fn an_unhealthy_node_ranks_last_but_is_better_than_nobody() {
+        let unhealthy = Lacks {
+            replication: true,
+            ..Lacks::default()
+        };
+        let peer = Claim {
+            lacks: NO_DNS,
+            ..claim(fit(1), None)
+        };
+        let peers = [peer];
+        assert!(!should_hold(fit(3).among(&peers, unhealthy), false, &peers));
+        assert!(should_hold(fit(3).among(&[], unhealthy), false, &[]));
     }
 
     #[test]

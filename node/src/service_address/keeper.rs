@@ -164,6 +164,7 @@ impl Keeper {
             member.is_some_and(|it| it.identifiers.iter().any(is_on_link))
         });
         Lacks {
+            replication: self.cluster.is_left_behind(),
             dhcp: !serves_dhcp,
             dns: self.all.is_closed(Service::Dns, self.network.addr()),
             tftp: self.all.is_closed(Service::Tftp, self.network.addr()),

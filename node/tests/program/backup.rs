@@ -1,6 +1,8 @@
 //! Backup, restore and recovery as an operator does them: with the program, on directories.
 use std::fs;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::process::Command;
 
 use crate::process::{Operator, serve, started};
 use muster_cli::backup::check_sums;
@@ -94,7 +96,9 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
     let restore = ["restore", &file_text, "--passphrase-file", &pass_text];
     let not_empty = refused(&old, &restore, 1);
     assert!(not_empty.contains("not empty"), "{not_empty}");
+    fs::create_dir_all(new.join("lost+found")).unwrap();
     let restored = done(&new, &restore);
+    fs::remove_dir(new.join("lost+found")).unwrap();
     assert_eq!(restored["artifacts_missing"], serde_json::json!([]));
     let node = started(&mut serve(&new), &new);
     crate::process::check_private(&new);
@@ -123,4 +127,26 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
     assert_eq!(profiles(&new), ["after", "kept"]);
     waits_for_resume(&new);
     assert_eq!(node.stop(), 0);
+}
+
+#[test]
+fn a_recovery_by_root_leaves_all_files_to_their_owner() {
+    const OWNER: u32 = 4711;
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = scratch.path().join("data");
+    assert_eq!(started(serve(&dir).arg("--found"), &dir).stop(), 0);
+    let mut chown = Command::new("chown");
+    chown.args(["-R", &format!("{OWNER}:{OWNER}")]).arg(&dir);
+    assert!(chown.status().unwrap().success());
+
+    done(&dir, &["node", "recover", "--i-know-writes-may-be-lost"]);
+    let mut unseen = vec![dir];
+    while let Some(path) = unseen.pop() {
+        let found = fs::symlink_metadata(&path).unwrap();
+        assert_eq!((found.uid(), found.gid()), (OWNER, OWNER), "{path:?}");
+        if found.is_dir() {
+            let entries = fs::read_dir(&path).unwrap();
+            unseen.extend(entries.map(|entry| entry.unwrap().path()));
+        }
+    }
 }

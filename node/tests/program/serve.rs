@@ -40,6 +40,20 @@ fn an_empty_directory_says_what_it_needs() {
 }
 
 #[test]
+fn a_service_manager_retries_an_empty_directory_because_its_volume_may_still_come() {
+    let dir = tempfile::tempdir().unwrap();
+    let code = |flags: &[&str]| {
+        let mut command = serve(&dir.path().join("data"));
+        command.env("NOTIFY_SOCKET", dir.path().join("notify"));
+        command.args(flags).status().unwrap().code()
+    };
+    assert_eq!(code(&[]), Some(1));
+    assert_eq!(code(&["--join", "a:8093"]), Some(1));
+    assert_eq!(code(&["--found", "--join", "a:8093"]), Some(2));
+    assert_eq!(code(&["--found", "--backup-dir", "backups"]), Some(2));
+}
+
+#[test]
 fn a_token_that_cannot_be_read_yet_is_waited_for() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("token");

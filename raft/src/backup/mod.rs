@@ -20,6 +20,7 @@ use prost::Message;
 use tempfile::TempDir;
 
 pub use restore::{Restored, restore};
+pub use seal::check_passphrase;
 
 use crate::Error;
 use crate::artifacts::fetch_journal_file;

@@ -86,7 +86,12 @@ pub fn restore(
 fn check_empty(dir: &Path) -> Result<(), Error> {
     let reading = Error::io(format!("cannot read {}", dir.display()));
     let first = match fs::read_dir(dir) {
-        Ok(mut entries) => entries.next(),
+        // A new ext4 volume is not quite empty.
+        Ok(mut entries) => entries.find(|entry| {
+            !entry
+                .as_ref()
+                .is_ok_and(|entry| entry.file_name() == "lost+found")
+        }),
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         Err(error) => return Err(reading(error)),
     };

@@ -57,13 +57,19 @@ fn sealer(passphrase: &str, salt: &[u8], cost: Cost) -> Result<Sealer, Error> {
     Ok(Sealer::new(key))
 }
 
-/// Seals a keyring for a backup of `cluster`.
-pub fn seal(keyring: &Sealer, passphrase: &str, cluster: Uuid) -> Result<Vec<u8>, Error> {
+/// Refuses a passphrase that is too short to protect a backup.
+pub fn check_passphrase(passphrase: &str) -> Result<(), Error> {
     if passphrase.chars().count() < PASSPHRASE_MIN {
         return Err(Error::Refused(format!(
             "the passphrase needs at least {PASSPHRASE_MIN} characters"
         )));
     }
+    Ok(())
+}
+
+/// Seals a keyring for a backup of `cluster`.
+pub fn seal(keyring: &Sealer, passphrase: &str, cluster: Uuid) -> Result<Vec<u8>, Error> {
+    check_passphrase(passphrase)?;
     let salt: [u8; 16] = rand::random();
     let sealed = Sealed {
         argon2id: COST,

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::node::{Node, View};
+use crate::node::{Contact, HealthState, Node, View};
 
 /// For an election; after that, time-outs decide.
 const ELECTION: Duration = Duration::from_secs(1);
@@ -20,8 +20,8 @@ const ELECTION: Duration = Duration::from_secs(1);
 struct Witness {
     /// Index of the last entry in its log.
     last_log: u64,
-    /// Whether it is about to stop, and must not be elected.
-    draining: bool,
+    /// Whether it must not be elected, because it is about to stop or its network is broken.
+    unfit: bool,
 }
 
 /// The leader of this node, if its process has ended.
@@ -42,7 +42,9 @@ pub async fn succeed_ended_leader(node: Arc<Node>) {
             continue;
         };
         let view = node.exact_view();
-        if !stands(&view, node.id.0, &witnesses(&node, &view, leader)) {
+        if node.abstentions().rolled_back
+            || !stands(&view, node.id.0, &witnesses(&node, &view, leader))
+        {
             continue;
         }
         tracing::info!(
@@ -65,17 +67,25 @@ pub async fn succeed_ended_leader(node: Arc<Node>) {
 
 /// Who sees that the leader has ended, this node among them.
 fn witnesses(node: &Node, view: &View, leader: u64) -> BTreeMap<u64, Witness> {
+    // Peers see the same as this node, so that all agree on who stands.
+    let is_cut_off = |state| {
+        matches!(
+            state,
+            HealthState::PortBlocked | HealthState::LargePacketsLost
+        )
+    };
     let own = Witness {
         last_log: view.last_log,
-        draining: *node.draining.borrow(),
+        unfit: *node.draining.borrow() || is_cut_off(node.health.borrow().state),
     };
     let mut witnesses = BTreeMap::from([(node.id.0, own)]);
     for peer in view.all_voters() {
-        let contact = node.peers.contact(peer);
-        if let Some(contact) = contact.filter(|it| it.live() && it.status.ended == leader) {
+        let is_witness =
+            |contact: &Contact| contact.status.ended == leader && !contact.is_rolled_back();
+        if let Some(contact) = node.peers.live_contact(peer).filter(is_witness) {
             let witness = Witness {
                 last_log: contact.status.last_log,
-                draining: contact.status.draining,
+                unfit: contact.status.draining || is_cut_off(contact.health_state()),
             };
             witnesses.insert(peer, witness);
         }
@@ -88,7 +98,7 @@ fn witnesses(node: &Node, view: &View, leader: u64) -> BTreeMap<u64, Witness> {
 fn stands(view: &View, me: u64, witnesses: &BTreeMap<u64, Witness>) -> bool {
     let best = witnesses
         .iter()
-        .filter(|(id, witness)| view.is_voter(**id) && !witness.draining)
+        .filter(|(id, witness)| view.is_voter(**id) && !witness.unfit)
         .max_by_key(|(id, witness)| (witness.last_log, Reverse(**id)));
     view.is_quorum(|id| witnesses.contains_key(&id)) && best.is_some_and(|(id, _)| *id == me)
 }
@@ -125,9 +135,9 @@ mod tests {
             };
             let seen = || {
                 let witness = |(id, last_log): &(u64, u64)| {
-                    let draining = draining.contains(id);
+                    let unfit = draining.contains(id);
                     let last_log = *last_log;
-                    (*id, Witness { last_log, draining })
+                    (*id, Witness { last_log, unfit })
                 };
                 logs.iter().map(witness).collect()
             };

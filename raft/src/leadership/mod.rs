@@ -2,9 +2,11 @@
 
 mod disk_fault;
 mod ended_leader;
+mod step_down;
 
 pub use disk_fault::leave_with_faulty_disk;
 pub use ended_leader::{ended_leader, succeed_ended_leader};
+pub use step_down::step_down_when_stuck;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +15,8 @@ use openraft::errors::Fatal;
 use tokio::sync::{Mutex, MutexGuard};
 
 use crate::Error;
-use crate::node::{Node, View};
+use crate::health::health_of_peer;
+use crate::node::{HealthState, Node, View};
 
 /// For a change of the voters to end before leadership is handed over.
 const SETTLING: Duration = Duration::from_secs(3);
@@ -71,12 +74,20 @@ impl Leadership {
             Some(to) if node.peers.is_draining(to) => {
                 return Err(Error::Refused("that node is draining".into()));
             }
+            Some(to) if !self.can_lead(to) => {
+                let reason = health_of_peer(node, to).reason;
+                return Err(Error::Refused(format!(
+                    "that node is not healthy: {reason}"
+                )));
+            }
             Some(to) => {
                 self.wait_caught_up(to).await?;
                 to
             }
             None => self.best_voter(&view).ok_or_else(|| {
-                Error::Refused("no other voter is live, or all of them are draining".into())
+                Error::Refused(
+                    "no other voter is live and healthy, or all of them are draining".into(),
+                )
             })?,
         };
         let stopped = |error: Fatal<_>| Error::Stopped(error.to_string());
@@ -111,13 +122,19 @@ impl Leadership {
         }
     }
 
-    /// The live voter that has most of the log, except for this node and for nodes that are draining.
+    /// Whether leadership may be handed to a peer. One that is catching up is waited for.
+    pub fn can_lead(&self, peer: u64) -> bool {
+        let state = self.node.peers.health_state(peer);
+        state == HealthState::CatchingUp || !state.is_left_behind()
+    }
+
+    /// The voter that can lead and has most of the log, except for this node and for nodes that are draining.
     fn best_voter(&self, view: &View) -> Option<u64> {
         let node = &self.node;
         let others = view.nodes.keys().copied().filter(|id| {
             *id != node.id.0
                 && view.is_voter(*id)
-                && node.peers.is_live(*id)
+                && self.can_lead(*id)
                 && !node.peers.is_draining(*id)
         });
         others.max_by_key(|id| view.matched.get(id).copied().unwrap_or(0))

@@ -88,7 +88,7 @@ impl Membership {
             Some(id) if node.view().all_voters().contains(&id.0) => {
                 return Err(Error::NotAdmitted(format!(
                     "node {} has been in the cluster with this key before; remove it with `muster cluster remove \
-                     {}`, empty its data directory and join again",
+                     {}`, move its data directory aside and join again",
                     id.0, member.name
                 )));
             }

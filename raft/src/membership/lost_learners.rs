@@ -48,7 +48,7 @@ pub async fn remove(membership: &Membership, view: &View, silent: &mut Silent) {
             Ok(()) => tracing::warn!(
                 node = learner,
                 hours = PATIENCE.as_secs() / 3600,
-                "removed a learner that was silent for this many hours; to add it again, empty its data \
+                "removed a learner that was silent for this many hours; to add it again, move aside its data \
                  directory and join again"
             ),
             Err(error) => {

@@ -7,10 +7,12 @@
 mod admission;
 mod announce;
 mod lost_learners;
+mod moved_peers;
 mod replace;
 mod voters;
 
 pub use announce::announce;
+pub use moved_peers::{learn_addresses, search_moved_peers};
 pub use replace::{not_joined, removed};
 pub use voters::follow_state;
 
@@ -141,10 +143,11 @@ impl Membership {
         if left.is_empty() {
             return Err(Error::Refused("the last voter cannot be removed".into()));
         }
-        let live = |id: &&u64| **id == self.node.id.0 || self.node.peers.is_live(**id);
-        if left.iter().filter(live).count() <= left.len() / 2 {
+        // A voter that is catching up, or waits for a quorum, will help to commit. One that is stuck will not.
+        let replicates = |id: &&u64| **id == self.node.id.0 || self.leadership.can_lead(**id);
+        if left.iter().filter(replicates).count() <= left.len() / 2 {
             return Err(Error::Refused(
-                "without this node, the live voters would not be a majority; bring the others back first"
+                "without this node, the live and healthy voters would not be a majority; bring the others back first"
                     .into(),
             ));
         }

@@ -18,7 +18,7 @@ fn next_step(
     view: &View,
     members: &BTreeMap<u64, Address>,
     me: u64,
-    live: impl Fn(u64) -> bool,
+    healthy: impl Fn(u64) -> bool,
 ) -> Option<ChangeMembers<u64, Address>> {
     // A change of the voters that an earlier leader began, or that took too long, has to be
     // finished. Until then, every write needs a majority of the old voters too.
@@ -49,12 +49,12 @@ fn next_step(
             address.clone(),
         )])));
     }
-    // Only one at a time, and only a live node that has nearly caught up: a voter that is behind
+    // Only one at a time, and only a healthy node that has nearly caught up: a voter that is behind
     // delays commits.
     let ready = view
         .nodes
         .keys()
-        .find(|id| !view.is_voter(**id) && **id != me && live(**id) && view.has_caught_up(**id));
+        .find(|id| !view.is_voter(**id) && **id != me && healthy(**id) && view.has_caught_up(**id));
     ready.map(|id| ChangeMembers::AddVoterIds(BTreeSet::from([*id])))
 }
 
@@ -105,7 +105,7 @@ pub async fn follow_state(membership: Arc<Membership>) {
             if members.is_empty() {
                 return None;
             }
-            next_step(view, &members, node.id.0, |id| node.peers.is_live(id))
+            next_step(view, &members, node.id.0, |id| node.peers.is_healthy(id))
         };
         if step(&view).is_none() {
             continue;

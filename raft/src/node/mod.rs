@@ -1,19 +1,25 @@
 //! What every subject needs to know about this node: who it is, its state, what Raft last reported,
 //! which peers are live, and the tasks that end with the node.
 
+mod candidacy;
+mod health;
 mod peer_status;
 mod quorum;
 mod view;
 
-pub use peer_status::{Contact, PeerStatus};
+pub use candidacy::Abstentions;
+pub use health::{Health, HealthState};
+pub use peer_status::{Contact, ForeignCaller, PeerStatus};
 pub use quorum::Minority;
 pub use view::{View, follow};
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use muster_storage::{Actor, NodeId};
 use openraft::errors::Fatal;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -23,7 +29,7 @@ use crate::Error;
 use crate::disk::Disk;
 use crate::options::Options;
 use crate::peer::Links;
-use crate::store::{Memory, OpenStores, Progress, Raft, note_end};
+use crate::store::{LogStore, Memory, OpenStores, Progress, Raft, note_end};
 
 /// How long a node that stops waits for snapshots that are being made.
 const JOBS: Duration = Duration::from_secs(10);
@@ -34,6 +40,8 @@ pub struct Node {
     pub cluster_id: Uuid,
     pub options: Options,
     pub raft: Raft,
+    /// Only for reading: Raft writes the entries and the votes.
+    pub log: LogStore,
     /// What Raft last reported.
     pub view: watch::Receiver<Arc<View>>,
     /// The state.
@@ -46,6 +54,11 @@ pub struct Node {
     pub peers: PeerStatus,
     /// Since when this node has had no quorum.
     pub minority: Minority,
+    /// The latest health verdict of this node.
+    pub health: watch::Sender<Health>,
+    /// Whether this node has once since its start been as far as a leader's commit.
+    pub caught_up: AtomicBool,
+    pub abstentions: Mutex<Abstentions>,
     /// Whether this node is about to stop.
     pub draining: watch::Sender<bool>,
     /// Why this node does not belong to the cluster any more.
@@ -87,6 +100,19 @@ impl Node {
     /// The author of what this node writes by itself.
     pub fn actor(&self) -> Actor {
         Actor(format!("node:{}", self.options.node_name))
+    }
+
+    /// Whether this node has caught up since it started, and has not been rolled back since.
+    pub fn has_caught_up(&self) -> bool {
+        self.caught_up.load(Ordering::Acquire) && !self.abstentions().rolled_back
+    }
+
+    /// The name of a member, in backticks, for messages. It never waits for the state.
+    pub fn name_of(&self, id: u64) -> String {
+        let name = self
+            .memory
+            .roster(|roster| Some(roster.member(NodeId(id))?.name.clone()));
+        format!("`{}`", name.unwrap_or_else(|| id.to_string()))
     }
 
     /// Refuses when this node does not take part any more.

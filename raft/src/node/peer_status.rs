@@ -1,16 +1,31 @@
 //! Which peers are live, and how they are, by what each of them said last.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
+use uuid::Uuid;
 
+use super::{Health, HealthState};
 use crate::wire::proto;
 
 /// A peer that has been silent for as long as this is dead.
 const SILENCE: Duration = Duration::from_millis(700);
+
+/// Another cluster that has not called for so long is no longer reported.
+const FOREIGN_CALLER_KEPT: Duration = Duration::from_secs(60);
+
+/// A node of another cluster that takes this host for one of its members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ForeignCaller {
+    /// Its cluster.
+    pub cluster: Uuid,
+    /// From where it calls.
+    pub address: IpAddr,
+}
 
 /// What a peer said last.
 #[derive(Clone, Debug)]
@@ -28,18 +43,61 @@ impl Contact {
     pub fn live(&self) -> bool {
         !self.refused && self.status.fault.is_empty() && self.at.elapsed() < SILENCE
     }
+
+    /// How replication works on the peer. Nodes of 0.5.0 do not say that.
+    pub fn replication(&self) -> Option<&proto::Replication> {
+        self.status.replication.as_ref()
+    }
+
+    /// The health state of the peer. One of 0.5.0 counts as healthy while it is live.
+    pub fn health_state(&self) -> HealthState {
+        if !self.status.fault.is_empty() {
+            return HealthState::Fault;
+        }
+        if !self.live() {
+            return HealthState::Down;
+        }
+        let told = self.replication();
+        told.map_or(HealthState::Healthy, |told| {
+            HealthState::named(&told.health)
+        })
+    }
+
+    /// The verdict that the peer has given on itself. None if it is down.
+    pub fn health(&self) -> Option<Health> {
+        let state = self.health_state();
+        let reason = match state {
+            HealthState::Down => return None,
+            HealthState::Fault => self.status.fault.as_str(),
+            _ => self.replication().map_or("", |told| &told.reason),
+        };
+        Some(Health::new(state, reason))
+    }
+
+    /// Whether the peer was rolled back, and has not caught up yet.
+    pub fn is_rolled_back(&self) -> bool {
+        self.replication().is_some_and(|told| told.rolled_back)
+    }
+
+    /// Index of the last entry that the peer knows to be committed.
+    pub fn committed(&self) -> u64 {
+        let told = self.replication().map_or(0, |told| told.committed);
+        told.max(self.status.applied)
+    }
 }
 
 /// What all peers said last.
 pub struct PeerStatus {
     contacts: Mutex<BTreeMap<u64, Contact>>,
     live: watch::Sender<Vec<u64>>,
-    /// The live peers that are not about to stop.
+    /// The live peers that are neither about to stop nor left behind.
     serving: watch::Sender<Vec<u64>>,
     /// Wakes those who wait for [`PeerStatus::end_seen`].
     ends: Notify,
     /// The peers whose state differs from this node's.
     differing: Mutex<BTreeSet<u64>>,
+    /// The last call from another cluster, and when it came.
+    foreign_caller: Mutex<Option<(ForeignCaller, Instant)>>,
 }
 
 impl PeerStatus {
@@ -51,6 +109,7 @@ impl PeerStatus {
             serving: watch::Sender::default(),
             ends: Notify::new(),
             differing: Mutex::default(),
+            foreign_caller: Mutex::default(),
         }
     }
 
@@ -110,6 +169,24 @@ impl PeerStatus {
         self.lock().get(&peer).is_some_and(Contact::live)
     }
 
+    /// The last contact with a peer, if the peer is live.
+    pub fn live_contact(&self, peer: u64) -> Option<Contact> {
+        self.contact(peer).filter(Contact::live)
+    }
+
+    /// The health state of a peer.
+    pub fn health_state(&self, peer: u64) -> HealthState {
+        let contacts = self.lock();
+        contacts
+            .get(&peer)
+            .map_or(HealthState::Down, Contact::health_state)
+    }
+
+    /// Whether a peer is healthy.
+    pub fn is_healthy(&self, peer: u64) -> bool {
+        self.health_state(peer) == HealthState::Healthy
+    }
+
     /// Whether a peer is live, but about to stop.
     pub fn is_draining(&self, peer: u64) -> bool {
         self.lock()
@@ -130,7 +207,7 @@ impl PeerStatus {
         let (mut live, mut serving) = (Vec::new(), Vec::new());
         for (id, contact) in self.lock().iter().filter(|(_, contact)| contact.live()) {
             live.push(*id);
-            if !contact.status.draining {
+            if !contact.status.draining && !contact.health_state().is_left_behind() {
                 serving.push(*id);
             }
         }
@@ -163,7 +240,18 @@ impl PeerStatus {
         self.differing.lock().contains(&peer)
     }
 
-    /// The live peers that are not about to stop, and a way to wait for changes.
+    /// A node of another cluster has dialled this one.
+    pub fn note_foreign_caller(&self, caller: ForeignCaller) {
+        *self.foreign_caller.lock() = Some((caller, Instant::now()));
+    }
+
+    /// A node of another cluster that keeps dialling this one.
+    pub fn foreign_caller(&self) -> Option<ForeignCaller> {
+        let (caller, at) = (*self.foreign_caller.lock())?;
+        (at.elapsed() < FOREIGN_CALLER_KEPT).then_some(caller)
+    }
+
+    /// The live peers that are neither about to stop nor left behind, and a way to wait for changes.
     pub fn serving(&self) -> watch::Receiver<Vec<u64>> {
         self.serving.subscribe()
     }

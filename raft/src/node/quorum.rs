@@ -31,8 +31,13 @@ impl Minority {
 
     /// Whether there has been no quorum for longer than an election takes.
     pub fn lasts(&self) -> bool {
+        self.has_lasted(ELECTION)
+    }
+
+    /// Whether there has been no quorum for longer than this.
+    pub fn has_lasted(&self, duration: Duration) -> bool {
         let since = self.0.lock();
-        since.is_some_and(|since| since.elapsed() > ELECTION)
+        since.is_some_and(|since| since.elapsed() > duration)
     }
 }
 

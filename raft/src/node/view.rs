@@ -44,7 +44,7 @@ pub struct View {
     /// When a quorum last answered this leader.
     pub quorum_acked: Option<Instant>,
     /// The voters. While they change, there are two sets, the old and the new one, and an election
-    /// or a commit needs a majority of each.
+    /// or a commit may need a majority of each.
     pub voters: Vec<BTreeSet<u64>>,
     /// Everyone in Raft's membership, with an address.
     pub nodes: BTreeMap<u64, String>,
@@ -107,13 +107,20 @@ impl View {
         let metrics = raft.metrics().borrow_watched().clone();
         let leading = metrics.state == ServerState::Leader && metrics.running_state.is_ok();
         let membership = metrics.membership_config.membership();
+        // openraft adds or removes one voter in a single entry. Until that is committed, it can be undone.
+        let mut voters = metrics
+            .committed_membership_config
+            .get_joint_config()
+            .clone();
+        voters.retain(|old| !membership.get_joint_config().contains(old));
+        voters.extend(membership.get_joint_config().iter().cloned());
         Self {
             leader: metrics.current_leader,
             leading: leading && metrics.current_leader == Some(metrics.id),
             quorum_acked: metrics
                 .last_quorum_acked
                 .and_then(|at| Instant::now().checked_sub(at.elapsed())),
-            voters: membership.get_joint_config().clone(),
+            voters,
             nodes: membership
                 .nodes()
                 .map(|(id, address)| (*id, address.0.clone()))
@@ -132,6 +139,14 @@ impl View {
                 fatal @ Fatal::Panicked => fatal.to_string(),
             }),
         }
+    }
+}
+
+impl super::Node {
+    /// When the present leader last sent this node a heartbeat or entries. It changes too often to be in the view.
+    pub fn last_leader_contact(&self) -> Option<Instant> {
+        let contact = self.raft.metrics().borrow_watched().last_leader_contact?;
+        Instant::now().checked_sub(contact.elapsed())
     }
 }
 

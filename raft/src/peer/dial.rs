@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
+use rustls::{CertificateError, ClientConfig};
 use tokio::net::TcpStream;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tonic::transport::{Channel, Endpoint};
@@ -24,24 +24,84 @@ use crate::tls::{ANY_PEER, Dialler, PeerCertificate, cluster_in};
 /// Between two attempts at a peer that does not answer.
 const PAUSE: Duration = Duration::from_millis(300);
 
+/// A dying process closes its sockets one by one. Until the listener is closed, new connections are reset instead of
+/// refused, which proves nothing. So such a dial is repeated this often, and this far apart.
+const RESET_RETRIES: u32 = 10;
+const RESET_PAUSE: Duration = Duration::from_millis(5);
+
+/// Why a peer could not be dialled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DialFailure {
+    /// Its host refused the connection.
+    Refused,
+    /// Its host did not answer, or there is no route to it.
+    Unreachable,
+    /// Its host accepted the connection, but the TLS handshake did not finish.
+    HandshakeTimeout,
+    /// The connection was closed during the handshake.
+    Reset,
+    /// A node of this cluster answered, which was restored or recovered from ours: it has the same CA.
+    RefoundedCluster(Uuid),
+    /// A node with a certificate from another CA answered.
+    ForeignCluster,
+    Other,
+}
+
+/// The cause of [`DialFailure::HandshakeTimeout`].
+#[derive(Debug, thiserror::Error)]
+#[error("the peer does not finish the TLS handshake")]
+struct HandshakeTimeout;
+
+impl DialFailure {
+    fn of(error: &io::Error) -> Self {
+        use io::ErrorKind as Kind;
+        let cause = error.get_ref();
+        if let Some(rustls::Error::InvalidCertificate(problem)) =
+            cause.and_then(|cause| cause.downcast_ref())
+        {
+            return Self::of_certificate(problem);
+        }
+        match error.kind() {
+            _ if cause.is_some_and(|cause| cause.is::<HandshakeTimeout>()) => {
+                Self::HandshakeTimeout
+            }
+            Kind::ConnectionRefused => Self::Refused,
+            Kind::TimedOut | Kind::HostUnreachable | Kind::NetworkUnreachable => Self::Unreachable,
+            Kind::ConnectionReset | Kind::BrokenPipe | Kind::UnexpectedEof => Self::Reset,
+            _ => Self::Other,
+        }
+    }
+
+    /// rustls checks the signature of a certificate before its name.
+    fn of_certificate(problem: &CertificateError) -> Self {
+        match problem {
+            CertificateError::UnknownIssuer | CertificateError::BadSignature => {
+                Self::ForeignCluster
+            }
+            CertificateError::NotValidForNameContext {
+                expected,
+                presented,
+            } => {
+                let own = cluster_in(&expected.to_str());
+                let mut named = presented.iter().filter_map(|name| cluster_in(name));
+                let other = named.find(|cluster| Some(*cluster) != own);
+                other.map_or(Self::Other, Self::RefoundedCluster)
+            }
+            _ => Self::Other,
+        }
+    }
+}
+
 /// Limits the attempts at one peer and remembers how the last one went.
 #[derive(Default)]
 pub struct Gate {
-    failed: Mutex<Option<(Instant, bool)>>,
-    stranger: Mutex<Option<Uuid>>,
+    failed: Mutex<Option<(Instant, DialFailure)>>,
 }
 
 impl Gate {
-    /// Whether the peer's host refused the last attempt, because no node listens there.
-    pub fn refused(&self) -> bool {
-        let failed = self.failed.lock();
-        failed.is_some_and(|(_, refused)| refused)
-    }
-
-    /// The cluster of the node that answered at the peer's address, if that is another cluster with the
-    /// same certificate authority.
-    pub fn stranger(&self) -> Option<Uuid> {
-        *self.stranger.lock()
+    /// Why the last attempt failed, if it did.
+    pub fn failure(&self) -> Option<DialFailure> {
+        self.failed.lock().map(|(_, failure)| failure)
     }
 
     /// The peer has connected to this node, so it is there. It may be dialled again at once.
@@ -67,34 +127,37 @@ impl Gate {
     }
 
     pub(crate) fn leave<T>(&self, result: &io::Result<T>) {
-        let mut failed = self.failed.lock();
-        *failed = result.as_ref().err().map(|error| {
-            let refused = error.kind() == io::ErrorKind::ConnectionRefused;
-            (Instant::now(), refused)
-        });
-        let mut stranger = self.stranger.lock();
-        *stranger = result.as_ref().err().and_then(other_cluster);
+        let failure = result.as_ref().err().map(DialFailure::of);
+        *self.failed.lock() = failure.map(|failure| (Instant::now(), failure));
     }
-}
 
-/// The cluster that a valid certificate names, if it is not that of the node that was dialled. rustls checks
-/// the signature before the name.
-fn other_cluster(error: &io::Error) -> Option<Uuid> {
-    use rustls::{CertificateError, Error};
-    match error.get_ref()?.downcast_ref::<Error>()? {
-        Error::InvalidCertificate(CertificateError::NotValidForNameContext {
-            expected,
-            presented,
-        }) => {
-            let own = cluster_in(&expected.to_str());
-            let mut found = presented.iter().filter_map(|name| cluster_in(name));
-            found.find(|found| Some(*found) != own)
+    /// Dials, unless the last attempt has only just failed.
+    async fn pass<T, F>(&self, dial: impl Fn() -> F) -> io::Result<T>
+    where
+        F: Future<Output = io::Result<T>>,
+    {
+        self.enter()?;
+        // Only a peer that has worked until now can be dying.
+        let retries = if self.failure().is_none() {
+            RESET_RETRIES
+        } else {
+            0
+        };
+        let mut result = dial().await;
+        for _ in 0..retries {
+            if result.as_ref().err().map(DialFailure::of) != Some(DialFailure::Reset) {
+                break;
+            }
+            tokio::time::sleep(RESET_PAUSE).await;
+            result = dial().await;
         }
-        _ => None,
+        self.leave(&result);
+        result
     }
 }
 
 /// Where a peer listens, and which key it must have, if that is known.
+#[derive(Clone)]
 pub struct Target {
     /// `HOST:PORT`.
     pub address: String,
@@ -132,14 +195,14 @@ async fn dial(
     tls: Arc<ClientConfig>,
 ) -> io::Result<TlsStream<TcpStream>> {
     metrics::counter!("muster_raft_dials_total").increment(1);
-    let connect = async {
-        let tcp = TcpStream::connect(address).await?;
-        tcp.set_nodelay(true)?;
-        TlsConnector::from(tls).connect(name, tcp).await
-    };
-    tokio::time::timeout(CONNECT_TIMEOUT, connect)
+    let deadline = Instant::now() + CONNECT_TIMEOUT;
+    let tcp = timeout_at(deadline, TcpStream::connect(address))
         .await
-        .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "the peer does not answer"))?
+        .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "the peer does not answer"))??;
+    tcp.set_nodelay(true)?;
+    timeout_at(deadline, TlsConnector::from(tls).connect(name, tcp))
+        .await
+        .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, HandshakeTimeout))?
 }
 
 fn endpoint() -> Endpoint {
@@ -165,16 +228,15 @@ pub fn peer_channel(
         let (name, tls, gate) = (name.clone(), tls.clone(), Arc::clone(&gate));
         let target = target();
         async move {
-            gate.enter()?;
-            let result = match target {
-                Some(target) => dial_peer(target, name, tls).await,
-                None => Err(io::Error::new(
+            let unknown = || {
+                io::Error::new(
                     io::ErrorKind::NotFound,
                     "the peer's address is not known yet",
-                )),
+                )
             };
-            gate.leave(&result);
-            result.map(TokioIo::new)
+            let target = target.ok_or_else(unknown)?;
+            let dial = || dial_peer(target.clone(), name.clone(), tls.clone());
+            gate.pass(dial).await.map(TokioIo::new)
         }
     });
     Ok(endpoint().connect_with_connector_lazy(connector))
@@ -199,4 +261,43 @@ pub async fn join_channel(address: &str, tls: ClientConfig) -> Result<Channel, E
             doing: format!("cannot reach {address}"),
             source: io::Error::other(crate::peer::root_cause(&error)),
         })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    /// Dials a peer that resets so many connections and refuses the rest. Returns the number of attempts.
+    async fn dial_dying_peer(gate: &Gate, resets: u32) -> u32 {
+        let attempts = Cell::new(0);
+        let dial = || {
+            let is_listening = attempts.replace(attempts.get() + 1) < resets;
+            let kind = if is_listening {
+                io::ErrorKind::ConnectionReset
+            } else {
+                io::ErrorKind::ConnectionRefused
+            };
+            std::future::ready(Err::<(), _>(io::Error::from(kind)))
+        };
+        assert!(gate.pass(dial).await.is_err());
+        attempts.get()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_dying_peer_is_dialled_until_its_host_refuses() {
+        let gate = Gate::default();
+        assert_eq!(dial_dying_peer(&gate, 3).await, 4);
+        assert_eq!(gate.failure(), Some(DialFailure::Refused));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn resets_prove_no_death_and_are_retried_only_once() {
+        let gate = Gate::default();
+        assert_eq!(dial_dying_peer(&gate, u32::MAX).await, RESET_RETRIES + 1);
+        assert_eq!(gate.failure(), Some(DialFailure::Reset));
+        tokio::time::sleep(PAUSE).await;
+        assert_eq!(dial_dying_peer(&gate, u32::MAX).await, 1);
+    }
 }

@@ -13,6 +13,7 @@ use uuid::Uuid;
 
 use super::commits::Commits;
 use super::dial::{Gate, Target, peer_channel};
+use super::moved::MovedPeers;
 use super::{MESSAGE_BYTES, header};
 use crate::Error;
 use crate::host::Host;
@@ -75,6 +76,12 @@ pub struct Link {
     pub commits: Commits,
 }
 
+/// A connection to a peer that shares nothing with its link, so that its failures do not disturb replication.
+pub struct SideChannel {
+    pub client: PeerClient,
+    pub gate: Arc<Gate>,
+}
+
 type Lookup = dyn Fn(u64) -> Option<Target> + Send + Sync;
 
 /// The links to all peers, made when they are first needed.
@@ -84,6 +91,7 @@ pub struct Links {
     tls: Dialler,
     host: Host,
     lookup: Arc<Lookup>,
+    moved: Arc<MovedPeers>,
     links: Mutex<BTreeMap<u64, Link>>,
 }
 
@@ -102,6 +110,7 @@ impl Links {
             tls,
             host,
             lookup: Arc::new(lookup),
+            moved: Arc::default(),
             links: Mutex::new(BTreeMap::new()),
         }
     }
@@ -113,30 +122,65 @@ impl Links {
             return Ok(link.clone());
         }
         let gate = Arc::new(Gate::default());
-        let route = Route::new(self.cluster, self.me, peer)?;
-        let client = || -> Result<PeerClient, Error> {
-            let wire = self.wire(peer, &gate)?;
-            Ok(GeneratedClient::with_interceptor(wire, route.clone())
-                .max_decoding_message_size(MESSAGE_BYTES)
-                .max_encoding_message_size(MESSAGE_BYTES))
-        };
         let link = Link {
-            bulk: client()?,
-            fast: client()?,
-            gate: Arc::clone(&gate),
+            bulk: self.client(peer, &gate, None)?,
+            fast: self.client(peer, &gate, None)?,
+            gate,
             commits: Commits::default(),
         };
         links.insert(peer, link.clone());
         Ok(link)
     }
 
-    fn wire(&self, peer: u64, gate: &Arc<Gate>) -> Result<Wire, Error> {
+    /// A new connection to a peer, at `address` if that is given.
+    pub fn side_channel(&self, peer: u64, address: Option<String>) -> Result<SideChannel, Error> {
+        let gate = Arc::new(Gate::default());
+        let client = self.client(peer, &gate, address)?;
+        Ok(SideChannel { client, gate })
+    }
+
+    /// Where a peer is dialled.
+    pub fn address_of(&self, peer: u64) -> Option<String> {
+        let recorded = (self.lookup)(peer)?.address;
+        Some(self.moved.address(peer, recorded))
+    }
+
+    /// Notes where a peer listens. It must have proved that to this node or to another member.
+    pub fn note_address(&self, peer: u64, address: String) {
+        let Some(recorded) = (self.lookup)(peer) else {
+            return;
+        };
+        if self.moved.note(peer, recorded.address, address.clone()) {
+            tracing::info!(peer, address, "a peer has a new address");
+        }
+    }
+
+    fn client(
+        &self,
+        peer: u64,
+        gate: &Arc<Gate>,
+        address: Option<String>,
+    ) -> Result<PeerClient, Error> {
+        let route = Route::new(self.cluster, self.me, peer)?;
+        let wire = self.wire(peer, gate, address)?;
+        Ok(GeneratedClient::with_interceptor(wire, route)
+            .max_decoding_message_size(MESSAGE_BYTES)
+            .max_encoding_message_size(MESSAGE_BYTES))
+    }
+
+    fn wire(&self, peer: u64, gate: &Arc<Gate>, address: Option<String>) -> Result<Wire, Error> {
         match &self.host {
             Host::Real => {
-                let lookup = Arc::clone(&self.lookup);
+                let (lookup, moved) = (Arc::clone(&self.lookup), Arc::clone(&self.moved));
+                let target = move || {
+                    let mut target = lookup(peer)?;
+                    let usual = moved.address(peer, target.address);
+                    target.address = address.clone().unwrap_or(usual);
+                    Some(target)
+                };
                 let channel = peer_channel(
                     &peer_name(self.cluster, peer),
-                    move || lookup(peer),
+                    target,
                     self.tls.clone(),
                     Arc::clone(gate),
                 )?;

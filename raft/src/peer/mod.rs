@@ -4,13 +4,14 @@ mod breakable;
 mod commits;
 mod dial;
 mod link;
+mod moved;
 mod network;
 
 pub use breakable::Breakable;
 #[cfg(test)]
 pub use dial::Gate;
-pub use dial::{Target, join_channel};
-pub use link::{Link, Links, PeerClient};
+pub use dial::{DialFailure, Target, join_channel};
+pub use link::{Link, Links, PeerClient, SideChannel};
 pub use network::Network;
 
 use std::time::Duration;
@@ -32,7 +33,7 @@ pub const MESSAGE_BYTES: usize = 64 << 20;
 /// Octets of a snapshot or artifact in one message.
 pub const CHUNK_BYTES: usize = 512 << 10;
 /// For connecting by TCP and the TLS handshake together.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(1000);
+pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(1000);
 /// The connection to a peer that does not answer a ping for as long as this is closed.
 pub const KEEP_ALIVE: Duration = Duration::from_millis(1000);
 

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::future::Future;
 use std::io::{self, Read};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,7 +18,7 @@ use openraft::network::{
     Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption,
 };
 use openraft::raft::{
-    AppendEntriesRequest, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tokio::sync::mpsc;
@@ -48,6 +49,7 @@ impl Network {
             link: self.links.to(target).ok(),
             host: self.links.host().clone(),
             heartbeat,
+            acknowledged: AtomicU64::new(0),
         }
     }
 }
@@ -64,11 +66,13 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-/// openraft's client for one peer.
+/// openraft's client for one peer. A leader makes new ones for each term.
 pub struct RaftClient {
     link: Option<Link>,
     host: Host,
     heartbeat: bool,
+    /// The last entry that the peer has acknowledged. By this, a follower finds out that it was rolled back.
+    acknowledged: AtomicU64,
 }
 
 fn failed(status: &Status) -> RPCError<TypeConfig> {
@@ -100,9 +104,12 @@ impl RaftClient {
         link: Link,
         request: AppendEntriesRequest<TypeConfig>,
         limit: Duration,
-    ) -> Rpc<StreamAppendResult<TypeConfig>> {
+    ) -> Rpc<AppendResult<TypeConfig>> {
         let mut fast = link.fast;
-        let call = fast.heartbeat(proto::AppendRequest::from(request));
+        let mut request = proto::AppendRequest::from(request);
+        // openraft's heartbeats follow the last acknowledged entry.
+        request.acknowledged = request.previous.map_or(0, |id| id.index);
+        let call = fast.heartbeat(request);
         let reply = tokio::time::timeout(limit, call)
             .await
             .map_err(|_| late("heartbeat"))?
@@ -137,13 +144,11 @@ impl NetStreamAppend<TypeConfig> for RaftClient {
         &'s mut self,
         mut input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<StreamAppendResult<TypeConfig>>>>>
+    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<AppendResult<TypeConfig>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         async move {
-            // openraft waits out its back-off inside this stream: dialling before the first
-            // message is pulled would try a dead peer without end and without pause.
             let Some(first) = input.next().await else {
                 return Ok(futures::stream::empty().boxed());
             };
@@ -153,7 +158,9 @@ impl NetStreamAppend<TypeConfig> for RaftClient {
                 return Ok(futures::stream::once(async { reply }).boxed());
             }
             // The first request may be a probe without entries, which must not wait.
-            let first = proto::AppendRequest::from(first);
+            let mut first = proto::AppendRequest::from(first);
+            let acknowledged = &self.acknowledged;
+            first.acknowledged = acknowledged.load(Ordering::Relaxed);
             let later = link.commits.thin_out(input.map(proto::AppendRequest::from));
             let requests = futures::stream::iter([first]).chain(later);
             let mut bulk = link.bulk;
@@ -162,12 +169,15 @@ impl NetStreamAppend<TypeConfig> for RaftClient {
                 .await
                 .map_err(|status| failed(&status))?
                 .into_inner();
-            Ok(replies
-                .map(|reply| match reply {
-                    Ok(reply) => reply.try_into().map_err(malformed),
-                    Err(status) => Err(failed(&status)),
-                })
-                .boxed())
+            let results = replies.map(move |reply| {
+                let reply = reply.map_err(|status| failed(&status))?;
+                let result: AppendResult<TypeConfig> = reply.try_into().map_err(malformed)?;
+                if let Ok(Some(stored)) = &result {
+                    acknowledged.store(stored.index(), Ordering::Relaxed);
+                }
+                Ok(result)
+            });
+            Ok(results.boxed())
         }
         .boxed()
     }

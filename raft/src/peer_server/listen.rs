@@ -9,9 +9,10 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use rustls::ServerConfig;
+use rustls::server::Acceptor;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
@@ -174,7 +175,6 @@ async fn accept(
     connections: mpsc::Sender<io::Result<PeerIo>>,
     stop: CancellationToken,
 ) {
-    let acceptor = TlsAcceptor::from(tls);
     let places = Places::new();
     let joiners = Arc::new(Semaphore::new(JOINERS_MAX));
     loop {
@@ -194,13 +194,18 @@ async fn accept(
             metrics::counter!("muster_raft_handshakes_failed_total").increment(1);
             continue;
         };
-        let (acceptor, connections, stop) = (acceptor.clone(), connections.clone(), stop.clone());
+        let (tls, service) = (Arc::clone(&tls), service.clone());
+        let (connections, stop) = (connections.clone(), stop.clone());
         let joiners = Arc::clone(&joiners);
         tokio::spawn(async move {
             let _permit = permit;
             let handshake = async {
                 tcp.set_nodelay(true)?;
-                acceptor.accept(tcp).await
+                let start = LazyConfigAcceptor::new(Acceptor::default(), tcp).await?;
+                if let Some(name) = start.client_hello().server_name() {
+                    service.note_server_name(name, from);
+                }
+                start.into_stream(tls).await
             };
             match tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake).await {
                 Ok(Ok(stream)) => {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use muster_storage::model::Sha256;
 use muster_storage::{NodeId, State};
-use openraft::raft::VoteRequest;
+use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Response, Status, Streaming};
 use uuid::Uuid;
@@ -17,11 +17,12 @@ use super::listen::Origin;
 use crate::artifacts;
 use crate::cluster::{Cluster, Parts};
 use crate::leadership::ended_leader;
+use crate::node::ForeignCaller;
 use crate::peer::{REMOVED, header};
 use crate::store::{RaftSnapshot, Receiver};
-use crate::tls::{PeerCertificate, peer_name};
+use crate::tls::{PeerCertificate, cluster_in, peer_name};
 use crate::types::{TypeConfig, Vote};
-use crate::wire::{proto, required_vote};
+use crate::wire::{ballot_of, proto, required_vote};
 
 type Reply<T> = Result<Response<T>, Status>;
 type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
@@ -47,6 +48,15 @@ impl Service {
                 .members()
                 .any(|member| member.address.to_canonical() == address)
         })
+    }
+
+    /// Notes a connection that is meant for a node of another cluster, by the TLS server name that it asks for.
+    pub fn note_server_name(&self, name: &str, address: IpAddr) {
+        let node = &self.parts.node;
+        if let Some(cluster) = cluster_in(name).filter(|cluster| *cluster != node.cluster_id) {
+            node.peers
+                .note_foreign_caller(ForeignCaller { cluster, address });
+        }
     }
 
     /// Identifies the caller. It must be a present member of this cluster, and must mean this very node.
@@ -86,6 +96,9 @@ impl Service {
             address: field(header::ADDRESS).and_then(|text| text.parse().ok()),
         };
         self.admit(&caller, for_raft)?;
+        if let Some(address) = caller.address {
+            node.links.note_address(from, address.to_string());
+        }
         Ok(caller)
     }
 
@@ -120,6 +133,18 @@ impl Service {
             Known::Nothing | Known::NotYet if for_raft => Ok(()),
             Known::Nothing | Known::NotYet => not_yet(),
         }
+    }
+
+    /// Reads entries or a heartbeat, unless Raft must not get them because this node or the leader was rolled back.
+    fn admit_append(
+        &self,
+        request: proto::AppendRequest,
+    ) -> Result<AppendEntriesRequest<TypeConfig>, Status> {
+        let (leader, acknowledged) = (ballot_of(request.vote), request.acknowledged);
+        let request = request.try_into()?;
+        self.parts.fork_guard.check_append(&request)?;
+        self.parts.rollback.admit_leader(leader, acknowledged)?;
+        Ok(request)
     }
 
     /// Answers one request of a call that stays open, and so may outlive the membership.
@@ -208,13 +233,16 @@ impl proto::peer_server::Peer for Service {
         let requests = futures::stream::unfold(requests, move |mut requests| {
             let (service, caller, why) = (service.clone(), caller.clone(), Arc::clone(&why));
             async move {
-                let request = requests.message().await.ok()??.try_into().ok()?;
+                let request = requests.message().await.ok()??;
                 // The stream may outlive the membership.
-                if let Err(status) = service.admit(&caller, true) {
-                    let _ = why.set(status);
-                    return None;
+                let admitted = service.admit(&caller, true);
+                match admitted.and_then(|()| service.admit_append(request)) {
+                    Ok(request) => Some((request, requests)),
+                    Err(status) => {
+                        let _ = why.set(status);
+                        None
+                    }
                 }
-                Some((request, requests))
             }
         });
         let node = Arc::clone(&self.parts.node);
@@ -232,36 +260,25 @@ impl proto::peer_server::Peer for Service {
 
     async fn heartbeat(&self, request: Request<proto::AppendRequest>) -> Reply<proto::AppendReply> {
         let (_, request) = self.guard_raft(request)?;
-        let request: openraft::raft::AppendEntriesRequest<_> = request.try_into()?;
-        let previous = request.prev_log_id;
-        let last = request.entries.last().map(|e| e.log_id).or(previous);
-        let response = self
-            .parts
-            .node
-            .raft
-            .append_entries(request)
-            .await
-            .map_err(fatal)?;
-        use openraft::raft::{AppendEntriesResponse as R, StreamAppendError};
-        let result = match response {
-            R::Success => Ok(last),
-            R::PartialSuccess(id) => Ok(id),
-            R::HigherVote(vote) => Err(StreamAppendError::HigherVote(vote)),
-            R::Conflict => match previous {
-                Some(id) => Err(StreamAppendError::Conflict(id)),
-                None => return Err(Status::internal("the log conflicts before its first entry")),
-            },
-        };
+        let request = self.admit_append(request)?;
+        let raft = &self.parts.node.raft;
+        let result = raft.append_entries(request).await.map_err(fatal)?;
         Ok(Response::new(result.into()))
     }
 
     async fn vote(&self, request: Request<proto::VoteRequest>) -> Reply<proto::VoteReply> {
         let (_, request) = self.guard_raft(request)?;
+        self.parts.rollback.admit_candidate(&request)?;
+        let node = &self.parts.node;
         let pre = request.pre;
+        // Nodes of 0.5.0 do not say who hands over.
+        let is_old_transfer = request.transfer && request.transfer_from.is_none();
         let mut request: VoteRequest<TypeConfig> = request.try_into()?;
         // The lease of a leader that has ended needs no protection.
-        request.leadership_transfer |= ended_leader(&self.parts.node).is_some();
-        let raft = &self.parts.node.raft;
+        if is_old_transfer || ended_leader(node).is_some() {
+            request.leadership_transfer_from = node.log.position().vote;
+        }
+        let raft = &node.raft;
         let response = if pre {
             raft.pre_vote(request).await
         } else {
@@ -275,6 +292,7 @@ impl proto::peer_server::Peer for Service {
         request: Request<proto::TransferRequest>,
     ) -> Reply<proto::TransferReply> {
         let (_, request) = self.guard_raft(request)?;
+        self.parts.rollback.admit_handover()?;
         let result = self
             .parts
             .node
@@ -304,6 +322,13 @@ impl proto::peer_server::Peer for Service {
         let manifest = header
             .manifest
             .ok_or_else(|| Status::invalid_argument("a snapshot without its manifest"))?;
+        self.parts
+            .fork_guard
+            .check_snapshot(manifest.last.map(Into::into))?;
+        self.parts
+            .rollback
+            .admit_leader(ballot_of(header.vote), 0)?;
+        let _receiving = self.parts.health.receive_snapshot();
         let memory = Arc::clone(&self.parts.node.memory);
         let host = memory.host();
         let parent = memory.snapshots().clone();
@@ -420,6 +445,11 @@ impl proto::peer_server::Peer for Service {
         let pulse = &self.parts.pulse;
         let beats = pulse.answer(from, request.into_inner(), still);
         Ok(Response::new(beats))
+    }
+
+    async fn probe(&self, request: Request<proto::ProbeRequest>) -> Reply<proto::ProbeReply> {
+        self.guard(request)?;
+        Ok(Response::new(proto::ProbeReply {}))
     }
 
     async fn hold(&self, request: Request<proto::HoldRequest>) -> Reply<proto::HoldReply> {

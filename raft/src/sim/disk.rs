@@ -17,8 +17,9 @@ use parking_lot::{Mutex, MutexGuard};
 
 use super::chance::Chance;
 use super::mutant::Mutant;
-use super::oracle::{Ballot, Oracle, noted_vote};
+use super::oracle::{Oracle, noted_vote};
 use crate::store::note;
+use crate::wire::Ballot;
 
 type Notes = BTreeMap<String, Vec<u8>>;
 
@@ -146,6 +147,25 @@ struct Contents {
     fails: bool,
 }
 
+/// What a disk held at one moment, as in the snapshot of a VM.
+pub struct DiskImage {
+    log: LogImage,
+    rows: RowImage,
+}
+
+impl DiskImage {
+    /// The highest index in its log or its rows.
+    pub fn last_index(&self) -> u64 {
+        let applied = self.rows.notes.get(note::APPLIED);
+        let applied = applied.map_or(0, |note| super::oracle::noted_index(note));
+        self.log
+            .entries
+            .last_key_value()
+            .map_or(0, |(index, _)| *index)
+            .max(applied)
+    }
+}
+
 /// The disk of one node. It outlives the node's lives.
 pub struct Disk {
     node: u64,
@@ -198,6 +218,27 @@ impl Disk {
             contents.log.visible.notes.remove(note::VOTE);
         }
         lost
+    }
+
+    /// Everything that was written so far.
+    pub fn image(&self) -> DiskImage {
+        let contents = self.lock();
+        DiskImage {
+            log: contents.log.visible.clone(),
+            rows: contents.rows.visible.clone(),
+        }
+    }
+
+    /// Puts an image back. The node must be down.
+    pub fn roll_back(&self, image: DiskImage) {
+        let mut contents = self.lock();
+        contents.log = Journal::of(image.log);
+        contents.rows = Journal::of(image.rows);
+    }
+
+    /// Whether syncs fail.
+    pub fn is_failing(&self) -> bool {
+        self.lock().fails
     }
 
     /// The process ends, and what it wrote stays.

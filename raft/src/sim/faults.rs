@@ -8,6 +8,7 @@ use tokio::time::sleep;
 
 use super::net::Weather;
 use super::world::World;
+use super::{half_working, liveness};
 
 /// What well-kept clocks are wrong by, in milliseconds.
 const DRIFT: u64 = 3000;
@@ -17,7 +18,7 @@ const ELECTION: Duration = Duration::from_secs(5);
 const NODES_MAX: usize = 5;
 
 /// Kinds of faults, more often those that are named more often.
-const KINDS: [fn(Arc<World>) -> futures::future::BoxFuture<'static, ()>; 17] = [
+const KINDS: [fn(Arc<World>) -> futures::future::BoxFuture<'static, ()>; 20] = [
     |world| Box::pin(async move { crash_one(&world).await }),
     |world| Box::pin(async move { crash_one(&world).await }),
     |world| Box::pin(async move { crash_leader(&world).await }),
@@ -35,6 +36,9 @@ const KINDS: [fn(Arc<World>) -> futures::future::BoxFuture<'static, ()>; 17] = [
     |world| Box::pin(async move { restart(&world).await }),
     |world| Box::pin(async move { disk(&world).await }),
     |world| Box::pin(async move { replace(&world).await }),
+    |world| Box::pin(async move { half_working::roll_back(&world).await }),
+    |world| Box::pin(async move { half_working::small_mtu(&world).await }),
+    |world| Box::pin(async move { half_working::block_port(&world).await }),
 ];
 
 /// Makes faults until `until`, then mends everything. Returns how many there were.
@@ -54,28 +58,23 @@ pub async fn run(world: &Arc<World>, until: Duration) -> u64 {
     for node in world.all() {
         world.set_clock(node, 0);
     }
-    start_all(world).await;
+    world.start_all().await;
     faults
 }
 
-async fn start_all(world: &Arc<World>) {
-    for node in world.dead() {
-        if let Err(error) = world.start(node).await {
-            world
-                .oracle
-                .violated(format!("node {node} does not start: {error}"));
-        }
-    }
-}
-
+/// Lets a fault last. Now and then it lasts long enough for the checks of liveness.
 async fn pause(world: &World) {
-    sleep(world.chance.millis(50..6000)).await;
+    if world.chance.once_in(10) {
+        sleep(liveness::LONG_FAULT).await;
+    } else {
+        sleep(world.chance.millis(50..6000)).await;
+    }
 }
 
 async fn crash(world: &Arc<World>, node: u64) {
     world.kill(node, true);
     pause(world).await;
-    start_all(world).await;
+    world.start_all().await;
 }
 
 async fn crash_one(world: &Arc<World>) {
@@ -231,7 +230,7 @@ async fn restart(world: &Arc<World>) {
             world.kill(node, false);
         }
         pause(world).await;
-        start_all(world).await;
+        world.start_all().await;
     }
 }
 

@@ -4,7 +4,7 @@
 //! those that ship; in the place of the host (`crate::host::Host`) stand a [`disk`] that loses
 //! what was not synced, [`net`] links that delay, lose and repeat, and clocks that are wrong.
 //! [`faults`] breaks things, [`work`] does what clients do, and the [`oracle`] sees everything and
-//! checks every step. All chance comes from one seed ([`chance`]): a seed that fails does so again.
+//! checks every step. [`liveness`] checks that writes resume, and that stuck nodes say so. All chance comes from one seed ([`chance`]): a seed that fails does so again.
 //! Every fourth seed also has [`power`] orders, another fourth has [`jobs`], and a further one [`claims`].
 //! [`mutant`] lists what is broken on purpose to see that this is noticed.
 //!
@@ -14,8 +14,10 @@ mod chance;
 mod claims;
 mod disk;
 mod faults;
+mod half_working;
 mod host;
 mod jobs;
+mod liveness;
 mod mutant;
 mod net;
 mod oracle;

@@ -16,8 +16,12 @@ pub enum Mutant {
     SkipSync,
     /// A sync reports success before the data is durable.
     SyncLies,
-    /// A leader takes up its old term without a vote when it comes back.
-    LeaderRestore,
+    /// A node that was rolled back votes as if nothing had happened.
+    IgnoreRollback,
+    /// A leader that cannot commit, or that peers cannot reach, stays.
+    NeverStepDown,
+    /// A node calls itself healthy as long as it runs.
+    HealthyWhileLive,
     /// Followers take for committed what they have only received.
     ApplyBeforeCommit,
     /// A vote does not survive the loss of power.
@@ -64,10 +68,12 @@ pub enum Mutant {
 
 impl Mutant {
     /// Every one.
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 26] = [
         Self::SkipSync,
         Self::SyncLies,
-        Self::LeaderRestore,
+        Self::IgnoreRollback,
+        Self::NeverStepDown,
+        Self::HealthyWhileLive,
         Self::ApplyBeforeCommit,
         Self::ForgetVote,
         Self::VoteNotSynced,

@@ -28,20 +28,22 @@ use tower::{BoxError, Service as _};
 
 use super::chance::Chance;
 use super::mutant::{self, Mutant};
-use super::oracle::{Ballot, Oracle};
+use super::oracle::Oracle;
 use crate::peer::Gate;
 use crate::peer_server::{Origin, Service, members_server};
 use crate::tls::PeerCertificate;
-use crate::wire::proto;
 use crate::wire::proto::peer_server::PeerServer;
+use crate::wire::{Ballot, proto};
 
 /// A connection on which nothing arrives is given up after as long as this.
 const GIVEN_UP: Duration = Duration::from_millis(2000);
 /// Dialling takes at most as long as this.
 const DIALLING: Duration = Duration::from_millis(1000);
+/// The largest message that passes a switch port with a small MTU.
+const SMALL_MTU: usize = 1400;
 
 /// How the links are.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Weather {
     /// Milliseconds that a message is on its way.
     pub delay: std::ops::Range<u64>,
@@ -75,6 +77,10 @@ struct Endpoint {
 struct Inner {
     endpoints: BTreeMap<u64, Endpoint>,
     cut: BTreeSet<(u64, u64)>,
+    /// The node whose firewall drops connections to its peer port.
+    blocked: Option<u64>,
+    /// The node whose switch port has a small MTU.
+    narrow: Option<u64>,
     weather: Weather,
     messages: u64,
 }
@@ -101,6 +107,8 @@ impl Net {
             inner: Mutex::new(Inner {
                 endpoints: BTreeMap::new(),
                 cut: BTreeSet::new(),
+                blocked: None,
+                narrow: None,
                 weather: Weather::fair(),
                 messages: 0,
             }),
@@ -134,9 +142,30 @@ impl Net {
         }
     }
 
-    /// All cuts are mended.
+    /// No connection to this node works any more. Those that it opens itself still do.
+    pub fn block_port(&self, node: u64) {
+        self.lock().blocked = Some(node);
+    }
+
+    /// Only small messages get to this node, or from it.
+    pub fn narrow(&self, node: u64) {
+        self.lock().narrow = Some(node);
+    }
+
+    /// Repairs all cuts, firewalls and MTUs.
     pub fn heal(&self) {
-        self.lock().cut.clear();
+        let mut inner = self.lock();
+        inner.cut.clear();
+        inner.blocked = None;
+        inner.narrow = None;
+    }
+
+    /// Whether everything passes between two nodes, both ways.
+    pub fn connects(&self, one: u64, other: u64) -> bool {
+        let inner = self.lock();
+        let is_impaired = |node| inner.blocked == Some(node) || inner.narrow == Some(node);
+        let is_cut = inner.cut.contains(&(one, other)) || inner.cut.contains(&(other, one));
+        inner.weather == Weather::fair() && !is_cut && !is_impaired(one) && !is_impaired(other)
     }
 
     /// From now on the links are like this.
@@ -205,6 +234,26 @@ pub struct Line {
 }
 
 impl Line {
+    fn is_blocked(&self) -> bool {
+        self.net.lock().blocked == Some(self.to)
+    }
+
+    /// Whether a firewall or a small MTU drops a message of this call, in either direction.
+    fn drops(&self, message: &[u8]) -> bool {
+        let narrow = self.net.lock().narrow;
+        let is_narrow = narrow == Some(self.from) || narrow == Some(self.to);
+        self.is_blocked() || (is_narrow && message.len() > SMALL_MTU)
+    }
+
+    /// Resolves when a message of this call has arrived.
+    async fn travel(&self, from: u64, to: u64, message: &[u8]) -> Result<(), Status> {
+        if self.drops(message) {
+            sleep(GIVEN_UP).await;
+            return Err(broken());
+        }
+        self.net.travel(from, to).await
+    }
+
     async fn carry(self, request: Request<Body>) -> Result<Response<Body>, BoxError> {
         let called = method(request.uri().path()).to_owned();
         if self.dead.is_cancelled() {
@@ -215,8 +264,8 @@ impl Line {
             self.gate.leave::<()>(&Err(io::Error::from(kind)));
             Err(tonic::ConnectError(Box::new(error)).into())
         };
-        let Some(mut there) = self.net.endpoint(self.to) else {
-            if self.net.is_cut(self.from, self.to) {
+        let Some(mut there) = self.net.endpoint(self.to).filter(|_| !self.is_blocked()) else {
+            if self.is_blocked() || self.net.is_cut(self.from, self.to) {
                 sleep(DIALLING).await;
                 return refused(io::ErrorKind::TimedOut);
             }
@@ -234,7 +283,7 @@ impl Line {
             if let Some(vote) = asked {
                 self.oracle.stands(self.from, vote);
             }
-            self.net.travel(self.from, self.to).await?;
+            self.travel(self.from, self.to, &bytes).await?;
             let bytes = self.tamper(&called, bytes);
             self.again(&called, &parts, &bytes);
             Body::new(Full::new(bytes))
@@ -264,7 +313,7 @@ impl Line {
             if let Some(vote) = asked.filter(|_| is_granted(&bytes)) {
                 self.oracle.granted(self.to, vote, voted_before);
             }
-            self.net.travel(self.to, self.from).await?;
+            self.travel(self.to, self.from, &bytes).await?;
             let bytes = match self.net.mutant {
                 Some(mutant) => mutant::tamper_reply(mutant, &called, bytes),
                 None => bytes,
@@ -339,6 +388,9 @@ impl Line {
                 let sent = match frame {
                     None => return,
                     Some(Err(status)) => (now, Err(status)),
+                    Some(Ok(frame)) if frame.data_ref().is_some_and(|data| line.drops(data)) => {
+                        (now + GIVEN_UP, Err(broken()))
+                    }
                     Some(Ok(frame)) => match line.net.fate(from, to) {
                         Some(delay) => {
                             last = last.max(now + delay);

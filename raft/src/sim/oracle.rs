@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::disk::Disk;
-use crate::wire::proto;
+use crate::wire::{Ballot, proto};
 
 /// DESIGN invariant 7: between the last committed end of a lease and another holder.
 const MARGIN: u64 = 10_000;
@@ -30,10 +30,6 @@ const SHOWN: usize = 60;
 pub fn noted_index(note: &[u8]) -> u64 {
     proto::LogId::decode(note).map_or(0, |id| id.index)
 }
-
-/// Term and node that a vote is for. Votes are ordered: one for a later node of the same term counts
-/// as newer.
-pub type Ballot = (u64, u64);
 
 /// The vote in a note; absent when it cannot be read.
 pub fn noted_vote(note: &[u8]) -> Option<Ballot> {

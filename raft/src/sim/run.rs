@@ -13,6 +13,7 @@ use super::chance::{Chance, seed_this_thread};
 use super::claims::{self, Claims};
 use super::faults;
 use super::jobs::{self, Jobs};
+use super::liveness;
 use super::mutant::Mutant;
 use super::oracle::Oracle;
 use super::power::{self, Orders};
@@ -99,7 +100,7 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
             tokio::select! {
                 biased;
                 () = broken(&oracle, steps) => {}
-                made = faults::run(&world, until) => {
+                made = break_things(&world, until) => {
                     faults = made;
                     heal(&world, &clients, orders.as_deref(), jobs.as_deref(), claims.as_deref()).await;
                 }
@@ -147,6 +148,15 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
     }
 }
 
+/// Makes faults, and checks liveness meanwhile. Returns how many faults there were.
+async fn break_things(world: &Arc<World>, until: Duration) -> u64 {
+    tokio::select! {
+        biased;
+        made = faults::run(world, until) => made,
+        () = liveness::watch(world) => 0,
+    }
+}
+
 /// Resolves when a rule does not hold.
 async fn broken(oracle: &Oracle, steps: &AtomicU64) {
     while oracle.violation().is_none() {
@@ -163,14 +173,7 @@ async fn settle(world: &Arc<World>, seed: u64) -> Result<(), String> {
     while world.all().len() < size {
         world.join().await.map_err(failed)?;
     }
-    let vote = |world: &World| {
-        let voters = world
-            .leader()
-            .and_then(|leader| world.life(leader))
-            .map(|life| life.cluster.parts.node.view().all_voters().len());
-        voters == Some(size)
-    };
-    if !world.wait(HEALING, vote).await {
+    if !world.wait(HEALING, World::all_vote).await {
         return Err("the joiners do not come to vote".into());
     }
     let mut first = vec![work::subnet()];

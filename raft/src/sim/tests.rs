@@ -281,7 +281,9 @@ macro_rules! mutants {
 mutants! {
     skip_sync: SkipSync by 1,
     sync_lies: SyncLies by 1,
-    leader_restore: LeaderRestore by 2,
+    ignore_rollback: IgnoreRollback by 1,
+    never_step_down: NeverStepDown by 1,
+    healthy_while_live: HealthyWhileLive by 1,
     apply_before_commit: ApplyBeforeCommit by 1,
     forget_vote: ForgetVote by 1,
     vote_not_synced: VoteNotSynced by 1,

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::chance::Chance;
-use super::disk::Disk;
+use super::disk::{Disk, DiskImage};
 use super::host::SimulatedHost;
 use super::mutant::Mutant;
 use super::net::Net;
@@ -44,6 +44,13 @@ struct Node {
     snapshots: PathBuf,
     lives: u64,
     life: Option<Life>,
+    was_rolled_back: bool,
+}
+
+/// A copy of all that a node has stored.
+pub struct NodeImage {
+    pub disk: DiskImage,
+    snapshots: PathBuf,
 }
 
 /// One life of a node.
@@ -176,6 +183,15 @@ impl World {
         })
     }
 
+    /// Whether the leader counts exactly these nodes as voters.
+    pub fn all_vote(&self) -> bool {
+        let leader = self.leader().and_then(|leader| self.life(leader));
+        let view = leader.map(|life| life.cluster.parts.node.view());
+        view.is_some_and(|view| {
+            !view.voters_change() && view.all_voters().into_iter().eq(self.all())
+        })
+    }
+
     fn identity(&self, node: u64) -> Identity {
         Identity {
             cluster_id: self.cluster_id,
@@ -196,6 +212,7 @@ impl World {
             snapshots: self.scratch.path().join(format!("{id}-0")),
             lives: 0,
             life: None,
+            was_rolled_back: false,
         };
         self.lock().insert(id, node);
     }
@@ -295,6 +312,16 @@ impl World {
         Ok(())
     }
 
+    /// Starts all nodes that are down.
+    pub async fn start_all(self: &Arc<Self>) {
+        for node in self.dead() {
+            if let Err(error) = self.start(node).await {
+                self.oracle
+                    .violated(format!("node {node} does not start: {error}"));
+            }
+        }
+    }
+
     fn setup(
         self: &Arc<Self>,
         id: u64,
@@ -326,13 +353,9 @@ impl World {
             mutant: self.mutant,
         };
         let options = options(self.scratch.path(), id, self.mutant);
-        let mut config = options.raft_config()?;
-        if self.mutant == Some(Mutant::LeaderRestore) {
-            config.enable_leader_restore = Some(true);
-        }
         Ok(Setup {
             host: Host::Simulated(Arc::new(host)),
-            config,
+            config: options.raft_config()?,
             identity: self.identity(id),
             engine: OpenStores(engine),
             snapshots,
@@ -428,6 +451,50 @@ impl World {
         if let Some(node) = self.lock().get(&id) {
             node.disk.fail();
         }
+    }
+
+    /// Whether a node is alive, and its disk works.
+    pub fn is_sound(&self, id: u64) -> bool {
+        let nodes = self.lock();
+        nodes
+            .get(&id)
+            .is_some_and(|node| node.life.is_some() && !node.disk.is_failing())
+    }
+
+    /// Copies what a node has stored.
+    pub fn copy(&self, id: u64) -> Option<NodeImage> {
+        let nodes = self.lock();
+        let node = nodes.get(&id)?;
+        let snapshots = self
+            .scratch
+            .path()
+            .join(format!("{id}-copy-{}", self.oracle.now().as_micros()));
+        copy_dir(&node.snapshots, &snapshots).ok()?;
+        Some(NodeImage {
+            disk: node.disk.image(),
+            snapshots,
+        })
+    }
+
+    /// Puts a copy back. The node must be down.
+    pub fn roll_back(&self, id: u64, image: NodeImage) {
+        self.oracle.note(format!(
+            "node {id} is rolled back to entry {}",
+            image.disk.last_index()
+        ));
+        self.oracle.count("rollbacks", 1);
+        if let Some(node) = self.lock().get_mut(&id) {
+            node.disk.roll_back(image.disk);
+            node.snapshots = image.snapshots;
+            node.was_rolled_back = true;
+        }
+    }
+
+    /// Whether a node has ever been rolled back.
+    pub fn was_rolled_back(&self, id: u64) -> bool {
+        self.lock()
+            .get(&id)
+            .is_some_and(|node| node.was_rolled_back)
     }
 
     /// Removes a member for good.

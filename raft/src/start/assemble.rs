@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use muster_storage::NodeId;
 use muster_storage::blobs::Blobs;
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
@@ -19,19 +20,24 @@ use crate::copies::{self, Copies};
 use crate::credentials::{self, Credentials};
 use crate::disk::Disk;
 use crate::drain::Drain;
+use crate::fork::ForkGuard;
+use crate::health::HealthMonitor;
 use crate::host::Host;
 use crate::identity::{Files, Identity};
-use crate::leadership::{Leadership, leave_with_faulty_disk, succeed_ended_leader};
+use crate::leadership::{
+    Leadership, leave_with_faulty_disk, step_down_when_stuck, succeed_ended_leader,
+};
 use crate::lease_promises::LeasePromises;
 use crate::membership::{self, Membership};
-use crate::node::{self, Minority, Node, PeerStatus, View};
+use crate::node::{self, Health, HealthState, Minority, Node, PeerStatus, View};
 use crate::options::Options;
 use crate::peer::{Links, Network, Target};
 use crate::peer_server::{self, Service};
 use crate::proposals::Proposals;
-use crate::pulse::Pulse;
+use crate::pulse::{Pulse, StatusSources};
 use crate::questions::Questions;
 use crate::reads::Reads;
+use crate::rollback::Rollback;
 use crate::secrets::Secrets;
 use crate::store::{self, Memory, OpenStores, Raft};
 use crate::tls::{self, CertificateHolder, NodeKey, Sealer};
@@ -92,6 +98,10 @@ pub async fn assemble(
     };
     let memory = state_machine.memory();
     let log_size = log.size();
+    let applied = state_machine.applied();
+    let is_rolled_back = log
+        .is_rolled_back()
+        .map_err(Error::io("cannot read the log"))?;
     let resumes = log.last().is_some() || memory.reach() > 0;
     #[cfg(test)]
     let resumes = resumes && !crate::sim::broken(&host, crate::sim::Mutant::ForgetEarlierLives);
@@ -118,7 +128,7 @@ pub async fn assemble(
         identity.node_id,
         Arc::new(config),
         Network::new(Arc::clone(&links)),
-        log,
+        log.clone(),
         state_machine,
     )
     .await
@@ -131,6 +141,7 @@ pub async fn assemble(
         cluster_id: identity.cluster_id,
         options,
         raft,
+        log,
         view,
         progress: memory.progress(),
         memory,
@@ -138,6 +149,12 @@ pub async fn assemble(
         links,
         peers: PeerStatus::new(),
         minority: Minority::default(),
+        health: watch::Sender::new(Health::new(
+            HealthState::NoQuorum,
+            "it has only just started",
+        )),
+        caught_up: AtomicBool::new(false),
+        abstentions: Mutex::default(),
         draining: watch::Sender::new(false),
         removed: OnceLock::new(),
         diverged: watch::Sender::new(None),
@@ -146,6 +163,7 @@ pub async fn assemble(
         engine,
         _scratch: scratch,
     });
+    let rollback = Rollback::new(&node, is_rolled_back);
     let credentials = Credentials::new(&node, &secrets, files, own, holder)?;
     if let Some(files) = files
         && let Some(why) = copies::ask_former_address(&node).await
@@ -160,16 +178,25 @@ pub async fn assemble(
     let proposals = Proposals::start(&node);
     let reads = Reads::start(&node);
     let leadership = Leadership::new(&node);
-    let drain = Drain::new(&node, &leadership);
+    let health = HealthMonitor::new(&node, &rollback);
+    let drain = Drain::new(&node, &leadership, &health.paths);
     let artifacts = Artifacts::new(&node, blobs, uploads);
     let promises = LeasePromises::new(&node, resumes);
+    let fork_guard = ForkGuard::new(&node, &drain, applied);
+    let pulse = Pulse::new(StatusSources {
+        node: Arc::clone(&node),
+        drain: Arc::clone(&drain),
+        artifacts: Arc::clone(&artifacts),
+        promises: Arc::clone(&promises),
+        health: Arc::clone(&health),
+        rollback: Arc::clone(&rollback),
+        fork_guard: Arc::clone(&fork_guard),
+    });
     let cluster = Cluster {
         parts: Arc::new(Parts {
             membership: Membership::new(&node, &proposals, &leadership, &secrets),
-            pulse: Pulse::new(&node, &drain, &artifacts, &promises),
             questions: Questions::new(&node),
             copies: Copies::new(&node, &proposals),
-            caught_up: AtomicBool::new(false),
             stopped: OnceCell::new(),
             node,
             proposals,
@@ -180,11 +207,16 @@ pub async fn assemble(
             credentials,
             artifacts,
             promises,
+            pulse,
+            health,
+            rollback,
+            fork_guard,
         }),
     };
     let parts = &cluster.parts;
     let node = &parts.node;
     node.spawn(catch_up(Arc::clone(parts)));
+    node.spawn(Arc::clone(&parts.health).run());
     node.spawn(leave_with_faulty_disk(Arc::clone(&parts.leadership)));
     node.spawn(trim::run(Arc::clone(node), log_size));
     if let Some((_, listener)) = outside {
@@ -210,6 +242,11 @@ pub fn meet_peers(cluster: &Cluster) {
     let node = &parts.node;
     node.spawn(Arc::clone(&parts.pulse).run());
     node.spawn(succeed_ended_leader(Arc::clone(node)));
+    node.spawn(step_down_when_stuck(
+        Arc::clone(&parts.leadership),
+        Arc::clone(&parts.health.paths),
+    ));
+    node.spawn(Arc::clone(&parts.rollback).run(Arc::clone(&parts.reads)));
     node.spawn(membership::follow_state(Arc::clone(&parts.membership)));
     node.spawn(membership::announce(
         Arc::clone(node),
@@ -277,6 +314,7 @@ async fn catch_up(parts: Arc<Parts>) {
             tokio::time::sleep(HEARING).await;
         }
     }
-    parts.caught_up.store(true, Ordering::Release);
+    node.caught_up.store(true, Ordering::Release);
+    parts.health.refresh();
     tracing::info!("caught up with the cluster");
 }

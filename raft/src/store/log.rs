@@ -85,8 +85,19 @@ struct Known {
     purged: Option<LogId>,
     /// Id of the last entry, purged or not.
     last: Option<LogId>,
+    /// The highest index that a truncation has removed since this node started.
+    truncated: u64,
     tail: VecDeque<LogEntry>,
     tail_bytes: usize,
+}
+
+/// How far a log is, at one moment.
+#[derive(Clone, Copy, Debug)]
+pub struct LogPosition {
+    pub vote: Option<Vote>,
+    pub committed: Option<LogId>,
+    /// The highest index that the log has had since this node started.
+    pub highest: u64,
 }
 
 fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {
@@ -221,6 +232,43 @@ impl LogStore {
     /// The last entry, purged or not.
     pub fn last(&self) -> Option<LogId> {
         self.known().last
+    }
+
+    /// How far the log is.
+    pub fn position(&self) -> LogPosition {
+        let known = self.known();
+        LogPosition {
+            vote: known.vote,
+            committed: known.committed,
+            highest: known.truncated.max(known.last.map_or(0, |id| id.index())),
+        }
+    }
+
+    /// The id of an entry, unless it is purged or cannot be read.
+    pub fn id_at(&self, index: u64) -> Option<LogId> {
+        let entries = self.read(index..index.saturating_add(1), 0).ok()?;
+        entries.first().map(|entry| entry.log_id)
+    }
+
+    /// The size of the replication message with the entries after `index`, in bytes.
+    pub fn bytes_after(&self, index: u64) -> usize {
+        let entries = self.read(index.saturating_add(1)..u64::MAX, READ_BYTES);
+        entries.iter().flatten().map(size).sum()
+    }
+
+    /// Whether this node was rolled back, and had not caught up when it stopped.
+    pub fn is_rolled_back(&self) -> io::Result<bool> {
+        let noted = self.inner.log.note(note::ROLLED_BACK)?;
+        Ok(noted.is_some_and(|noted| !noted.is_empty()))
+    }
+
+    /// Saves that. The note reaches the disk after all entries that were appended before.
+    pub async fn set_rolled_back(&self, is_rolled_back: bool) -> io::Result<()> {
+        let value: &[u8] = if is_rolled_back { b"yes" } else { b"" };
+        let inner = &self.inner;
+        let write = || inner.log.set_note(note::ROLLED_BACK, value);
+        inner.disk.write(write).await?;
+        self.barrier().await
     }
 
     /// Refuses a log if its last vote is older than entries that this node has accepted. A vote is
@@ -421,6 +469,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 known.tail_bytes = known.tail_bytes.saturating_sub(size(&entry));
             }
         }
+        known.truncated = known.truncated.max(known.last.map_or(0, |id| id.index()));
         let kept = last.max(known.purged);
         known.last = known.last.min(kept);
         Ok(())

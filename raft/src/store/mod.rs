@@ -46,6 +46,8 @@ pub mod note {
     pub const COMMITTED: &str = "committed";
     /// Last log entry that was purged.
     pub const PURGED: &str = "purged";
+    /// Not empty: the node was rolled back, and has not caught up yet.
+    pub const ROLLED_BACK: &str = "rolled_back";
     /// Last log entry whose rows are written.
     pub const APPLIED: &str = "applied";
     /// Membership as of that entry.

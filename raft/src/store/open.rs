@@ -139,10 +139,10 @@ fn check_reach(reach: u64, purged: u64, dir: &Path) -> Result<(), Error> {
     )))
 }
 
-/// What to do with a directory that cannot be used.
+/// What to do with a directory that cannot be used. It may have the last copy of a write, so it is never deleted.
 pub fn join_anew(dir: &Path) -> String {
     format!(
-        "run `muster cluster remove NODE` on another node, empty {}, and join again",
+        "run `muster cluster remove NODE` on another node, move the files in {} to a safe place, and join again",
         dir.display()
     )
 }

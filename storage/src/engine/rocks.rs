@@ -16,8 +16,8 @@ use std::time::Duration;
 use parking_lot::{RwLock, RwLockWriteGuard};
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{
-    DB, DBCompressionType, DBRecoveryMode, Direction, IteratorMode, MemtableFactory, Options,
-    ReadOptions, WriteBatch,
+    BlockBasedOptions, DB, DBCompressionType, DBRecoveryMode, Direction, IteratorMode,
+    MemtableFactory, Options, ReadOptions, WriteBatch,
 };
 
 use super::{Log, Pair, Rows};
@@ -35,6 +35,9 @@ const FRAME: u8 = 1;
 /// While writes follow each other, rows are handed to the kernel this often, not with each write. If the process is
 /// killed in between, it loses no more than in a power cut, and the log has all of it.
 const FLUSH_EVERY: Duration = Duration::from_millis(20);
+/// The format of RocksDB's table files, as 0.5.0 writes it. The default rises with RocksDB's version, and the previous
+/// release must still open these files after a downgrade, and in the snapshots that it is sent.
+const TABLE_FORMAT: i32 = 7;
 
 fn failed(error: rocksdb::Error) -> io::Error {
     let kind = match error.kind() {
@@ -112,6 +115,9 @@ fn options() -> Options {
     options.set_write_buffer_size(32 << 20);
     options.set_max_background_jobs(2);
     options.set_compression_type(DBCompressionType::Lz4);
+    let mut tables = BlockBasedOptions::default();
+    tables.set_format_version(TABLE_FORMAT);
+    options.set_block_based_table_factory(&tables);
     options
 }
 

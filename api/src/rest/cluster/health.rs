@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
+use muster_raft::HealthState;
 use muster_storage::access::{Scope, Target, Verb};
 use muster_types::service::{self as api, Checked, Health};
 use muster_types::{Code, Problem};
@@ -36,7 +37,7 @@ async fn healthz(State(app): State<Shared>) -> Json<Health> {
     })
 }
 
-/// The node serves and can reach a quorum.
+/// The node serves, reaches a quorum and is healthy.
 async fn readyz(State(app): State<Shared>) -> Result<Json<Health>, Problem> {
     match why_not_ready(&app) {
         Some(why) => Err(Problem::new(Code::NotReady, why)),
@@ -48,19 +49,28 @@ async fn readyz(State(app): State<Shared>) -> Result<Json<Health>, Problem> {
 }
 
 fn why_not_ready(app: &App) -> Option<String> {
+    let health = app.cluster.health();
+    let has_quorum = app.cluster.has_quorum();
     if app.cluster.is_draining() {
         // A console goes on at such a node if it has no other, so it must learn whether writes work.
-        let also = match app.cluster.has_quorum() {
-            true => "",
-            false => ", and cannot reach a quorum",
+        let also = if has_quorum {
+            ""
+        } else {
+            ", and cannot reach a quorum"
         };
-        Some(format!("this node is draining and will be stopped{also}"))
-    } else if let Some(fault) = app.cluster.fault() {
-        Some(format!(
-            "this node no longer takes part in the cluster: {fault}"
-        ))
-    } else {
-        (!app.cluster.has_quorum()).then(|| "this node cannot reach a quorum".to_owned())
+        return Some(format!("this node is draining and will be stopped{also}"));
+    }
+    let reason = health.reason;
+    match health.state {
+        HealthState::Healthy if has_quorum => None,
+        // An election is too short to change the verdict, but requests should not wait for it.
+        HealthState::Healthy | HealthState::NoQuorum => {
+            Some("this node cannot reach a quorum".to_owned())
+        }
+        HealthState::Fault => Some(format!(
+            "this node no longer takes part in the cluster: {reason}"
+        )),
+        _ => Some(format!("this node is not healthy: {reason}")),
     }
 }
 

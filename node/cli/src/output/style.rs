@@ -41,6 +41,7 @@ pub fn of_cell(heading: &str, text: &str) -> Style {
         ("RESULT", "deleted" | "refused") | ("PHASE", "failed") | ("AVAILABLE" | "LIVE", "no") => {
             BAD
         }
+        ("HEALTH", state) if !["HEALTH", "healthy", "-", ""].contains(&state) => BAD,
         _ => Style::new(),
     }
 }

@@ -8,10 +8,11 @@ use std::collections::BinaryHeap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use muster_storage::NodeId;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, OwnedSemaphorePermit};
 
-use super::{Exchange, PROPOSED_GRACE, Service};
+use super::{COMMIT_TIMEOUT, Exchange, Service};
 use crate::dhcp::decide::Reason;
 use crate::dhcp::offers::Progress;
 use crate::dhcp::{metrics, rank};
@@ -19,13 +20,41 @@ use crate::dhcp::{metrics, rank};
 /// The resolution of the delays. It is much shorter than the delay of one rank.
 const TICK: Duration = Duration::from_millis(10);
 
+/// Between two looks at a peer that has proposed the write for a packet.
+const PROPOSER_LOOK: Duration = Duration::from_millis(200);
+
+/// What becomes of a deferred packet that is due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum NextStep {
+    /// A peer has answered it.
+    Drop,
+    /// A peer has proposed its write. A second proposal would only make slow commits slower.
+    Wait,
+    /// That peer has run out of time. The client has retransmitted by now, and every node answers that.
+    GiveUp,
+    /// This node answers. `is_unheard` says that no peer has told of the packet.
+    Answer { is_unheard: bool },
+}
+
+impl NextStep {
+    /// `proposer` says whether the peer that has proposed the write still works, and how long ago it did.
+    fn of(progress: Option<Progress>, proposer: Option<(bool, Duration)>) -> Self {
+        match (progress, proposer) {
+            (Some(Progress::Answered), _) => Self::Drop,
+            (Some(Progress::Proposed), Some((true, age))) if age < COMMIT_TIMEOUT => Self::Wait,
+            (Some(Progress::Proposed), Some((true, _))) => Self::GiveUp,
+            _ => Self::Answer {
+                is_unheard: progress.is_none(),
+            },
+        }
+    }
+}
+
 /// A packet, and the time from which this node may answer it.
 pub(super) struct Turn {
     due: Instant,
     exchange: Exchange,
     slot: OwnedSemaphorePermit,
-    /// Whether a peer already got more time, because it has proposed the write that the answer needs.
-    granted: bool,
 }
 
 impl PartialEq for Turn {
@@ -67,7 +96,6 @@ impl Deferred {
             due,
             exchange,
             slot,
-            granted: false,
         }));
         self.filled.notify_one();
     }
@@ -102,26 +130,33 @@ impl Service {
     }
 
     fn take(self: &Arc<Self>, due: Vec<Turn>) {
-        let progress: Vec<Option<Progress>> = {
+        let (live, has_quorum) = (self.live.borrow().clone(), self.cluster.has_quorum());
+        let is_working = |peer: NodeId| has_quorum && live.contains(&peer.0);
+        let now = Instant::now();
+        let next_steps: Vec<NextStep> = {
             let recent = self.recent();
-            due.iter()
-                .map(|turn| Self::progress_in(&recent, &turn.exchange))
-                .collect()
+            let next_step = |turn: &Turn| {
+                let proposer = recent.proposer(turn.exchange.hash, now);
+                let proposer =
+                    proposer.map(|(peer, since)| (is_working(peer), now.duration_since(since)));
+                NextStep::of(Self::progress_in(&recent, &turn.exchange), proposer)
+            };
+            due.iter().map(next_step).collect()
         };
         let mut answered = Vec::new();
-        for (mut turn, progress) in due.into_iter().zip(progress) {
-            match progress {
-                Some(Progress::Answered) => {
+        for (mut turn, next_step) in due.into_iter().zip(next_steps) {
+            match next_step {
+                NextStep::Drop => {
                     self.remember_silence(&turn.exchange, Reason::Answered);
                     answered.push(turn.exchange.request.kind);
                 }
-                Some(Progress::Proposed) if !turn.granted => {
-                    turn.granted = true;
-                    turn.due += PROPOSED_GRACE;
+                NextStep::Wait => {
+                    turn.due = now + PROPOSER_LOOK;
                     self.deferred.turns().push(Reverse(turn));
                 }
-                _ => {
-                    let unheard = progress.is_none() && turn.exchange.request.relayed();
+                NextStep::GiveUp => self.silent(&turn.exchange, Reason::Stale),
+                NextStep::Answer { is_unheard } => {
+                    let unheard = is_unheard && turn.exchange.request.relayed();
                     let Turn { exchange, slot, .. } = turn;
                     self.spawn(slot, move |service| async move {
                         service.evaluate_and_finish(exchange, unheard).await;
@@ -130,5 +165,32 @@ impl Service {
             }
         }
         metrics::silent(answered.into_iter(), Reason::Answered.label());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_commit_is_left_to_its_proposer_while_that_works() {
+        let (proposed, slow) = (Some(Progress::Proposed), Duration::from_secs(3));
+        for (progress, proposer, expected) in [
+            (None, None, NextStep::Answer { is_unheard: true }),
+            (Some(Progress::Answered), None, NextStep::Drop),
+            (proposed, Some((true, slow)), NextStep::Wait),
+            (
+                proposed,
+                Some((false, slow)),
+                NextStep::Answer { is_unheard: false },
+            ),
+            (proposed, Some((true, COMMIT_TIMEOUT)), NextStep::GiveUp),
+        ] {
+            assert_eq!(
+                NextStep::of(progress, proposer),
+                expected,
+                "{progress:?} {proposer:?}"
+            );
+        }
     }
 }

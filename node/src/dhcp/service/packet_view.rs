@@ -20,10 +20,10 @@ pub(super) struct ClusterView {
     pub now: Timestamp,
     quorum: bool,
     caught_up: bool,
-    /// Peers that are live and not about to stop.
+    /// Peers that are live, and neither about to stop nor left behind.
     pub live: Vec<NodeId>,
-    /// Whether this node is about to stop.
-    draining: bool,
+    /// Whether this node is about to stop, or left behind.
+    answers_last: bool,
 }
 
 impl Service {
@@ -33,7 +33,7 @@ impl Service {
             now: self.cluster.now(),
             quorum,
             caught_up: self.cluster.caught_up_once(),
-            draining: self.cluster.is_draining(),
+            answers_last: self.cluster.is_draining() || self.cluster.is_left_behind(),
             live: self.live.borrow().iter().copied().map(NodeId).collect(),
         }
     }
@@ -99,12 +99,12 @@ impl<'a> PacketView<'a> {
         })
     }
 
-    /// This node's place in the order of those that can answer. A node that is about to stop comes last.
+    /// This node's place in the order of those that can answer. A node that is about to stop, or left behind, comes last.
     pub fn rank(&self) -> Option<u32> {
         let sender = self.asked.request.sender();
         let servers = self.servers();
         let rank = rank::rank(sender, self.chosen(), servers, self.service.node);
-        match self.cluster_view.draining {
+        match self.cluster_view.answers_last {
             true => rank.map(|rank| rank.max(rank::last(servers))),
             false => rank,
         }

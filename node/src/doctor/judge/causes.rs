@@ -2,13 +2,14 @@
 
 use super::super::facts::{ClusterFacts, Member};
 use super::Finding;
+use super::cluster::is_stuck;
 
 /// The checks that fail for the whole cluster when a node is away.
 const OF_ANY_NODE: [&str; 3] = ["quorum", "redundancy", "artifacts"];
 
 /// Gives these findings their cause.
 pub fn blame_nodes(cluster: &ClusterFacts, findings: &mut [Finding]) {
-    let is_away = |member: &&Member| !member.live || member.fault.is_some();
+    let is_away = |member: &&Member| !member.live || member.fault.is_some() || is_stuck(member);
     let away: Vec<&Member> = cluster.members.iter().filter(is_away).collect();
     let Some(cause) = cause(cluster.quorum, &away) else {
         return;

@@ -1,7 +1,9 @@
 //! What is wrong with the cluster, as the node that answers sees it.
 
+use muster_raft::HealthState;
+
 use super::super::facts::{Alert, ClusterFacts, Member, Node};
-use super::{Finding, Severity, dhcp, found, objects};
+use super::{Finding, Severity, dhcp, found, objects, on_node};
 
 /// How many log entries a node may be behind before that is a finding.
 const LAG_WARNING: u64 = 10_000;
@@ -37,12 +39,22 @@ fn quorum(cluster: &ClusterFacts) -> Option<Finding> {
                    `muster cluster status` on each"
                 .to_owned(),
             dead => format!(
-                "start {}, or repair the network to them; if a majority is lost for good, read \
+                "start {}, or repair the network to them; if they have new addresses, restart this node with --join and one \
+                 of those; if a majority is lost for good, read \
                  docs/operate/backup.md before you do anything else",
                 dead.join(", ")
             ),
         },
     ))
+}
+
+/// Whether a member is unhealthy, and will not get over that in a moment.
+pub(super) fn is_stuck(member: &Member) -> bool {
+    let state = member
+        .unhealthy
+        .as_ref()
+        .map(|unhealthy| HealthState::named(&unhealthy.state));
+    state.is_some_and(|state| state != HealthState::CatchingUp && state.is_left_behind())
 }
 
 fn dead(cluster: &ClusterFacts) -> impl Iterator<Item = &Member> {
@@ -55,10 +67,7 @@ fn members(cluster: &ClusterFacts) -> Vec<Finding> {
     let voters: Vec<&Member> = voters.collect();
     for member in &cluster.members {
         let name = &member.name;
-        let of = |finding: Finding| Finding {
-            node: Some(name.clone()),
-            ..finding
-        };
+        let of = |finding: Finding| on_node(name, finding);
         if let Some(fault) = &member.fault {
             findings.push(of(found(
                 Severity::Error,
@@ -69,11 +78,15 @@ fn members(cluster: &ClusterFacts) -> Vec<Finding> {
                     "read the log of `{name}`; then stop the node and run `muster node check` there"
                 ),
             )));
-        } else if !member.live {
+        } else if !member.live && !member.displaced {
+            let cause = member
+                .unhealthy
+                .as_ref()
+                .map(|unhealthy| format!(": {}", unhealthy.reason));
             findings.push(of(found(
                 Severity::Error,
                 "peer",
-                "the other nodes do not hear from the node",
+                format!("the other nodes do not hear from the node{}", cause.unwrap_or_default()),
                 "the cluster survives one fewer failure; machines that know only this node must wait",
                 format!(
                     "check that its process runs and that the others reach its port 8093; if the node \
@@ -119,12 +132,18 @@ fn members(cluster: &ClusterFacts) -> Vec<Finding> {
         )),
         _ => {}
     }
-    let live = voters.iter().filter(|it| it.live).count();
+    let live = voters
+        .iter()
+        .filter(|voter| voter.live && !is_stuck(voter))
+        .count();
     if cluster.quorum && voters.len() > 1 && live <= voters.len() / 2 + 1 && live < voters.len() {
         findings.push(found(
             Severity::Error,
             "redundancy",
-            format!("only {live} of {} voters are live", voters.len()),
+            format!(
+                "only {live} of {} voters are live and healthy",
+                voters.len()
+            ),
             "if one more fails, the cluster has no quorum",
             "bring back the nodes that are down before you touch any other",
         ));

@@ -1,3 +1,5 @@
+mod health;
+
 use std::net::Ipv4Addr;
 
 use super::super::facts::{
@@ -28,6 +30,7 @@ fn node(name: &str) -> Node {
             cluster: 1_000_100,
         }),
         certificate_days: Some(397),
+        backups: Some(crate::backups::BackupFacts::default()),
         links: Links {
             serves: true,
             interfaces: vec![Link {

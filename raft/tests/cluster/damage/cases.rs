@@ -171,13 +171,13 @@ pub const WITH_WHOLE_LOG: &[Case] = &[
         "node.json missing",
         |dir| fs::remove_file(dir.join("node.json")).unwrap(),
         &["identity"],
-        "restore the file, or empty the directory and join again",
+        "restore the file, or move the data aside and join again",
     ),
     refused(
         "node.json cut",
         |dir| cut(&dir.join("node.json"), 20),
         &["identity"],
-        "restore it from a copy, or empty the directory and join again",
+        "restore it from a copy, or move the data aside and join again",
     ),
     refused(
         "another node's node.json",

@@ -177,3 +177,19 @@ fn the_last_rows_reach_their_files_without_another_write() {
         std::thread::sleep(FLUSH_EVERY);
     }
 }
+
+/// Released versions read no later format. It stands in the footer of a table, before the magic number.
+#[test]
+fn tables_are_written_in_format_7() {
+    let dir = tempfile::tempdir().unwrap();
+    let rows = RocksRows::open(&dir.path().join("state")).unwrap();
+    rows.write(&[put(&[1], b"a")], &[]).unwrap();
+    let copy = dir.path().join("copy");
+    rows.checkpoint(&copy).unwrap();
+    let mut files = fs::read_dir(copy)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let table = files.find(|path| path.extension().is_some_and(|extension| extension == "sst"));
+    let table = fs::read(table.unwrap()).unwrap();
+    assert_eq!(table[table.len() - 12..table.len() - 8], 7u32.to_le_bytes());
+}

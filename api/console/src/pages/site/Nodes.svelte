@@ -48,6 +48,9 @@
           <Status tone="failed">Silent{node.last_contact_ms ? ` for ${duration(node.last_contact_ms)}` : ''}</Status>
         {:else if node.fault}
           <Status tone="failed">{capital(node.fault)}</Status>
+        {:else if node.health_reason}
+          <Status tone={node.health === 'catching_up' ? 'busy' : 'failed'}>Not healthy</Status>
+          <div>{capital(node.health_reason)}</div>
         {:else}
           <Status tone={node.draining || node.role === 'learner' ? 'busy' : 'good'}
             >{node.draining ? 'Draining' : capital(node.role ?? '')}</Status

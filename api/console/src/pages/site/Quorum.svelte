@@ -6,9 +6,12 @@
 
   const { cluster }: { cluster: Schema['Cluster'] } = $props();
   const voters = $derived(cluster.nodes.filter((it) => it.role !== 'learner'));
-  const working = $derived(voters.filter((it) => it.live && !it.fault).length);
+  const live = $derived(voters.filter((node) => node.live && !node.fault));
+  // Without a quorum no node is healthy, which needs no mention.
+  const unhealthy = $derived(live.filter((node) => node.health_reason && node.health !== 'no_quorum').length);
+  const working = $derived(live.length - unhealthy);
   const needed = $derived(Math.floor(voters.length / 2) + 1);
-  const counted = $derived(`${working} of ${count(voters.length, 'node')} live`);
+  const counted = $derived(`${live.length} of ${count(voters.length, 'node')} live${unhealthy ? `, ${unhealthy} not healthy` : ''}`);
 </script>
 
 <p role="status" aria-label="Quorum">

@@ -22,7 +22,7 @@
   const cluster = query(() => may && (() => read('/cluster')), { on: ['node'], everyMs: 1000 });
   const health = $derived(
     cluster.value &&
-      [cluster.value.quorum, ...cluster.value.nodes.map((it) => [it.live, it.draining, it.fault])].join(),
+      [cluster.value.quorum, ...cluster.value.nodes.map((it) => [it.live, it.draining, it.fault, it.health])].join(),
   );
   // A diagnosis asks all nodes, so it is read seldom.
   const diagnosis = query(() => health && (() => read('/diagnosis', { quick: 'true' })), {

@@ -1,0 +1,323 @@
+//! Scheduled backups.
+//!
+//! Time is divided into periods, and each node that has a backup directory sees to it that this directory has a backup
+//! from the present one. So nodes with directories of their own each make one, nodes that share a directory make one
+//! together, and none depends on another.
+
+mod directory;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metrics::{Unit, counter, describe_counter, describe_gauge, gauge};
+use muster_api::{Shared, audit};
+use muster_config::ServeOptions;
+use muster_raft::{Backup, Cluster};
+use muster_storage::Timestamp;
+use muster_storage::journal::{Act, Ending};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+use directory::BackupDirectory;
+
+const AGE: &str = "muster_backup_age_seconds";
+const INTERVAL: &str = "muster_backup_interval_seconds";
+const FAILURES: &str = "muster_backup_failures_total";
+
+/// The shortest period. File names tell whole seconds.
+const EVERY_MIN: Duration = Duration::from_secs(1);
+/// Between two looks into the directory, at most.
+const LOOK: Duration = Duration::from_secs(30);
+/// Between two attempts that write a file, at most.
+const RETRY: Duration = Duration::from_secs(600);
+/// Each node begins at most so much later than the one before it, which may write into the same directory.
+const STAGGER: Duration = Duration::from_secs(300);
+
+/// Describes the metrics.
+pub fn describe() {
+    describe_gauge!(
+        AGE,
+        Unit::Seconds,
+        "Age of the newest scheduled backup in this node's backup directory; infinite if there is none"
+    );
+    describe_gauge!(
+        INTERVAL,
+        Unit::Seconds,
+        "How often this node is to make a scheduled backup"
+    );
+    describe_counter!(
+        FAILURES,
+        "Attempts of this node to make a scheduled backup that failed"
+    );
+}
+
+/// The flags `--backup-*`.
+#[derive(Clone, Debug)]
+pub struct Schedule {
+    dir: PathBuf,
+    passphrase_file: PathBuf,
+    every: Duration,
+    keep: usize,
+    artifacts: bool,
+}
+
+impl Schedule {
+    /// None if this node makes no scheduled backups.
+    pub fn of(options: &ServeOptions) -> Result<Option<Self>, String> {
+        let Some(dir) = options.backup_dir.clone() else {
+            return Ok(None);
+        };
+        let Some(passphrase_file) = options.backup_passphrase_file.clone() else {
+            return Err(
+                "--backup-dir needs --backup-passphrase-file FILE (MUSTER_BACKUP_PASSPHRASE_FILE)"
+                    .to_owned(),
+            );
+        };
+        if options.backup_every < EVERY_MIN {
+            return Err(
+                "--backup-every must be at least 1s; to make no backups, leave out --backup-dir"
+                    .to_owned(),
+            );
+        }
+        Ok(Some(Self {
+            dir,
+            passphrase_file,
+            every: options.backup_every,
+            keep: options.backup_keep.get(),
+            artifacts: options.backup_artifacts,
+        }))
+    }
+
+    /// Whether the node with this rank among so many members is to make a backup now.
+    fn is_due(
+        &self,
+        newest: Option<Timestamp>,
+        now: Timestamp,
+        (rank, members): (u32, u32),
+    ) -> bool {
+        let every = self.every.as_secs().max(1);
+        let into_period = now.0 % every.saturating_mul(1000);
+        let has_one = newest.is_some_and(|newest| newest.0 >= now.0 - into_period);
+        let delay = STAGGER.min(self.every / members.saturating_add(1)) * rank;
+        !has_one && Duration::from_millis(into_period) >= delay
+    }
+}
+
+/// Why there is no new backup.
+#[derive(Debug, thiserror::Error)]
+enum BackupError {
+    #[error("cannot read the passphrase: {0}")]
+    Passphrase(String),
+    #[error(transparent)]
+    Directory(#[from] directory::DirectoryError),
+    #[error(transparent)]
+    Cluster(#[from] muster_raft::Error),
+    #[error("the audit log cannot be written: {0}")]
+    Audit(String),
+    /// The cause came while the file was written or verified.
+    #[error(transparent)]
+    Write(Box<BackupError>),
+    #[error("a worker thread failed")]
+    Worker(#[from] tokio::task::JoinError),
+}
+
+/// How the scheduled backups of a node are doing, for `doctor`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct BackupFacts {
+    /// The backup directory.
+    pub dir: PathBuf,
+    /// How often a backup is to be made.
+    pub every_secs: u64,
+    /// The age of the newest backup in the directory.
+    pub age_secs: Option<u64>,
+    /// Why the last attempt failed.
+    pub problem: Option<String>,
+}
+
+#[derive(Default)]
+struct BackupStatus {
+    newest: Option<Timestamp>,
+    problem: Option<String>,
+    /// Whether a new backup has verified, and the old ones are not deleted yet.
+    must_prune: bool,
+}
+
+/// The scheduled backups of this node. Clones share them.
+#[derive(Clone)]
+pub struct Backups {
+    schedule: Option<Schedule>,
+    status: Arc<Mutex<BackupStatus>>,
+}
+
+impl Backups {
+    /// Nothing is known about the directory yet.
+    pub fn new(schedule: Option<Schedule>) -> Self {
+        Self {
+            schedule,
+            status: Arc::default(),
+        }
+    }
+
+    /// How they are doing. None if this node makes none.
+    pub fn facts(&self, now: Timestamp) -> Option<BackupFacts> {
+        let schedule = self.schedule.as_ref()?;
+        let status = self.status.lock();
+        Some(BackupFacts {
+            dir: schedule.dir.clone(),
+            every_secs: schedule.every.as_secs(),
+            age_secs: status.newest.map(|newest| now.secs_since(newest)),
+            problem: status.problem.clone(),
+        })
+    }
+
+    /// Updates the metrics. It is called for each scrape, so the age grows also while the directory hangs.
+    pub fn measure(&self, now: Timestamp) {
+        if let Some(facts) = self.facts(now) {
+            gauge!(AGE).set(facts.age_secs.map_or(f64::INFINITY, |age| age as f64));
+            gauge!(INTERVAL).set(facts.every_secs as f64);
+        }
+    }
+
+    /// Makes backups for as long as the node runs.
+    pub async fn run(self, app: Shared) {
+        let Some(schedule) = &self.schedule else {
+            return;
+        };
+        counter!(FAILURES).increment(0);
+        // Until then, this node may not know the time.
+        while !app.cluster.caught_up_once() {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        loop {
+            let result = self.back_up_if_due(&app, schedule).await;
+            // An attempt that has written much is not repeated at once.
+            let has_written = matches!(result, Err(BackupError::Write(_)));
+            let pause = if has_written { RETRY } else { LOOK };
+            self.note(result);
+            tokio::time::sleep(pause.min(schedule.every / 10)).await;
+        }
+    }
+
+    /// Counts a failure, and logs it unless it is the same as the last one.
+    fn note(&self, result: Result<(), BackupError>) {
+        let problem = result.err().map(|error| error.to_string());
+        let mut status = self.status.lock();
+        if let Some(error) = &problem {
+            counter!(FAILURES).increment(1);
+            if status.problem != problem {
+                tracing::error!(error, "cannot make a scheduled backup; trying again");
+            }
+        }
+        status.problem = problem;
+    }
+
+    async fn back_up_if_due(&self, app: &Shared, schedule: &Schedule) -> Result<(), BackupError> {
+        let cluster = &app.cluster;
+        let directory =
+            BackupDirectory::new(&schedule.dir, cluster.cluster_id(), cluster.node_id());
+        let now = cluster.now();
+        let listed = directory.clone();
+        let newest = tokio::task::spawn_blocking(move || listed.newest(now)).await??;
+        self.status.lock().newest = newest;
+        if schedule.is_due(newest, now, rank(cluster)) {
+            back_up(app, schedule, directory.clone(), now).await?;
+            let mut status = self.status.lock();
+            status.newest = Some(now);
+            status.must_prune = true;
+        }
+        if self.status.lock().must_prune {
+            let keep = schedule.keep;
+            tokio::task::spawn_blocking(move || directory.prune(keep, now)).await??;
+            self.status.lock().must_prune = false;
+        }
+        Ok(())
+    }
+}
+
+/// The place of this node among the members, and their number.
+fn rank(cluster: &Cluster) -> (u32, u32) {
+    cluster.read(|state| {
+        state.members().fold((0, 0), |(rank, members), member| {
+            (rank + u32::from(member.id < cluster.node_id()), members + 1)
+        })
+    })
+}
+
+/// Makes one backup. What can be known to fail is checked before the audit log gets its entry.
+async fn back_up(
+    app: &Shared,
+    schedule: &Schedule,
+    directory: BackupDirectory,
+    now: Timestamp,
+) -> Result<(), BackupError> {
+    let (passphrase_file, target) = (schedule.passphrase_file.clone(), directory.clone());
+    let prepare = move || {
+        let passphrase = muster_cli::read_secret(&passphrase_file)
+            .map_err(|error| BackupError::Passphrase(error.to_string()))?;
+        muster_raft::check_passphrase(&passphrase)?;
+        Ok::<_, BackupError>((passphrase, target.create_partial()?))
+    };
+    let (passphrase, partial) = tokio::task::spawn_blocking(prepare).await??;
+    let cluster = app.cluster.clone();
+    // A backup from a node that is behind could push a better one out.
+    cluster.read_linear(|_| ()).await?;
+    let act = Act {
+        detail: format!("on schedule, in {}", schedule.dir.display()),
+        ..Act::new(cluster.actor(), None, "created", "backup", "")
+    };
+    audit::record(app, act.clone())
+        .await
+        .map_err(|problem| BackupError::Audit(problem.detail))?;
+    let artifacts = schedule.artifacts;
+    let write = move || {
+        cluster.backup(&passphrase, artifacts, partial.writer())?;
+        partial.sync()?;
+        Backup::check(partial.path(), Some(&passphrase))?;
+        let file = directory.publish(partial, now)?;
+        tracing::info!(file = %file.display(), "made a scheduled backup");
+        Ok::<_, BackupError>(())
+    };
+    let written = tokio::task::spawn_blocking(write).await?;
+    if written.is_err() {
+        audit::gather(
+            app,
+            Act {
+                outcome: Ending::Failed,
+                ..act
+            },
+        );
+    }
+    written.map_err(|error| BackupError::Write(Box::new(error)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_take_turns_until_the_period_has_a_backup() {
+        let schedule = Schedule {
+            dir: PathBuf::new(),
+            passphrase_file: PathBuf::new(),
+            every: Duration::from_secs(86_400),
+            keep: 7,
+            artifacts: false,
+        };
+        let day = |day: u64, minute: u64| Timestamp((day * 1440 + minute) * 60_000);
+        for (newest, now, rank, expected) in [
+            (None, day(9, 700), 2, true),
+            (Some(day(8, 1439)), day(9, 0), 0, true),
+            (Some(day(8, 0)), day(9, 4), 1, false),
+            (Some(day(8, 0)), day(9, 5), 1, true),
+            (Some(day(9, 0)), day(9, 1439), 1, false),
+        ] {
+            assert_eq!(
+                schedule.is_due(newest, now, (rank, 3)),
+                expected,
+                "{newest:?} {now} {rank}"
+            );
+        }
+    }
+}

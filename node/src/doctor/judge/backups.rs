@@ -1,0 +1,58 @@
+//! Scheduled backups that are missing, fail or are overdue.
+
+use super::super::facts::{Node, Site};
+use super::{Finding, Severity, found, on_node};
+
+const CHECK: &str = "backups";
+
+pub fn findings(site: &Site) -> Vec<Finding> {
+    let of_nodes = site
+        .nodes
+        .iter()
+        .filter_map(|node| Some(on_node(&node.name, of_node(node)?)));
+    of_nodes.chain(coverage(site)).collect()
+}
+
+fn coverage(site: &Site) -> Option<Finding> {
+    // A node that did not answer may have a schedule.
+    if !site.unheard.is_empty() {
+        return None;
+    }
+    let scheduled = site
+        .nodes
+        .iter()
+        .filter(|node| node.backups.is_some())
+        .count();
+    let (finding, meaning) = match scheduled {
+        0 => (
+            "no node makes scheduled backups",
+            "unless you make backups yourself, nothing can be restored after a mistake or the loss of all nodes",
+        ),
+        1 if site.nodes.len() > 1 => (
+            "only one node makes scheduled backups",
+            "they stop when that node fails",
+        ),
+        _ => return None,
+    };
+    let next = "set MUSTER_BACKUP_DIR and MUSTER_BACKUP_PASSPHRASE_FILE on all nodes; see docs/operate/backup.md";
+    Some(found(Severity::Note, CHECK, finding, meaning, next))
+}
+
+fn of_node(node: &Node) -> Option<Finding> {
+    let backups = node.backups.as_ref()?;
+    let dir = backups.dir.display();
+    let finding = match (&backups.problem, backups.age_secs) {
+        (Some(problem), _) => format!("the scheduled backup fails: {problem}"),
+        (None, Some(age)) if age > backups.every_secs.saturating_mul(2) => {
+            format!("the newest backup in {dir} is {} hours old", age / 3600)
+        }
+        _ => return None,
+    };
+    Some(found(
+        Severity::Warning,
+        CHECK,
+        finding,
+        "a restore from this directory would lose more than the schedule allows",
+        format!("check {dir} and the passphrase file; the node tries again by itself"),
+    ))
+}

@@ -1,0 +1,317 @@
+//! The address that a node advertises.
+//!
+//! Without `--advertise`, a member keeps the address that it had, whatever else the host has gained since: a virtual IP
+//! that a crash has left behind, or the bridge of a container engine. If the address is missing, as early in a boot, the
+//! member waits for it. It takes another one only if the host has clearly been renumbered.
+
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv4Addr, UdpSocket};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use nix::ifaddrs::{InterfaceAddress, getifaddrs};
+
+use super::Error;
+use super::files::write_file;
+use crate::ethernet::interface_of;
+use crate::notify::notify;
+
+/// The file in the data directory with the name of the NIC that had the address, and then the host's other addresses,
+/// one on each line.
+const INTERFACE_FILE: &str = "interface";
+
+/// Between two looks for the address.
+const LOOK: Duration = Duration::from_millis(250);
+/// Between two warnings that it is missing.
+const WARN_EVERY: Duration = Duration::from_secs(30);
+/// How long the address may take to appear. After that, a new address of the host can take its place.
+const ADDRESS_WAIT: Duration = Duration::from_secs(30);
+
+/// How the interfaces of container engines, hypervisors and VPNs begin. A member never moves to one by itself.
+const VIRTUAL_INTERFACES: [&str; 11] = [
+    "docker",
+    "br-",
+    "podman",
+    "cni",
+    "flannel",
+    "virbr",
+    "lxcbr",
+    "lxdbr",
+    "tailscale",
+    "tun",
+    "wg",
+];
+
+/// An interface of this host, with one of its addresses if it has any.
+#[derive(Clone, Debug)]
+struct HostAddress {
+    interface: String,
+    address: Option<IpAddr>,
+    /// Whether it is a /32, as virtual IPs are.
+    is_single: bool,
+}
+
+impl HostAddress {
+    fn of(entry: &InterfaceAddress) -> Self {
+        let v4 = entry
+            .address
+            .and_then(|address| Some(address.as_sockaddr_in()?.ip().into()));
+        let v6 = entry
+            .address
+            .and_then(|address| Some(address.as_sockaddr_in6()?.ip().into()));
+        let mask = entry
+            .netmask
+            .and_then(|mask| Some(mask.as_sockaddr_in()?.ip()));
+        Self {
+            interface: interface_of(entry).to_owned(),
+            address: v4.or(v6),
+            is_single: mask == Some(Ipv4Addr::BROADCAST),
+        }
+    }
+
+    /// The address, if it is one of IPv4 that others can reach.
+    fn global(&self) -> Option<IpAddr> {
+        let is_global =
+            |v4: Ipv4Addr| !v4.is_loopback() && !v4.is_link_local() && !v4.is_unspecified();
+        self.address
+            .filter(|address| matches!(address, IpAddr::V4(v4) if is_global(*v4)))
+    }
+}
+
+fn host_addresses() -> Result<Vec<HostAddress>, Error> {
+    let entries = getifaddrs().map_err(|error| Error::System {
+        doing: "cannot list the network interfaces".to_owned(),
+        source: error.into(),
+    })?;
+    Ok(entries.map(|entry| HostAddress::of(&entry)).collect())
+}
+
+/// The global addresses of the host, for a message.
+fn listed(host: &[HostAddress]) -> String {
+    let addresses: Vec<String> = host
+        .iter()
+        .filter_map(HostAddress::global)
+        .map(|address| address.to_string())
+        .collect();
+    if addresses.is_empty() {
+        return "none that others can reach".to_owned();
+    }
+    addresses.join(", ")
+}
+
+/// Where a member was when it last ran.
+struct Recorded {
+    address: IpAddr,
+    /// Unknown if that was with 0.5.0.
+    interface: Option<String>,
+    /// What else the host had. None of these is the new address of a renumbered host.
+    other_addresses: Vec<IpAddr>,
+}
+
+impl Recorded {
+    /// The address to advertise, after waiting so long for the recorded one. None means to wait on.
+    fn choose(&self, host: &[HostAddress], waited: Duration) -> Option<IpAddr> {
+        if host.iter().any(|entry| entry.address == Some(self.address)) {
+            return Some(self.address);
+        }
+        if waited < ADDRESS_WAIT {
+            return None;
+        }
+        let is_on_own_nic = |entry: &HostAddress| Some(&entry.interface) == self.interface.as_ref();
+        let has_own_nic = host.iter().any(is_on_own_nic);
+        let is_virtual = |entry: &HostAddress| {
+            VIRTUAL_INTERFACES
+                .iter()
+                .any(|name| entry.interface.starts_with(name))
+        };
+        let is_eligible = |entry: &&HostAddress| {
+            if has_own_nic {
+                is_on_own_nic(entry)
+            } else {
+                !is_virtual(entry)
+            }
+        };
+        let eligible = host
+            .iter()
+            .filter(is_eligible)
+            .filter(|entry| !entry.is_single);
+        let mut new: Vec<IpAddr> = eligible.filter_map(HostAddress::global).collect();
+        new.retain(|address| !self.other_addresses.contains(address));
+        match new[..] {
+            [only] => Some(only),
+            _ => None,
+        }
+    }
+
+    fn missing(&self, host: &[HostAddress]) -> String {
+        format!(
+            "this node waits for its address {}, which this host does not have (it has {}); if the node has moved, set \
+             --advertise (MUSTER_ADVERTISE) to its new address",
+            self.address,
+            listed(host)
+        )
+    }
+}
+
+/// Finds the address of a node.
+pub(super) struct AddressFinder {
+    interface_file: PathBuf,
+    configured: Option<IpAddr>,
+    recorded: Option<Recorded>,
+}
+
+impl AddressFinder {
+    pub fn new(data_dir: &Path, configured: Option<IpAddr>, is_member: bool) -> Self {
+        let interface_file = data_dir.join(INTERFACE_FILE);
+        let address =
+            muster_raft::certified_address(data_dir).filter(|_| is_member && configured.is_none());
+        let text = std::fs::read_to_string(&interface_file).unwrap_or_default();
+        let mut lines = text.lines();
+        let recorded = address.map(|address| Recorded {
+            address,
+            interface: lines.next().map(str::to_owned),
+            other_addresses: lines.filter_map(|line| line.parse().ok()).collect(),
+        });
+        Self {
+            interface_file,
+            configured,
+            recorded,
+        }
+    }
+
+    /// The address, if the host has it now.
+    pub fn find(&self, waited: Duration) -> Result<IpAddr, Error> {
+        let host = host_addresses()?;
+        match (self.configured, &self.recorded) {
+            (Some(address), _) => check_configured(address, &host),
+            (None, Some(recorded)) => recorded
+                .choose(&host, waited)
+                .ok_or_else(|| Error::Service(recorded.missing(&host))),
+            (None, None) => only_global_address(&host),
+        }
+    }
+
+    /// The address. A member waits for it, however long that takes.
+    pub async fn wait(&self) -> Result<IpAddr, Error> {
+        let start = Instant::now();
+        let mut next_warning = start;
+        loop {
+            let error = match self.find(start.elapsed()) {
+                Err(error) if self.recorded.is_some() => error,
+                found => return found,
+            };
+            if Instant::now() >= next_warning {
+                tracing::warn!("{error}");
+                notify(&format!("STATUS={error}"));
+                next_warning += WARN_EVERY;
+            }
+            tokio::time::sleep(LOOK).await;
+        }
+    }
+
+    /// Saves which NIC has the address, for the next start.
+    pub fn record(&self, address: IpAddr) -> Result<(), Error> {
+        if let Some(recorded) = self
+            .recorded
+            .as_ref()
+            .filter(|recorded| recorded.address != address)
+        {
+            tracing::warn!(old = %recorded.address, new = %address, "this host was renumbered, so the node has moved");
+        }
+        let host = host_addresses()?;
+        let Some(own) = host.iter().find(|entry| entry.address == Some(address)) else {
+            return Ok(());
+        };
+        let mut lines = vec![own.interface.clone()];
+        let others = host.iter().filter_map(HostAddress::global);
+        lines.extend(
+            others
+                .filter(|other| *other != address)
+                .map(|other| other.to_string()),
+        );
+        write_file(&self.interface_file, lines.join("\n").as_bytes(), 0o600)
+    }
+}
+
+/// Refuses an address that this host does not have, before the node tells it to the cluster.
+fn check_configured(address: IpAddr, host: &[HostAddress]) -> Result<IpAddr, Error> {
+    if !UdpSocket::bind((address, 0))
+        .is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+    {
+        return Ok(address);
+    }
+    Err(Error::Service(format!(
+        "this host does not have the address {address} of --advertise (it has {}); give it this address again, or set \
+         --advertise (MUSTER_ADVERTISE) to its new one",
+        listed(host)
+    )))
+}
+
+/// The address of this host that others can reach, if it has just one.
+fn only_global_address(host: &[HostAddress]) -> Result<IpAddr, Error> {
+    match host
+        .iter()
+        .filter_map(HostAddress::global)
+        .collect::<Vec<_>>()[..]
+    {
+        [address] => Ok(address),
+        // It may come in a moment.
+        [] => Err(Error::Service(
+            "this host has no address that others can reach; set --advertise IP".to_owned(),
+        )),
+        _ => Err(Error::Usage(format!(
+            "this host has several addresses ({}); set --advertise IP to the one that other nodes and machines can reach",
+            listed(host)
+        ))),
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    /// Reads `eth0=10.0.0.1/24 eth1`.
+    fn host(text: &str) -> Vec<HostAddress> {
+        let entry = |word: &str| {
+            let (interface, network) = word.split_once('=').unwrap_or((word, ""));
+            HostAddress {
+                interface: interface.to_owned(),
+                address: network.split('/').next().unwrap().parse().ok(),
+                is_single: network.ends_with("/32"),
+            }
+        };
+        text.split(' ').map(entry).collect()
+    }
+
+    #[test]
+    fn a_member_keeps_its_address_unless_its_host_was_renumbered() {
+        let (own, new) = (Some("10.0.0.1"), Some("10.9.0.1"));
+        // What the host has, and what the node takes at once and after a long wait.
+        for (has, at_once, later) in [
+            ("eth0=10.0.0.1/24 eth0=10.0.0.10/32", own, own),
+            ("docker0=172.17.0.1/16 eth0=10.0.0.1/24", own, own),
+            ("eth0 bond0=10.0.0.1/24", own, own),
+            ("eth0", None, None),
+            ("eth0=10.0.0.10/32", None, None),
+            ("eth0=169.254.1.1/16", None, None),
+            ("eth0 eth1=192.168.0.1/24", None, None),
+            ("docker0=172.17.0.1/16", None, None),
+            ("eth0=10.9.0.1/24 eth0=10.9.0.2/24", None, None),
+            ("eth0=10.9.0.1/24 docker0=172.17.0.1/16", None, new),
+            ("eth0=10.5.0.1/24", None, None),
+            ("ens3=10.9.0.1/24 docker0=172.17.0.1/16", None, new),
+        ] {
+            let recorded = Recorded {
+                address: "10.0.0.1".parse().unwrap(),
+                interface: Some("eth0".to_owned()),
+                other_addresses: vec!["10.5.0.1".parse().unwrap()],
+            };
+            let chosen =
+                [Duration::ZERO, ADDRESS_WAIT].map(|waited| recorded.choose(&host(has), waited));
+            let expected =
+                [at_once, later].map(|address| address.map(|address| address.parse().unwrap()));
+            assert_eq!(chosen, expected, "{has}");
+        }
+    }
+}
