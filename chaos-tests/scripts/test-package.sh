@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Installs the package of the last release in clean Debian containers with systemd, and creates a cluster of three with
 # the commands of docs/operate/install.md. Upgrades one node with the current package and the others with the playbook.
-# Then boots a machine and removes a node. Needs root, debootstrap, systemd-nspawn, the cgroups of systemd, Ansible and
-# QEMU.
+# Then boots a machine, disturbs the restarts of a node and removes it.
+# Needs root, debootstrap, systemd-nspawn, the cgroups of systemd, Ansible and QEMU.
 #
 #   test-package.sh OLD NEW             the binaries of both versions
 #   test-package.sh --alone NEW AGENT   only installs one node with this binary and this agent, and removes it
@@ -107,10 +107,10 @@ start() {
     on "$1" 'systemctl is-system-running --wait' >/dev/null || true
 }
 
-# documented BLOCK: prints the commands of that code block of the documentation.
+# documented BLOCK [PAGE]: prints the commands of that code block of a page, by default of install.md.
 documented() {
     awk -v wanted="$1" '/^```/ { if (within) exit; block++; within = block == 2 * wanted - 1; next }
-        within' "$here/../../docs/operate/install.md"
+        within' "$here/../../docs/operate/${2:-install.md}"
 }
 
 ready() { on "$1" 'muster cluster status >/dev/null'; }
@@ -236,6 +236,8 @@ inside() {
     for node in 1 2 3; do on "node$node" 'muster context remove elsewhere' >/dev/null; done
     boot
     hang
+    restarts
+    scheduled_backups
     purge node3
     ready node1 || fail "the others do not go on"
 }
@@ -277,6 +279,14 @@ upgrade() {
     say "what installs machines is there, and says what it needs"
 }
 
+# playbook [FLAG]: runs the command of docs/operate/upgrade.md, in the directory of the new package.
+playbook() (
+    cd "$work/new"
+    HOME=$work ANSIBLE_HOST_KEY_CHECKING=false ANSIBLE_PRIVATE_KEY_FILE=$work/node1/root/root/.ssh/id_ed25519 \
+        ansible-playbook --inventory "$work/hosts" "$here/../../deploy/ansible/upgrade.yml" --user root "$@" \
+        --extra-vars "version=v$new package=$(echo ./*.deb)" >"$work/said" 2>&1 </dev/null
+)
+
 # play: runs the upgrade playbook. Each node has the name of its host.
 play() {
     local node
@@ -286,12 +296,11 @@ play() {
             echo "node$node ansible_host=192.0.2.1$node"
         done
     } >"$work/hosts"
+    playbook --check || fail "the playbook with --check"
+    equal "the version after --check" "$(on node2 "dpkg-query -W -f '\${Version}' muster")" "$old-1"
     # The second run must change nothing.
     for _ in first second; do
-        HOME=$work ANSIBLE_HOST_KEY_CHECKING=false ANSIBLE_PRIVATE_KEY_FILE=$work/node1/root/root/.ssh/id_ed25519 \
-            ansible-playbook --inventory "$work/hosts" "$here/../../deploy/ansible/upgrade.yml" --user root \
-            --extra-vars "version=$new package=$(echo "$work/new"/*.deb)" >"$work/said" 2>&1 </dev/null ||
-            fail "the playbook"
+        playbook || fail "the playbook"
         until_so "a cluster of three voters" eval "[ \$(voters node1) = 3 ]"
         equal "versions" "$(on node1 "muster --context local cluster status -o json" |
             grep -o '"version": "[^"]*"' | sort | uniq -c | xargs)" \
@@ -341,6 +350,54 @@ hang() {
     until_so "a restart by the watchdog" eval '[ "$(property node3 NRestarts)" = 1 ]'
     until_so "the return of a node that hung" ready node3
     say "the watchdog restarts a node that hangs"
+}
+
+# crash NODE WHEN: kills the node, and waits until systemd has brought it back.
+crash() {
+    local before
+    before=$(pid "$1")
+    on "$1" 'systemctl kill --kill-whom=main --signal=KILL muster'
+    until_so "the restart $2" eval "[ \$(pid $1) != $before ] && ready $1"
+}
+
+# holder: prints the nodes that have the virtual IP.
+holder() {
+    local node
+    for node in node1 node2 node3; do
+        [[ $(on $node 'ip -4 address') != *' 192.0.2.10/'* ]] || echo $node
+    done
+}
+
+# restarts: node3 has no MUSTER_ADVERTISE, and comes back whatever has happened to the addresses of its host.
+restarts() {
+    local node
+    on node1 "muster settings patch cluster -p 'service_addresses: [192.0.2.10/24]'" >/dev/null
+    for node in node1 node2; do on $node 'systemctl stop muster'; done
+    until_so "the virtual IP on node3" eval '[ "$(holder)" = node3 ]'
+    for node in node1 node2; do on $node 'systemctl start muster'; done
+    until_so "a quorum" ready node3
+    equal "the holder of the virtual IP" "$(holder)" node3
+    crash node3 "with the virtual IP"
+
+    on node3 'ip link add docker0 type bridge && ip address add 172.17.0.1/16 dev docker0 && ip link set docker0 up'
+    crash node3 "with docker0"
+
+    on node3 'systemctl stop muster && ip -4 address flush dev host0 && systemctl start --no-block muster'
+    until_so "the wait for the address" eval '[[ $(property node3 StatusText) == *"waits for its address"* ]]'
+    on node3 'ip address add 192.0.2.13/24 dev host0'
+    until_so "the start with a late address" ready node3
+    say "a member restarts with the virtual IP, with docker0, and when its address comes late"
+}
+
+# scheduled_backups: the commands of docs/operate/backup.md work within the limits of the unit.
+scheduled_backups() {
+    local commands
+    commands=$(documented 2 backup.md)
+    on node3 "set -e; echo 'a long passphrase' >/etc/muster/backup-passphrase
+        echo MUSTER_BACKUP_EVERY=5s >>/etc/muster/muster.env
+        $commands" >"$work/said" 2>&1 </dev/null || fail "$commands"
+    until_so "a scheduled backup" on node3 'muster backup --check "$(ls /var/backups/muster/muster-*.tar | tail -n 1)"'
+    say "scheduled backups are made"
 }
 
 purge() {

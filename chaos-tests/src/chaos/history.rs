@@ -25,6 +25,19 @@ pub enum Record {
     Fault(Fault),
     /// How long the service address did not answer during the last fault.
     Gaps(Gaps),
+    /// A node was asked whether it is ready.
+    Readiness(Readiness),
+}
+
+/// What a load balancer and an operator see of a node at one moment.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Readiness {
+    /// When the node answered, or the request timed out.
+    pub at: u64,
+    /// The node.
+    pub node: String,
+    /// The revision that the node had applied, if it said that it is ready.
+    pub ready_at_revision: Option<u64>,
 }
 
 /// An operation on an object, over the API.
@@ -162,6 +175,9 @@ pub struct Fault {
     pub alone: Vec<Ipv4Addr>,
     /// Their names.
     pub alone_names: Vec<String>,
+    /// Whether a majority of the nodes ran and could reach each other meanwhile.
+    #[serde(default)]
+    pub majority_works: bool,
     /// Why the cluster did not recover in time, if it did not.
     pub trouble: Option<String>,
 }

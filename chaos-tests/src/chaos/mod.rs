@@ -1,8 +1,8 @@
 //! Chaos: real nodes under mixed load and random faults from a seed. Afterwards the history of all clients is checked.
 //!
-//! [`plan`] chooses the faults and [`nemesis`] injects them into a [`site`]. [`objects`], [`leases`], [`boots`] and
-//! [`power`] are the clients: they find nodes by [`endpoints`] and record a [`history`]. [`check`] finds violations for
-//! the [`report`].
+//! [`plan`] chooses the faults and [`nemesis`] injects them into a [`site`]. [`objects`], [`leases`], [`boots`],
+//! [`power`] and [`readiness`] are the clients: they find nodes by [`endpoints`] and record a [`history`]. [`check`]
+//! finds violations for the [`report`].
 
 pub mod boots;
 pub mod check;
@@ -13,6 +13,7 @@ pub mod nemesis;
 pub mod objects;
 pub mod plan;
 pub mod power;
+pub mod readiness;
 pub mod report;
 pub mod site;
 
@@ -140,6 +141,7 @@ fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
                     .flat_map(|it| it.run(&endpoints, history, &over)),
             )
         });
+        scope.spawn(|| readiness::watch(&endpoints, history, &over));
         let (over, objects, boots) = (&over, &objects, &boots);
         let boots = scope.spawn(move || boots.run(over));
         let mut clients: Vec<_> = (0..API_CLIENTS)

@@ -1,6 +1,7 @@
 //! Injects the faults of a plan, and repairs them.
 
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
@@ -14,8 +15,11 @@ use super::plan::{FaultSpec, Kind, Step};
 use super::site::Site;
 use crate::faults::disk::{Disk, Filled, Hanging};
 use crate::faults::network::{self, Fault};
+use crate::lab::cluster::PEER_PORT;
 use crate::lab::wait_until;
 
+/// The MTU of a switch port that was set up wrongly.
+const SMALL_MTU: u16 = 1400;
 /// A slow disk alternates between these two times.
 const STALL: Duration = Duration::from_millis(400);
 const FLOW: Duration = Duration::from_millis(150);
@@ -45,11 +49,14 @@ enum Repair {
     Flow(Slow),
     NewDisk(usize),
     Clock(usize),
+    /// The node is killed, and starts from this snapshot of its disk.
+    RollBack(usize, PathBuf),
 }
 
 /// Runs one step, waits for the cluster to recover, and records the fault.
 pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
     thread::sleep(step.rest);
+    let size = u8::try_from(site.members().len())?;
     let start = history.now();
     let struck = inject(site, &step.blow).with_context(|| format!("{step}"))?;
     let in_force = history.now();
@@ -88,6 +95,7 @@ pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
         what: struck.what,
         alone,
         alone_names,
+        majority_works: !step.blow.takes_majority(size),
         trouble: (!troubles.is_empty()).then(|| troubles.join("; ")),
     }));
     Ok(())
@@ -228,6 +236,20 @@ fn inject(site: &mut Site, blow: &FaultSpec) -> Result<Injected> {
                 Repair::Done,
             )
         }
+        Kind::Rollback => {
+            let repair = Repair::RollBack(first, snapshot_running(site, first)?);
+            (format!("rollback of {of}"), Vec::new(), repair)
+        }
+        Kind::Mtu => {
+            let limit = network::limit_mtu(site.node(first).host(), SMALL_MTU)?;
+            let what = format!("MTU {SMALL_MTU} on the switch port of {of}");
+            (what, Vec::new(), Repair::Links(vec![limit]))
+        }
+        Kind::BlockedPort => {
+            let block = network::block_port(site.node(first).host(), PEER_PORT)?;
+            let what = format!("port {PEER_PORT} of {of} blocked");
+            (what, Vec::new(), Repair::Links(vec![block]))
+        }
     };
     Ok(Injected {
         what,
@@ -264,7 +286,20 @@ fn undo(site: &mut Site, repair: Repair) -> Result<()> {
             site.start(&[index])
         }
         Repair::Clock(index) => site.clock(index)?.set(0),
+        Repair::RollBack(index, snapshot) => {
+            site.node(index).kill()?;
+            site.change_disk(index, |disk| disk.restore(&snapshot))?;
+            site.start(&[index])
+        }
     }
+}
+
+/// Takes a snapshot of a node's disk, and lets the node go on.
+fn snapshot_running(site: &Site, index: usize) -> Result<PathBuf> {
+    site.node(index).freeze()?;
+    let snapshot = site.disk(index)?.snapshot("earlier")?;
+    site.node(index).signal(Signal::SIGCONT)?;
+    Ok(snapshot)
 }
 
 /// All pairs of a node in `these` and a node in `those`.

@@ -44,6 +44,12 @@ pub enum Kind {
     Member,
     /// A node is stopped cleanly and started with the other binary
     Upgrade,
+    /// A node's disk is put back to an earlier snapshot, as a hypervisor does it
+    Rollback,
+    /// A node's switch port drops packets of more than 1,400 bytes
+    Mtu,
+    /// A firewall blocks the peer port of a node
+    BlockedPort,
 }
 
 /// The target of a fault, by its role at that time.
@@ -154,6 +160,8 @@ fn step(kind: Kind, nodes: u8, rng: &mut StdRng) -> Step {
         // These have no duration.
         Kind::Storm | Kind::Member | Kind::Upgrade => Duration::ZERO,
         Kind::Power => Duration::from_millis(rng.random_range(0..3000)),
+        // Long enough that a node which stays stuck breaks a rule.
+        Kind::Mtu | Kind::BlockedPort => millis(rng, 12_000, most),
         // Longer than the leader's lease and the longest election.
         _ => millis(rng, 2000, most),
     };
@@ -211,6 +219,9 @@ impl Kind {
             Self::Storm => "storm",
             Self::Member => "member",
             Self::Upgrade => "upgrade",
+            Self::Rollback => "rollback",
+            Self::Mtu => "mtu",
+            Self::BlockedPort => "blocked-port",
         }
     }
 }

@@ -44,6 +44,29 @@ pub fn cut_one_way(from: &Host, to: &Host) -> Result<Fault> {
     Fault::new(from.lab(), &[rule])
 }
 
+/// Drops the large packets from and to `host` without an ICMP error, as a switch port with a smaller MTU does.
+/// A rule does this, because a veth port passes offloaded segments whatever its MTU is.
+pub fn limit_mtu(host: &Host, mtu: u16) -> Result<Fault> {
+    let port = host.name();
+    Fault::new(
+        host.lab(),
+        &["iifname", "oifname"].map(|way| format!("{way} {port} meta length > {mtu} drop")),
+    )
+}
+
+/// As [`limit_mtu`], but only between two hosts.
+pub fn limit_mtu_between(one: &Host, other: &Host, mtu: u16) -> Result<Fault> {
+    let rule = |(from, to)| format!("iifname {from} oifname {to} meta length > {mtu} drop");
+    let ways = [(one.name(), other.name()), (other.name(), one.name())];
+    Fault::new(one.lab(), &ways.map(rule))
+}
+
+/// Drops TCP to one port of `host`, as its firewall would. Its own connections to other hosts work.
+pub fn block_port(host: &Host, port: u16) -> Result<Fault> {
+    let rule = format!("oifname {} tcp dport {port} drop", host.name());
+    Fault::new(host.lab(), &[rule])
+}
+
 /// Lets only so many further bytes of HTTPS reach `host`, so that a long answer breaks off.
 pub fn cut_answers(host: &Host, after_bytes: u32) -> Result<Fault> {
     let rule = format!(

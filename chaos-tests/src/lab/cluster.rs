@@ -11,7 +11,7 @@ use crate::lab::node::{Answer, Node, Status};
 use crate::lab::{Lab, payload, wait_until};
 
 /// Where nodes look for each other.
-const PEER_PORT: u16 = 8093;
+pub const PEER_PORT: u16 = 8093;
 /// Long enough for a busy two-core machine; a healthy cluster needs a second or two.
 const TIMEOUT: Duration = Duration::from_secs(60);
 

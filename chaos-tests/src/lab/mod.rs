@@ -131,11 +131,7 @@ impl Lab {
         self.ip(&namespace, "link set lo up")?;
         self.ip(&namespace, "link set eth0 up")?;
         if let Some(address) = address {
-            self.ip(
-                &namespace,
-                &format!("address add {address}/24 broadcast + dev eth0"),
-            )?;
-            self.ip(&namespace, &format!("route add default via {ROUTER}"))?;
+            self.give_address(&namespace, address)?;
         }
         Ok(Host {
             lab: self.clone(),
@@ -143,6 +139,12 @@ impl Lab {
             namespace,
             address,
         })
+    }
+
+    fn give_address(&self, namespace: &str, address: Ipv4Addr) -> Result<()> {
+        let add = format!("address add {address}/24 broadcast + dev eth0");
+        self.ip(namespace, &add)?;
+        self.ip(namespace, &format!("route add default via {ROUTER}"))
     }
 
     /// Removes a host. The caller closes its sockets.
@@ -251,6 +253,13 @@ impl Host {
     /// Its fixed address; None for a DHCP client.
     pub fn address(&self) -> Option<Ipv4Addr> {
         self.address
+    }
+
+    /// Replaces its address by another of the lab's network.
+    pub fn renumber(&mut self, address: Ipv4Addr) -> Result<()> {
+        self.lab.ip(&self.namespace, "-4 address flush dev eth0")?;
+        self.address = Some(address);
+        self.lab.give_address(&self.namespace, address)
     }
 
     /// Its network, as a file that other programs can enter.

@@ -86,17 +86,12 @@ impl Node {
     /// A node that has never run, with the flags that it is always started with.
     pub(crate) fn new(host: Host, flags: &[&str]) -> Result<Self> {
         let (name, dir) = (host.name(), host.lab().dir());
-        let address = host.address().context("a node has an address")?;
-        let mut all = ["--node-name", name, "--advertise"]
-            .map(str::to_owned)
-            .to_vec();
-        all.push(address.to_string());
-        all.extend(flags.iter().map(|flag| (*flag).to_owned()));
+        ensure!(host.address().is_some(), "a node has an address");
         Ok(Self {
             data_dir: dir.join(name),
             log: dir.join(format!("{name}.log")),
             binary: Mutex::new(binary()?),
-            flags: all,
+            flags: flags.iter().map(|flag| (*flag).to_owned()).collect(),
             environment: Vec::new(),
             process: Mutex::new(None),
             host,
@@ -107,6 +102,12 @@ impl Node {
     pub fn set_program(&mut self, binary: &Path, environment: &[(String, String)]) {
         self.set_binary(binary);
         self.environment = environment.to_vec();
+    }
+
+    /// Gives its host another address. The node forgets the flags of its first start, which name old addresses.
+    pub fn renumber(&mut self, address: Ipv4Addr) -> Result<()> {
+        self.flags.clear();
+        self.host.renumber(address)
     }
 
     /// `n1`, `n2` …
@@ -156,6 +157,8 @@ impl Node {
             .arg("serve")
             .arg("--data-dir")
             .arg(&self.data_dir)
+            .args(["--node-name", self.name()])
+            .args(["--advertise", &self.address().to_string()])
             .args(&self.flags)
             .args(flags)
             .stdout(log.try_clone().context("sharing the node's log")?)
@@ -438,6 +441,12 @@ impl Answer {
 }
 
 impl Status {
+    /// The health of a member, such as `healthy` or `port_blocked`.
+    pub fn health_of(&self, name: &str) -> Option<&str> {
+        let member = self.nodes.iter().find(|member| member.name == name)?;
+        member.rest.get("health")?.as_str()
+    }
+
     /// The leader's name.
     pub fn leader_name(&self) -> Option<&str> {
         let is_leader = |member: &&Member| {

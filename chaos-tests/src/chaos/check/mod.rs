@@ -2,13 +2,14 @@
 
 mod leases;
 mod objects;
+mod progress;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use serde::Serialize;
 
-use super::history::{Boot, Call, Exchange, Fault, Intent, Record, Response, Switch};
+use super::history::{Boot, Call, Exchange, Fault, Intent, Readiness, Record, Response, Switch};
 use crate::clients::one_address::Gaps;
 
 /// A broken rule.
@@ -42,6 +43,10 @@ pub enum Rule {
     SwitchedOnce,
     /// After a fault the cluster recovers in time, and no node ends by itself.
     Heals,
+    /// While a majority can reach each other, writes resume.
+    WritesResume,
+    /// No node is ready for long while it applies nothing.
+    ReadyMeansWorking,
     /// All nodes have the same state.
     SameState,
 }
@@ -70,6 +75,8 @@ pub struct Parts {
     pub faults: Vec<Fault>,
     /// One for each fault, if the site has a service address.
     pub gaps: Vec<Gaps>,
+    /// In the order in which they were seen.
+    pub readiness: Vec<Readiness>,
 }
 
 impl Parts {
@@ -84,6 +91,7 @@ impl Parts {
                 Record::Switch(switch) => parts.switches.push(switch),
                 Record::Fault(fault) => parts.faults.push(fault),
                 Record::Gaps(gaps) => parts.gaps.push(gaps),
+                Record::Readiness(readiness) => parts.readiness.push(readiness),
             }
         }
         parts.calls.sort_by_key(|call| call.start);
@@ -105,6 +113,8 @@ pub fn violations(parts: &Parts, last: Option<&Last>) -> Vec<Violation> {
     found.extend(nobody_gives_up(parts));
     found.extend(switched_once(&parts.switches));
     found.extend(heals(&parts.faults));
+    found.extend(progress::writes_resume(parts));
+    found.extend(progress::ready_means_working(&parts.readiness));
     found
 }
 

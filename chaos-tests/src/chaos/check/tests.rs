@@ -74,7 +74,32 @@ fn fault(trouble: Option<&str>) -> Record {
         what: "n1 cut off".to_owned(),
         alone: vec![NODE],
         alone_names: vec!["n1".to_owned()],
+        majority_works: true,
         trouble: trouble.map(str::to_owned),
+    })
+}
+
+/// A fault from the tenth second to the thirtieth.
+fn long_fault(majority_works: bool) -> Record {
+    Record::Fault(Fault {
+        start: 9 * SECOND,
+        struck: 10 * SECOND,
+        healing: 30 * SECOND,
+        end: 32 * SECOND,
+        kind: "pause".to_owned(),
+        what: "SIGSTOP".to_owned(),
+        alone: Vec::new(),
+        alone_names: Vec::new(),
+        majority_works,
+        trouble: None,
+    })
+}
+
+fn readiness(at: u64, ready_at_revision: Option<u64>) -> Record {
+    Record::Readiness(Readiness {
+        at: at * SECOND,
+        node: "n1".to_owned(),
+        ready_at_revision,
     })
 }
 
@@ -150,6 +175,17 @@ fn what_may_be_is_accepted() {
             write(1, 1, 100),
             unknown,
             read(21, Some(3), 101),
+        ],
+        // Writes pause for a while, or for as long as there is no majority.
+        vec![long_fault(true), write(17, 1, 100), write(25, 2, 101)],
+        vec![long_fault(false)],
+        // A node goes on, or says that it does not.
+        vec![readiness(1, Some(100)), readiness(20, Some(101))],
+        vec![
+            readiness(1, Some(100)),
+            readiness(5, None),
+            readiness(19, None),
+            readiness(20, Some(100)),
         ],
         // The node was no longer alone, or not yet alone.
         vec![alone(), bind(ONE, 20, ADDRESS), bind(TWO, 9, OTHER)],
@@ -233,6 +269,14 @@ fn each_rule_is_broken_by_what_breaks_it() {
         (
             Rule::NobodyGivesUp,
             vec![exchange(ONE, 1, Intent::Bind, Response::Nothing, ADDRESS)],
+        ),
+        (
+            Rule::WritesResume,
+            vec![long_fault(true), write(11, 1, 100), read(20, Some(1), 100)],
+        ),
+        (
+            Rule::ReadyMeansWorking,
+            vec![readiness(1, Some(100)), readiness(10, Some(100))],
         ),
         (Rule::Heals, vec![fault(Some("n1 ended"))]),
     ];

@@ -8,7 +8,7 @@ use muster_chaos::chaos::plan::{FaultSpec, Kind, Step, Target};
 use muster_chaos::chaos::{self, Options};
 
 /// Kind, targets, variant, seconds.
-const STEPS: [(Kind, &[Target], u8, u64); 11] = [
+const STEPS: [(Kind, &[Target], u8, u64); 14] = [
     (Kind::Kill, &[Target::Leader], 0, 3),
     (Kind::Pause, &[Target::Leader], 0, 3),
     (Kind::Split, &[Target::Leader], 0, 4),
@@ -23,6 +23,9 @@ const STEPS: [(Kind, &[Target], u8, u64); 11] = [
         0,
         1,
     ),
+    (Kind::Rollback, &[Target::Leader], 0, 2),
+    (Kind::Mtu, &[Target::Leader], 0, 12),
+    (Kind::BlockedPort, &[Target::Leader], 0, 12),
     (Kind::Storm, &[Target::Follower(0)], 1, 0),
     (Kind::Member, &[Target::Follower(1)], 0, 0),
 ];
