@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Result, ensure};
 use muster_chaos::checks::invariant;
-use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::cluster::{Cluster, PEER_PORT};
 use muster_chaos::lab::wait_until;
 
 use super::operator::{wait_all_healthy, wait_finding, write_profile};
@@ -23,7 +23,7 @@ fn three_nodes_with_new_addresses_find_each_other_with_join() -> Result<()> {
     move_nodes(&mut cluster, &[0, 1, 2])?;
     with_logs(&cluster, || {
         wait_finding(cluster.node(1), "quorum", "--join")?;
-        let seed = cluster.node(0).address().to_string();
+        let seed = format!("{}:{PEER_PORT}", cluster.node(0).address());
         for node in [cluster.node(1), cluster.node(2)] {
             node.stop(TIMEOUT)?;
             node.start_with(&["--join", &seed])?;

@@ -35,7 +35,7 @@ fn slow_commits_do_not_multiply_the_proposals() -> Result<()> {
         let before = leader.metric(APPLIED)?;
 
         let hanging = [disks[0].hang()?, disks[1].hang()?];
-        for request in &requests[1..] {
+        for request in &requests {
             port.send(request)?;
         }
         ensure!(
