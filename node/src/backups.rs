@@ -6,7 +6,7 @@
 
 mod directory;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -107,7 +107,7 @@ impl Schedule {
 /// Why there is no new backup.
 #[derive(Debug, thiserror::Error)]
 enum BackupError {
-    #[error("cannot read the passphrase: {0}")]
+    #[error("cannot use the passphrase: {0}")]
     Passphrase(String),
     #[error(transparent)]
     Directory(#[from] directory::DirectoryError),
@@ -221,8 +221,11 @@ impl Backups {
         let listed = directory.clone();
         let newest = tokio::task::spawn_blocking(move || listed.newest(now)).await??;
         self.status.lock().newest = newest;
+        // Read at each look, so that a broken file shows long before the next backup is due.
+        let file = schedule.passphrase_file.clone();
+        let passphrase = tokio::task::spawn_blocking(move || read_passphrase(&file)).await??;
         if schedule.is_due(newest, now, rank(cluster)) {
-            back_up(app, schedule, directory.clone(), now).await?;
+            back_up(app, schedule, directory.clone(), passphrase, now).await?;
             let mut status = self.status.lock();
             status.newest = Some(now);
             status.must_prune = true;
@@ -245,21 +248,24 @@ fn rank(cluster: &Cluster) -> (u32, u32) {
     })
 }
 
+fn read_passphrase(file: &Path) -> Result<String, BackupError> {
+    let passphrase = muster_cli::read_secret(file)
+        .map_err(|error| BackupError::Passphrase(error.to_string()))?;
+    muster_raft::check_passphrase(&passphrase)
+        .map_err(|error| BackupError::Passphrase(format!("{}: {error}", file.display())))?;
+    Ok(passphrase)
+}
+
 /// Makes one backup. What can be known to fail is checked before the audit log gets its entry.
 async fn back_up(
     app: &Shared,
     schedule: &Schedule,
     directory: BackupDirectory,
+    passphrase: String,
     now: Timestamp,
 ) -> Result<(), BackupError> {
-    let (passphrase_file, target) = (schedule.passphrase_file.clone(), directory.clone());
-    let prepare = move || {
-        let passphrase = muster_cli::read_secret(&passphrase_file)
-            .map_err(|error| BackupError::Passphrase(error.to_string()))?;
-        muster_raft::check_passphrase(&passphrase)?;
-        Ok::<_, BackupError>((passphrase, target.create_partial()?))
-    };
-    let (passphrase, partial) = tokio::task::spawn_blocking(prepare).await??;
+    let target = directory.clone();
+    let partial = tokio::task::spawn_blocking(move || target.create_partial()).await??;
     let cluster = app.cluster.clone();
     // A backup from a node that is behind could push a better one out.
     cluster.read_linear(|_| ()).await?;
