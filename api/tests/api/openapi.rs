@@ -139,7 +139,12 @@ async fn answers_have_the_fields_of_their_schemas_and_searches_know_them() {
         let (shown, mut known) = (names(&page["items"][0]), names(&schema["properties"]));
         match resource {
             Resource::Objects(_) => assert!(shown.is_subset(&known), "{all}: {shown:?}"),
-            Resource::Leases | Resource::Nodes => assert_eq!(shown, known),
+            Resource::Leases => assert_eq!(shown, known),
+            // A healthy node has no reason.
+            Resource::Nodes => assert_eq!(
+                Vec::from_iter(known.symmetric_difference(&shown).map(ToString::to_string)),
+                ["health_reason"]
+            ),
         }
         known.remove("password");
         let fields = Vec::from_iter(known).join(",");
