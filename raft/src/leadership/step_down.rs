@@ -67,16 +67,14 @@ async fn step_down(node: &Node, successor: u64) {
     );
     metrics::counter!("muster_raft_step_downs_total").increment(1);
     node.change_abstentions(|abstentions| abstentions.stepped_down = true);
+    let old_vote = node.log.position().vote;
     if node.raft.trigger().transfer_leader(successor).await.is_ok() {
         let end = Instant::now() + ABSTAIN;
-        // Leadership can come back by a hand-over.
-        let mut has_followed = false;
         while Instant::now() < end && !node.minority.has_lasted(LEADERLESS) {
-            let leading = node.view().leading;
-            if leading && has_followed {
+            // Leadership can come back by a hand-over, even between two looks.
+            if node.view().leading && node.log.position().vote != old_vote {
                 break;
             }
-            has_followed |= !leading;
             sleep(LOOK).await;
         }
     }
