@@ -11,7 +11,9 @@
   const unhealthy = $derived(live.filter((node) => node.health_reason && node.health !== 'no_quorum').length);
   const working = $derived(live.length - unhealthy);
   const needed = $derived(Math.floor(voters.length / 2) + 1);
-  const counted = $derived(`${live.length} of ${count(voters.length, 'node')} live${unhealthy ? `, ${unhealthy} not healthy` : ''}`);
+  const counted = $derived(
+    `${live.length} of ${count(voters.length, 'node')} live${unhealthy ? `, ${unhealthy} not healthy` : ''}`,
+  );
 </script>
 
 <p role="status" aria-label="Quorum">
