@@ -140,8 +140,6 @@ pub struct BackupFacts {
 struct BackupStatus {
     newest: Option<Timestamp>,
     problem: Option<String>,
-    /// Whether a new backup has verified, and the old ones are not deleted yet.
-    must_prune: bool,
 }
 
 /// The scheduled backups of this node. Clones share them.
@@ -190,8 +188,9 @@ impl Backups {
         while !app.cluster.caught_up_once() {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
+        let mut must_prune = false;
         loop {
-            let result = self.back_up_if_due(&app, schedule).await;
+            let result = self.back_up_if_due(&app, schedule, &mut must_prune).await;
             // An attempt that has written much is not repeated at once.
             let has_written = matches!(result, Err(BackupError::Write(_)));
             let pause = if has_written { RETRY } else { LOOK };
@@ -213,7 +212,13 @@ impl Backups {
         status.problem = problem;
     }
 
-    async fn back_up_if_due(&self, app: &Shared, schedule: &Schedule) -> Result<(), BackupError> {
+    /// `must_prune` is set while a new backup has verified, and the old ones are not deleted yet.
+    async fn back_up_if_due(
+        &self,
+        app: &Shared,
+        schedule: &Schedule,
+        must_prune: &mut bool,
+    ) -> Result<(), BackupError> {
         let cluster = &app.cluster;
         let directory =
             BackupDirectory::new(&schedule.dir, cluster.cluster_id(), cluster.node_id());
@@ -226,14 +231,13 @@ impl Backups {
         let passphrase = tokio::task::spawn_blocking(move || read_passphrase(&file)).await??;
         if schedule.is_due(newest, now, rank(cluster)) {
             back_up(app, schedule, directory.clone(), passphrase, now).await?;
-            let mut status = self.status.lock();
-            status.newest = Some(now);
-            status.must_prune = true;
+            self.status.lock().newest = Some(now);
+            *must_prune = true;
         }
-        if self.status.lock().must_prune {
+        if *must_prune {
             let keep = schedule.keep;
             tokio::task::spawn_blocking(move || directory.prune(keep, now)).await??;
-            self.status.lock().must_prune = false;
+            *must_prune = false;
         }
         Ok(())
     }

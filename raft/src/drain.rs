@@ -207,9 +207,8 @@ impl Drain {
             let is_live = |peer| node.peers.is_live(peer);
             let is_healthy = |peer| node.peers.is_healthy(peer);
             let broken = self.paths.broken(&view);
-            if is_unneeded(&view, node.id.0, node.has_quorum(), is_live)
-                || others_can_write(&view, node.id.0, &broken, is_healthy)
-            {
+            let has_quorum = node.has_quorum();
+            if may_stop(&view, node.id.0, has_quorum, &broken, is_live, is_healthy) {
                 return Ok(());
             }
             if Instant::now() >= deadline || !others_can_write(&view, node.id.0, &[], is_live) {
@@ -281,11 +280,20 @@ impl Drain {
     }
 }
 
-/// Whether stopping a node makes nothing worse: it does not vote, is the only voter, or there is no quorum anyway.
-fn is_unneeded(view: &View, node: u64, has_quorum: bool, is_live: impl Fn(u64) -> bool) -> bool {
+/// Whether stopping a node makes nothing worse: it does not vote, it is the only voter, there is no quorum anyway, or the
+/// healthy others can write without it.
+fn may_stop(
+    view: &View,
+    node: u64,
+    has_quorum: bool,
+    broken: &[BrokenPath],
+    is_live: impl Fn(u64) -> bool,
+    is_healthy: impl Fn(u64) -> bool,
+) -> bool {
     let voters = view.all_voters();
     let is_lost_anyway = !has_quorum && !view.is_quorum(|id| id == node || is_live(id));
-    !voters.contains(&node) || voters.len() == 1 || is_lost_anyway
+    let is_unneeded = !voters.contains(&node) || voters.len() == 1 || is_lost_anyway;
+    is_unneeded || others_can_write(view, node, broken, is_healthy)
 }
 
 /// Whether another voter could lead a majority of all voters without this node. Only nodes for which `counts` holds
@@ -330,11 +338,20 @@ mod tests {
             };
             let is_live = |id| live.contains(&id);
             assert_eq!(
-                is_unneeded(&view, node, false, is_live)
-                    || others_can_write(&view, node, &[], is_live),
+                may_stop(&view, node, false, &[], is_live, is_live),
                 spared,
                 "{voters:?} without {node}, {live:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_peer_that_is_live_but_not_healthy_does_not_count() {
+        let view = View {
+            voters: vec![[1, 2, 3].into()],
+            ..View::default()
+        };
+        assert!(!may_stop(&view, 1, true, &[], |_| true, |id| id == 2));
+        assert!(!may_stop(&view, 1, true, &[], |_| true, |_| false));
     }
 }

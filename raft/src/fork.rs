@@ -31,13 +31,38 @@ struct LackingEntry {
     statuses: u32,
 }
 
+/// Tells a leader that has lost its own entries from one whose status was only late.
+#[derive(Default)]
+struct LossDetector(Option<LackingEntry>);
+
+impl LossDetector {
+    /// Takes a status of the author of the last committed entry. Returns an entry that the author has lost.
+    fn observe(
+        &mut self,
+        committed: LogId,
+        is_lacking: impl Fn(&LogId) -> bool,
+        now: Instant,
+    ) -> Option<LogId> {
+        let first = is_lacking(&committed).then_some(LackingEntry {
+            entry: committed,
+            since: now,
+            statuses: 0,
+        });
+        self.0 = self.0.filter(|known| is_lacking(&known.entry)).or(first);
+        let known = self.0.as_mut()?;
+        known.statuses = known.statuses.saturating_add(1);
+        let is_lost = known.statuses >= LACKING_STATUSES && now - known.since > LACKING_FOR;
+        is_lost.then_some(known.entry)
+    }
+}
+
 /// Compares the history of leaders with the committed log of this node.
 pub struct ForkGuard {
     node: Arc<Node>,
     drain: Arc<Drain>,
     /// The last entry that was known to be committed when this node started.
     committed_at_start: Option<LogId>,
-    lacking: Mutex<Option<LackingEntry>>,
+    loss_detector: Mutex<LossDetector>,
     has_forked: AtomicBool,
 }
 
@@ -48,7 +73,7 @@ impl ForkGuard {
             node: Arc::clone(node),
             drain: Arc::clone(drain),
             committed_at_start: applied.max(node.log.position().committed),
-            lacking: Mutex::default(),
+            loss_detector: Mutex::default(),
             has_forked: AtomicBool::new(false),
         })
     }
@@ -56,7 +81,7 @@ impl ForkGuard {
     /// Checks entries or a heartbeat.
     pub fn check_append(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Status> {
         let position = self.node.log.position();
-        let Some(committed) = self.committed() else {
+        let Some(committed) = position.committed.max(self.committed_at_start) else {
             return Ok(());
         };
         let mut compared = [request.leader_commit, None, None];
@@ -95,22 +120,17 @@ impl ForkGuard {
         if let Some(entry) = self.committed_at_start.filter(is_lacking) {
             return self.stop(entry);
         }
-        let committed = self.committed();
-        if committed.is_none_or(|entry| proto::LogId::from(&entry).node != peer) {
+        let is_by_peer = |entry: &LogId| proto::LogId::from(entry).node == peer;
+        let Some(committed) = self.committed().filter(is_by_peer) else {
             return;
-        }
-        let mut lacking = self.lacking.lock();
-        let first = committed.filter(is_lacking).map(|entry| LackingEntry {
-            entry,
-            since: Instant::now(),
-            statuses: 0,
-        });
-        *lacking = lacking.filter(|known| is_lacking(&known.entry)).or(first);
-        if let Some(known) = lacking.as_mut() {
-            known.statuses = known.statuses.saturating_add(1);
-            if known.statuses >= LACKING_STATUSES && known.since.elapsed() > LACKING_FOR {
-                self.stop(known.entry);
-            }
+        };
+        let now = Instant::now();
+        let lost = self
+            .loss_detector
+            .lock()
+            .observe(committed, is_lacking, now);
+        if let Some(entry) = lost {
+            self.stop(entry);
         }
     }
 
@@ -175,6 +195,30 @@ mod tests {
             index,
         }
         .into()
+    }
+
+    /// Gives a detector one status every 100 ms. Each has the committed index of this node, and the leader's last index.
+    fn first_loss(statuses: impl IntoIterator<Item = (u64, u64)>) -> Option<u64> {
+        let (mut detector, start) = (LossDetector::default(), Instant::now());
+        let mut statuses = statuses.into_iter().zip(0..);
+        statuses.find_map(|((committed, last_log), number)| {
+            let now = start + Duration::from_millis(100 * number);
+            let is_lacking = |entry: &LogId| last_log < entry.index();
+            let lost = detector.observe(id(2, committed), is_lacking, now)?;
+            Some(lost.index())
+        })
+    }
+
+    #[test]
+    fn a_leader_that_resumes_with_a_shorter_log_has_lost_entries() {
+        assert_eq!(first_loss([(20, 15); 30]), Some(20));
+        assert_eq!(first_loss([(20, 15); 15]), None, "too early to say");
+    }
+
+    #[test]
+    fn a_busy_leader_whose_status_is_always_late_has_lost_nothing() {
+        let late = (20..200).map(|committed| (committed, committed - 5));
+        assert_eq!(first_loss(late), None);
     }
 
     #[test]

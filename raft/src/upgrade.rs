@@ -71,6 +71,7 @@ pub fn judge(status: &Status, schemas: Schemas, to: Option<String>) -> Upgrade {
         let versions = status.nodes.iter().map(|node| &node.version);
         versions.max_by_key(|version| order(version)).cloned()
     };
+    let to = to.filter(|typed| !typed.trim().is_empty());
     let to = to.map(|typed| target::normalise(&typed));
     let to = to.or_else(newest).unwrap_or_default();
     let mut left: Vec<&NodeStatus> = status

@@ -138,7 +138,8 @@ pub struct ServeOptions {
         long,
         value_name = "COUNT",
         env = "MUSTER_BACKUP_KEEP",
-        default_value = "7"
+        default_value = "7",
+        value_parser = backups_to_keep
     )]
     pub backup_keep: NonZeroUsize,
     /// With `--backup-dir`, include the contents of all artifacts.
@@ -187,4 +188,9 @@ pub enum LogFormat {
     Text,
     /// One JSON object per line.
     Json,
+}
+
+fn backups_to_keep(typed: &str) -> Result<NonZeroUsize, &'static str> {
+    let hint = "write a number from 1 up; to make no backups, leave out --backup-dir";
+    typed.parse().map_err(|_| hint)
 }

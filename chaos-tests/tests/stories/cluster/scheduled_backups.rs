@@ -72,6 +72,35 @@ fn backups_go_on_without_the_leader_and_only_their_own_files_are_deleted() -> Re
     })
 }
 
+#[test]
+fn doctor_names_a_lost_passphrase_file_before_the_next_backup_is_due() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let dir = cluster.lab().dir().join("backups");
+        let passphrase = cluster.lab().dir().join("passphrase").display().to_string();
+        fs::create_dir(&dir)?;
+        fs::write(&passphrase, "a long passphrase\n")?;
+        let (node, dir_text) = (cluster.node(0), dir.display().to_string());
+        let flags = [
+            "--backup-dir",
+            &dir_text,
+            "--backup-passphrase-file",
+            &passphrase,
+        ];
+        node.stop(TIMEOUT)?;
+        node.start_with(&flags)?;
+        wait_until("a backup", TIMEOUT, || Ok(backups_in(&dir)?.pop_last()))?;
+
+        node.stop(TIMEOUT)?;
+        fs::remove_file(&passphrase)?;
+        node.start_with(&flags)?;
+        wait_until("doctor to name the passphrase", TIMEOUT, || {
+            let findings = node.cli(&["doctor"])?.stdout;
+            Ok(findings.contains("cannot use the passphrase").then_some(()))
+        })
+    })
+}
+
 /// Restarts each node with a backup every three seconds.
 fn schedule(cluster: &Cluster, dir: &Path, passphrase: &str) -> Result<()> {
     let (dir, keep) = (dir.display().to_string(), KEEP.to_string());

@@ -35,7 +35,7 @@ fn quorum(cluster: &ClusterFacts) -> Option<Finding> {
         "it cannot give new leases, start installs or change objects; it still confirms existing \
          leases until they end, and serves boot files",
         match dead.as_slice() {
-            [] => "check that the nodes reach each other on the peer port (8093): run \
+            [] => "check that the nodes reach each other on the peer port (8093 by default): run \
                    `muster cluster status` on each"
                 .to_owned(),
             dead => format!(
@@ -89,7 +89,7 @@ fn members(cluster: &ClusterFacts) -> Vec<Finding> {
                 format!("the other nodes do not hear from the node{}", cause.unwrap_or_default()),
                 "the cluster survives one fewer failure; machines that know only this node must wait",
                 format!(
-                    "check that its process runs and that the others reach its port 8093; if the node \
+                    "check that its process runs and that the others reach its peer port (8093 by default); if the node \
                      is gone for good, run `muster cluster replace {name} NEW`"
                 ),
             )));
