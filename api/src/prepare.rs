@@ -5,6 +5,7 @@
 
 mod applying;
 mod bootenv;
+mod changed_rules;
 mod check;
 mod content;
 mod dhcp;
@@ -12,6 +13,7 @@ mod digests;
 mod hurts;
 mod install_params;
 mod odd;
+mod param_typos;
 mod records;
 mod seal;
 mod sets;
@@ -20,10 +22,12 @@ mod steps;
 mod warnings;
 
 pub use applying::{Applying, Step, became, editable};
+pub use changed_rules::changed_rules;
 pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
 pub use hurts::{Proposed, hurts, told_of_hurts};
+pub use param_typos::misspelt_params;
 pub use seal::{Sealing, open_secret, reseal, resealed, sealing};
 pub use size::weight;
 pub use steps::step_warnings;

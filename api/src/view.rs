@@ -222,6 +222,7 @@ pub fn install(state: &State, install: &Install) -> machines::Install {
         ended_at: ended.map(|ended| ended.at.into()),
         why: ended.map(|ended| ended.why.clone()),
         erases,
+        suspended: install.is_suspended().then_some(true),
         warnings: Vec::new(),
     }
 }

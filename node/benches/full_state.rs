@@ -233,6 +233,7 @@ async fn write(cluster: &Cluster, command: Command) {
         actor: Actor("bench".into()),
         origin: None,
         if_match: None,
+        overridden: Vec::new(),
         remember: None,
         command,
     };

@@ -101,6 +101,7 @@ impl Cluster {
             actor: self.actor(),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         }

@@ -9,6 +9,7 @@ use muster_storage::command::Refounding;
 use muster_storage::engine::Engine;
 use muster_storage::journal::Origin;
 use muster_storage::model::{Member, Sha256};
+use muster_storage::state::PendingAction;
 use muster_storage::state::RowWrite;
 use muster_storage::{
     Actor, Command, Effect, Entry, NodeId, Proposal, RequestId, Revision, State, Timestamp, schema,
@@ -44,6 +45,8 @@ pub struct Refounded {
     pub node_id: NodeId,
     /// Revision of its first entry.
     pub revision: Revision,
+    /// What the old cluster had pending that can erase machines. It waits for a person.
+    pub pending: Vec<PendingAction>,
 }
 
 /// Who is to be the one member. It tells its present address itself when it is started.
@@ -70,7 +73,10 @@ impl NewMember {
 
     /// A node that was a member.
     pub fn like(member: &Member) -> Self {
-        Self(member.clone())
+        Self(Member {
+            max_schema: schema::CURRENT,
+            ..member.clone()
+        })
     }
 }
 
@@ -143,6 +149,7 @@ pub fn refound(
         cluster_id,
         node_id: member.id,
         revision: state.revision(),
+        pending: state.pending_after_restore(),
     })
 }
 
@@ -158,6 +165,7 @@ fn apply(
         actor: Actor("node:recovery".to_owned()),
         origin: state.has_roles().then(|| Box::new(origin.clone())),
         if_match: None,
+        overridden: Vec::new(),
         remember: None,
         command,
     });

@@ -245,7 +245,7 @@ impl<A, B, Q> Call<A, B, Q> {
         self.path.first().is_some_and(|part| part == "bulk")
     }
 
-    fn reads(&self) -> bool {
+    pub(super) fn reads(&self) -> bool {
         matches!(self.method, Method::GET | Method::HEAD)
     }
 

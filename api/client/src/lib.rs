@@ -148,6 +148,8 @@ pub struct Client {
     timeout: Duration,
     preferred: AtomicUsize,
     stale: AtomicBool,
+    /// The parameter `override_in_use` of all writes.
+    override_in_use: Option<String>,
 }
 
 impl Client {
@@ -219,7 +221,17 @@ impl Client {
             timeout,
             stale: AtomicBool::new(false),
             preferred: AtomicUsize::new(0),
+            override_in_use: None,
         })
+    }
+
+    /// Lets all its writes harm these machines, although they are in use and protected.
+    #[must_use]
+    pub fn overriding(self, machines: &[String]) -> Self {
+        Self {
+            override_in_use: (!machines.is_empty()).then(|| machines.join(",")),
+            ..self
+        }
     }
 
     /// Whether it signs on with a password.
@@ -246,6 +258,7 @@ impl Client {
                 timeout: self.timeout,
                 stale: AtomicBool::new(false),
                 preferred: AtomicUsize::new(0),
+                override_in_use: self.override_in_use.clone(),
             })
             .collect();
         let count = each.len().max(1);
@@ -260,6 +273,9 @@ impl Client {
 
     async fn send_any(&self, call: Call) -> Result<Response, Error> {
         let mut call = call.keyed();
+        if let Some(machines) = self.override_in_use.as_ref().filter(|_| !call.reads()) {
+            call = call.query("override_in_use", machines);
+        }
         let deadline = Instant::now() + self.timeout;
         // The nodes whose connection broke while they had the request.
         let mut lost: Vec<&str> = Vec::new();

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { filtered } from '../src/site/filter';
-import type { Machine } from '../src/site/machine';
+import { detailOf, stateOf, type Machine } from '../src/site/machine';
 import { allows } from '../src/site/rights';
 
 const machine = (name: string, claim?: object) => ({ name, uuid: name, bootenv: 'local', claim }) as Machine;
@@ -39,4 +39,12 @@ test('a rule for all kinds changes no pool, unless it is `admin`', () => {
   expect(allows([{ verbs: ['write'], kinds: ['*'] }], 'write', 'pools')).toBe(false);
   expect(allows([{ verbs: ['write'], kinds: ['pools'] }], 'write', 'pools')).toBe(true);
   expect(allows([{ verbs: ['admin'], kinds: ['*'] }], 'claim', 'pools')).toBe(true);
+});
+
+test('a machine in use is not shown as idle, and a free machine of a pool is', () => {
+  const pooled = { ...machine('m1', { pool: 'lab', phase: 'free' }), in_use: ['offered in pool `lab`'] };
+  const member = { ...pooled, in_use: [...pooled.in_use, 'a member of `prod`'] };
+  expect(stateOf(pooled)).toBe('idle');
+  expect(stateOf(member)).toBe('used');
+  expect(detailOf(member).text).toBe('a member of prod');
 });

@@ -127,7 +127,8 @@ fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
             "boot_file",
             "classes",
         ],
-        ObjectKind::Settings => &["dhcp", "dns_forwarders"],
+        ObjectKind::Settings => &["dhcp", "dns_forwarders", "protect_in_use"],
+        ObjectKind::Param => &["purpose"],
         _ => &[],
     }
 }

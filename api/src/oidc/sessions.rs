@@ -90,6 +90,7 @@ impl Verified {
             actor: Actor(actor.to_owned()),
             origin: Some(Box::new(self.origin.clone())),
             if_match: None,
+            overridden: Vec::new(),
             remember: Some(Remember::Key { asked }),
             command,
         };

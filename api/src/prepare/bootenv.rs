@@ -1,10 +1,10 @@
-//! Merges the bootenv of a machine from a file with the one that an install has set.
+//! Merges the bootenv of a machine from a file with the one that an install or a job has set.
 
 use muster_storage::State;
 use muster_storage::model::{
-    Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, ObjectKind,
+    Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, ObjectKind, Run,
 };
-use muster_types::Problem;
+use muster_types::{Code, Problem};
 
 use super::Warning;
 
@@ -12,7 +12,7 @@ use super::Warning;
 pub struct Settled {
     /// The bootenv that the machine gets.
     pub bootenv: String,
-    /// Whether the machine had its bootenv from an install, and not from a person.
+    /// Whether the machine had its bootenv from an install or a job, and not from a person.
     pub by_install: bool,
     /// A warning about it.
     pub warning: Option<Warning>,
@@ -27,6 +27,9 @@ pub fn settle(
     last: Option<&Applied>,
 ) -> Result<Settled, Problem> {
     let before = last.and_then(|last| last.bootenv.as_ref());
+    if said != machine.bootenv && state.has_bootenv_by_job(machine) {
+        return settle_with_job(state, machine, said, before);
+    }
     let given = state.install(machine.uuid).filter(|install| {
         let is_over = before.is_some_and(|before| before.after == Some(install.order));
         machine.bootenv == install.gave() && !is_over
@@ -49,6 +52,29 @@ pub fn settle(
     }
     state.check_install_goes_on(machine, said)?;
     Ok(settled)
+}
+
+/// A machine keeps the bootenv of a step `boot`. A file with a new one has to wait for the end of the job.
+fn settle_with_job(
+    state: &State,
+    machine: &Machine,
+    said: &str,
+    before: Option<&AppliedBootenv>,
+) -> Result<Settled, Problem> {
+    let is_new = said != LOCAL && before.is_none_or(|before| before.said != said);
+    if let Some(Run { job, name, .. }) = state.open_run(machine.uuid).filter(|_| is_new) {
+        let detail = format!(
+            "job {job} has set machine `{name}` to bootenv `{}`, and a change to `{said}` would undo that step; wait until \
+             the job has ended, or run `muster jobs cancel {job} {name}` first",
+            machine.bootenv
+        );
+        return Err(Problem::new(Code::Conflict, detail));
+    }
+    Ok(Settled {
+        bootenv: if is_new { said } else { &machine.bootenv }.to_owned(),
+        by_install: true,
+        warning: None,
+    })
 }
 
 /// What the next apply must know when the file had `said` and the machine got `bootenv`.

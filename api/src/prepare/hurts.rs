@@ -10,7 +10,7 @@ use std::net::Ipv4Addr;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{Listed, Machine, Object, ObjectKind};
+use muster_storage::model::{Listed, Machine, Object, ObjectKind, Profile};
 use muster_types::writes::CAN_HURT;
 use uuid::Uuid;
 
@@ -124,10 +124,28 @@ impl<'a> Site<'a> {
     fn hurt_by(&self, kind: ObjectKind, key: &str) -> Vec<String> {
         match kind {
             ObjectKind::Reservation => Vec::from_iter(leases::of_reservation(self, key)),
+            ObjectKind::Profile => Vec::from_iter(self.lost_job_values(key)),
             ObjectKind::Zone => Vec::from_iter(names::of_zone(self, key)),
             ObjectKind::Settings => names::of_settings(self, key),
             _ => Vec::new(),
         }
+    }
+
+    /// The values that jobs have stored in a profile, and that the change removes.
+    fn lost_job_values(&self, key: &str) -> Option<String> {
+        let known = &self.state.object(ObjectKind::Profile, key)?.object;
+        // Their names are not for everybody.
+        self.name_of(known)?;
+        let after = self.after::<Profile>(key);
+        let stays = |name: &String| {
+            after.is_some_and(|new| new.params.contains_key(name) || new.sealed.contains_key(name))
+        };
+        let mut lost = self.state.stored_by_jobs(known);
+        lost.retain(|name| !stays(name));
+        let names = some_of(lost.iter().map(|name| format!("`{name}`")), lost.len());
+        (!lost.is_empty()).then(|| {
+            format!("this removes {names}, which jobs store there; it may have the only copy")
+        })
     }
 
     /// An object after the change.

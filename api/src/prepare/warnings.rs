@@ -8,8 +8,9 @@ use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
 
+use super::param_typos::ParamTypos;
 use super::size::too_large;
-use super::{dhcp, install_params, odd, records, steps};
+use super::{changed_rules, dhcp, install_params, odd, records, steps};
 use crate::access::visible;
 
 /// How many warnings one answer includes.
@@ -73,10 +74,17 @@ pub fn warnings_for<'a>(
     };
     let reads_names = visible::site(rights) && visible::all(rights, ObjectKind::Zone);
     let mut meant = Meant::new();
+    let mut typos = ParamTypos::new(rights, state);
+    let reads_steps =
+        visible::all(rights, ObjectKind::Task) && visible::all(rights, ObjectKind::Workflow);
     let of_one = |object: &Object| {
         let mut texts = names_nothing(rights, state, object, &mut meant);
         texts.extend(stops_webhooks(rights, state, object));
         texts.extend(differs_in_case(rights, state, object));
+        texts.extend(typos.of_object(object));
+        if reads_steps {
+            texts.extend(changed_rules::warnings(state, object));
+        }
         if reads_names {
             texts.extend(state.name_warnings(object));
             texts.extend(records::warnings(state, object));

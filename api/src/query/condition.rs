@@ -6,11 +6,10 @@ use std::net::Ipv4Addr;
 
 use ipnet::Ipv4Net;
 use jiff::Timestamp;
-use regex::Regex;
 use serde_json::Value;
 
 use super::field::Field;
-use super::pattern::second_reading;
+use super::pattern::{Pattern, second_reading};
 
 /// What an item must be like. [`Condition::parse`] reads one.
 #[derive(Clone, Debug)]
@@ -35,7 +34,7 @@ pub enum Test {
     /// It is an address of this network.
     Within(Ipv4Net),
     /// It matches a pattern.
-    Matches { pattern: Regex, text: String },
+    Matches { pattern: Pattern, text: String },
     /// It is on the given side of a bound.
     Compares(Bound, fn(Ordering) -> bool),
 }

@@ -3,11 +3,11 @@
 use std::cmp::Ordering;
 use std::net::Ipv4Addr;
 
-use muster_storage::model::Mac;
+use muster_storage::model::{Mac, Selector};
 use muster_types::Problem;
 use muster_types::nearest::advice;
 use muster_types::resource::Resource;
-use muster_types::selector::label_condition;
+use muster_types::selector::term_condition;
 
 use super::condition::{Bound, Condition, Test, number, time};
 use super::field::{Field, Holds};
@@ -43,10 +43,17 @@ impl Condition {
         text: Option<&str>,
         label: Option<&str>,
     ) -> Result<Self, Problem> {
-        let label = label.map(|it| Self::parse(resource, "label", &label_condition(it)));
+        let label = label.map(|selector| Self::of_labels(resource, selector));
         let text = text.map(|it| Self::parse(resource, "where", it));
         let both = label.into_iter().chain(text);
         both.collect::<Result<_, _>>().map(Self::All)
+    }
+
+    fn of_labels(resource: Resource, selector: &str) -> Result<Self, Problem> {
+        let selector =
+            Selector::parse(selector).map_err(|why| Problem::of_parameter("label", &why))?;
+        let terms = Vec::from_iter(selector.terms().iter().map(term_condition));
+        Self::parse(resource, "label", &format!("({})", terms.join(") and (")))
     }
 
     fn negated(self) -> Self {

@@ -1,18 +1,16 @@
-//! Turns the patterns that people know into regular expressions: those of shells, host lists and `grep`.
+//! Reads the patterns that people know: those of shells, host lists and `grep`.
 //!
 //! A text keeps its plain meaning beside them, because a description may really contain `[old]` or `a|b`.
 
 use std::sync::LazyLock;
 
+use muster_storage::model::ValuePattern;
 use regex::{Regex, RegexBuilder, escape};
 
 use super::field::{Field, Holds};
 
 /// The most memory of a pattern, in bytes.
 const BYTES_MAX: usize = 1 << 20;
-
-/// The most digits of a number in a range.
-const DIGITS_MAX: usize = 12;
 
 /// What only regular expressions have.
 static REGEX_MARK: LazyLock<Result<Regex, regex::Error>> = LazyLock::new(|| {
@@ -23,8 +21,28 @@ static REGEX_MARK: LazyLock<Result<Regex, regex::Error>> = LazyLock::new(|| {
 static RANGE: LazyLock<Result<Regex, regex::Error>> =
     LazyLock::new(|| Regex::new(r"\[\d+-\d\d+\]"));
 
+/// What a text must look like.
+#[derive(Clone, Debug, Default)]
+pub struct Pattern {
+    regex: Option<Regex>,
+    /// It fits what this fits, too.
+    with_sets: Option<ValuePattern>,
+}
+
+impl Pattern {
+    pub fn is_match(&self, text: &str) -> bool {
+        self.regex
+            .as_ref()
+            .is_some_and(|regex| regex.is_match(text))
+            || self
+                .with_sets
+                .as_ref()
+                .is_some_and(|pattern| pattern.matches(text))
+    }
+}
+
 /// The pattern after `~`. After `=~`, as in Perl and Prometheus, `.*` belongs to a regular expression.
-pub fn read(field: &Field, text: &str, is_after_equals: bool) -> Result<Regex, String> {
+pub fn read(field: &Field, text: &str, is_after_equals: bool) -> Result<Pattern, String> {
     if text.is_empty() {
         return Err("the pattern is empty; write `*` to match everything".to_owned());
     }
@@ -45,21 +63,28 @@ pub fn read(field: &Field, text: &str, is_after_equals: bool) -> Result<Regex, S
         ));
     }
     let in_slashes = text.strip_prefix('/').and_then(|it| it.strip_suffix('/'));
+    let plain = match text.contains(['*', '?']) {
+        true => format!("(?s)^{}$", wildcards(text)),
+        false => format!("(?s){}", escape(text)),
+    };
+    let plain_or = |regex: &str| compile(&format!("{plain}|(?:{regex})"), text);
     let foreign = match in_slashes.filter(|_| is_name).or(is_regex.then_some(text)) {
         // One that matches the empty text would select everything.
-        Some(regex) => compile(regex, text)
-            .map(|it| (!it.is_match("") || regex == ".*").then(|| regex.to_owned())),
+        Some(regex) => compile(regex, text).and_then(|alone| {
+            (!alone.is_match("") || regex == ".*")
+                .then(|| plain_or(regex))
+                .transpose()
+        }),
         None if field.holds == Holds::Mac && !text.contains(['[', '{']) => {
-            Ok(Some(part_of_mac(text)))
+            plain_or(&part_of_mac(text)).map(Some)
         }
-        None => with_sets(text),
-    };
-    let plain = match text.contains(['*', '?']) {
-        true => format!("^{}$", wildcards(text)),
-        false => escape(text),
+        None => {
+            let regex = compile(&plain, text)?.regex;
+            of_value(text).map(|found| found.map(|sets| Pattern { regex, ..sets }))
+        }
     };
     match foreign {
-        Ok(Some(foreign)) => compile(&format!("(?s){plain}|(?:{foreign})"), text),
+        Ok(Some(pattern)) => Ok(pattern),
         Err(why) if is_name => Err(why),
         Ok(None)
             if is_name
@@ -71,17 +96,21 @@ pub fn read(field: &Field, text: &str, is_after_equals: bool) -> Result<Regex, S
              that begins with ^"
             ))
         }
-        Ok(None) | Err(_) => compile(&format!("(?s){plain}"), text),
+        Ok(None) | Err(_) => compile(&plain, text),
     }
 }
 
 /// The pattern for a value after `=` that has a range or alternatives, as `n[01-10]` has.
-pub fn of_value(text: &str) -> Result<Option<Regex>, String> {
-    with_sets(text)?.map(|it| compile(&it, text)).transpose()
+pub fn of_value(text: &str) -> Result<Option<Pattern>, String> {
+    let pattern = |sets| Pattern {
+        regex: None,
+        with_sets: Some(sets),
+    };
+    Ok(ValuePattern::parse(text)?.map(pattern))
 }
 
 /// What somebody may have meant by a text that looks like a pattern of another tool, and how to write that.
-pub fn second_reading(text: &str, is_pattern: bool) -> Option<(Regex, String)> {
+pub fn second_reading(text: &str, is_pattern: bool) -> Option<(Pattern, String)> {
     // Beside `??`, `.*` is the end of a shell's pattern, as in `web-??.*`.
     let has_any_text = text.contains(".*") && !text.contains("??");
     let expression = if has_any_text && !text.starts_with('^') && !text.ends_with('$') {
@@ -102,12 +131,16 @@ pub fn second_reading(text: &str, is_pattern: bool) -> Option<(Regex, String)> {
     Some((compile(&expression, text).ok()?, expression))
 }
 
-fn compile(expression: &str, typed: &str) -> Result<Regex, String> {
+fn compile(expression: &str, typed: &str) -> Result<Pattern, String> {
     let built = RegexBuilder::new(expression)
         .case_insensitive(true)
         .size_limit(BYTES_MAX)
         .build();
-    built.map_err(|error| format!("`{typed}` is not a valid pattern: {error}"))
+    let regex = built.map_err(|error| format!("`{typed}` is not a valid pattern: {error}"))?;
+    Ok(Pattern {
+        regex: Some(regex),
+        with_sets: None,
+    })
 }
 
 fn wildcards(text: &str) -> String {
@@ -127,108 +160,6 @@ fn part_of_mac(text: &str) -> String {
         }
         _ => escape(text),
     }
-}
-
-/// The expression for a pattern with `[…]` or `{…}`. It fits a whole value, or a host name before its domain.
-fn with_sets(text: &str) -> Result<Option<String>, String> {
-    let (mut expression, mut rest) = (String::new(), text);
-    while let Some(start) = rest.find(['[', '{']) {
-        let (before, set) = rest.split_at(start);
-        let is_list = set.starts_with('{');
-        let end = if is_list { '}' } else { ']' };
-        let (inside, after) = set[1..]
-            .split_once(end)
-            .ok_or_else(|| format!("the closing {end} is missing in `{text}`"))?;
-        let set = set_of(inside, is_list)
-            .map_err(|why| format!("`{text}` is not a valid pattern: {why}"))?;
-        expression += &format!("{}(?:{set})", wildcards(before));
-        rest = after;
-    }
-    Ok((rest != text).then(|| format!(r"^{expression}{}(?:\..*)?$", wildcards(rest))))
-}
-
-/// What stands in brackets or braces: `01-10,15`, `1:5`, `1..5`, `web,db`, `a-c` or `!a`.
-fn set_of(inside: &str, is_list: bool) -> Result<String, String> {
-    let is_number = |text: &str| {
-        (1..=DIGITS_MAX).contains(&text.len()) && text.bytes().all(|it| it.is_ascii_digit())
-    };
-    let range = |item: &'_ str| -> Option<(String, String)> {
-        let (from, to) = ["..", "-", ":"]
-            .into_iter()
-            .find_map(|sign| item.split_once(sign))?;
-        let is_letter =
-            |text: &str| text.len() == 1 && text.bytes().all(|it| it.is_ascii_alphabetic());
-        (is_number(from) && is_number(to) || is_letter(from) && is_letter(to))
-            .then(|| (from.to_owned(), to.to_owned()))
-    };
-    if inside.is_empty() || inside.contains(['[', '{']) {
-        return Err(
-            "write a range or a list between the brackets, as in [01-10] or {web,db}".to_owned(),
-        );
-    }
-    if !is_list && !inside.contains(',') && range(inside).is_none() {
-        if inside.contains([':', '/']) {
-            return Err("a range has two numbers, as in [01-10]".to_owned());
-        }
-        let (not, letters) = inside
-            .strip_prefix(['!', '^'])
-            .map_or(("", inside), |it| ("^", it));
-        return Ok(format!("[{not}{}]", escape(letters).replace(r"\-", "-")));
-    }
-    let items = inside
-        .split(',')
-        .map(str::trim)
-        .map(|item| match range(item) {
-            None if item.contains("..") => {
-                Err("a range has two numbers, as in {01..10}".to_owned())
-            }
-            None => Ok(wildcards(item)),
-            Some((from, to)) if (from.len(), &from) > (to.len(), &to) => {
-                Err(format!("{from} comes after {to}"))
-            }
-            Some((from, to)) if is_number(&from) => Ok(numbers(&from, &to)),
-            Some((from, to)) => Ok(format!("[{from}-{to}]")),
-        });
-    Ok(items.collect::<Result<Vec<_>, _>>()?.join("|"))
-}
-
-/// The numbers of a range. They have at least as many digits as the first one.
-fn numbers(from: &str, to: &str) -> String {
-    let of_width = (from.len()..=to.len()).map(|width| {
-        let (least, most) = (format!("1{}", "0".repeat(width - 1)), "9".repeat(width));
-        let from = if width == from.len() { from } else { &least };
-        let to = if width == to.len() { to } else { &most };
-        between(from.as_bytes(), to.as_bytes())
-    });
-    Vec::from_iter(of_width).join("|")
-}
-
-/// The numbers between two that have equally many digits.
-fn between(from: &[u8], to: &[u8]) -> String {
-    let ([low, from @ ..], [high, to @ ..]) = (from, to) else {
-        return String::new();
-    };
-    let (zeros, nines) = (vec![b'0'; from.len()], vec![b'9'; from.len()]);
-    let any = |low: u8, high: u8| {
-        format!(
-            "[{}-{}][0-9]{{{}}}",
-            char::from(low),
-            char::from(high),
-            from.len()
-        )
-    };
-    if low == high {
-        return format!("{}{}", char::from(*low), between(from, to));
-    }
-    if from == zeros && to == nines {
-        return any(*low, *high);
-    }
-    let mut parts = vec![
-        format!("{}{}", char::from(*low), between(from, &nines)),
-        format!("{}{}", char::from(*high), between(&zeros, to)),
-    ];
-    parts.extend((high.saturating_sub(*low) > 1).then(|| any(low + 1, high - 1)));
-    format!("(?:{})", parts.join("|"))
 }
 
 #[cfg(test)]

@@ -80,6 +80,8 @@ impl Field {
                     | "last_seen"
                     | fields::POWER
                     | fields::HARDWARE
+                    | fields::IN_USE
+                    | fields::BOOTENV_BY_JOB
                     | AGENT
             ) | (Resource::Leases, "machine" | "node")
                 | (
@@ -296,6 +298,14 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
         fields::CLAIM => state
             .pooled(uuid)
             .map(|it| to_json(&view::pooled(state, it))),
+        fields::IN_USE => Some(
+            state
+                .uses_of(machine)
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+        ),
+        fields::BOOTENV_BY_JOB => Some(state.has_bootenv_by_job(machine).into()),
         "phase" => state
             .install(uuid)
             .and_then(|it| serde_json::to_value(it.phase).ok()),

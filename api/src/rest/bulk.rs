@@ -206,7 +206,8 @@ impl Work<'_> {
 /// Writes, and returns what the answer says about it.
 async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, Problem> {
     let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
-    let warnings = Some(prepare::told(&plan.warnings)).filter(|it| !it.is_empty());
+    let warnings = [caller.use_warnings.take(), prepare::told(&plan.warnings)].concat();
+    let warnings = Some(warnings).filter(|texts| !texts.is_empty());
     let dry_run = caller.dry_run.as_ref();
     Ok(BulkItem {
         changes: dry_run.map(|it| it.differences(app, caller.rights(), &outcome)),

@@ -7,20 +7,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
 use axum::extract::State;
+use axum::http::StatusCode;
 use muster_storage::access::Rights;
 use muster_storage::command::ClaimCommand;
 use muster_storage::model::Pooled;
-use muster_storage::{Command, Effect};
-use muster_types::claims::{self as api, Claim, ClaimsQuery, PooledMachine, Release};
+use muster_storage::{Command, Effect, Revision};
+use muster_types::Problem;
+use muster_types::claims::{
+    self as api, ChangedMachines, Claim, ClaimsQuery, FinishedClaim, PooledMachine, Release,
+};
 use muster_types::values::Page;
-use muster_types::{Code, Problem};
 use uuid::Uuid;
 
 use super::handlers::Handlers;
-use super::lookup;
 use super::request::body::Document;
 use super::request::extract::Params;
-use super::write::{On, write};
+use super::write::{Caller, On, write};
+use super::{DONE, lookup};
 use crate::access::{Access, visible};
 use crate::{App, Shared, view};
 
@@ -30,6 +33,7 @@ const NAMED_MAX: usize = 10_000;
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_CLAIMS, list);
     handlers.on(&api::RELEASE_MACHINES, release);
+    handlers.on(&api::FINISH_CLAIM, finish);
 }
 
 async fn list(
@@ -69,40 +73,86 @@ async fn release(
     State(app): State<Shared>,
     On(caller): On,
     body: Document<Release>,
-) -> Result<Json<Page<PooledMachine>>, Problem> {
-    let Release { machines, holder } = body.read()?;
-    let command = match (machines.is_empty(), holder) {
+) -> Result<Json<ChangedMachines>, Problem> {
+    let command = match caller.repeats(&app) {
         // The first try has ended the rights on the machines. The cluster answers with its outcome.
-        _ if caller.repeats(&app) => Command::Many(Vec::new()),
+        true => Command::Many(Vec::new()),
+        false => release_command(&app, caller.rights(), body.read()?)?,
+    };
+    let released = match write(&app, caller.clone(), None, command).await?.result {
+        Ok(Effect::Claimed(released)) => released,
+        _ => Vec::new(),
+    };
+    Ok(Json(changed(&app, &caller, &released)))
+}
+
+fn release_command(app: &App, rights: &Rights, release: Release) -> Result<Command, Problem> {
+    let Release {
+        machines,
+        holder,
+        claim,
+    } = release;
+    let (machines, claim) = match (machines.is_empty(), &holder) {
         (true, None) => {
             return Err(Problem::invalid(
                 "machines",
                 "name the machines to release, or their `holder`",
             ));
         }
-        (true, holder) => ClaimCommand::Release {
-            machines: Vec::new(),
-            holder,
-        }
-        .into(),
-        (false, holder) => {
-            let machines = named(&app, caller.rights(), &machines)?;
-            ClaimCommand::Release { machines, holder }.into()
-        }
+        (true, Some(_)) => (Vec::new(), claim.map(Revision)),
+        (false, _) => (named(app, rights, &machines)?, claim.map(Revision)),
     };
-    let outcome = write(&app, caller.clone(), None, command).await?;
-    let Ok(Effect::Claimed(released)) = outcome.result else {
-        return Err(Problem::new(
-            Code::Internal,
-            "the cluster confirmed something other than a release",
-        ));
-    };
-    Ok(Json(caller.read_written(&app, |state| {
-        page(
-            state,
-            released.iter().filter_map(|uuid| state.pooled(*uuid)),
-        )
-    })))
+    Ok(app.cluster.read(|state| {
+        if claim.is_none() || state.knows_uses() {
+            return ClaimCommand::Release {
+                machines,
+                holder,
+                claim,
+            }
+            .into();
+        }
+        // The commands of older schemas cannot name a claim, so this node looks for its machines.
+        let meant = state.meant_by_release(&machines, holder.as_deref(), claim);
+        match Vec::from_iter(meant.iter().map(|pooled| pooled.machine)) {
+            none if none.is_empty() => Command::Many(Vec::new()),
+            machines => ClaimCommand::Release {
+                machines,
+                holder,
+                claim: None,
+            }
+            .into(),
+        }
+    }))
+}
+
+async fn finish(
+    State(app): State<Shared>,
+    On(caller): On,
+    body: Document<FinishedClaim>,
+) -> Result<StatusCode, Problem> {
+    let FinishedClaim { pool, holder, id } = body.read()?;
+    let id = Revision(id);
+    write(
+        &app,
+        caller,
+        None,
+        ClaimCommand::Finish { holder, pool, id }.into(),
+    )
+    .await?;
+    Ok(DONE)
+}
+
+/// The answer to an offer or a release of these machines.
+fn changed(app: &App, caller: &Caller, machines: &[Uuid]) -> ChangedMachines {
+    ChangedMachines {
+        page: caller.read_written(app, |state| {
+            page(
+                state,
+                machines.iter().filter_map(|uuid| state.pooled(*uuid)),
+            )
+        }),
+        warnings: caller.use_warnings.take(),
+    }
 }
 
 /// The UUIDs of the machines that a request names, each once.

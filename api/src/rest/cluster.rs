@@ -13,6 +13,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use muster_storage::model::ObjectKind;
 use muster_storage::{Command, NodeId};
 use muster_types::cluster::{
     self as api, Cluster, Finalized, JOIN_TTL_SECS_MAX, JoinToken, NewJoinToken, NodeChoice,
@@ -24,10 +25,11 @@ use super::DONE;
 use super::request::body::Document;
 use super::request::extract::{Params, location};
 use super::write::{On, write};
+use crate::access::{Access, visible};
 use crate::cluster_error::OrProblem as _;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared, audit, view};
+use crate::{App, Shared, audit, prepare, view};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_CLUSTER, status);
@@ -179,9 +181,19 @@ async fn end_drain(
 /// Progress of an upgrade, as this node sees it: which nodes are left, and why none can be taken down now.
 async fn upgrade(
     State(app): State<Shared>,
+    access: Access,
     Params(UpgradeQuery { to }): Params<UpgradeQuery>,
 ) -> Json<Upgrade> {
-    let upgrade = app.cluster.upgrade(to);
+    let mut upgrade = app.cluster.upgrade(to);
+    let kinds = [ObjectKind::Workflow, ObjectKind::Task];
+    if kinds
+        .into_iter()
+        .all(|kind| visible::all(&access.rights, kind))
+    {
+        upgrade
+            .warnings
+            .extend(prepare::told(&app.cluster.read(prepare::changed_rules)));
+    }
     Json(Upgrade {
         to: upgrade.to,
         schema: upgrade.schema,

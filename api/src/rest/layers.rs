@@ -200,6 +200,7 @@ fn rests_on_state(response: &Response) -> bool {
                 | Code::Conflict
                 | Code::InUse
                 | Code::NoMachines
+                | Code::Protected
                 | Code::Locked
                 | Code::Stale
                 | Code::Unrenderable

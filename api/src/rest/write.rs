@@ -2,6 +2,7 @@
 
 pub mod conditions;
 pub mod dry_run;
+pub mod in_use;
 pub mod passwords;
 pub mod permit;
 pub mod rejected;
@@ -14,9 +15,11 @@ use std::time::Duration;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use dry_run::DryRun;
+use in_use::{Assessment, UseWarnings};
 use muster_storage::access::Rights;
 use muster_storage::model::{Object, ObjectKind, Sha256};
-use muster_storage::{Command, Outcome, Proposal, Remember, RequestId, Revision};
+use muster_storage::{Command, Outcome, Proposal, Rejection, Remember, RequestId, Revision};
+use muster_types::query::Protection;
 use muster_types::{Code, Problem};
 use sha2::Digest as _;
 use trial::Report;
@@ -26,6 +29,7 @@ use crate::App;
 use crate::access::Access;
 use crate::cluster_error::OrProblem as _;
 use crate::prepare::{self, Proposed, Warning};
+use crate::rest::request::extract::Params;
 
 /// How long a write may take: a little longer than two elections.
 const WRITE_WAIT: Duration = Duration::from_secs(10);
@@ -39,6 +43,10 @@ pub struct Caller {
     pub key: Option<IdempotencyKey>,
     /// Set when writes go to a copy of the state.
     pub dry_run: Option<DryRun>,
+    /// The parameter with this name.
+    override_in_use: Option<String>,
+    /// The machines in use that its writes have harmed.
+    pub use_warnings: UseWarnings,
 }
 
 /// The `Idempotency-Key` of a client, with a digest of its request.
@@ -62,9 +70,10 @@ impl Caller {
         Self { key: None, ..self }
     }
 
-    /// The caller for one of the many writes of a request. Each write has its own idempotency key.
+    /// The caller for one of the many writes of a request. Each write has its own idempotency key and warnings.
     pub fn for_object(&self, object: &str) -> Self {
         let mut caller = self.clone();
+        caller.use_warnings = UseWarnings::default();
         if let Some(IdempotencyKey { key, asked }) = &mut caller.key {
             *key = format!("{key}\0{asked}\0{object}");
         }
@@ -142,7 +151,7 @@ pub async fn write(
 ) -> Result<Outcome, Problem> {
     let (access, now) = (&caller.access, app.cluster.now());
     let (request, remember) = caller.identity(app);
-    let (rights, origin, command) = app.cluster.read(|state| {
+    let (rights, origin, command, assessment) = app.cluster.read(|state| {
         let rights = access.rights_now(state, now)?;
         let command = match permit::check(&rights, state, &command) {
             // The first try has deleted the object. The cluster answers with that outcome, whatever is proposed.
@@ -151,13 +160,15 @@ pub async fn write(
             }
             checked => checked.map(|()| command)?,
         };
-        Ok::<_, Problem>((rights, access.stored_origin(state), command))
+        let assessment = Assessment::of(&caller, &rights, state, &command);
+        Ok::<_, Problem>((rights, access.stored_origin(state), command, assessment))
     })?;
     let proposal = Proposal {
         request,
         actor: access.actor.clone(),
         origin,
         if_match,
+        overridden: assessment.overridden,
         remember: Some(remember),
         command,
     };
@@ -175,9 +186,13 @@ pub async fn write(
             "the write may or may not have been applied; read the object before you retry",
         )
     })??;
-    match outcome.result {
-        Ok(_) => Ok(outcome),
-        Err(rejection) => Err(app
+    match (outcome.result.as_ref().err().cloned(), assessment.refusal) {
+        (None, _) => {
+            caller.use_warnings.add(assessment.warnings);
+            Ok(outcome)
+        }
+        (Some(Rejection::Protected { .. }), Some(refusal)) => Err(refusal),
+        (Some(rejection), _) => Err(app
             .cluster
             .read(|state| rejected::problem(&rights, state, rejection))),
     }
@@ -206,10 +221,14 @@ impl<S: Send + Sync> FromRequestParts<S> for On {
         let dry_run = parts.extensions.get::<DryRun>().cloned();
         // A dry run neither uses up a key nor gets the answer of an earlier write.
         let key = key.filter(|_| dry_run.is_none());
+        let Params(Protection { override_in_use }) =
+            Params::from_request_parts(parts, state).await?;
         Ok(Self(Caller {
             access,
             key,
             dry_run,
+            override_in_use,
+            use_warnings: parts.extensions.get().cloned().unwrap_or_default(),
         }))
     }
 }

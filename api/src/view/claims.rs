@@ -16,6 +16,7 @@ pub fn pooled(state: &State, pooled: &Pooled) -> PooledMachine {
         user: pooled.user.as_ref().map(|it| it.0.clone()),
         job: pooled.job,
         why: Some(pooled.why.clone()).filter(|why| !why.is_empty()),
+        restored: state.is_restored(pooled).then_some(true),
     }
 }
 

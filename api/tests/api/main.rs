@@ -31,6 +31,7 @@ mod history;
 mod hosts;
 mod hurts;
 mod idempotency;
+mod in_use;
 mod installs;
 mod journal;
 mod large_apply;

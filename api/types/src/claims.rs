@@ -12,20 +12,23 @@ use crate::endpoint::{Dry, Endpoint, get, post};
 use crate::machines::{Install, UUID};
 pub use crate::machines::{PoolState, PooledMachine};
 use crate::power::PowerOrder;
-use crate::values::{ADDRESS, Fields, MAC, Page, REVISION, Time};
-use crate::writes::CHECK_WARNING;
+use crate::values::{ADDRESS, Done, Fields, MAC, Page, REVISION, Time};
+use crate::writes::{CHECK_WARNING, IN_USE};
 
 endpoints! {
     /// Claim free machines of a pool: all that are asked for, or none. The same claim again gives the same machines.
     pub const CLAIM_MACHINES: Endpoint<Claim, NewClaim> =
         post("/claims", Right(Verb::Claim, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404]);
+    /// Say that a claim with `creation` is stored by its program, so that no other creation takes it over.
+    pub const FINISH_CLAIM: Endpoint<Done, FinishedClaim> =
+        post("/claims/finish", Right(Verb::Claim, Scope::POOLS)).dry(Dry::Report);
     /// Who holds which machines, and since when.
     pub const LIST_CLAIMS: Endpoint<Page<Claim>, (), ClaimsQuery> = get("/claims", Anywhere(Verb::Read));
     /// Give machines back, which runs the workflow of their pool. Needs `claim` on the pool, or `write` for those of others.
-    pub const RELEASE_MACHINES: Endpoint<Page<PooledMachine>, Release> =
+    pub const RELEASE_MACHINES: Endpoint<ChangedMachines, Release> =
         post("/claims/release", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Put machines into a pool, where they can be claimed at once. A pool that does not exist is created.
-    pub const OFFER_MACHINES: Endpoint<Page<PooledMachine>, Offer> =
+    pub const OFFER_MACHINES: Endpoint<ChangedMachines, Offer> =
         post("/pooled/offer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Take machines that nobody holds out of their pools.
     pub const WITHDRAW_MACHINES: Endpoint<Page<PooledMachine>, Withdrawal> =
@@ -79,6 +82,24 @@ pub struct NewClaim {
     /// Switch on the machines that have controllers. With `bootenv`, they boot from the network.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power: bool,
+    /// A random UUID, for a program that wants a claim of its own. The request is then refused with `exists` if the
+    /// holder has a claim, unless this UUID has made it, or the same user with the same request has not finished it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [UUID]))]
+    pub creation: Option<uuid::Uuid>,
+}
+
+/// A claim whose creation has ended.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"pool": "ci", "holder": "build-42", "id": REVISION}))]
+#[serde(deny_unknown_fields)]
+pub struct FinishedClaim {
+    /// Its pool.
+    pub pool: String,
+    /// Its holder.
+    pub holder: String,
+    /// Its `id`.
+    pub id: u64,
 }
 
 /// Machines that are given back. Give `machines`, `holder` or both.
@@ -92,6 +113,9 @@ pub struct Release {
     /// Only machines of this holder.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub holder: Option<String>,
+    /// Only machines of the claim with this `id`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim: Option<u64>,
 }
 
 /// Machines for a pool.
@@ -114,7 +138,21 @@ pub struct Withdrawal {
     pub machines: Vec<String>,
 }
 
+words! {
+    /// How far the creation of a claim has come.
+    pub enum CreationPhase { Unfinished = "unfinished", Finished = "finished" }
+}
+
 answers! {
+    /// The machines that were offered or released.
+    pub struct ChangedMachines {
+        /// The machines.
+        #[serde(flatten)]
+        pub page: Page<PooledMachine>,
+        /// Which of them were in use.
+        pub warnings?: Vec<String> = [IN_USE],
+    }
+
     /// The machines that a holder has from one pool.
     pub struct Claim {
         /// What the machines are used for.
@@ -123,8 +161,10 @@ answers! {
         pub pool: String = "ci",
         /// The user who has claimed them.
         pub user: String = "deploy",
-        /// The revision of the claim. A later claim of the same holder has another one.
+        /// Its identity. A later claim of the same holder has another one, and so does a claim that was taken over.
         pub id: u64 = REVISION,
+        /// If it was made with `creation`: whether another creation can still take it over.
+        pub creation?: Option<CreationPhase>,
         /// When it was made.
         pub since: Time,
         /// The bootenv that it has brought.

@@ -47,9 +47,15 @@ pub const POWER: &str = "power";
 /// What a machine is made of.
 pub const HARDWARE: &str = "hardware";
 
+/// Who uses a machine.
+pub const IN_USE: &str = "in_use";
+
+/// Whether a machine has its bootenv from a job.
+pub const BOOTENV_BY_JOB: &str = "bootenv_by_job";
+
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 5] = [
+pub const DERIVED: [(&str, &str); 7] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -63,6 +69,14 @@ pub const DERIVED: [(&str, &str); 5] = [
     (
         HARDWARE,
         "What it was made of when it last booted the discovery system",
+    ),
+    (
+        IN_USE,
+        "Who uses it: a claim, a pool, a job or a purpose. Empty if nobody does",
+    ),
+    (
+        BOOTENV_BY_JOB,
+        "Whether a step `boot` of its job or its release has set its bootenv, which is then not configuration",
     ),
 ];
 

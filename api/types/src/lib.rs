@@ -20,6 +20,7 @@ pub mod claims;
 pub mod cluster;
 pub mod dhcp;
 pub mod discovery;
+pub mod duration;
 pub mod events;
 pub mod exec;
 pub mod fields;

@@ -200,6 +200,8 @@ answers! {
         pub job: Option<u64> = 7,
         /// Why its release has failed, or why it was withdrawn.
         pub why: Option<String> = "the job was cancelled",
+        /// True if this is from before a restore, so that the machine may have a new holder.
+        pub restored?: Option<bool>,
     }
 
     /// A machine as other tools need it. What you may not read is empty.
@@ -252,7 +254,9 @@ answers! {
         pub why: Option<String> = "cancelled by admin",
         /// Until it ends, if the hardware of the machine is known: the disks that it erases.
         pub erases?: Vec<String> = ["nvme0n1, 960.1 GB, serial S4EVNX0N"],
-        /// In the answer to the order: what the checks of the bootenv warn about.
+        /// True if it was ordered before a restore. It then gets no attempt until somebody orders it again.
+        pub suspended?: Option<bool>,
+        /// In the answer to the order: who uses the machine, and what the checks of the bootenv warn about.
         pub warnings?: Vec<String> = [CHECK_WARNING],
     }
 

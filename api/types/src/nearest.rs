@@ -24,6 +24,25 @@ pub fn nearest<T: AsRef<str> + Ord>(name: &str, known: impl IntoIterator<Item = 
     near.min().map(|(_, known)| known)
 }
 
+/// Whether a name is another one but for letter case, separators and one slip. Short names must have no slip, and
+/// another digit is none.
+pub fn is_misspelling(name: &str, known: &str) -> bool {
+    const SLIP_FROM_LENGTH: usize = 6;
+    let letters = |text: &str| text.to_lowercase().replace(['-', '_', '.'], "");
+    if name == known || name.len() > COMPARED_MAX {
+        return false;
+    }
+    let (typed, meant) = (letters(name), letters(known));
+    let without_digits = |text: &str| text.replace(|letter: char| letter.is_ascii_digit(), "");
+    let has_one_slip = || {
+        meant.len() >= SLIP_FROM_LENGTH
+            && typed.len().abs_diff(meant.len()) <= 1
+            && strsim::damerau_levenshtein(&typed, &meant) == 1
+            && without_digits(&typed) != without_digits(&meant)
+    };
+    typed == meant || has_one_slip()
+}
+
 /// The names that differ by one character that is swapped, left out, added or replaced. None for a name that is too
 /// long for anybody to type.
 pub fn one_slip_from(name: &str) -> impl Iterator<Item = String> {

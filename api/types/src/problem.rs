@@ -62,6 +62,7 @@ codes! {
     Conflict = "conflict", CONFLICT, "The request conflicts with the current state";
     InUse = "in_use", CONFLICT, "The object is used by another object";
     TooManyDeletions = "too_many_deletions", CONFLICT, "The apply would delete more objects than the request allows";
+    Protected = "protected", CONFLICT, "A machine is in use, and the site protects such machines";
     NoMachines = "no_machines", CONFLICT, "The pool has too few free machines that fit";
     NotMet = "not_met", CONFLICT, "The condition was not met in time";
     UnsupportedMediaType = "unsupported_media_type", UNSUPPORTED_MEDIA_TYPE, "The body has a type or an encoding that the API does not read";
@@ -96,6 +97,7 @@ impl From<&Rejection> for Code {
             Rejection::Exists { .. } => Self::Exists,
             Rejection::Conflict(_) => Self::Conflict,
             Rejection::NoMachines(_) => Self::NoMachines,
+            Rejection::Protected { .. } => Self::Protected,
             Rejection::Stale { .. } => Self::Stale,
             Rejection::Invalid { .. } => Self::Invalid,
             Rejection::InUse { .. } => Self::InUse,
@@ -276,6 +278,7 @@ impl From<Rejection> for Problem {
             | Rejection::Exists { .. }
             | Rejection::Conflict(_)
             | Rejection::NoMachines(_)
+            | Rejection::Protected { .. }
             | Rejection::InUse { .. }
             | Rejection::Locked { .. }
             | Rejection::AddressTaken { .. }

@@ -152,6 +152,13 @@ queries! {
         pub force?: bool,
     }
 
+    /// What every write takes, too.
+    pub struct Protection {
+        /// The machines that this request may harm although they are in use and the setting `protect_in_use` is on:
+        /// their names with commas between them, or `*` for all.
+        pub override_in_use: Option<String> = "m1,m2",
+    }
+
     /// Which page of a list.
     pub struct Paging {
         /// Return at most this many items.

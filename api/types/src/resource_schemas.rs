@@ -51,9 +51,12 @@ pub fn searchable(resource: Resource) -> Value {
             crate::discovery::Inventory::json_schema,
         ]
         .map(|it| it(generator).to_value());
-        for ((name, about), mut field) in
-            DERIVED.into_iter().zip([address].into_iter().chain(others))
-        {
+        let of_uses = [
+            json!({"type": "array", "items": {"type": "string"}, "examples": [["free in pool `ci`"]]}),
+            json!({"type": "boolean"}),
+        ];
+        let schemas = [address].into_iter().chain(others).chain(of_uses);
+        for ((name, about), mut field) in DERIVED.into_iter().zip(schemas) {
             field["description"] = format!("{about}.").into();
             add_example(&mut field);
             schema["properties"][name] = field;

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use muster_model::access::Scope;
 
 use crate::endpoint::{Declaration, Described, Dry, Needs};
-use crate::query::{Force, Freshness, Parameter, Query as _};
+use crate::query::{Force, Freshness, Parameter, Protection, Query as _};
 use crate::resource::Resource;
 use crate::{
     access, apply, audit, bulk, cluster, dhcp, discovery, events, jobs, leases, machines, objects,
@@ -127,8 +127,12 @@ impl Route {
         let has_labels = self.resource.is_none_or(|it| it == Resource::MACHINES);
         let own = self.endpoint.parameters.iter();
         let force = Force::PARAMETERS.iter().filter(|_| self.method != "get");
+        let protection = Protection::PARAMETERS
+            .iter()
+            .filter(|_| self.method != "get");
         own.filter(move |it| has_labels || it.name() != "label")
             .chain(force)
+            .chain(protection)
             .chain(Freshness::PARAMETERS)
     }
 }

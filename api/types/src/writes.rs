@@ -12,8 +12,13 @@ const DETAIL: &str = "macs: a machine needs at least one MAC";
 pub(crate) const CHECK_WARNING: &str = "machine `m1`: the installer needs 4 GiB of memory";
 pub(crate) const HURT: &str = "subnet `lab`: with the new pools, 1 client cannot renew its lease: 10.77.0.150 (52:54:00:00:00:50)";
 
-/// The kinds whose changes can take something from clients. Nodes say whom such a change hurts.
-pub const CAN_HURT: [ObjectKind; 4] = [
+pub(crate) const IN_USE: &str =
+    "machine `m1` is a member of Kubernetes cluster `prod`; this request overwrites its disk";
+
+/// The kinds whose changes can take something from clients or users. Nodes say whom such a change hurts.
+pub const CAN_HURT: [ObjectKind; 6] = [
+    ObjectKind::Machine,
+    ObjectKind::Profile,
     ObjectKind::Settings,
     ObjectKind::Subnet,
     ObjectKind::Reservation,
@@ -178,6 +183,10 @@ answers! {
         pub read?: Option<u64> = REVISION,
         /// The sets that give a field different values.
         pub sets?: Vec<String> = ["site"],
+        /// The machines that `override_in_use` must name.
+        pub machines?: Vec<String> = ["m1"],
+        /// How many machines of the pool meet the conditions of a claim, whether they are free or not.
+        pub matching?: Option<usize> = 2,
         /// What an apply would have deleted.
         pub deletions?: Vec<ObjectKey>,
         /// After a wait: the values that the fields of the condition have.

@@ -161,6 +161,11 @@ kind: param
 name: kubernetes-member
 description: Written by Muster into a machine. The cluster that it has joined; empty after it has left.
 schema: {type: string, examples: [prod]}
+purpose:
+  text: a member of Kubernetes cluster
+  labels: [kubernetes, kubernetes-role]
+  # The first spares members, and the second takes the machine out of its cluster first.
+  workflows: [kubernetes-install, kubernetes-replace]
 ---
 kind: param
 name: kubernetes-admin

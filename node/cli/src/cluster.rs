@@ -154,7 +154,7 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
                         .newer(),
                 )
                 .await?;
-            printer.done("the cluster acts on machines")
+            printer.done("the cluster acts on machines; `muster doctor` lists the installs, releases and jobs that still wait for you")
         }
         ClusterCommand::Drill(_) => Err(Error::Usage("drills are run elsewhere".to_owned())),
         ClusterCommand::Drain {

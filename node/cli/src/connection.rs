@@ -82,6 +82,10 @@ pub struct Connection {
     /// If no node answers, keep trying for this long.
     #[arg(long, global = true, value_name = "TIME", env = "MUSTER_TIMEOUT", default_value = "10s", value_parser = duration)]
     pub timeout: Duration,
+    /// Erase, delete or hand on these machines although they are in use and the setting `protect_in_use` is on:
+    /// their names, separated by commas, or '*' for all.
+    #[arg(long, global = true, value_name = "MACHINES", value_delimiter = ',')]
+    pub override_in_use: Vec<String>,
     /// Print answers in this format.
     #[arg(
         short,
@@ -172,7 +176,8 @@ impl Connection {
                 ca_pem: self.ca_file.as_ref().map(read).transpose()?,
             }
         };
-        Ok(Client::new(target, self.credentials(), self.timeout)?)
+        let client = Client::new(target, self.credentials(), self.timeout)?;
+        Ok(client.overriding(&self.override_in_use))
     }
 
     /// The token, or else the password.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
-pub use muster_config::duration;
+pub use muster_types::duration::duration;
 
 use crate::Error;
 
@@ -74,6 +74,10 @@ mod tests {
             ("5m", Some(300_000)),
             ("24h", Some(86_400_000)),
             ("7d", Some(604_800_000)),
+            ("1h30m", Some(5_400_000)),
+            ("1m500ms", Some(60_500)),
+            ("1h30", None),
+            ("1é", None),
             ("", None),
             ("s", None),
             ("-1s", None),

@@ -22,7 +22,9 @@ impl Hints {
         let own = command.get_arguments().filter(|it| !it.is_global_set());
         let flags =
             own.filter_map(|it| Some((it.get_long()?.to_owned(), it.get_action().takes_values())));
-        Self(flags.collect())
+        // The other global flags are no parameters.
+        let of_all = ("override-in-use".to_owned(), true);
+        Self(flags.chain([of_all]).collect())
     }
 
     /// A text of a node, with flags in place of the parameters that this command has as flags.

@@ -127,20 +127,23 @@ pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
         whole: WholeJob { job, yes, mode },
         machines,
     } = meant;
-    if action == Steering::Retry
-        && !yes
-        && !mode.dry_run
-        && confirm::can_ask()
-        && get(context, &job).await?.counts.contains_key("interrupted")
-    {
-        confirm::require(
-            "A step that was interrupted may have run, wholly or in part. Run it again?",
-        )?;
-    }
     let call = Call::to(&STEER_JOB, &[&job])
         .body(&JobDecision { action, machines })
         .newer();
+    if !yes && !mode.dry_run && confirm::can_ask() {
+        let in_use = context.client.ask(call.clone().dry_run()).await?.warnings;
+        crate::requests::warn(&in_use);
+        if action == Steering::Retry && get(context, &job).await?.counts.contains_key("interrupted")
+        {
+            confirm::require(
+                "A step that was interrupted may have run, wholly or in part. Run it again?",
+            )?;
+        } else if !in_use.is_empty() {
+            confirm::require("Continue?")?;
+        }
+    }
     let job = context.client.ask(mode.of(call)).await?;
+    crate::requests::warn(&job.warnings);
     mode.remind();
     match context.printer.for_programs() {
         true => context.printer.object(&to_json(&job)),

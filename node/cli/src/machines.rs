@@ -88,6 +88,9 @@ pub enum MachineVerb {
         /// Even if the templates of this bootenv do not render for the machine.
         #[arg(long)]
         force: bool,
+        /// Do not ask first, also if the machine is in use.
+        #[arg(short, long)]
+        yes: bool,
         #[command(flatten)]
         mode: Mode,
     },
@@ -184,8 +187,9 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             machine,
             bootenv,
             force,
+            yes,
             mode,
-        } => boot(context, &machine, &bootenv, force, mode).await,
+        } => boot(context, &machine, &bootenv, force, yes, mode).await,
         MachineVerb::Cancel { machine, mode } => {
             let done = format!("the install of {machine} is cancelled");
             mode.write(context, Call::to(&CANCEL_INSTALL, &[&machine]), &done)

@@ -20,6 +20,14 @@ use crate::{Context, Error, content, requests};
 use given::Given;
 use muster_content::Catalog;
 
+/// The built-in params whose look-alikes `params set` refuses. The list never grows, because a new name in it would make
+/// a command fail that has worked. Nodes warn about look-alikes of all params.
+const GUARDED_NAMES: &str = "install-disk install-layout install-passphrase root-password-hash admin-user \
+    admin-password-hash ssh_authorized_keys timezone locale keyboard ntp-servers mirror http-proxy packages network domain \
+    console kernel-args boot-order registration architecture secure-boot install-medium install-layout-hook packages-hook \
+    network-hook install-late install-agent erase-method erase-disks burn-in-minutes bmc-user ansible-repository \
+    ansible-checkout ansible-playbook reinstall-bootenv update-before update-after";
+
 /// What can be done with params.
 #[derive(Debug, Subcommand)]
 pub enum ParamVerb {
@@ -164,11 +172,10 @@ impl Place {
         if !may_read {
             return Ok(Value::Null);
         }
-        let known = catalog
-            .iter()
-            .flat_map(|it| &it.declares)
-            .map(|it| &it.name);
-        if let Some(meant) = nearest(&self.name, known).filter(|_| !self.force) {
+        if let Some(meant) = nearest(&self.name, GUARDED_NAMES.split_whitespace())
+            && !self.force
+            && !self.is_set(context).await
+        {
             return Err(Error::Usage(format!(
                 "param `{}` is not declared; did you mean `{meant}`? If not, add --force",
                 self.name
@@ -179,6 +186,16 @@ impl Place {
             self.name
         );
         Ok(Value::Null)
+    }
+
+    /// Whether the machine or the profile has the param already. Then its name is no typo.
+    async fn is_set(&self, context: &Context) -> bool {
+        let (kind, key) = self.owner();
+        let owner = stored::find(context, &[kind.plural(), key]).await;
+        owner
+            .ok()
+            .flatten()
+            .is_some_and(|owner| owner["params"].get(&self.name).is_some())
     }
 
     /// Under its old name, the value of a renamed secret would be stored in plain text, and no installer would get it.

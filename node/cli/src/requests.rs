@@ -63,7 +63,12 @@ pub fn told_in(answer: &Value) -> Result<Told, Error> {
 
 /// Prints the warnings of an answer on standard error.
 pub fn tell(told: &Told) {
-    for warning in told.warnings.iter().flatten() {
+    warn(told.warnings.as_deref().unwrap_or_default());
+}
+
+/// Prints warnings on standard error.
+pub fn warn(warnings: &[String]) {
+    for warning in warnings {
         eprintln!("muster: warning: {warning}");
     }
 }

@@ -1,9 +1,5 @@
 //! How a node is started: the flags of `muster serve`, and their `MUSTER_*` environment variables.
 
-mod duration;
-
-pub use duration::duration;
-
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -11,6 +7,7 @@ use std::time::Duration;
 
 use clap::builder::FalseyValueParser;
 use clap::{Args, ValueEnum};
+use muster_types::duration::duration;
 use serde::Serialize;
 
 /// `muster serve`.

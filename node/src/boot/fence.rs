@@ -24,6 +24,7 @@ pub async fn open(cluster: &Cluster, install: &Install) -> Result<Option<Attempt
         actor: Actor(format!("machine:{machine}")),
         origin: None,
         if_match: None,
+        overridden: Vec::new(),
         remember: None,
         command: Command::OpenAttempt {
             machine,

@@ -68,6 +68,7 @@ async fn take(
         actor: Actor(format!("machine:{machine}")),
         origin: None,
         if_match: None,
+        overridden: Vec::new(),
         remember: None,
         command: Command::Report {
             machine,

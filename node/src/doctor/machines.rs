@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use muster_storage::State;
 use muster_storage::model::{BmcCause, DiscoveryRule, JobPhase, Machine, PoolPhase, Subnet};
-use muster_storage::state::{Budget, DISCOVERY};
+use muster_storage::state::{Budget, DISCOVERY, PendingAction};
 
 /// What the state says about controllers, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +27,10 @@ pub struct Machines {
     pub short_budgets: Vec<Budget>,
     /// The machines of pools whose release has failed, each with the reason.
     pub failed_releases: Vec<(String, String)>,
+    /// What waits for a person since a restore.
+    pub pending_after_restore: Vec<PendingAction>,
+    /// How many machines are in use while the setting `protect_in_use` is off, and could be turned on.
+    pub unprotected: usize,
 }
 
 impl Machines {
@@ -84,7 +88,9 @@ impl Machines {
                 .collect(),
             failed_releases: state
                 .all_pooled()
-                .filter(|it| it.phase == PoolPhase::Failed && !it.is_withdrawn)
+                .filter(|it| {
+                    it.phase == PoolPhase::Failed && !it.is_withdrawn && !state.is_restored(it)
+                })
                 .filter_map(|it| {
                     Some((
                         state.machine_with_uuid(it.machine)?.name.clone(),
@@ -92,6 +98,14 @@ impl Machines {
                     ))
                 })
                 .collect(),
+            pending_after_restore: state.pending_after_restore(),
+            unprotected: match state.knows_uses() && !state.settings().protect_in_use {
+                true => state
+                    .all::<Machine>()
+                    .filter(|machine| !state.uses_of(machine).is_empty())
+                    .count(),
+                false => 0,
+            },
             discovered: state.all_discovered().len(),
             short_budgets: (Budget::ALL.into_iter())
                 // The oldest events make room by themselves.

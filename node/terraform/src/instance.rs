@@ -1,31 +1,31 @@
 //! The resource `muster_instance`: a claim of one machine.
 //!
-//! Its holder identifies the claim, and the same claim again gives the same machine. So any request here can be
-//! repeated, at another node or by the next apply, and no machine is lost with a state that was never saved.
+//! The state holds the id of the claim, and only that claim is ever released. A create says when it has finished. Until
+//! then, the next apply can take its claim over, so no machine is lost with a state that was never saved.
 
+mod checks;
+mod claims;
 mod plan;
 mod progress;
 mod timeouts;
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::Instant;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use muster_client::{Call, Client, Error};
 use muster_types::Code;
 use muster_types::claims::{
-    CLAIM_MACHINES, Claim, ClaimedMachine, ClaimsQuery, LIST_CLAIMS, LIST_POOLED, NewClaim,
-    PooledMachine, RELEASE_MACHINES, Release,
+    CLAIM_MACHINES, Claim, ClaimedMachine, LIST_POOLED, NewClaim, PooledMachine, RELEASE_MACHINES,
+    Release,
 };
-use serde::de::DeserializeOwned;
-use serde_json::Value as Json;
-use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio_util::sync::CancellationToken;
 
 use crate::change::{Applied, Change, Kept, Plan};
-use crate::site::{self, Failure, PATIENCE, PAUSE, has_code};
+use crate::site::{self, Failure, PATIENCE, PAUSE, has_code, lacks_field};
 use crate::value::Value;
+use claims::{Holding, claims_of, items, only_machine, query};
+pub use claims::{import, read};
 pub use plan::attributes;
 use plan::text;
 use progress::Progress;
@@ -34,18 +34,15 @@ use timeouts::Wait;
 /// The private data of an instance that was planned. A replacement is planned twice, and has it the second time.
 pub const PLANNED: &[u8] = b"planned";
 
-/// The holder in a dry run. The real one still has its former claim, which cannot change.
-const TRIAL_HOLDER: &str = "trial-of-a-plan";
+/// How long a create waits for the claim of its holder to end. A resource that gets another name is created and destroyed
+/// at the same time.
+const HOLDER_WAIT: Duration = Duration::from_secs(10);
 
 /// The instances of one run of OpenTofu.
 pub struct Instances {
     stopped: CancellationToken,
     /// The pools and holders of those that were planned.
     planned: RefCell<BTreeSet<(String, String)>>,
-    /// The UUIDs of the machines that new ones have got.
-    claimed: RefCell<BTreeSet<String>>,
-    /// A lock for each holder.
-    turns: RefCell<BTreeMap<String, Arc<Mutex<()>>>>,
 }
 
 impl Instances {
@@ -54,13 +51,29 @@ impl Instances {
         Self {
             stopped,
             planned: RefCell::default(),
-            claimed: RefCell::default(),
-            turns: RefCell::default(),
         }
     }
 
-    /// The plan. It refuses two instances with one holder, which would share a machine.
-    pub fn plan(&self, prior: &Kept, config: &Value) -> Result<Plan, String> {
+    /// The plan. There is no client while the login is unknown.
+    pub async fn plan(
+        &self,
+        client: Option<&Client>,
+        prior: &Kept,
+        config: &Value,
+    ) -> Result<Plan, String> {
+        self.check_holder_is_unique(prior, config)?;
+        let still_fits = match client.filter(|_| plan::has_other_conditions(&prior.state, config)) {
+            Some(client) => checks::machine_fits(client, &prior.state, config).await?,
+            None => false,
+        };
+        let plan = plan::planned(&prior.state, config, still_fits)?;
+        if let Some(client) = client.filter(|_| is_replacement(prior) && config.is_known()) {
+            checks::try_out(client, &plan.state).await?;
+        }
+        Ok(plan)
+    }
+
+    fn check_holder_is_unique(&self, prior: &Kept, config: &Value) -> Result<(), String> {
         if let Some(pool) = config.get("pool").text()
             && let Some(holder) = config.get("holder").text()
             && !is_replacement(prior)
@@ -73,7 +86,7 @@ impl Instances {
                 "another instance has the holder `{holder}` too; give each one its own, as in \"{holder}-${{count.index}}\""
             ));
         }
-        plan::planned(&prior.state, config)
+        Ok(())
     }
 
     /// Claims or releases the machine.
@@ -87,33 +100,31 @@ impl Instances {
         }
     }
 
-    /// A resource that gets another name is created and destroyed at once. Without turns, the new one could get the
-    /// machine of its holder just before the old one releases it.
-    async fn turn_of(&self, holder: &str) -> OwnedMutexGuard<()> {
-        let lock = {
-            let mut turns = self.turns.borrow_mut();
-            Arc::clone(turns.entry(holder.to_owned()).or_default())
-        };
-        lock.lock_owned().await
-    }
-
     async fn create(&self, client: &Client, planned: &Value) -> Result<Applied, String> {
         let deadline = Instant::now() + Wait::CREATE.of(planned)?;
         let claim_deadline = deadline.min(Instant::now() + Wait::CLAIM.of(planned)?);
-        let turn = self.turn_of(text(planned, "holder")).await;
-        let claim = self
-            .claim(client, &plan::order(planned), claim_deadline)
-            .await?;
+        let order = NewClaim {
+            creation: Some(uuid::Uuid::new_v4()),
+            ..plan::order(planned)
+        };
+        let claim = self.claim(client, &order, claim_deadline).await?;
         let mut machine = only_machine(&claim)?.clone();
-        self.claimed.borrow_mut().insert(machine.uuid.clone());
-        drop(turn);
-        // From here on the state has the machine, whatever goes wrong.
+        // From here on the state has the machine, whatever goes wrong, unless the claim is no longer ours.
         let ready = self
-            .until_ready(client, &claim.holder, &mut machine, deadline)
+            .until_ready(client, &claim, &mut machine, deadline)
             .await;
+        let mut warnings = claim.warnings.clone();
+        match claims::finish(client, &claim).await {
+            Ok(()) => {}
+            Err(error) if has_code(&error, Code::Conflict.word()) => return Err(lost(&machine)),
+            Err(error) => warnings.push(format!(
+                "until the next plan, another create with this holder can take the claim over: {}",
+                site::told(error)
+            )),
+        }
         Ok(Applied {
-            kept: Kept::of(plan::with_machine(planned, &machine)),
-            warnings: claim.warnings,
+            kept: Kept::of(plan::with_machine(planned, claim.id, &machine)),
+            warnings,
             error: ready.err(),
         })
     }
@@ -124,18 +135,19 @@ impl Instances {
         order: &NewClaim,
         deadline: Instant,
     ) -> Result<Claim, String> {
-        let call = Call::to(&CLAIM_MACHINES, &[]).newer().body(order);
+        let holder_deadline = deadline.min(Instant::now() + HOLDER_WAIT);
         let mut is_waiting = false;
         loop {
             // A refusal would be in the audit record each time, and that of a dry run is not.
-            let asked = match is_waiting {
-                true => call.clone().dry_run(),
-                false => call.clone(),
-            };
-            match client.ask(asked).await {
-                Ok(_) if is_waiting => is_waiting = false,
-                Ok(claim) => return Ok(claim),
-                Err(error) if has_code(&error, "no_machines") => {
+            match send_claim(client, order, is_waiting).await {
+                Ok(Some(_)) if is_waiting => is_waiting = false,
+                Ok(Some(claim)) => return Ok(claim),
+                Ok(None) if Instant::now() >= holder_deadline => return Err(taken(&order.holder)),
+                Ok(None) => {
+                    is_waiting = true;
+                    self.pause(deadline + PAUSE, &taken(&order.holder)).await?;
+                }
+                Err(error) if has_code(&error, Code::NoMachines.word()) => {
                     is_waiting = true;
                     let why = format!("{error}. To wait longer, set `timeouts.claim`");
                     self.pause(deadline, &why).await?;
@@ -159,19 +171,19 @@ impl Instances {
     async fn until_ready(
         &self,
         client: &Client,
-        holder: &str,
+        claim: &Claim,
         machine: &mut ClaimedMachine,
         deadline: Instant,
     ) -> Result<(), String> {
         let mut progress = progress::of_claim(machine);
         while self.goes_on(progress, deadline).await? {
-            progress = match site::read_once(client, &claims_of(holder)).await {
-                Ok(page) => match held(page, &machine.uuid)? {
-                    Some(now) => {
+            progress = match site::read_once(client, &claims_of(&claim.holder)).await {
+                Ok(page) => match claims::with_machine(items(page)?, &machine.uuid) {
+                    Some((present, now)) if present.id == claim.id => {
                         *machine = now;
                         progress::of_claim(machine)
                     }
-                    None => Progress::Failed(format!("somebody has released `{}`", machine.name)),
+                    _ => Progress::Failed(lost(machine)),
                 },
                 Err(failure) => unread(failure),
             };
@@ -181,34 +193,48 @@ impl Instances {
 
     async fn destroy(&self, client: &Client, instance: &Value) -> Result<Applied, String> {
         let (holder, uuid) = (text(instance, "holder"), text(instance, "uuid"));
-        let mut gone = Applied::to(Kept::of(Value::Null));
-        let turn = self.turn_of(holder).await;
-        if self.claimed.borrow().contains(uuid) {
-            gone.warnings.push(format!(
-                "machine `{}` was neither released nor installed again, because a new instance with the holder `{holder}` \
-                 has taken it over. With `create_before_destroy`, give a replacement another holder",
-                text(instance, "name")
-            ));
-            return Ok(gone);
-        }
         let deadline = Instant::now() + Wait::DELETE.of(instance)?;
-        let order = Release {
-            machines: vec![uuid.to_owned()],
-            holder: Some(holder.to_owned()),
-        };
-        let call = Call::to(&RELEASE_MACHINES, &[]).newer().body(&order);
-        loop {
-            let progress = match client.json(call.clone()).await {
-                Err(error) if !has_code(&error, "not_found") => unread(error.into()),
-                _ => Progress::Done,
-            };
-            if !self.goes_on(progress, deadline).await? {
-                break;
+        let mut gone = Applied::to(Kept::of(Value::Null));
+        match claims::holding(client, instance).await? {
+            Holding::Own(claim, _) => {
+                gone.warnings = self.release(client, &claim, uuid, deadline).await?
             }
+            Holding::OtherUser(user) => {
+                return Err(format!(
+                    "user `{user}` has made the present claim of `{holder}`, and this state is too old to tell whether it is \
+                     the same claim. Destroy it as that user. If it is another claim, remove the instance with `tofu state rm`"
+                ));
+            }
+            Holding::Ended => {}
         }
-        drop(turn);
         self.until_free(client, holder, uuid, deadline).await?;
         Ok(gone)
+    }
+
+    /// Releases the machine of a claim, and returns the warnings about its other uses.
+    async fn release(
+        &self,
+        client: &Client,
+        claim: &Claim,
+        uuid: &str,
+        deadline: Instant,
+    ) -> Result<Vec<String>, String> {
+        let mut order = Release {
+            machines: vec![uuid.to_owned()],
+            holder: Some(claim.holder.clone()),
+            claim: Some(claim.id),
+        };
+        loop {
+            let call = Call::to(&RELEASE_MACHINES, &[]).newer().body(&order);
+            match client.ask(call).await {
+                Ok(released) => return Ok(released.warnings),
+                Err(error) if has_code(&error, Code::NotFound.word()) => return Ok(Vec::new()),
+                Err(error) if order.claim.is_some() && lacks_field(&error, "claim") => {
+                    order.claim = None
+                }
+                Err(error) => drop(self.goes_on(unread(error.into()), deadline).await?),
+            }
+        }
     }
 
     /// Waits for the release, so that a replacement can have the same machine.
@@ -257,86 +283,54 @@ impl Instances {
 }
 
 /// Whether this is the second plan of an instance that is replaced: that of its successor.
-pub fn is_replacement(prior: &Kept) -> bool {
+fn is_replacement(prior: &Kept) -> bool {
     prior.state.is_null() && !prior.private.is_empty()
 }
 
-/// Fails if the cluster would refuse what a claim brings. A typo must not show only after a machine has been erased.
-pub async fn try_out(client: &Client, planned: &Value) -> Result<(), String> {
-    let order = NewClaim {
-        holder: TRIAL_HOLDER.to_owned(),
-        ..plan::order(planned)
+/// Sends a claim once. None if its holder has a claim that is not ours.
+async fn send_claim(
+    client: &Client,
+    order: &NewClaim,
+    is_dry_run: bool,
+) -> Result<Option<Claim>, Error> {
+    let send = async |order: &NewClaim| {
+        let call = Call::to(&CLAIM_MACHINES, &[]).newer().body(order);
+        client
+            .ask(if is_dry_run { call.dry_run() } else { call })
+            .await
     };
-    let call = Call::to(&CLAIM_MACHINES, &[]).newer().body(&order);
-    // The release makes room in a full pool, and the user of a plan may have fewer rights than that of the apply.
-    let is_mistake = |error: &Error| {
-        let codes = [Code::Invalid, Code::NotFound, Code::Unrenderable];
-        codes.iter().any(|code| has_code(error, code.word()))
-    };
-    match client.json(call.dry_run()).await {
-        Err(error) if is_mistake(&error) => Err(site::told(error)),
-        _ => Ok(()),
+    match send(order).await {
+        Err(error) if has_code(&error, Code::Exists.word()) => Ok(None),
+        // A node of 0.5.0 would hand out the claim that the holder has.
+        Err(error) if lacks_field(&error, "creation") => {
+            let page = client.json(claims_of(&order.holder)).await?;
+            let mut known = page["items"].as_array().into_iter().flatten();
+            if known.any(|claim| claim["pool"] == order.pool) {
+                return Ok(None);
+            }
+            let plain = NewClaim {
+                creation: None,
+                ..order.clone()
+            };
+            send(&plain).await.map(Some)
+        }
+        result => result.map(Some),
     }
 }
 
-/// The instance as it is now. Null if its holder no longer has the machine.
-pub async fn read(client: &Client, instance: &Value) -> Result<Kept, String> {
-    let page = site::read(client, &claims_of(text(instance, "holder"))).await?;
-    let machine = held(page, text(instance, "uuid"))?;
-    let state = machine.map_or(Value::Null, |it| plan::with_machine(instance, &it));
-    Ok(Kept::of(state))
+fn taken(holder: &str) -> String {
+    format!(
+        "holder `{holder}` already has a claim, which another state or a person may use. Give this instance another holder, \
+         also with `create_before_destroy`, in a test and in each workspace. To manage that claim here, run \
+         `tofu import ADDRESS {holder}`"
+    )
 }
 
-/// The instance of a holder.
-pub async fn import(client: &Client, holder: &str) -> Result<Kept, String> {
-    let claims: Vec<Claim> = items(site::read(client, &claims_of(holder)).await?)?;
-    let [claim] = claims.as_slice() else {
-        return Err(format!(
-            "holder `{holder}` has {} claims, and an instance is one; `muster machines claims` shows the holders",
-            claims.len()
-        ));
-    };
-    Ok(Kept::of(plan::imported(claim, only_machine(claim)?)))
-}
-
-fn only_machine(claim: &Claim) -> Result<&ClaimedMachine, String> {
-    match claim.machines.as_slice() {
-        [machine] => Ok(machine),
-        all => Err(format!(
-            "holder `{}` has {} machines, and an instance is one; give it a holder of its own",
-            claim.holder,
-            all.len()
-        )),
-    }
-}
-
-fn query(holder: &str) -> ClaimsQuery {
-    ClaimsQuery {
-        holder: Some(holder.to_owned()),
-        pool: None,
-    }
-}
-
-fn claims_of(holder: &str) -> Call {
-    Call::to(&LIST_CLAIMS, &[])
-        .newer()
-        .with(&query(holder))
-        .cast()
-}
-
-/// This machine, if one of the claims on the page has it.
-fn held(page: Option<Json>, uuid: &str) -> Result<Option<ClaimedMachine>, String> {
-    let claims: Vec<Claim> = items(page)?;
-    let mut machines = claims.into_iter().flat_map(|claim| claim.machines);
-    Ok(machines.find(|it| it.uuid == uuid))
-}
-
-/// The items of a list. A list that is missing is not empty.
-fn items<T: DeserializeOwned>(page: Option<Json>) -> Result<Vec<T>, String> {
-    let page =
-        page.ok_or("this cluster has no claims; upgrade it, and run `muster cluster finalize`")?;
-    serde_json::from_value(page["items"].clone())
-        .map_err(|error| Error::Unreadable(error).to_string())
+fn lost(machine: &ClaimedMachine) -> String {
+    format!(
+        "somebody has released `{}`, or another apply has taken its claim over",
+        machine.name
+    )
 }
 
 /// A wait outlasts the death of a node, and an election.
@@ -358,10 +352,13 @@ mod tests {
         let instances = Instances::new(CancellationToken::new());
         let config = Value::config(&attributes(), &json!({"pool": "lab", "holder": "web"}));
         let mut prior = Kept::of(Value::Null);
-        assert!(instances.plan(&prior, &config).is_ok());
-        let refusal = instances.plan(&prior, &config).err().unwrap();
+        assert!(instances.check_holder_is_unique(&prior, &config).is_ok());
+        let refusal = instances
+            .check_holder_is_unique(&prior, &config)
+            .err()
+            .unwrap();
         assert!(refusal.contains("web-${count.index}"), "{refusal}");
         prior.private = PLANNED.to_vec();
-        assert!(instances.plan(&prior, &config).is_ok());
+        assert!(instances.check_holder_is_unique(&prior, &config).is_ok());
     }
 }

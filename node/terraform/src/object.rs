@@ -2,18 +2,23 @@
 
 mod plan;
 
+use std::collections::BTreeSet;
+
 use muster_client::{Call, Client};
+use muster_model::ObjectKind;
+use muster_types::fields::BOOTENV_BY_JOB;
 use muster_types::headers::JSON_PATCH;
 use muster_types::objects::{
-    CREATE_OBJECT, DELETE_OBJECT, GET_OBJECT, Item, ObjectBody, PATCH_OBJECT, PatchBody,
+    CREATE_OBJECT, DELETE_OBJECT, GET_OBJECT, Item, ObjectBody, PATCH_OBJECT, PatchBody, SEARCH,
 };
+use muster_types::selector::quoted;
 use serde_json::{Map, Value as Json, json};
 
 use crate::change::{Applied, Change, Kept, Plan};
 use crate::site::{self, has_code, told};
 use crate::value::Value;
-use plan::ID;
 pub use plan::Objects;
+use plan::{ID, PARAMS, own_params};
 
 fn key_of(state: &Value) -> &str {
     state.get(ID).text().unwrap_or_default()
@@ -28,7 +33,13 @@ impl Objects {
     /// The object as it is now.
     pub async fn read(&self, client: &Client, kept: &Kept) -> Result<Kept, String> {
         Ok(match self.get(client, key_of(&kept.state)).await? {
-            Some(answer) => self.refreshed(kept, answer),
+            Some(mut answer) => {
+                let is_other = kept.state.get("bootenv").json() != answer["bootenv"];
+                if self.kind == ObjectKind::Machine && is_other {
+                    add_origin_of_bootenv(client, &mut answer).await?;
+                }
+                self.refreshed(kept, answer)
+            }
             None => Kept::of(Value::Null),
         })
     }
@@ -63,7 +74,7 @@ impl Objects {
             let fields = Map::from_iter([(name.clone(), config.get(&name).json())]);
             if let Some(client) = client
                 && !same.contains(&name)
-                && self.has_already(client, key_of(&prior.state), fields).await
+                && self.has_already(client, prior, fields).await
             {
                 same.insert(name);
             }
@@ -72,17 +83,24 @@ impl Objects {
     }
 
     /// Whether a dry run says that writing these fields would change nothing.
-    async fn has_already(&self, client: &Client, key: &str, fields: Map<String, Json>) -> bool {
-        let tried = client.ask(self.patch(key, fields).rehearsed()).await;
+    async fn has_already(&self, client: &Client, prior: &Kept, fields: Map<String, Json>) -> bool {
+        let tried = client.ask(self.patch(prior, fields).rehearsed()).await;
         tried.is_ok_and(|report| report.items.is_empty())
     }
 
-    /// Replaces whole fields, and leaves the others as they are.
-    fn patch(&self, key: &str, fields: Map<String, Json>) -> Call<Item, PatchBody> {
-        let operation = |(name, value): (String, Json)| json!({"op": "add", "path": format!("/{name}"), "value": value});
-        let operations = Json::Array(fields.into_iter().map(operation).collect());
-        Call::to(&PATCH_OBJECT, &[self.kind.plural(), key])
-            .body(&PatchBody(operations))
+    /// Replaces whole fields, but params one by one. It leaves the others as they are.
+    fn patch(&self, prior: &Kept, mut fields: Map<String, Json>) -> Call<Item, PatchBody> {
+        let params = fields.remove(PARAMS);
+        let mut operations = Vec::from_iter(
+            fields
+                .into_iter()
+                .map(|(name, value)| add(&format!("/{name}"), value)),
+        );
+        if let Some(params) = params {
+            operations.extend(param_operations(&params, own_params(prior)));
+        }
+        Call::to(&PATCH_OBJECT, &[self.kind.plural(), key_of(&prior.state)])
+            .body(&PatchBody(operations.into()))
             .header("content-type", JSON_PATCH)
     }
 
@@ -93,18 +111,13 @@ impl Objects {
             planned,
             config,
         } = change;
-        let key = key_of(&prior.state);
         if planned.is_null() {
-            let call = Call::to(&DELETE_OBJECT, &[self.kind.plural(), key]);
-            return match client.json(call).await {
-                Err(error) if !has_code(&error, "not_found") => Err(told(error)),
-                _ => Ok(Applied::to(Kept::of(Value::Null))),
-            };
+            return self.delete(client, key_of(&prior.state)).await;
         }
         let fields = self.changed(&prior.state, planned);
         let answer = match prior.state.is_null() {
             true => self.create(client, fields).await?,
-            false => client.json(self.patch(key, fields)).await.map_err(told)?,
+            false => client.json(self.patch(prior, fields)).await.map_err(told)?,
         };
         let warnings = answer["warnings"].as_array().into_iter().flatten();
         let warnings: Vec<String> = warnings
@@ -116,6 +129,19 @@ impl Objects {
             warnings,
             error: None,
         })
+    }
+
+    /// The answer to a deletion is empty, so a dry run says whom it hurts.
+    async fn delete(&self, client: &Client, key: &str) -> Result<Applied, String> {
+        let call = Call::to(&DELETE_OBJECT, &[self.kind.plural(), key]);
+        let tried = client.ask(call.clone().rehearsed()).await;
+        match client.json(call).await {
+            Err(error) if !has_code(&error, "not_found") => Err(told(error)),
+            _ => Ok(Applied {
+                warnings: tried.map(|report| report.hurts).unwrap_or_default(),
+                ..Applied::to(Kept::of(Value::Null))
+            }),
+        }
     }
 
     /// An object that exists is not taken over, because a destroy would then delete what others have made.
@@ -131,4 +157,47 @@ impl Objects {
             result => result.map_err(told),
         }
     }
+}
+
+fn add(path: &str, value: Json) -> Json {
+    json!({"op": "add", "path": path, "value": value})
+}
+
+/// Sets these params, and removes those of `own` that are not among them.
+fn param_operations(params: &Json, mut own: BTreeSet<String>) -> Vec<Json> {
+    let path = |name: &str| format!("/{PARAMS}/{}", name.replace('~', "~0").replace('/', "~1"));
+    let mut operations = Vec::new();
+    for (name, value) in params.as_object().into_iter().flatten() {
+        own.remove(name);
+        operations.push(add(&path(name), value.clone()));
+    }
+    for name in own {
+        // `remove` alone fails if somebody else has removed it.
+        operations.push(add(&path(&name), Json::Null));
+        operations.push(json!({"op": "remove", "path": path(&name)}));
+    }
+    operations
+}
+
+/// Adds to a machine whether a job has set its bootenv. Both are read anew, so that they fit together.
+async fn add_origin_of_bootenv(client: &Client, machine: &mut Json) -> Result<(), String> {
+    let condition = format!(
+        "name={}",
+        quoted(machine["name"].as_str().unwrap_or_default())
+    );
+    let search = Call::to(&SEARCH, &["machines"])
+        .newer()
+        .query("where", condition);
+    let search = search.query("fields", format!("bootenv,{BOOTENV_BY_JOB}"));
+    let page = match client.json(search).await {
+        // Nodes up to 0.5.0 do not know the field.
+        Err(muster_client::Error::Problem {
+            status: 400 | 422, ..
+        }) => return Ok(()),
+        page => page.map_err(told)?,
+    };
+    if let (Json::Object(fields), Json::Object(found)) = (machine, &page["items"][0]) {
+        fields.extend(found.clone());
+    }
+    Ok(())
 }

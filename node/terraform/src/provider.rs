@@ -218,23 +218,16 @@ impl Provider {
             return Ok(Plan::new(&prior.state, Value::Null, &[]));
         }
         match request.type_name.as_str() {
-            INSTANCE => self.planned_instance(&prior, &config).await,
+            INSTANCE => {
+                self.instances
+                    .plan(self.client.get(), &prior, &config)
+                    .await
+            }
             name => Ok(self
                 .objects(name)?
                 .plan(self.client.get(), &prior, &config)
                 .await),
         }
-    }
-
-    async fn planned_instance(&self, prior: &Kept, config: &Value) -> Result<Plan, String> {
-        let plan = self.instances.plan(prior, config)?;
-        if instance::is_replacement(prior)
-            && config.is_known()
-            && let Some(client) = self.client.get()
-        {
-            instance::try_out(client, &plan.state).await?;
-        }
-        Ok(plan)
     }
 
     /// `ApplyResourceChange`.

@@ -106,6 +106,11 @@ pub fn has_code(error: &Error, wanted: &str) -> bool {
     matches!(error, Error::Problem { code, .. } if code == wanted)
 }
 
+/// Whether a node of an older version has refused a request because it does not know this field.
+pub fn lacks_field(error: &Error, field: &str) -> bool {
+    matches!(error, Error::Problem { status: 422, body, .. } if body["field"] == field)
+}
+
 /// Reads something that may not exist. Only an answer that a quorum has confirmed counts, because a plan would create
 /// again what an old answer lacks.
 pub async fn read(client: &Client, call: &Call) -> Result<Option<Json>, Failure> {

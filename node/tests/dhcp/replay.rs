@@ -221,6 +221,7 @@ fn swallow(world: &World, bytes: &[u8], boot_server: bool) {
                     actor: muster_storage::Actor("test".to_owned()),
                     origin: None,
                     if_match: None,
+                    overridden: Vec::new(),
                     remember: None,
                     command,
                 };

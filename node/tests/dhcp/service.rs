@@ -50,6 +50,7 @@ async fn propose(cluster: &Cluster, command: Command) {
             actor: Actor("test".to_owned()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         })

@@ -26,6 +26,7 @@ mod hostile;
 mod import;
 mod import_cobbler;
 mod import_provisioners;
+mod in_use;
 mod lease_files;
 mod login;
 mod media;

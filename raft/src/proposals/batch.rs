@@ -92,6 +92,7 @@ mod tests {
             actor: Actor("test".into()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         };

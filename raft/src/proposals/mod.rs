@@ -71,6 +71,7 @@ impl Proposals {
             // Nodes of older schemas cannot read an origin.
             origin: origin.filter(|_| self.node.memory.read(State::has_roles)),
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         })

@@ -149,6 +149,7 @@ mod tests {
             actor: Actor("x".repeat(PROPOSAL_BYTES_MAX)),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command: Command::RemoveMember { node: NodeId(7) },
         };

@@ -126,6 +126,7 @@ pub fn encode(at: Timestamp, tickets: &mut [Ticket]) -> Result<Bytes, schema::Co
             actor: ticket.proposal.actor.clone(),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command: Command::Expire,
         };
@@ -157,6 +158,7 @@ mod tests {
             actor: Actor("test".into()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command: Command::RevokeJoinTokens,
         };

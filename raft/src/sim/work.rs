@@ -66,6 +66,7 @@ fn proposal(client: usize, if_match: Option<Revision>, command: Command) -> Prop
         actor: Actor(format!("client-{client}")),
         origin: None,
         if_match,
+        overridden: Vec::new(),
         remember: None,
         command,
     }
@@ -492,6 +493,7 @@ pub fn keep_house(world: &Arc<World>, node: u64, cluster: &Cluster, dead: &Cance
                     actor: Actor(format!("node:{node}")),
                     origin: None,
                     if_match: None,
+                    overridden: Vec::new(),
                     remember: None,
                     command,
                 };

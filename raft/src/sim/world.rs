@@ -278,6 +278,7 @@ impl World {
             actor: Actor("world".into()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         };

@@ -43,6 +43,7 @@ pub fn proposal(command: Command) -> Proposal {
         actor: Actor("test".into()),
         origin: None,
         if_match: None,
+        overridden: Vec::new(),
         remember: None,
         command,
     }

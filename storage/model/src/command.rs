@@ -51,6 +51,9 @@ pub struct Proposal {
     /// If set, a second copy of this proposal gets the outcome of the first one and changes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remember: Option<Remember>,
+    /// The machines for which the request overrides the setting `protect_in_use`. Since schema 7.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overridden: Vec<Uuid>,
     /// What to write.
     pub command: Command,
 }

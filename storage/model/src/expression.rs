@@ -3,11 +3,13 @@
 
 mod placeholders;
 mod selector;
+mod value_pattern;
 mod when;
 mod words;
 
 pub use placeholders::{check_placeholders, fill_in};
-pub use selector::Selector;
+pub use selector::{LabelTest, LabelValue, Selector, SelectorSyntax, Term};
+pub use value_pattern::ValuePattern;
 pub use when::{When, outputs_in};
 
 use std::fmt;

@@ -42,7 +42,7 @@ pub use expected::Expected;
 pub use help_group::HelpGroup;
 pub use machine::Machine;
 pub use medium::{BootFiles, Medium};
-pub use param::Param;
+pub use param::{Param, Purpose};
 pub use pool::MachinePool;
 pub use profile::Profile;
 pub use provider::Provider;

@@ -22,12 +22,15 @@ pub use command::{
 };
 pub use cost::cost;
 pub use event::Change;
-pub use expression::{Selector, outputs_in};
+pub use expression::{
+    LabelTest, LabelValue, Selector, SelectorSyntax, Term, ValuePattern, check_placeholders,
+    outputs_in,
+};
 pub use kinds::{
     Artifact, ArtifactSettings, AtOnce, BootFiles, Bootenv, Certificate, ConflictDetection,
     Content, DelegateTo, DiscoveryRule, Environment, Expected, HIDDEN, HardwareMatch, HelpGroup,
     Identity, JournalSettings, Kind, LOCAL, Listed, Machine, MachinePool, Match, Medium, Object,
-    ObjectKind, On, Param, Params, ParamsMut, Profile, Provider, RecordType, RecordValue,
+    ObjectKind, On, Param, Params, ParamsMut, Profile, Provider, Purpose, RecordType, RecordValue,
     Reference, RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp, Subnet,
     SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook, WebhookFormat, Workflow,
     WorkflowStep, Zone, ZoneRecord, schema_of,
@@ -35,15 +38,15 @@ pub use kinds::{
 pub use records::{
     AgentHost, AgentProcess, Agents, Alert, Applied, AppliedBootenv, AppliedField, AppliedFields,
     Attempt, Batch, Block, BmcCause, BmcIdentity, BmcProblem, BootReport, BootStep, Choice,
-    ClientKey, Credential, Delegation, Discovered, Disk, DiskChoice, Ended, FACTS_MAX, Fact,
-    Failure, FormerMark, Hardware, HardwareChange, INSTALL_DISK, Identifier, Install, InstallPhase,
-    Inventory, Job, JobPhase, JobStatus, JobStep, JoinToken, Lease, LeaseRule, LeaseState, Lock,
-    Log, MachineClaim, Mark, Member, MemoryModule, NetworkCard, Output, OutputValue, Part,
-    PoolPhase, Pooled, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep,
-    ProviderKeys, Reading, Record, ReturnedFile, Run, RunChange, RunPhase, Sealed, SealedKey, Seen,
-    Sequel, Served, Session, SetName, Sighting, Start, Status, Step, StepOutcome, StepResult,
-    Tally, Timeline, Token, Trouble, Turn, UnderWay, Verdict, Work, printable, real_serial,
-    real_uuid,
+    ClaimCreation, ClientKey, Credential, Delegation, Discovered, Disk, DiskChoice, Ended,
+    FACTS_MAX, Fact, Failure, FormerMark, Hardware, HardwareChange, INSTALL_DISK, Identifier,
+    Install, InstallPhase, Inventory, Job, JobPhase, JobStatus, JobStep, JoinToken, Lease,
+    LeaseRule, LeaseState, Lock, Log, MachineClaim, Mark, Member, MemoryModule, NetworkCard,
+    Output, OutputValue, Part, PoolPhase, Pooled, Power, PowerAction, PowerOrder, PowerPhase,
+    PowerState, PowerStep, ProviderKeys, Reading, Record, ReturnedFile, Run, RunChange, RunPhase,
+    Sealed, SealedKey, Seen, Sequel, Served, Session, SetName, Sighting, Start, Status, Step,
+    StepOutcome, StepResult, Tally, Timeline, Token, Trouble, Turn, UnderWay, UnerasedMachine,
+    Verdict, Work, printable, real_serial, real_uuid,
 };
 pub use rules::is_host_name;
 pub use state::State;

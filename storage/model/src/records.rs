@@ -29,7 +29,7 @@ mod token;
 pub use agent::{AgentHost, AgentProcess, Agents, Credential};
 pub use alert::{Alert, Trouble};
 pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
-pub use claim::{MachineClaim, PoolPhase, Pooled};
+pub use claim::{ClaimCreation, MachineClaim, PoolPhase, Pooled, UnerasedMachine};
 pub use discovery::{Discovered, FormerMark, HardwareChange, Inventory, Sighting, Tally};
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,

@@ -17,7 +17,7 @@
 //! 6. Pools and claims. Conditions, delegates, clean-up and files in jobs, and corrected rules for their groups. What a
 //!    right has started ends with it. Agents are bound to their hosts. Budgets of memory, the journal's stream of
 //!    machines, PTR records, and further MACs, groups and classes of reservations.
-//! 7. The schema of the next release. Changed rules and new names begin with it.
+//! 7. Purposes and the protection of machines in use, claims with an identity, and ranges in the selectors of workflows.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -36,6 +36,7 @@ impl Log {
             actor: Actor("tester".into()),
             origin: None,
             if_match,
+            overridden: Vec::new(),
             remember: None,
             command,
         });

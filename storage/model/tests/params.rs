@@ -30,6 +30,7 @@ impl Log {
                 actor: Actor("tester".into()),
                 origin: None,
                 if_match: None,
+                overridden: Vec::new(),
                 remember: None,
                 command,
             }],

@@ -57,6 +57,7 @@ fn put(number: u128, remember: Option<Remember>, contents: &str) -> Proposal {
         actor: Actor("tester".into()),
         origin: None,
         if_match: None,
+        overridden: Vec::new(),
         remember,
         command: Command::Put {
             object: Object::Template(Template {

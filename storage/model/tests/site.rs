@@ -59,6 +59,7 @@ pub fn entry(at: Timestamp, command: Command) -> Entry {
             actor: Actor("test".into()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         }],

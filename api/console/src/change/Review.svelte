@@ -17,13 +17,19 @@
 
   const { plan }: { plan: Plan } = $props();
   let force = $state(false);
+  let overridden = $state.raw<string[]>([]);
   let outcome = $state.raw<Outcome>();
   let problem = $state.raw<Refusal['problem']>();
   let phase = $state<'trying' | 'shown' | 'writing' | 'ended'>('trying');
   const isUnrenderable = $derived([problem, ...(outcome?.refused ?? [])].some((it) => it?.code === 'unrenderable'));
+  const protectedNames = $derived([
+    ...(problem?.code === 'protected' ? (problem.machines ?? []) : []),
+    ...(outcome?.refused ?? []).filter((it) => it.code === 'protected').map((it) => it.key),
+  ]);
+  const flags = $derived((force ? ' --force' : '') + (overridden.length ? ` --override-in-use ${overridden.join()}` : ''));
   const many = $derived(outcome?.done.length ?? 0);
   const danger = $derived(outcome?.danger ?? plan.danger);
-  const isDangerous = $derived(Boolean(danger || outcome?.hurts?.length));
+  const isDangerous = $derived(Boolean(danger || outcome?.hurts?.length || overridden.length));
   const canWrite = $derived(phase === 'shown' && many > 0 && link.health === 'ready');
   const outside = $derived.by(() => {
     const changed = new Set(outcome?.done);
@@ -40,7 +46,7 @@
   $effect(() => {
     let isOver = false;
     [phase, outcome, problem] = ['trying', undefined, undefined];
-    const how = { isDry: true, force };
+    const how = { isDry: true, force, overridden };
     // A request reads which node the page uses. Another node is no reason to begin again.
     untrack(() => plan.run(how)).then(
       (tried) => isOver || ([phase, outcome] = ['shown', tried]),
@@ -54,7 +60,7 @@
     const { run, after, title, isOrder, choice } = plan;
     [phase, problem] = ['writing', undefined];
     try {
-      const written = await run({ isDry: false, force, only: new Set(outcome?.done) });
+      const written = await run({ isDry: false, force, overridden, only: new Set(outcome?.done) });
       if (written.refused.length) [phase, outcome] = ['ended', written];
       else {
         void close();
@@ -88,11 +94,21 @@
       ><input type="checkbox" bind:checked={force} disabled={phase === 'writing'} /> Do it although machines could not boot</label
     >
   {/if}
+  {#if (protectedNames.length || overridden.length) && phase !== 'ended'}
+    <label class="choice"
+      ><input
+        type="checkbox"
+        checked={overridden.length > 0}
+        onchange={(event) => (overridden = event.currentTarget.checked ? protectedNames : [])}
+        disabled={phase === 'writing'}
+      /> Override the protection of machines in use</label
+    >
+  {/if}
   <h3>The same on the command line</h3>
   {#if plan.command.includes('PRIVATE KEY')}
     <p class="muted">The command is not shown, because it has a private key.</p>
   {:else}
-    <Command text={force ? plan.command.replace(/( <<'END_*')?$/m, ' --force$1') : plan.command} />
+    <Command text={plan.command.replace(/( <<'END_*')?$/m, (end) => flags + end)} />
   {/if}
   {#if plan.command.includes(SECRET)}<p class="muted">Put the secret in place of <code>{SECRET}</code>.</p>{/if}
   {#snippet buttons()}

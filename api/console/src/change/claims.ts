@@ -7,14 +7,16 @@ import { command, count, groupBy, some } from '../site/words';
 import { whom } from './machines';
 import { as, nothing, type Plan, type Run } from './plan.svelte';
 
+type Changed = { items: Pooled[]; warnings?: string[] };
+
 const post = <T>(path: string, body: object, how: Run) => call<T>(as({ method: 'POST', path, body }, how));
 const namesOf = (items: Pooled[]) => items.map((it) => it.machine);
 
 /** One write for all machines or none. */
 async function changePool(path: string, body: Schema['Offer'] | Schema['Withdrawal'], how: Run) {
-  const { items } = await post<{ items: Pooled[] }>(path, body, how);
+  const { items, warnings = [] } = await post<Changed>(path, body, how);
   const done = new Set(namesOf(items));
-  return { ...nothing(), done: [...done], unchanged: body.machines.filter((it) => !done.has(it)) };
+  return { ...nothing(), warnings, done: [...done], unchanged: body.machines.filter((it) => !done.has(it)) };
 }
 
 export const offer = (machines: string[], pool: string): Plan => ({
@@ -66,18 +68,17 @@ export const claim = (body: Schema['NewClaim']): Plan => ({
   danger: body.bootenv ? `The install of ${body.bootenv} erases a disk of each new machine.` : undefined,
 });
 
-const releaseFor = async (body: Schema['Release'], how: Run) =>
-  (await post<{ items: Pooled[] }>('/claims/release', body, how)).items;
+const releaseFor = (body: Schema['Release'], how: Run) => post<Changed>('/claims/release', body, how);
 
 export function release(machines: string[]): Plan {
   let reviewed: [holder: string, items: Pooled[]][] = [];
 
   async function review(how: Run) {
-    const items = await releaseFor({ machines }, how);
+    const { items, warnings = [] } = await releaseFor({ machines }, how);
     reviewed = groupBy(items, (it) => it.holder ?? '');
     const notes = reviewed.map(([holder, own]) => `\`${holder}\` gives back ${some(namesOf(own))}.`);
     const done = new Set(namesOf(items));
-    return { ...nothing(), done: [...done], notes, unchanged: machines.filter((it) => !done.has(it)) };
+    return { ...nothing(), done: [...done], notes, warnings, unchanged: machines.filter((it) => !done.has(it)) };
   }
 
   /** Each write names the holder of the review, so a machine that another one has got since is not erased. */
@@ -85,7 +86,7 @@ export function release(machines: string[]): Plan {
     const outcome = nothing();
     for (const [holder, own] of reviewed) {
       try {
-        const items = await releaseFor({ machines: namesOf(own), holder: holder || undefined }, how);
+        const { items } = await releaseFor({ machines: namesOf(own), holder: holder || undefined }, how);
         const done = new Set(namesOf(items));
         const others = namesOf(own).filter((it) => !done.has(it));
         outcome.done.push(...done);

@@ -90,16 +90,18 @@ export function steer(job: Job, action: Steering, machine?: string): Plan {
       const machines = machine ? [machine] : meant.map((it) => it.machine);
       const isMoot = phases && !meant.length;
       if (isMoot) return { ...nothing(), unchanged: [machine ?? `job ${job.id}`] };
-      await call(as({ method: 'POST', path: `${start}/steer`, body: { action, machines } }, how));
+      const steered = await call<Job>(as({ method: 'POST', path: `${start}/steer`, body: { action, machines } }, how));
       const steps = groupBy(meant, (it) => job.steps[it.step]?.name ?? '');
       const again = action === 'retry' ? meant : [];
+      const wasInterrupted = again.some((run) => run.phase === 'interrupted');
       return {
         ...nothing(),
         done: [String(job.id)],
         notes: [...steps.map(([step, runs]) => `\`${step}\` on ${some(runs.map((it) => it.machine))}`), about],
-        warnings: again.some((it) => it.phase === 'interrupted')
-          ? ['A step that was interrupted may have run, wholly or in part.']
-          : [],
+        warnings: [
+          ...(steered.warnings ?? []),
+          ...(wasInterrupted ? ['A step that was interrupted may have run, wholly or in part.'] : []),
+        ],
         danger: again.some((it) => job.steps[it.step]?.destroys) ? 'The step destroys data.' : undefined,
       };
     },

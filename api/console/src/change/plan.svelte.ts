@@ -32,6 +32,8 @@ export interface Run {
   isDry: boolean;
   /** Also if templates no longer render. */
   force: boolean;
+  /** The machines that may be harmed although they are in use and protected. */
+  overridden?: string[];
   /** The keys that the review has shown as changed. No other one is written, whatever has happened since. */
   only?: Set<string>;
 }
@@ -82,10 +84,10 @@ export const propose = (plan: Plan) => void (review.plan = { choice: review.choi
 export const nothing = (): Outcome => ({ changes: [], warnings: [], done: [], unchanged: [], refused: [] });
 
 /** A request as a dry run or a real one, forced or not. */
-export const as = (request: Request, { isDry, force }: Run): Request => ({
+export const as = (request: Request, { isDry, force, overridden }: Run): Request => ({
   ...request,
   path: (isDry ? '/dry-run' : '') + request.path,
-  query: { ...request.query, force: force || undefined },
+  query: { ...request.query, force: force || undefined, override_in_use: overridden?.join() || undefined },
 });
 
 interface Told {

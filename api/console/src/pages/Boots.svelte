@@ -118,7 +118,7 @@
                 {#if phase === 'silence'}No sign for {duration(end - from)}{/if}
               </i>
             {/each}
-            {#if state === 'failed' || state === 'installed'}<i class="end"></i>{/if}
+            {#if state === 'failed' || machine.install?.phase === 'installed'}<i class="end"></i>{/if}
             <span class="unseen">{lane.map((it) => STEP_WORDS[it.step.fact]).join(', ') || 'No step yet'}</span>
           </span>
         {/if}

@@ -96,7 +96,9 @@ class Live {
   #takeRun(uuid: string) {
     const known = this.#all.get(uuid);
     if (!known) return;
-    this.#all.set(uuid, { ...known, run: this.#runs?.of(uuid) });
+    const run = this.#runs?.of(uuid);
+    this.#all.set(uuid, { ...known, run });
+    if (run?.job !== known.run?.job) this.#doubtful.add(known.name);
     this.#note('frame');
   }
 
@@ -130,6 +132,7 @@ class Live {
     }
     if (kind === 'job' || kind === 'run') this.#changed.add(`job ${String(object.job ?? object.id)}`);
     if (known) this.#changed.add(uuid);
+    if (known && kind === 'claim') this.#doubtful.add(known.name);
     this.#note(kind);
   }
 
@@ -160,20 +163,20 @@ class Live {
     void this.#readDoubtful();
   }
 
-  /** Reads only what no event has: whether a machine can boot, and the address that it has without a lease. */
+  /** Reads only what no event has: whether a machine can boot, who uses it, and the address that it has without a lease. */
   async #readDoubtful() {
     const names = [...this.#doubtful];
     const readsAll = this.#areAllDoubtful || names.length > NAMED_MAX;
     if (this.#isReading || !(readsAll || names.length) || !session.may('read', 'machines')) return;
     [this.#isReading, this.#areAllDoubtful, this.#doubtful] = [true, false, new Set()];
     const where = readsAll ? undefined : named(names);
-    const { items } = await search(where, ['uuid', 'available']).catch(() => {
+    const { items } = await search(where, ['uuid', 'available', 'in_use']).catch(() => {
       this.#areAllDoubtful = true;
       return { items: [] };
     });
-    for (const { uuid, available, address } of items) {
+    for (const { uuid, available, address, in_use } of items) {
       const known = this.#all.get(uuid);
-      if (known) this.#all.set(uuid, { ...known, available, address });
+      if (known) this.#all.set(uuid, { ...known, available, address, in_use });
     }
     // The pause keeps many consoles from searching all the time while a rack is installed.
     this.#note('frame');
@@ -182,7 +185,7 @@ class Live {
 }
 
 /** An older node, or a role that may read only some fields, refuses the others. It gives whole machines without them. */
-async function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim']) {
+async function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim', 'in_use']) {
   const chosen = [...fields, ...(session.may('read', 'leases') ? ['address'] : [])].join(',');
   return readAll<Machine>('/search/machines', { where, fields: chosen }).catch((error: unknown) => {
     if (![400, 403].includes(problemOf(error).status ?? 0)) throw error;

@@ -20,6 +20,8 @@ export type Machine = Pick<Schema['Machine'], (typeof FIELDS)[number]> & {
   address?: string | null;
   power?: Schema['Power'] | null;
   claim?: Schema['PooledMachine'] | null;
+  /** Who uses it, in words. */
+  in_use?: string[] | null;
   steps?: Step[];
   run?: Run;
 };
@@ -33,12 +35,14 @@ export const STATES = {
   stuck: { tone: 'failed', word: 'Stuck' },
   late: { tone: 'late', word: 'Late' },
   held: { tone: 'late', word: 'Held' },
+  suspended: { tone: 'late', word: 'Suspended' },
   asking: { tone: 'late', word: 'Asking' },
   installing: { tone: 'busy', word: 'Installing' },
   ordered: { tone: 'unknown', word: 'Ordered' },
   working: { tone: 'busy', word: 'Working' },
   queued: { tone: 'unknown', word: 'Queued' },
   broken: { tone: 'late', word: 'Broken' },
+  used: { tone: 'good', word: 'In use' },
   installed: { tone: 'good', word: 'Installed' },
   idle: { tone: 'off', word: 'Idle' },
 } as const satisfies Record<string, { tone: Tone; word: string }>;
@@ -90,17 +94,26 @@ export function isHeld(machine: Machine): boolean {
   return stepsOf(machine).findLast((it) => it.fact !== 'stalled')?.boots === 'hold';
 }
 
+/** Who uses a machine. The state names a job by itself, and a free machine of a pool is idle. */
+export function usesOf({ in_use, claim, run }: Machine): string[] {
+  const uses = in_use ?? [];
+  // The pool comes first, and the job last.
+  return uses.slice(claim?.phase === 'free' ? 1 : 0, run && OF_RUNS[run.phase] ? -1 : undefined);
+}
+
 export function stateOf(machine: Machine): State {
   const { install, available, run } = machine;
   const last = machine.steps && stepsOf(machine).at(-1);
   const inJob = run && OF_RUNS[run.phase];
   if (inJob === 'stuck') return install?.phase === 'failed' ? 'failed' : 'stuck';
+  if (install?.suspended) return 'suspended';
   if (last?.fact === 'stalled' && isAwaited(machine)) return 'late';
   if (install?.phase === 'failed' && !inJob) return 'failed';
   if (isHeld(machine) && inJob !== 'asking') return 'held';
   if (isOpen(machine)) return install?.phase === 'open' || last ? 'installing' : 'ordered';
   if (inJob) return inJob;
   if (available === false) return 'broken';
+  if (usesOf(machine).length) return 'used';
   return install?.phase === 'installed' ? 'installed' : 'idle';
 }
 
@@ -129,6 +142,10 @@ export function detailOf(machine: Machine): { text: string; since?: string | nul
       return { text: step ? `last step: ${step}` : '', since: install?.served_at ?? install?.ordered_at };
     case 'ordered':
       return { text: 'waits for its boot', since: install?.ordered_at };
+    case 'suspended':
+      return { text: 'its install is from before a restore', since: install?.ordered_at };
+    case 'used':
+      return { text: usesOf(machine).join(', ').replaceAll('`', '') };
     case 'installed':
       return { text: install?.bootenv ?? '', since: install?.ended_at };
     case 'broken':

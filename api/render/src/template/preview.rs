@@ -131,7 +131,9 @@ impl Preview {
             return false;
         }
         let may_be_absent = OF_SOME_MACHINES.iter().any(|word| has_word(tag.text, word));
-        if self.is_conditional && may_be_absent && message.contains("defined") {
+        // The message begins with a quote of the tag, which may have `is defined` in it.
+        let complaint = message.split_once("`: ").map_or(message, |(_, rest)| rest);
+        if self.is_conditional && may_be_absent && complaint.contains("defined") {
             return true;
         }
         let unknown = self.unknown_in(all);

@@ -362,7 +362,8 @@ impl JobView<'_> {
         let mut count = 0;
         for (name, written) in &task.groups {
             let filled = self.others.state.fill_in(written, job, run.step, machine);
-            let selector = filled.and_then(|it| Selector::parse(&it));
+            let selector =
+                filled.and_then(|text| Selector::of_workflow(&text, job.selector_syntax()));
             let selector = selector.map_err(|why| format!("group `{name}`: {why}"))?;
             let selected = self.others.selected(&selector).into_iter();
             count += selected.len();

@@ -3,7 +3,7 @@
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
 use muster_storage::model::{HIDDEN, Machine, MachineClaim, Pooled};
-use muster_types::claims::{Claim, ClaimedMachine};
+use muster_types::claims::{Claim, ClaimedMachine, CreationPhase};
 use muster_types::fields::{CLAIM, INSTALL, POWER};
 use serde_json::{Map, Value};
 
@@ -53,6 +53,10 @@ pub fn claim(
         pool: claim.pool.clone(),
         user: claim.user.0.clone(),
         id: claim.id.0,
+        creation: claim.creation.map(|_| match claim.is_unfinished {
+            true => CreationPhase::Unfinished,
+            false => CreationPhase::Finished,
+        }),
         since: claim.since.into(),
         bootenv: claim.bootenv.clone(),
         ssh_keys: keys.map(texts).unwrap_or_default(),

@@ -411,7 +411,11 @@ impl Bundle<'_> {
                 prepared.told.extend(warnings);
             }
         }
-        let hurts = prepare::told_of_hurts(&prepared.hurts);
+        let hurts = [
+            self.caller.use_warnings.take(),
+            prepare::told_of_hurts(&prepared.hurts),
+        ]
+        .concat();
         let told = Told {
             warnings: Some([hurts.clone(), prepare::told(&prepared.told)].concat()),
             trial: report.as_ref().map(Report::trial),

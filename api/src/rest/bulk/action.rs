@@ -264,7 +264,8 @@ fn is_needed(order: &InstallAll, app: &App, machine: &Machine) -> bool {
             .install(machine.uuid)
             .filter(|it| it.bootenv == order.bootenv);
         last.is_none_or(|last| match last.phase {
-            InstallPhase::Armed | InstallPhase::Open => false,
+            // The old cluster may have finished a suspended one.
+            InstallPhase::Armed | InstallPhase::Open => last.is_suspended() && order.reinstall,
             InstallPhase::Installed => order.reinstall,
             InstallPhase::Failed | InstallPhase::Cancelled => true,
         })
@@ -277,7 +278,7 @@ fn awaits_netboot(batch: &Batch, app: &App, machine: &Machine) -> bool {
         let power = state.power_or_blank(machine.uuid);
         let is_armed = state
             .install(machine.uuid)
-            .is_some_and(|it| it.phase == InstallPhase::Armed);
+            .is_some_and(|it| it.phase == InstallPhase::Armed && !it.is_suspended());
         let is_under_way = power.order.as_ref().is_some_and(|it| {
             it.ended.is_none()
                 || it.phase == PowerPhase::Done

@@ -10,19 +10,20 @@ use muster_raft::Purpose;
 use muster_storage::Command;
 use muster_storage::access::{Rights, Scope};
 use muster_storage::command::{ClaimCommand, ClaimOrder};
-use muster_storage::model::{HIDDEN, MachineClaim, Object};
+use muster_storage::model::{ClaimCreation, HIDDEN, MachineClaim, Object, ObjectKind};
 use muster_types::claims::{self as api, Claim, ClaimsQuery, NewClaim};
 use muster_types::fields::HARDWARE;
 use muster_types::query::Force;
 use muster_types::resource::Resource;
 use muster_types::values::json_len;
 use muster_types::{Code, Problem};
-use serde_json::Value;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::access::visible;
 use crate::cluster_error::OrProblem as _;
 use crate::param_schemas::Declared;
+use crate::prepare::{Digests, misspelt_params};
 use crate::query::{Condition, Item, Order, Scan};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
@@ -68,17 +69,58 @@ async fn claim(
     if let Some(condition) = &new.r#where {
         order.among = Some(matching(&app, caller.rights(), &new.pool, condition).await?);
     }
-    let warnings = match caller.repeats(&app) {
-        true => Vec::new(),
-        false => try_out(&app, &caller, &order, &values, force).await?,
-    };
-    write(&app, caller.clone(), None, command(&order)).await?;
+    order.creation = new.creation.map(|id| creation(&app, id, &new, &values));
+    let mut warnings = app
+        .cluster
+        .read(|state| misspelt_params(caller.rights(), state, values.keys()));
+    if !caller.repeats(&app) {
+        warnings.extend(try_out(&app, &caller, &order, &values, force).await?);
+    }
+    let order = app.cluster.read(|state| storable(state, order));
+    let written = write(&app, caller.clone(), None, command(&order)).await;
+    written.map_err(|problem| explained(&order, problem))?;
     let shown = held(&app, &caller, &order)?;
     Ok(Json(Claim { warnings, ..shown }))
 }
 
 fn command(order: &ClaimOrder) -> Command {
     ClaimCommand::Claim(order.clone()).into()
+}
+
+/// The digest is keyed, because the values may be secrets.
+fn creation(app: &App, id: Uuid, new: &NewClaim, values: &Values) -> ClaimCreation {
+    let digests = Digests::new(app);
+    let asked = json!([
+        new.count.unwrap_or(1),
+        new.r#where,
+        new.spread,
+        new.bootenv,
+        values
+    ]);
+    let digest = digests.of(ObjectKind::MachinePool, &new.pool, digests.newest());
+    ClaimCreation {
+        id,
+        inputs: digest.map_or(0, |digest| digest(&new.holder, &asked)),
+    }
+}
+
+/// Older schemas have no room for a creation. It is checked before the write, and its claim counts as finished.
+fn storable(state: &muster_storage::State, order: ClaimOrder) -> ClaimOrder {
+    ClaimOrder {
+        creation: order.creation.filter(|_| state.knows_uses()),
+        ..order
+    }
+}
+
+/// The usual advice for something that exists is about objects.
+fn explained(order: &ClaimOrder, mut problem: Problem) -> Problem {
+    if problem.code == Code::Exists {
+        problem.detail = format!(
+            "holder `{}` already has a claim on pool `{}`, which another program or person may use; choose another holder",
+            order.holder, order.pool
+        );
+    }
+    problem
 }
 
 /// The params, the keys and the user data as params that fit their schemas.
@@ -219,10 +261,17 @@ async fn try_out(
 ) -> Result<Vec<String>, Problem> {
     let rights = caller.rights();
     let chosen = app.cluster.read(|state| {
-        let needs = state.check_needs(&command(order));
+        let needs = state.check_needs(&command(&storable(state, order.clone())));
         needs.map_err(|it| Problem::new(Code::Conflict, it.to_string()))?;
         let chosen = state.choose(order, &caller.access.actor);
-        chosen.map_err(|rejection| rejected::problem(rights, state, rejection))
+        chosen.map_err(
+            |rejection| match rejected::problem(rights, state, rejection) {
+                problem if problem.code == Code::NoMachines => {
+                    problem.with("matching", count_matching(state, order))
+                }
+                problem => explained(order, problem),
+            },
+        )
     })?;
     let mut warnings = Vec::new();
     let Some(bootenv) = &order.bootenv else {
@@ -234,6 +283,17 @@ async fn try_out(
         warnings.extend(report.iter().flat_map(trial::Report::warnings));
     }
     Ok(warnings)
+}
+
+/// How many machines of the pool meet the conditions of an order, whether they are free or not.
+fn count_matching(state: &muster_storage::State, order: &ClaimOrder) -> usize {
+    match &order.among {
+        Some(among) => among
+            .iter()
+            .filter(|uuid| state.is_offered_in(&order.pool, **uuid))
+            .count(),
+        None => state.pooled_in(&order.pool).count(),
+    }
 }
 
 /// The claim as it is after the write, which has given the caller rights on its machines.

@@ -8,11 +8,12 @@ use muster_storage::command::{ClaimCommand, PutMode};
 use muster_storage::model::{MachinePool, Object, ObjectKind};
 use muster_types::Problem;
 use muster_types::claims::{
-    self as api, ClaimsQuery, Offer, PoolState, PoolUsage, PooledMachine, Withdrawal,
+    self as api, ChangedMachines, ClaimsQuery, Offer, PoolState, PoolUsage, PooledMachine,
+    Withdrawal,
 };
 use muster_types::values::Page;
 
-use super::{is_meant, named, page};
+use super::{changed, is_meant, named, page};
 use crate::access::{Access, visible};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
@@ -31,7 +32,7 @@ async fn offer(
     State(app): State<Shared>,
     On(caller): On,
     body: Document<Offer>,
-) -> Result<Json<Page<PooledMachine>>, Problem> {
+) -> Result<Json<ChangedMachines>, Problem> {
     let Offer { pool, machines } = body.read()?;
     let machines = named(&app, caller.rights(), &machines)?;
     let mut command = Command::from(ClaimCommand::Offer {
@@ -51,12 +52,7 @@ async fn offer(
         command = Command::Many(vec![Command::Put { object, mode }, command]);
     }
     write(&app, caller.clone(), None, command).await?;
-    Ok(Json(caller.read_written(&app, |state| {
-        page(
-            state,
-            machines.iter().filter_map(|uuid| state.pooled(*uuid)),
-        )
-    })))
+    Ok(Json(changed(&app, &caller, &machines)))
 }
 
 async fn withdraw(

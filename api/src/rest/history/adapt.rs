@@ -1,4 +1,7 @@
-//! Turns an earlier version of an object into what is written now. Secrets and installs do not go back in time.
+//! Turns an earlier version of an object into what is written now. Secrets, installs, purposes and what jobs have
+//! stored do not go back in time.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::{PASSWORD_HASH, keep_nothing};
 use muster_storage::State;
@@ -20,6 +23,7 @@ pub fn adapt(
     state: &State,
     earlier: &Version,
     present: Option<&Object>,
+    stored_by_jobs: &BTreeSet<String>,
     secret: Option<&str>,
 ) -> Result<Adapted, Problem> {
     let mut object = state.version_without_secrets(earlier.object.clone(), earlier.revision);
@@ -29,6 +33,12 @@ pub fn adapt(
     settle_secret(&mut object, present, secret)?;
     let mut warnings = keep_params(&mut object, present);
     warnings.extend(lost);
+    if let (Object::Machine(machine), Some(Object::Machine(present))) = (&mut object, present) {
+        warnings.extend(keep_purposes(state, machine, present));
+    }
+    if let Some(present) = present {
+        warnings.extend(keep_stored(&mut object, present, stored_by_jobs));
+    }
     warnings.extend(match &mut object {
         Object::Machine(machine) => keep_boot(state, machine, present.and_then(Machine::of)),
         Object::Param(param) => keep_default(param, present.and_then(Param::of)),
@@ -134,6 +144,60 @@ fn keep_params(object: &mut Object, present: Option<&Object>) -> Vec<String> {
         .collect()
 }
 
+/// Keeps the present values of these params. They say what is true on machines, and may be their only copy.
+fn keep_stored(object: &mut Object, present: &Object, names: &BTreeSet<String>) -> Option<String> {
+    let (params, now) = object.params_mut().zip(present.params())?;
+    let kept = Vec::from_iter(
+        names
+            .iter()
+            .filter(|name| take_over(params.plain, now.plain, name))
+            .cloned(),
+    );
+    (!kept.is_empty()).then(|| {
+        format!(
+            "these params stay as they are, because jobs have stored them since: {}; to change one, run `muster params set` or `unset`",
+            kept.join(", ")
+        )
+    })
+}
+
+/// A purpose that has begun or ended since stays so, with its labels and params.
+fn keep_purposes(state: &State, machine: &mut Machine, present: &Machine) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (name, purpose) in state
+        .declared()
+        .filter_map(|param| Some((&param.name, param.purpose.as_ref()?)))
+    {
+        if machine.params.get(name) == present.params.get(name) {
+            continue;
+        }
+        for param in purpose.params.iter().chain([name]) {
+            take_over(&mut machine.params, &present.params, param);
+        }
+        for label in &purpose.labels {
+            take_over(&mut machine.labels, &present.labels, label);
+        }
+        warnings.push(format!(
+            "param `{name}` and its labels stay as they are, because they say whether the machine is {}",
+            purpose.text
+        ));
+    }
+    warnings
+}
+
+/// Gives an entry its present value, or removes it if it has none. Returns whether that has changed it.
+fn take_over<V: Clone + PartialEq>(
+    values: &mut BTreeMap<String, V>,
+    present: &BTreeMap<String, V>,
+    name: &str,
+) -> bool {
+    let before = match present.get(name) {
+        Some(value) => values.insert(name.to_owned(), value.clone()),
+        None => values.remove(name),
+    };
+    before.as_ref() != present.get(name)
+}
+
 fn keep_default(param: &mut Param, present: Option<&Param>) -> Option<String> {
     let is_secret = |it: &Param| it.default.as_ref().is_some_and(|value| value == HIDDEN);
     if !is_secret(param) && !present.is_some_and(is_secret) {
@@ -156,6 +220,8 @@ fn keep_boot(state: &State, machine: &mut Machine, present: Option<&Machine>) ->
         return None;
     } else if present.is_some() && state.active_install(machine.uuid).is_some() {
         "the machine is being installed"
+    } else if present.is_some_and(|present| state.has_bootenv_by_job(present)) {
+        "a job has set it"
     } else if state
         .bootenv(&machine.bootenv)
         .is_some_and(|it| it.installs)

@@ -1,8 +1,9 @@
 //! Revert and undelete. Both end in an ordinary write, with its rights, checks and dry run.
 
+use std::collections::BTreeSet;
+
 use axum::extract::State;
 use axum::response::IntoResponse as _;
-use axum::response::Response;
 use muster_raft::Kept;
 use muster_storage::Revision;
 use muster_storage::access::{Target, Verb};
@@ -11,8 +12,7 @@ use muster_storage::model::Object;
 use muster_types::audit::{Revert, Undelete};
 use muster_types::objects::Item;
 use muster_types::query::Force;
-use muster_types::{Code, Problem, fields};
-use serde_json::{Map, Value};
+use muster_types::{Code, Problem};
 
 use super::super::objects::put_document;
 use super::super::write::Caller;
@@ -25,6 +25,7 @@ use crate::rest::request::extract::Forced;
 use crate::rest::request::extract::Key;
 use crate::rest::request::extract::Kind;
 use crate::rest::write::conditions::Conditions;
+use crate::rest::write::in_use::with_warnings;
 use crate::rest::write::{ATTEMPTS, On, busy};
 use crate::{App, Shared};
 
@@ -48,9 +49,12 @@ pub async fn revert(
             .ok_or_else(|| Problem::new(Code::Conflict, why))
     };
     stored()?;
+    let mut stored_by_jobs = BTreeSet::new();
     let earlier = loop {
         match versions.next().await? {
-            Some(it) if it.revision > Revision(to) => {}
+            Some(later) if later.revision > Revision(to) => {
+                stored_by_jobs.extend(later.params_stored_by_job())
+            }
             Some(it)
                 if it.revision == Revision(to)
                     && it.action() != DELETED
@@ -70,6 +74,7 @@ pub async fn revert(
         app: &app,
         caller: &caller,
         earlier,
+        stored_by_jobs,
         secret,
         force,
     };
@@ -111,6 +116,7 @@ pub async fn undelete(
         app: &app,
         caller: &caller,
         earlier: newest,
+        stored_by_jobs: BTreeSet::new(),
         secret,
         force,
     };
@@ -122,6 +128,8 @@ struct Restore<'a> {
     app: &'a App,
     caller: &'a Caller,
     earlier: Version,
+    /// The params that jobs have written since that version.
+    stored_by_jobs: BTreeSet<String>,
     secret: Option<String>,
     force: Force,
 }
@@ -133,6 +141,7 @@ impl Restore<'_> {
             app,
             caller,
             earlier,
+            stored_by_jobs,
             secret,
             force,
         } = self;
@@ -147,7 +156,7 @@ impl Restore<'_> {
                 // Otherwise the answer would tell whether hidden fields have changed.
                 caller.access.rights.require(Verb::Read, &target)?;
             }
-            adapt(state, earlier, present, secret.as_deref())
+            adapt(state, earlier, present, stored_by_jobs, secret.as_deref())
         })?;
         let _kept = self.secure_bytes().await?;
         let mode = present.map_or(PutMode::Create, |_| PutMode::Replace);
@@ -168,7 +177,9 @@ impl Restore<'_> {
                 dry_run.warn(warnings);
                 Ok(answer)
             }
-            None => with_warnings(answer, warnings).await,
+            None => Ok(Encoded::new(
+                with_warnings(answer.into_response(), warnings).await,
+            )),
         }
     }
 
@@ -194,28 +205,4 @@ impl Restore<'_> {
         }
         Ok(Some(kept))
     }
-}
-
-/// Adds warnings to the answer of a write.
-async fn with_warnings(
-    answer: Encoded<Item>,
-    warnings: Vec<String>,
-) -> Result<Encoded<Item>, Problem> {
-    if warnings.is_empty() {
-        return Ok(answer);
-    }
-    let (parts, body) = answer.into_response().into_parts();
-    let bytes = axum::body::to_bytes(body, usize::MAX)
-        .await
-        .unwrap_or_default();
-    let mut object: Map<String, Value> = serde_json::from_slice(&bytes)
-        .map_err(|error| Problem::new(Code::Internal, error.to_string()))?;
-    if let Value::Array(known) = object
-        .entry(fields::WARNINGS)
-        .or_insert(Value::Array(Vec::new()))
-    {
-        known.extend(warnings.into_iter().map(Value::from));
-    }
-    let body = axum::body::Body::from(Value::Object(object).to_string());
-    Ok(Encoded::new(Response::from_parts(parts, body)))
 }

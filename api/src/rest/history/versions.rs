@@ -59,6 +59,22 @@ impl Version {
         })
     }
 
+    /// The params that this version has changed, if the script of a job has written it. Secrets are not compared.
+    pub fn params_stored_by_job(&self) -> Vec<String> {
+        let by_script = self
+            .act
+            .as_ref()
+            .filter(|act| act.actor.0.starts_with("machine:"));
+        let Some((act, params)) = by_script.zip(self.object.params()) else {
+            return Vec::new();
+        };
+        let before = act.before.as_deref().and_then(Object::params);
+        let is_changed = |name: &&String| {
+            before.as_ref().and_then(|old| old.plain.get(*name)) != params.plain.get(*name)
+        };
+        params.plain.keys().filter(is_changed).cloned().collect()
+    }
+
     pub fn action(&self) -> &str {
         self.act.as_ref().map_or("existed", |it| &it.action)
     }

@@ -21,6 +21,7 @@ use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
+use super::in_use::UseWarnings;
 use super::trial::Report;
 use crate::access::{Access, visible};
 use crate::prepare::{self, Digests, Warning};
@@ -59,6 +60,7 @@ pub async fn report(
 ) -> Response {
     let dry_run = DryRun::default();
     request.extensions_mut().insert(dry_run.clone());
+    let use_warnings: UseWarnings = request.extensions().get().cloned().unwrap_or_default();
     let response = next.run(request).await;
     if !response.status().is_success() {
         return response;
@@ -70,14 +72,15 @@ pub async fn report(
         prepare::warnings_for(&access.rights, copy.state(), written)
     });
     let of_objects = prepare::told(&warnings.collect::<Vec<_>>());
-    let mut warnings = progress.hurts.clone();
+    let hurts = [use_warnings.take(), progress.hurts.clone()].concat();
+    let mut warnings = hurts.clone();
     warnings.extend(of_objects);
     warnings.extend_from_slice(&progress.warnings);
     let mut items = progress.differences(&app, &access.rights, changes());
     items.extend(progress.unrecorded.clone());
     let answer = writes::DryRun {
         items,
-        hurts: progress.hurts.clone(),
+        hurts,
         revision: app.cluster.read(State::revision).0,
         told: Told {
             warnings: Some(warnings),

@@ -153,6 +153,7 @@ impl Api {
             actor: Actor("node:n1".to_owned()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         };

@@ -3,6 +3,7 @@
 mod changes;
 mod example;
 mod faults;
+mod identity;
 mod site;
 mod workstation;
 

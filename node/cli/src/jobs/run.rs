@@ -146,9 +146,7 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
 
 /// Says what may be a mistake in an order.
 pub fn warn(job: &Job) {
-    for warning in &job.warnings {
-        eprintln!("muster: warning: {warning}");
-    }
+    crate::requests::warn(&job.warnings);
 }
 
 /// Prints the answer to a dry run.

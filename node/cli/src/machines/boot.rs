@@ -104,6 +104,7 @@ pub async fn boot(
     machine: &str,
     bootenv: &str,
     force: bool,
+    yes: bool,
     mode: Mode,
 ) -> Result<(), Error> {
     let get = |resource, key| context.client.ask(Call::to(&GET_OBJECT, &[resource, key]));
@@ -141,6 +142,7 @@ pub async fn boot(
     let call = Call::to(&PATCH_OBJECT, &["machines", machine])
         .body(&PatchBody(json!({"bootenv": bootenv})));
     let call = matching(forced(call, force), Some(known.stored.revision));
+    mode.confirm_use(context, call.clone(), yes).await?;
     mode.write_briefly(
         context,
         call,

@@ -71,6 +71,7 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
     let mode = options.mode;
     let user_data = options.user_data_file.as_deref().map(file_text::text);
     let new = NewClaim {
+        creation: None,
         pool: options.pool,
         holder: options.holder,
         count: Some(options.count),

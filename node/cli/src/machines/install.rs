@@ -105,8 +105,12 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
         attempts,
         power,
     });
+    let call = forced(call, force);
     many.mode
-        .write_briefly_on_terminal(context, forced(call, force), &done)
+        .confirm_use(context, call.clone(), many.yes)
+        .await?;
+    many.mode
+        .write_briefly_on_terminal(context, call, &done)
         .await?;
     if waits {
         let ending = power::ending(&power::wait_for(context, &machine).await?).map_err(|error| {

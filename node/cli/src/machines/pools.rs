@@ -9,7 +9,7 @@ use muster_types::claims::{
 use muster_types::objects::GET_OBJECT;
 use serde_json::Value;
 
-use crate::requests::items;
+use crate::requests::{items, warn};
 use crate::resource::bulk::Many;
 use crate::resource::{Mode, stored};
 use crate::{Context, Error, confirm, content};
@@ -74,16 +74,21 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
         eprintln!("muster: no machine matches; nothing was done");
         return Ok(());
     }
-    if many.selects() && !many.yes && !many.mode.dry_run && confirm::can_ask() {
-        let names = confirm::some_of(&machines);
-        eprintln!(
-            "muster: whoever may claim from pool {pool} can then read and erase the disks of {names}"
-        );
-        confirm::require("Continue?")?;
-    }
     let offer = Offer { pool, machines };
     let call = Call::to(&OFFER_MACHINES, &[]).body(&offer).newer();
-    let answer = context.client.json(many.mode.of(call)).await?;
+    if !many.yes && !many.mode.dry_run && confirm::can_ask() {
+        let in_use = context.client.ask(call.clone().dry_run()).await?.warnings;
+        if many.selects() || !in_use.is_empty() {
+            warn(&in_use);
+            let (pool, names) = (&offer.pool, confirm::some_of(&offer.machines));
+            eprintln!(
+                "muster: whoever may claim from pool {pool} can then read and erase the disks of {names}"
+            );
+            confirm::require("Continue?")?;
+        }
+    }
+    let (offered, answer) = context.client.ask_with_json(many.mode.of(call)).await?;
+    warn(&offered.warnings);
     if !many.mode.dry_run
         && let Err(error) = provide_workflow(context, &offer.pool).await
     {

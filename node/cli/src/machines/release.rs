@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use clap::Args;
 use muster_client::Call;
 use muster_types::claims::{
-    ClaimsQuery, LIST_POOLED, PoolState, PooledMachine, RELEASE_MACHINES, Release,
+    ChangedMachines, ClaimsQuery, LIST_POOLED, PoolState, PooledMachine, RELEASE_MACHINES, Release,
 };
-use muster_types::values::Page;
 
 use super::pools;
 use crate::duration::Timeout;
+use crate::requests::warn;
 use crate::resource::{Mode, until};
 use crate::{Context, Error, confirm};
 
@@ -43,12 +43,15 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
     let release = Release {
         machines: options.machine,
         holder: options.holder,
+        claim: None,
     };
     let call = Call::to(&RELEASE_MACHINES, &[]).body(&release).newer();
     if !options.yes && !mode.dry_run && confirm::can_ask() {
         ask(&context.client.ask(call.clone().dry_run()).await?)?;
     }
-    let (page, json) = context.client.ask_with_json(mode.of(call)).await?;
+    let (ChangedMachines { page, warnings }, json) =
+        context.client.ask_with_json(mode.of(call)).await?;
+    warn(&warnings);
     if page.items.is_empty() {
         eprintln!("muster: there is nothing to release");
     }
@@ -73,7 +76,13 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
 }
 
 /// Names the machines of a dry run with their holders, and asks whether to go on.
-fn ask(foreseen: &Page<PooledMachine>) -> Result<(), Error> {
+fn ask(
+    ChangedMachines {
+        page: foreseen,
+        warnings,
+    }: &ChangedMachines,
+) -> Result<(), Error> {
+    warn(warnings);
     if foreseen.items.is_empty() {
         return Ok(());
     }
@@ -110,7 +119,7 @@ fn failures(machines: &[PooledMachine]) -> Vec<String> {
     let failed = machines.iter().filter(|it| it.phase == PoolState::Failed);
     let told = failed.map(|it| {
         let why = it.why.as_deref().unwrap_or_default();
-        format!("the release of {0} has failed: {why}; mend this, then run `muster machines release {0}`", it.machine)
+        format!("the release of {0} has failed: {why}; fix this, then run `muster machines release {0}`", it.machine)
     });
     told.collect()
 }

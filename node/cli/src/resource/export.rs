@@ -9,9 +9,10 @@ use muster_client::Error as ClientError;
 pub use muster_input::yaml::document;
 use muster_model::Command;
 use muster_model::{LOCAL, ObjectKind, Role, User};
-use muster_types::fields::{ADDED, CLAIM, INSTALL, LOCKED, OWNED_BY};
+use muster_types::fields::{ADDED, BOOTENV_BY_JOB, CLAIM, INSTALL, LOCKED, OWNED_BY};
 use serde_json::{Map, Value, json};
 
+use super::search;
 use crate::requests::{list_of, pages};
 use crate::{Context, Error};
 
@@ -32,6 +33,10 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
                 continue;
             }
             objects => objects?,
+        };
+        let objects = match kind {
+            ObjectKind::Machine => without_bootenvs_of_jobs(context, objects).await?,
+            _ => objects,
         };
         let objects: Vec<_> = objects
             .into_iter()
@@ -86,6 +91,51 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
         all.len(),
         dir.display()
     ))
+}
+
+/// Sets the bootenv to `local` where a step of a job has set it, as for an install.
+async fn without_bootenvs_of_jobs(
+    context: &Context,
+    mut machines: Vec<Value>,
+) -> Result<Vec<Value>, Error> {
+    let boots_other = |machine: &Value| {
+        machine["bootenv"]
+            .as_str()
+            .is_some_and(|bootenv| bootenv != LOCAL)
+    };
+    if !machines.iter().any(boots_other) {
+        return Ok(machines);
+    }
+    // Asked this way round, it is also right for a job that has ended since the list was read.
+    let condition = format!("bootenv!={LOCAL} and not {BOOTENV_BY_JOB}");
+    let call = search("machines", Some(&condition)).query("fields", "name");
+    let configured = match pages(context, call, None).await {
+        // Nodes up to 0.5.0 do not know the field.
+        Err(Error::Api(
+            ClientError::OlderNode(_)
+            | ClientError::Problem {
+                status: 400 | 403 | 422,
+                ..
+            },
+        )) => {
+            return Ok(machines);
+        }
+        found => found?,
+    };
+    let configured = BTreeSet::from_iter(
+        configured
+            .iter()
+            .filter_map(|machine| machine["name"].as_str()),
+    );
+    for machine in machines.iter_mut().filter(|machine| boots_other(machine)) {
+        if !machine["name"]
+            .as_str()
+            .is_some_and(|name| configured.contains(name))
+        {
+            machine["bootenv"] = LOCAL.into();
+        }
+    }
+    Ok(machines)
 }
 
 /// Other objects come with content, with every cluster, or when a person signs on.

@@ -89,12 +89,13 @@ pub async fn print_usual(
         .await
     };
     let printed = match (table(columns).await, columns) {
-        // Nodes of 0.3.0 do not know this field.
-        (Err(Error::Api(ClientError::Problem { detail, .. })), [others @ .., "roles_from"])
-            if detail.contains("`roles_from`") =>
-        {
-            table(others).await
-        }
+        // Nodes of 0.3.0 do not know `roles_from`, and those of 0.5.0 do not know `in_use`.
+        (
+            Err(Error::Api(ClientError::Problem {
+                status: 400 | 422, ..
+            })),
+            [others @ .., "roles_from" | "in_use"],
+        ) => table(others).await,
         (printed, _) => printed,
     };
     match (printed, plain) {

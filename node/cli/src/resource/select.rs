@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use muster_types::selector::{label_condition, quoted};
+use muster_model::{LabelTest, Term};
+use muster_types::selector::term_condition;
 
 use crate::Error;
 
@@ -12,6 +13,8 @@ use crate::Error;
 #[group(id = "selector", multiple = true)]
 pub struct Selector {
     /// Only those with this label: NAME, NAME=VALUE or NAME!=VALUE. Repeat the flag or use commas for several.
+    ///
+    /// A value can be a range such as `r[1-3]`. Put a value with a comma in quotes, as in 'owner="Smith, Ana"'.
     #[arg(short, long, value_name = "LABEL[=VALUE]")]
     pub label: Vec<String>,
     /// Only those that meet this condition, as in 'name~web* and not locked'.
@@ -30,9 +33,14 @@ impl Selector {
 
     /// All flags as one condition, if there are any.
     pub fn condition(&self) -> Result<Option<String>, Error> {
-        let labels: Vec<&str> = self.label.iter().flat_map(|it| parts(it)).collect();
-        check_possible(&labels)?;
-        let labels = labels.into_iter().map(of_label);
+        let mut terms = Vec::new();
+        for text in &self.label {
+            let selector = muster_model::Selector::parse(text)
+                .map_err(|why| Error::Usage(format!("--label: {why}")))?;
+            terms.extend_from_slice(selector.terms());
+        }
+        check_possible(&terms)?;
+        let labels = terms.iter().map(term_condition);
         let all: Vec<String> = labels.chain(self.conditions.iter().cloned()).collect();
         Ok(match all.as_slice() {
             [] => None,
@@ -42,64 +50,21 @@ impl Selector {
     }
 }
 
-/// The parts between commas. Those in `rack in (r1,r2)` and `rack=r[1,2]` do not count.
-fn parts(text: &str) -> impl Iterator<Item = &str> {
-    let mut depth = 0_usize;
-    let is_balanced =
-        text.matches(['(', '[', '{']).count() == text.matches([')', ']', '}']).count();
-    text.split(move |c| {
-        match c {
-            '(' | '[' | '{' if is_balanced => depth += 1,
-            ')' | ']' | '}' => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-        c == ',' && depth == 0
-    })
-}
-
 /// A label has one value, so two values for it would match nothing.
-fn check_possible(labels: &[&str]) -> Result<(), Error> {
-    let mut values = BTreeMap::new();
-    for (name, value) in labels.iter().filter_map(|it| it.split_once('=')) {
-        if let Some(other) = values.insert(name.trim(), value)
-            && other != value
-            && !name.ends_with(['!', '<', '>'])
+fn check_possible(terms: &[Term]) -> Result<(), Error> {
+    let mut wanted = BTreeMap::new();
+    for Term { label, test, .. } in terms.iter().filter(|term| !term.is_negated) {
+        if let LabelTest::OneOf(values) = test
+            && let [value] = values.as_slice()
+            && value.pattern.is_none()
+            && let Some(other) = wanted.insert(label, &value.text)
+            && *other != value.text
         {
             return Err(Error::Usage(format!(
-                "all labels must hold, and `{name}` cannot have two values; for either one, write -l '{name} in ({other}, {value})'"
+                "all labels must hold, and `{label}` cannot have two values; for either one, write -l '{label} in ({other}, {})'",
+                value.text
             )));
         }
     }
     Ok(())
-}
-
-/// The condition for one label. It may also be written as for kubectl: `!rack`, `rack==r1`, `rack in (r1,r2)`.
-fn of_label(label: &str) -> String {
-    let label = label.trim_start();
-    if let Some(name) = label.strip_prefix('!') {
-        return format!("not {}", of_label(name));
-    }
-    let end = label.find(|c: char| c.is_whitespace() || "=!~<>".contains(c));
-    let (name, rest) = label.split_at(end.unwrap_or(label.len()));
-    let field = quoted(&format!("labels.{name}"));
-    let mut signs = ["=~", "==", "=", "!="].into_iter();
-    match signs.find_map(|sign| Some((sign, rest.trim_start().strip_prefix(sign)?))) {
-        Some(("=~", _)) | None => format!("{field} {}", rest.trim()),
-        Some((sign, value)) => {
-            let value = if rest.starts_with(' ') {
-                value.trim()
-            } else {
-                value
-            };
-            let is_plain = |c: char| c.is_ascii_alphanumeric() || "[]{},-.:_".contains(c);
-            let ends = [('[', ']'), ('{', '}')];
-            let has_range = ends
-                .iter()
-                .any(|(start, end)| value.contains(*start) && value.contains(*end));
-            match has_range && value.chars().all(is_plain) {
-                true => format!("{field}{sign}{value}"),
-                false => label_condition(&format!("{name}{}{value}", sign.replace("==", "="))),
-            }
-        }
-    }
 }

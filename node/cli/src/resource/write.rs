@@ -17,6 +17,7 @@ use serde_json::Value;
 use super::bulk::Many;
 use super::diff;
 use super::hurts::Said;
+use crate::confirm;
 use crate::files::{self, Contents, FileArgument};
 use crate::requests::{
     forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in,
@@ -91,6 +92,21 @@ impl Mode {
             true => self.write_briefly(context, call, done).await,
             false => self.write(context, call, "").await,
         }
+    }
+
+    /// On a terminal, says which machines in use a write would harm, and asks. Otherwise its answer says so.
+    pub async fn confirm_use<A, B, Q>(
+        self,
+        context: &Context,
+        call: Call<A, B, Q>,
+        yes: bool,
+    ) -> Result<(), Error> {
+        if self.dry_run || yes || !confirm::can_ask() {
+            return Ok(());
+        }
+        Said::before(context, "machines", &call.cast())
+            .await?
+            .confirm()
     }
 
     /// Prints the answers of dry runs.

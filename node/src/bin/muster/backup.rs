@@ -8,6 +8,7 @@ use muster_raft::Backup;
 use muster_storage::command::PutMode;
 use muster_storage::journal::JournalFile;
 use muster_storage::model::{Object, ObjectKind, User, Webhook};
+use muster_storage::state::PendingAction;
 use muster_storage::{Command, State, Timestamp, journal_file};
 use serde_json::{Value, json};
 
@@ -54,12 +55,23 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
             "at": restored.header.at.to_string(),
         },
         "artifacts_missing": missing,
+        "pending": report_pending(&restored.refounded.pending),
         "journal_missing": report_missing(&restored.journal_missing),
     }))?;
     Ok(printer.done(
         "Make sure that no node of the old cluster runs. Then start this node with `muster serve` on \
-         this directory, and let the other nodes join with empty directories.",
-)?)
+         this directory, let the other nodes join with empty directories, and run `muster cluster resume`.",
+    )?)
+}
+
+/// Warns of what waits for a person, and returns its texts.
+pub fn report_pending(pending: &[PendingAction]) -> Vec<String> {
+    if !pending.is_empty() {
+        eprintln!(
+            "muster: what could erase machines waits for you, and is listed under `pending`; `muster doctor` says what to do about each"
+        );
+    }
+    pending.iter().map(PendingAction::to_string).collect()
 }
 
 fn tell_of_users(mut users: Vec<String>, at: Timestamp) {

@@ -28,9 +28,10 @@ pub fn run(printer: Printer, dir: &Path, accepted: bool) -> Result<(), DataError
         "node_id": refounded.node_id.0,
         "revision": refounded.revision.0,
         "old_data": aside,
+        "pending": super::backup::report_pending(&refounded.pending),
     }))?;
     Ok(printer.done(
-        "Start this node with `muster serve`, then let new nodes join with empty directories.",
+        "Start this node with `muster serve`, let new nodes join with empty directories, and run `muster cluster resume`.",
     )?)
 }
 

@@ -1,7 +1,7 @@
 //! What keeps machines from being switched or discovered, and jobs from going on.
 
 use muster_storage::model::BmcCause;
-use muster_storage::state::DISCOVERED_MAX;
+use muster_storage::state::{DISCOVERED_MAX, PendingAction};
 
 use super::super::machines::Machines;
 use super::cluster::MANY;
@@ -115,13 +115,46 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(jobs)
         .chain(budgets)
         .chain(facts.failed_releases.iter().take(MANY).map(of_release))
+        .chain(facts.pending_after_restore.iter().map(of_pending))
+        .chain(of_protection(facts.unprotected))
         .collect()
+}
+
+/// All of them are listed, because each needs a decision.
+fn of_pending(pending: &PendingAction) -> Finding {
+    let meaning = "it waits for you, because the old cluster may have gone on, and it could erase what somebody uses now";
+    let finding = found(
+        Severity::Warning,
+        "restore",
+        pending.to_string(),
+        meaning,
+        pending.advice(),
+    );
+    match pending {
+        PendingAction::Install { machine, .. } | PendingAction::Release { machine, .. } => {
+            finding.about("machine", machine)
+        }
+        PendingAction::Job { id, .. } => finding.about("job", &id.to_string()),
+        PendingAction::Rule(name) => finding.about("rule", name),
+    }
+}
+
+fn of_protection(unprotected: usize) -> Option<Finding> {
+    (unprotected > 0).then(|| {
+        found(
+            Severity::Note,
+            "protection",
+            format!("the setting `protect_in_use` is off, and machines are in use: {unprotected}"),
+            "a request that erases or deletes one of them gets a warning, but is carried out",
+            "run `muster settings patch cluster -p 'protect_in_use: true'`; see docs/operate/machines-in-use.md",
+        )
+    })
 }
 
 fn of_release((machine, why): &(String, String)) -> Finding {
     let finding = format!("the release of machine `{machine}` has failed: {why}");
     let meaning = "nobody can claim it, and its disks may still have the data of its last holder";
-    let next = format!("mend the cause, then run `muster machines release {machine}`");
+    let next = format!("fix the cause, then run `muster machines release {machine}`");
     found(Severity::Warning, "claims", finding, meaning, next).about("machine", machine)
 }
 

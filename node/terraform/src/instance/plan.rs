@@ -1,9 +1,11 @@
 //! The attributes of an instance, and when a plan replaces it. Only a replacement installs a machine again.
 
+use std::collections::BTreeSet;
+
 use muster_input::params::ssh_keys;
 use muster_model::HIDDEN;
 use muster_types::claims::{Claim, ClaimedMachine, NewClaim};
-use muster_types::selector::label_condition;
+use muster_types::selector::{label_field, quoted};
 use serde_json::{Value as Json, json};
 
 use super::timeouts::{self, TIMEOUTS, Wait};
@@ -22,6 +24,9 @@ const OF_CLAIM: [&str; 8] = [
     "user_data",
     "params",
 ];
+
+/// Those of them that only choose the machine. A change replaces nothing if the present machine meets them.
+const CONDITIONS: [&str; 2] = ["labels", "where"];
 
 /// The `where` of an imported instance. The cluster does not keep how a machine was chosen.
 const IMPORTED: &str = "<imported>";
@@ -46,10 +51,15 @@ pub fn attributes() -> Vec<Attribute> {
         given("power", Type::Bool, "Switch it on. Default: true."),
         timeouts::attribute(),
         got("id", Type::Text, "The holder."),
+        got("claim_id", Type::Number, "The id of its claim."),
         got("name", Type::Text, "The name of the machine."),
         got("uuid", Type::Text, "Its UUID."),
         got("macs", Type::texts(), "Its MACs."),
-        got("address", Type::Text, "Its main address."),
+        got(
+            "address",
+            Type::Text,
+            "Its main address, or the last one that it had.",
+        ),
         got("addresses", Type::texts(), "All its addresses."),
     ]
 }
@@ -59,8 +69,20 @@ pub fn text<'a>(instance: &'a Value, name: &str) -> &'a str {
     instance.get(name).text().unwrap_or_default()
 }
 
-/// The plan.
-pub fn planned(prior: &Value, config: &Value) -> Result<Plan, String> {
+/// The id of the claim of an instance. A state of 0.5.0 has none.
+pub fn claim_id(instance: &Value) -> Option<u64> {
+    instance.get("claim_id").json().as_u64()
+}
+
+/// Whether an instance exists, and its configuration has other conditions, all of which are known.
+pub fn has_other_conditions(prior: &Value, config: &Value) -> bool {
+    !prior.is_null()
+        && CONDITIONS.iter().all(|name| config.get(name).is_known())
+        && !CONDITIONS.iter().all(|name| is_same(name, prior, config))
+}
+
+/// The plan. `still_fits` says that the machine of the instance meets the conditions of the configuration.
+pub fn planned(prior: &Value, config: &Value, still_fits: bool) -> Result<Plan, String> {
     for wait in Wait::ALL {
         wait.of(config)?;
     }
@@ -80,7 +102,11 @@ pub fn planned(prior: &Value, config: &Value) -> Result<Plan, String> {
             _ => given.clone(),
         }
     });
-    let changed: Vec<&'static str> = OF_CLAIM.into_iter().filter(|name| !stays(name)).collect();
+    let is_harmless = |name: &str| stays(name) || still_fits && CONDITIONS.contains(&name);
+    let changed: Vec<&'static str> = OF_CLAIM
+        .into_iter()
+        .filter(|name| !is_harmless(name))
+        .collect();
     Ok(Plan::new(prior, state, &changed))
 }
 
@@ -94,7 +120,7 @@ fn is_same(name: &str, prior: &Value, config: &Value) -> bool {
         _ if !given.is_known() => false,
         TIMEOUTS => Wait::DELETE.of(prior) == Wait::DELETE.of(config),
         _ if is_imported && given.is_null() => true,
-        "ssh_keys" => keys(prior) == keys(config),
+        "ssh_keys" => BTreeSet::from_iter(keys(prior)) == BTreeSet::from_iter(keys(config)),
         _ => {
             let (before, given) = (prior.get(name).json(), given.json());
             (is_empty(&before) && is_empty(&given)) || fits(&before, &given)
@@ -140,26 +166,28 @@ fn fits(before: &Json, given: &Json) -> bool {
     }
 }
 
+/// The `labels` and the `where` of an instance as one condition.
+pub fn condition(instance: &Value) -> Option<String> {
+    let mut conditions: Vec<String> = Vec::new();
+    if let Value::Map(labels) = instance.get("labels") {
+        let of_label = |(name, value): (&String, &Value)| {
+            Some(format!("{}={}", label_field(name), quoted(value.text()?)))
+        };
+        conditions.extend(labels.iter().filter_map(of_label));
+    }
+    // A configuration that was generated from an import has the mark.
+    let written = Some(text(instance, "where")).filter(|text| !["", IMPORTED].contains(text));
+    conditions.extend(written.map(|text| format!("({text})")));
+    (!conditions.is_empty()).then(|| conditions.join(" and "))
+}
+
 /// The claim that a plan asks for.
 pub fn order(planned: &Value) -> NewClaim {
     let given = |name: &str| Some(text(planned, name).to_owned()).filter(|it| !it.is_empty());
-    let mut conditions: Vec<String> = Vec::new();
-    if let Value::Map(labels) = planned.get("labels") {
-        for (name, value) in labels {
-            conditions.extend(
-                value
-                    .text()
-                    .map(|it| label_condition(&format!("{name}={it}"))),
-            );
-        }
-    }
-    // A configuration that was generated from an import has the mark.
-    let condition = given("where").filter(|it| it != IMPORTED);
-    conditions.extend(condition.map(|it| format!("({it})")));
     NewClaim {
         pool: text(planned, "pool").to_owned(),
         holder: text(planned, "holder").to_owned(),
-        r#where: Some(conditions.join(" and ")).filter(|it| !it.is_empty()),
+        r#where: condition(planned),
         bootenv: given("bootenv"),
         ssh_keys: keys(planned),
         user_data: given("user_data"),
@@ -170,8 +198,16 @@ pub fn order(planned: &Value) -> NewClaim {
 }
 
 /// The instance with what the cluster says of its machine.
-pub fn with_machine(instance: &Value, machine: &ClaimedMachine) -> Value {
+pub fn with_machine(instance: &Value, claim_id: u64, machine: &ClaimedMachine) -> Value {
     let mut shown = json!(machine);
+    // A lease expires while its machine is off. Without the address, all that refers to it would be replaced.
+    for name in ["address", "addresses"]
+        .into_iter()
+        .filter(|_| machine.address.is_none())
+    {
+        shown[name] = instance.get(name).json();
+    }
+    shown["claim_id"] = claim_id.into();
     shown["id"] = text(instance, "holder").into();
     Value::object(&attributes(), |it| match it.role {
         Role::Computed => Value::of(&shown[&it.name], &it.kind),
@@ -186,7 +222,11 @@ pub fn imported(claim: &Claim, machine: &ClaimedMachine) -> Value {
         "pool": claim.pool, "holder": claim.holder, "where": IMPORTED, "bootenv": claim.bootenv,
         "ssh_keys": claim.ssh_keys, "user_data": user_data, "params": claim.params, "power": true, "timeouts": {},
     });
-    with_machine(&Value::of(&known, &Type::Object(attributes())), machine)
+    with_machine(
+        &Value::of(&known, &Type::Object(attributes())),
+        claim.id,
+        machine,
+    )
 }
 
 #[cfg(test)]
@@ -204,9 +244,13 @@ mod tests {
         Value::config(&attributes(), &all)
     }
 
+    fn planned(prior: &Value, config: &Value) -> Result<Plan, String> {
+        super::planned(prior, config, false)
+    }
+
     fn created() -> Value {
         let plan = planned(&Value::Null, &config(json!({}))).unwrap();
-        with_machine(&plan.state, &ClaimedMachine::default())
+        with_machine(&plan.state, 7, &ClaimedMachine::default())
     }
 
     #[test]
@@ -232,6 +276,23 @@ mod tests {
         let plan = planned(&created(), &config(more)).unwrap();
         assert!(plan.replaced_by.is_empty());
         assert_eq!(Wait::DELETE.of(&plan.state).unwrap().as_secs(), 9 * 3600);
+    }
+
+    #[test]
+    fn the_order_of_the_keys_does_not_count() {
+        let other = KEY.replace("ana", "ben");
+        let first = planned(&Value::Null, &config(json!({"ssh_keys": [KEY, other]}))).unwrap();
+        let prior = with_machine(&first.state, 7, &ClaimedMachine::default());
+        let second = planned(&prior, &config(json!({"ssh_keys": [other, KEY]}))).unwrap();
+        assert_eq!(second.state, prior);
+    }
+
+    #[test]
+    fn an_instance_keeps_its_address_while_it_has_no_lease() {
+        let leased = json!({"address": "10.77.0.150", "addresses": ["10.77.0.150"]});
+        let prior = with_machine(&created(), 7, &serde_json::from_value(leased).unwrap());
+        assert_eq!(with_machine(&prior, 7, &ClaimedMachine::default()), prior);
+        assert_eq!(text(&prior, "address"), "10.77.0.150");
     }
 
     #[test]

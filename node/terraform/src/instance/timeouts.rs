@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use muster_types::duration::duration;
+
 use crate::schema::{Attribute, Role, Type};
 use crate::value::Value;
 
@@ -42,7 +44,8 @@ impl Wait {
     pub fn of(self, instance: &Value) -> Result<Duration, String> {
         let given = instance.get(TIMEOUTS).get(self.name).text();
         let text = given.unwrap_or(self.default);
-        duration(text).ok_or_else(|| {
+        let time = duration(text).ok().filter(|time| *time <= LONGEST);
+        time.ok_or_else(|| {
             let name = self.name;
             format!("timeouts.{name}: `{text}` is not a time of up to 30 days; write it like 90s, 45m or 1h30m")
         })
@@ -63,27 +66,10 @@ pub fn attribute() -> Attribute {
     )
 }
 
-/// Reads a time as other providers do, with several units.
-fn duration(text: &str) -> Option<Duration> {
-    let mut secs: u64 = 0;
-    for part in text.split_inclusive(['d', 'h', 'm', 's']) {
-        let (number, unit) = part.split_at_checked(part.len() - 1)?;
-        let unit: u64 = match unit {
-            "s" => 1,
-            "m" => 60,
-            "h" => 3600,
-            "d" => 24 * 3600,
-            _ => return None,
-        };
-        let number: u64 = number.parse().ok()?;
-        secs = secs.checked_add(number.checked_mul(unit)?)?;
-    }
-    let time = Duration::from_secs(secs);
-    (!text.is_empty() && time <= LONGEST).then_some(time)
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -92,13 +78,17 @@ mod tests {
             ("0s", Some(0)),
             ("1h30m", Some(5400)),
             ("30d", Some(2_592_000)),
+            ("90", Some(90)),
             ("31d", None),
-            ("90", None),
-            ("5ms", None),
             ("1é", None),
             ("", None),
         ] {
-            assert_eq!(duration(text).map(|it| it.as_secs()), secs, "{text}");
+            let instance = Value::config(&[attribute()], &json!({"timeouts": {"create": text}}));
+            assert_eq!(
+                Wait::CREATE.of(&instance).ok().map(|time| time.as_secs()),
+                secs,
+                "{text}"
+            );
         }
     }
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use muster_input::Draft;
 use muster_model::{LOCAL, ObjectKind};
+use muster_types::fields::BOOTENV_BY_JOB;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
@@ -17,6 +18,9 @@ use crate::value::Value;
 /// The attribute that has the key as the cluster spells it.
 pub const ID: &str = "id";
 
+/// The field whose entries are managed one by one, because jobs and people add their own.
+pub const PARAMS: &str = "params";
+
 /// The private data of an object. It has no secrets.
 #[derive(Default, Serialize, Deserialize)]
 struct Memory {
@@ -24,11 +28,25 @@ struct Memory {
     shown: Map<String, Json>,
     /// The attributes that the configuration set at the last write.
     set: BTreeSet<String>,
+    /// The params that the configuration set at the last write. A state of 0.5.0 does not have this.
+    #[serde(default)]
+    params: Option<BTreeSet<String>>,
 }
 
 impl Memory {
     fn of(kept: &Kept) -> Self {
-        serde_json::from_slice(&kept.private).unwrap_or_default()
+        let mut memory: Self = serde_json::from_slice(&kept.private).unwrap_or_default();
+        if memory.params.is_none() && memory.set.contains(PARAMS) {
+            memory.params = Some(param_names(&kept.state));
+        }
+        memory
+    }
+
+    /// Takes the params of others out of an answer, if the configuration sets params.
+    fn hide_foreign_params(&self, answer: &mut Json) {
+        if let (Some(own), Some(Json::Object(params))) = (&self.params, answer.get_mut(PARAMS)) {
+            params.retain(|name, _| own.contains(name));
+        }
     }
 
     fn beside(&self, state: Value) -> Kept {
@@ -93,12 +111,13 @@ impl Objects {
 
     /// The state after a read. `kept` is null for an import.
     pub fn refreshed(&self, kept: &Kept, answer: Json) -> Kept {
-        let answer = self.shown(answer);
+        let mut answer = self.shown(answer);
         let mut memory = Memory::of(kept);
+        memory.hide_foreign_params(&mut answer);
         let state = Value::object(&self.attributes, |it| {
             let now = &answer[&it.name];
             let is_unchanged = memory.shown.get(&it.name).is_some_and(|before| {
-                before == now || (it.name == "bootenv" && is_set_by_install(before, &answer))
+                before == now || (it.name == "bootenv" && is_set_by_order(before, &answer))
             });
             if is_unchanged {
                 return kept.state.get(&it.name).clone();
@@ -198,8 +217,10 @@ impl Objects {
 
     /// The state after a write. It is as planned whatever the answer says; the next read finds what others have changed.
     pub fn written(&self, prior: &Kept, planned: &Value, config: &Value, answer: Json) -> Kept {
-        let answer = self.shown(answer);
+        let mut answer = self.shown(answer);
         let mut memory = Memory::of(prior);
+        memory.params = (!config.get(PARAMS).is_null()).then(|| param_names(config));
+        memory.hide_foreign_params(&mut answer);
         let names = self.attributes.iter().map(|it| it.name.clone());
         for name in names.clone() {
             if prior.state.is_null() || planned.get(&name) != prior.state.get(&name) {
@@ -220,9 +241,25 @@ fn default_of(attribute: &Attribute) -> Json {
     }
 }
 
-/// Whether it is an install that has changed the bootenv of a machine. Writing it back would cancel the install, or
-/// send an installed machine to the installer.
-fn is_set_by_install(before: &Json, machine: &Json) -> bool {
+/// The names of the params in a state or a configuration.
+fn param_names(value: &Value) -> BTreeSet<String> {
+    match value.get(PARAMS).json() {
+        Json::Object(params) => params.into_iter().map(|(name, _)| name).collect(),
+        _ => BTreeSet::new(),
+    }
+}
+
+/// The params that the last write has set. Only these are deleted when the configuration no longer has them.
+pub fn own_params(kept: &Kept) -> BTreeSet<String> {
+    Memory::of(kept).params.unwrap_or_default()
+}
+
+/// Whether it is an install or a job that has changed the bootenv of a machine. Writing it back would cancel the install,
+/// undo the step, or send an installed machine to the installer.
+fn is_set_by_order(before: &Json, machine: &Json) -> bool {
+    if machine[BOOTENV_BY_JOB] == true {
+        return true;
+    }
     let install = &machine["install"];
     match install["phase"].as_str() {
         Some("armed" | "open") => machine["bootenv"] == install["bootenv"],
@@ -335,6 +372,23 @@ mod tests {
             let written = next_write(&kept, answer(shown), &config(set));
             assert_eq!(written, expected, "{given} {now}");
         }
+    }
+
+    #[test]
+    fn a_plan_does_not_undo_the_boot_step_of_a_job() {
+        let set = json!({"bootenv": "local"});
+        let kept = created(&config(set.clone()), answer(set.clone()));
+        let shown = answer(json!({"bootenv": "rescue", "bootenv_by_job": true}));
+        assert_eq!(next_write(&kept, shown, &config(set)), json!({}));
+    }
+
+    #[test]
+    fn a_plan_does_not_see_the_params_of_others() {
+        let set = json!({"params": {"timezone": "UTC"}});
+        let kept = created(&config(set.clone()), answer(set.clone()));
+        let shown = answer(json!({"params": {"timezone": "UTC", "kubernetes-member": "prod"}}));
+        assert_eq!(next_write(&kept, shown, &config(set)), json!({}));
+        assert_eq!(Vec::from_iter(own_params(&kept)), ["timezone"]);
     }
 
     #[test]

@@ -196,6 +196,7 @@ async fn propose(cluster: &Cluster, command: Command) -> Outcome {
         actor: Actor("test".to_owned()),
         origin: None,
         if_match: None,
+        overridden: Vec::new(),
         remember: None,
         command,
     };

@@ -169,6 +169,7 @@ impl World {
                 actor: Actor("test".to_owned()),
                 origin: None,
                 if_match: None,
+                overridden: Vec::new(),
                 remember: None,
                 command,
             }],

@@ -61,6 +61,7 @@ impl Node {
                 actor: Actor("test".into()),
                 origin: None,
                 if_match: None,
+                overridden: Vec::new(),
                 remember: None,
                 command,
             }],

@@ -93,6 +93,7 @@ async fn release(claims: &Claims, holder: String) {
         return;
     };
     let release = ClaimCommand::Release {
+        claim: None,
         machines: Vec::new(),
         holder: Some(holder.clone()),
     };

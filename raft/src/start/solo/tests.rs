@@ -63,6 +63,7 @@ fn join_token() -> Proposal {
         actor: Actor("test".into()),
         origin: None,
         if_match: None,
+        overridden: Vec::new(),
         remember: None,
         command: Command::RevokeJoinTokens,
     }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::{Revision, Sealed};
+use crate::{ClaimCreation, Revision, Sealed};
 
 /// A write about machines in pools. Each is carried out for all of its machines or for none, and twice is the same as once.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -32,6 +32,18 @@ pub enum ClaimCommand {
         machines: Vec<Uuid>,
         /// If set, machines that are not this holder's are left alone.
         holder: Option<String>,
+        /// If set, machines that the claim with this id does not hold are left alone. Since schema 7.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        claim: Option<Revision>,
+    },
+    /// Ends the creation of a claim, so that no other one takes it over. Refused if that has happened. Since schema 7.
+    Finish {
+        /// Its holder.
+        holder: String,
+        /// Its pool.
+        pool: String,
+        /// Its id.
+        id: Revision,
     },
     /// Encrypts the secrets of a claim with a newer key. Nothing changes if the claim has ended.
     Reseal {
@@ -70,4 +82,7 @@ pub struct ClaimOrder {
     pub params: BTreeMap<String, Value>,
     /// Those of them that are secret.
     pub sealed: BTreeMap<String, Sealed>,
+    /// If set, the holder must have no claim on the pool, or an unfinished one with the same inputs. Since schema 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub creation: Option<ClaimCreation>,
 }

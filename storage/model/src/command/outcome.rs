@@ -167,6 +167,12 @@ pub enum Rejection {
     /// A pool has too few free machines that fit a claim; the text says why. Since schema 6.
     #[error("{0}")]
     NoMachines(String),
+    /// The command would harm a machine that is in use, and the site protects those. Since schema 7.
+    #[error("machine `{machine}` is in use, and the setting `protect_in_use` is on")]
+    Protected {
+        /// The name of the first such machine.
+        machine: String,
+    },
 }
 
 impl Rejection {
@@ -190,6 +196,7 @@ impl Rejection {
             Self::TooLarge { .. } => "too_large",
             Self::Quota { .. } => "quota",
             Self::NoMachines(_) => "no_machines",
+            Self::Protected { .. } => "protected",
         }
     }
 }

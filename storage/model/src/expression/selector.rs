@@ -1,7 +1,13 @@
-//! Chooses machines by their labels, as `--label` does: `rack=r1,role!=db,!spare,row in (a, b)`.
+//! Chooses machines by their labels: `rack=r[1-3],role!=db,!spare,row in (a, b),owner="Smith, Ana"`.
+//!
+//! The command line, the API and workflows all read selectors here.
+
+mod parse;
+mod schema_6;
 
 use std::collections::BTreeMap;
 
+use super::ValuePattern;
 use crate::Machine;
 use crate::rules::against_labels;
 
@@ -14,78 +20,112 @@ pub struct Selector {
     terms: Vec<Term>,
 }
 
+/// The rules by which a workflow or a task reads its selectors.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SelectorSyntax {
+    /// Those of schema 6, which have no ranges.
+    Former,
+    /// Those of the command line and the API.
+    Common,
+}
+
+/// What a selector asks of one label.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Term {
-    label: String,
-    /// None for any value.
-    values: Option<Vec<String>>,
-    is_negated: bool,
+pub struct Term {
+    /// The name of the label.
+    pub label: String,
+    /// The test of its value.
+    pub test: LabelTest,
+    /// Whether the term holds if the test fails.
+    pub is_negated: bool,
+}
+
+/// A test of the value of a label.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LabelTest {
+    /// The machine has the label.
+    IsSet,
+    /// It has one of these values.
+    OneOf(Vec<LabelValue>),
+    /// A comparison as `--where` has them, such as `>3` or `~web*`. Only a search can answer it.
+    Comparison(String),
+}
+
+/// A value in a selector.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LabelValue {
+    /// The value, without quotes. It always stands for itself.
+    pub text: String,
+    /// Set if it also stands for a range or a list, as `r[1-3]` does.
+    pub pattern: Option<ValuePattern>,
 }
 
 impl Selector {
-    /// Reads a selector whose placeholders are filled in. The error says what is wrong with it.
+    /// Reads a selector. The error says what is wrong with it.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let mut is_in_list = false;
-        let parts = text.split(|c| {
-            is_in_list = c == '(' || is_in_list && c != ')';
-            c == ',' && !is_in_list
-        });
-        let terms = parts.map(|part| {
-            let term = Term::parse(part.trim());
-            term.ok_or_else(|| format!("`{}` is not understood; {FORMS}", part.trim()))
-        });
-        Ok(Self {
-            terms: terms.collect::<Result<_, _>>()?,
-        })
+        parse::selector(text, parse::Reader::Search)
     }
 
-    /// Whether it chooses this machine.
+    /// Reads a selector of a workflow or a task, after its placeholders were filled in.
+    pub fn of_workflow(text: &str, syntax: SelectorSyntax) -> Result<Self, String> {
+        match syntax {
+            SelectorSyntax::Former => schema_6::parse(text),
+            SelectorSyntax::Common => parse::selector(text, parse::Reader::Workflow),
+        }
+    }
+
+    /// Its terms.
+    pub fn terms(&self) -> &[Term] {
+        &self.terms
+    }
+
+    /// Whether a selector of a workflow chooses this machine.
     pub fn fits(&self, machine: &Machine) -> bool {
         self.terms.iter().all(|term| term.fits(machine))
     }
 }
 
-impl Term {
-    fn parse(text: &str) -> Option<Self> {
-        let (label, values, is_negated) = if let Some((label, value)) = text.split_once("!=") {
-            (label, Some(vec![one_value(value)?]), true)
-        } else if let Some((label, value)) = text.split_once("==").or(text.split_once('=')) {
-            (label, Some(vec![one_value(value)?]), false)
-        } else if let Some((head, list)) = text.split_once('(') {
-            let values = list.strip_suffix(')')?.split(',').map(one_value);
-            let (label, is_negated) = match Vec::from_iter(head.split_whitespace()).as_slice() {
-                [label, "in"] => (*label, false),
-                [label, "notin"] | [label, "not", "in"] => (*label, true),
-                _ => return None,
-            };
-            (label, Some(values.collect::<Option<_>>()?), is_negated)
-        } else if let Some(label) = text.strip_prefix('!').or(text.strip_prefix("not ")) {
-            (label, None, true)
-        } else {
-            (text, None, false)
-        };
-        let label = label.trim().to_owned();
-        let as_label = BTreeMap::from([(label.clone(), String::new())]);
-        against_labels(&as_label).is_empty().then_some(Self {
-            label,
-            values,
-            is_negated,
-        })
-    }
+impl SelectorSyntax {
+    /// The first schema in which workflows have the common rules.
+    const COMMON_SINCE: u16 = 7;
 
-    fn fits(&self, machine: &Machine) -> bool {
-        let value = machine.labels.get(&self.label);
-        let has_it =
-            value.is_some_and(|it| self.values.as_ref().is_none_or(|all| all.contains(it)));
-        has_it != self.is_negated
+    /// The rules for new workflows and jobs in a cluster with this schema.
+    pub fn of_schema(schema: u16) -> Self {
+        match schema >= Self::COMMON_SINCE {
+            true => Self::Common,
+            false => Self::Former,
+        }
     }
 }
 
-/// A value without its quotes. None for one that seems to go on with another term, as in `a=1 and b=2`.
-fn one_value(text: &str) -> Option<String> {
-    let text = text.trim();
-    let inside = |quote| text.strip_prefix(quote)?.strip_suffix(quote);
-    let has_term = [" and ", " or ", "="].iter().any(|it| text.contains(it));
-    let bare = (!has_term).then_some(text);
-    inside('"').or(inside('\'')).or(bare).map(str::to_owned)
+impl Term {
+    fn fits(&self, machine: &Machine) -> bool {
+        let own = machine.labels.get(&self.label);
+        let passes = match &self.test {
+            LabelTest::IsSet => own.is_some(),
+            LabelTest::OneOf(values) => {
+                own.is_some_and(|own| values.iter().any(|value| value.stands_for(own)))
+            }
+            LabelTest::Comparison(_) => return false,
+        };
+        passes != self.is_negated
+    }
+}
+
+impl LabelValue {
+    fn literal(text: &str) -> Self {
+        Self {
+            text: text.to_owned(),
+            pattern: None,
+        }
+    }
+
+    fn stands_for(&self, value: &str) -> bool {
+        let matches = |pattern: &ValuePattern| pattern.matches(value);
+        self.text == value || self.pattern.as_ref().is_some_and(matches)
+    }
+}
+
+fn is_label_name(name: &str) -> bool {
+    against_labels(&BTreeMap::from([(name.to_owned(), String::new())])).is_empty()
 }

@@ -142,6 +142,7 @@ impl Kind for Machine {
         "locked",
         "last_seen",
         "available",
+        "in_use",
     ];
 
     fn key(&self) -> String {

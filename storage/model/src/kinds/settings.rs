@@ -119,6 +119,11 @@ pub struct Settings {
     )]
     #[schemars(extend("examples" = [["192.0.2.53"]]))]
     pub dns_forwarders: Vec<Ipv4Addr>,
+    /// Whether a request is refused that would erase, delete or hand on a machine that is in use, unless it names the
+    /// machine in `override_in_use`. A PUT that leaves this out keeps it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub protect_in_use: bool,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -271,6 +276,7 @@ impl Default for Settings {
             service_addresses: None,
             dhcp: SiteDhcp::default(),
             dns_forwarders: Vec::new(),
+            protect_in_use: false,
         }
     }
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::workflow::against_selector;
 use super::{HelpGroup, Kind};
 use crate::command::Rejection;
-use crate::expression::check_placeholders;
+use crate::expression::{SelectorSyntax, check_placeholders};
 use crate::records::Output;
 use crate::rules::{check_name, check_timeout, invalid};
 use crate::state::State;
@@ -103,7 +103,7 @@ impl Task {
     }
 
     /// What is wrong with the fields that name other objects.
-    fn against_others(&self) -> Vec<Rejection> {
+    fn against_others(&self, syntax: SelectorSyntax) -> Vec<Rejection> {
         let profile = self.profile.as_deref().and_then(|text| {
             let filled = check_placeholders(text).map_err(|why| invalid("profile", &why));
             filled.and_then(|name| check_name("profile", &name)).err()
@@ -117,7 +117,7 @@ impl Task {
         let groups = self.groups.iter().filter_map(|(name, selector)| {
             Some(invalid(
                 &format!("groups.{name}"),
-                &against_selector(selector)?,
+                &against_selector(selector, syntax)?,
             ))
         });
         let once = self.keeps_once.iter().filter_map(|name| {
@@ -168,6 +168,8 @@ impl Kind for Task {
         let keeps = self.keeps.iter().filter(|it| !Output::is_name(it));
         let keeps = keeps.map(|it| invalid("keeps", &is_no_output(it)));
         let found = found.into_iter().flatten().chain(keeps);
-        found.chain(self.against_others()).collect()
+        found
+            .chain(self.against_others(state.selector_syntax()))
+            .collect()
     }
 }

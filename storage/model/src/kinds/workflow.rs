@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{HelpGroup, Kind, ObjectKind, Reference, Task};
 use crate::command::Rejection;
-use crate::expression::{Selector, When, check_placeholders};
+use crate::expression::{Selector, SelectorSyntax, When, check_placeholders};
 use crate::records::{Job, PowerAction};
 use crate::rules::{against_labels, check_name, check_timeout, invalid};
 use crate::state::State;
@@ -119,7 +119,7 @@ impl WorkflowStep {
             .filter_map(|(field, kind, name)| Some((field, kind, name.as_ref()?)))
     }
 
-    fn against(&self, at: &str) -> Vec<Rejection> {
+    fn against(&self, at: &str, syntax: SelectorSyntax) -> Vec<Rejection> {
         let built_in = [self.reboot, self.power.is_some(), self.approve.is_some()];
         let count = self.names().count() + built_in.into_iter().filter(|it| *it).count();
         let waits = self.reboot || self.install.is_some() || self.boot.is_some();
@@ -140,7 +140,7 @@ impl WorkflowStep {
             )
             .err()
         });
-        let texts = self.against_texts().into_iter();
+        let texts = self.against_texts(syntax).into_iter();
         let texts = texts.map(|(field, why)| invalid(&format!("{at}.{field}"), &why));
         found
             .into_iter()
@@ -161,21 +161,23 @@ impl WorkflowStep {
     }
 
     /// What is wrong with its selectors and conditions, each with its field.
-    fn against_texts(&self) -> Vec<(&'static str, String)> {
+    fn against_texts(&self, syntax: SelectorSyntax) -> Vec<(&'static str, String)> {
         let mut found = Vec::new();
         match &self.on {
             On::Labels(labels) => {
                 let wrong = against_labels(labels).into_iter();
                 found.extend(wrong.map(|it| ("on", it.to_string())));
             }
-            On::Selector(text) => found.extend(against_selector(text).map(|why| ("on", why))),
+            On::Selector(text) => {
+                found.extend(against_selector(text, syntax).map(|why| ("on", why)))
+            }
         }
         found.extend(against_condition(self.when.as_deref()).map(|why| ("when", why)));
         let Some(delegation) = self.delegate_to.as_ref().map(DelegateTo::delegation) else {
             return found;
         };
         let wrong = [
-            against_selector(&delegation.on),
+            against_selector(&delegation.on, syntax),
             against_condition(delegation.when.as_deref()),
             (self.task.is_none() && self.workflow.is_none())
                 .then(|| "is only for tasks, and for workflows of tasks".to_owned()),
@@ -186,9 +188,11 @@ impl WorkflowStep {
 }
 
 /// What is wrong with a selector that may have placeholders.
-pub(super) fn against_selector(text: &str) -> Option<String> {
+pub(super) fn against_selector(text: &str, syntax: SelectorSyntax) -> Option<String> {
     let filled = check_placeholders(text);
-    filled.and_then(|it| Selector::parse(&it)).err()
+    filled
+        .and_then(|filled| Selector::of_workflow(&filled, syntax))
+        .err()
 }
 
 fn against_condition(text: Option<&str>) -> Option<String> {
@@ -197,7 +201,7 @@ fn against_condition(text: Option<&str>) -> Option<String> {
 
 impl Workflow {
     /// Its steps, and then those of `always`.
-    fn all_steps(&self) -> impl Iterator<Item = &WorkflowStep> {
+    pub fn all_steps(&self) -> impl Iterator<Item = &WorkflowStep> {
         self.steps.iter().chain(&self.always)
     }
 }
@@ -249,7 +253,7 @@ impl Kind for Workflow {
         for (field, steps) in [("steps", &self.steps), ("always", &self.always)] {
             for (number, step) in steps.iter().enumerate() {
                 let at = format!("{field}[{number}]");
-                found.extend(step.against(&at));
+                found.extend(step.against(&at, state.selector_syntax()));
                 let secure = step.params.keys().filter(|it| state.is_secure(it));
                 found.extend(secure.map(|name| {
                     let why = "is secure, and a workflow is not; set it on a profile, or give it with the order";

@@ -7,7 +7,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::state::Owner;
-use crate::{Actor, Revision, Sealed, Timestamp};
+use crate::{Actor, Mac, Revision, Sealed, Timestamp};
 
 /// A machine that was offered. It has one such row, so it has at most one holder (invariant 18).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +37,33 @@ pub struct Pooled {
     pub first_job: u64,
     /// The params that jobs have added to the machine during its claim.
     pub kept: BTreeSet<String>,
+    /// Whether its offer, claim or release is from before a restore. Since schema 7, as is the next field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_restored: bool,
+    /// While it is free: the bootenv that a step of its release has given it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_in: Option<String>,
+}
+
+/// A machine that was deleted before its release had succeeded. If it comes back, its row in the pool does too. Since
+/// schema 7.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UnerasedMachine {
+    /// Its last row. The UUID in it is the key.
+    pub pooled: Pooled,
+    /// Its MACs, by which it is recognised if it is created anew.
+    pub macs: Vec<Mac>,
+}
+
+/// The run of a program that creates a claim for itself alone, as the provider does. Since schema 7.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ClaimCreation {
+    /// The program chooses it at random, and keeps it when it repeats the request.
+    pub id: Uuid,
+    /// A keyed digest of all that the request asks for.
+    pub inputs: u64,
 }
 
 /// Whether a machine in a pool can be claimed.
@@ -64,7 +91,7 @@ pub struct MachineClaim {
     pub pool: String,
     /// The user who has made it.
     pub user: Actor,
-    /// The revision at which it was made.
+    /// Its identity: the revision at which it was made, or at which a creation has taken it over.
     pub id: Revision,
     /// When it was made.
     pub since: Timestamp,
@@ -74,6 +101,12 @@ pub struct MachineClaim {
     pub params: BTreeMap<String, Value>,
     /// Those of them that are secret, encrypted for [`MachineClaim::place`].
     pub sealed: BTreeMap<String, Sealed>,
+    /// The creation that has made it. Since schema 7, as is the next field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub creation: Option<ClaimCreation>,
+    /// Whether that creation has not said yet that it has stored the claim. Until then another one can take it over.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unfinished: bool,
 }
 
 impl Pooled {

@@ -20,7 +20,7 @@ pub struct Install {
     /// The medium from which it has booted. Since schema 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub medium: Option<String>,
-    /// The most attempts that it can take.
+    /// The most attempts that it can take. 0 after a restore: see [`Install::is_suspended`].
     pub attempts: u32,
     /// The number of the present attempt, from 1. It is 0 before the first attempt.
     pub attempt: u32,
@@ -84,6 +84,11 @@ impl Install {
     /// Whether it has not ended.
     pub fn is_active(&self) -> bool {
         matches!(self.phase, InstallPhase::Armed | InstallPhase::Open)
+    }
+
+    /// Whether it was ordered before a restore. It gets no further attempt, because the old cluster may have finished it.
+    pub fn is_suspended(&self) -> bool {
+        self.is_active() && self.attempts == 0
     }
 
     /// The bootenv that the machine has because of this install: the one that installs it, and `local` at the end.

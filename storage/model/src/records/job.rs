@@ -14,7 +14,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::command::Actor;
-use crate::{PowerAction, Revision, Sealed, Task, Timestamp};
+use crate::{PowerAction, Revision, Sealed, SelectorSyntax, Task, Timestamp};
 
 /// One run of a task or a workflow on some machines, as it was ordered. It never changes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -51,6 +51,9 @@ pub struct Job {
     /// Whether its only task came with the order, and is no object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_inline: bool,
+    /// The schema at its order, whose rules its selectors keep. Since schema 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schema: Option<u16>,
 }
 
 /// Steps in a row for which one rule holds. Of two blocks with a common step, one is inside the other.
@@ -225,6 +228,11 @@ impl Job {
     /// The place for which a secure param of an order is encrypted.
     pub fn place(param: &str) -> String {
         format!("job param {param}")
+    }
+
+    /// How it reads selectors.
+    pub fn selector_syntax(&self) -> SelectorSyntax {
+        SelectorSyntax::of_schema(self.schema.unwrap_or_default())
     }
 
     /// What a step does.

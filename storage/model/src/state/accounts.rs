@@ -198,6 +198,9 @@ impl State {
                 let old = old.and_then(Machine::of);
                 self.follow_macs(context, old, new)?;
                 self.follow_bmc(context, old, new);
+                if let Some(new) = new {
+                    self.recognise_unerased(context, new);
+                }
             }
             (_, Some(Object::User(old))) => return self.follow_user(context, old),
             (_, Some(Object::Provider(old))) if self.provider_of(&old.issuer).is_none() => {

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::budgets::Budget;
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
-use crate::command::{Command, Effect, Entry, Outcome, Rejection};
+use crate::command::{Command, Effect, Entry, Outcome, Proposal, Rejection};
 use crate::event::{Action, Change, Subject};
 use crate::{Applied, BootReport, NodeId, Revision, Step, Timestamp, Verdict};
 
@@ -45,24 +45,13 @@ impl State {
                 };
                 self.undo.clear();
                 self.changes.clear();
-                let first = match self.recall(context, proposal.remember) {
+                let result = match self.recall(context, proposal.remember) {
                     Ok(Some(first)) => return (first, Vec::new()),
-                    Ok(None) => Ok(()),
+                    Ok(None) => self.carry_out_proposal(context, proposal),
                     Err(rejection) => Err(rejection),
                 };
-                let result = first
-                    .and_then(|()| self.check_author(context, &proposal.command))
-                    .and_then(|()| self.check_revision(proposal.if_match, &proposal.command))
-                    .and_then(|()| self.execute(context, &proposal.command))
-                    .and_then(|effect| self.check_administrator_stays().map(|()| effect));
-                match &result {
-                    Ok(effect) => {
-                        self.follow_rights(context);
-                        self.follow_releases(context);
-                        self.audit(context, &proposal.command);
-                        self.keep(context, proposal.remember, effect);
-                    }
-                    Err(_) => self.roll_back(),
+                if result.is_err() {
+                    self.roll_back();
                 }
                 let changes = std::mem::take(&mut self.changes);
                 self.record(&changes);
@@ -71,6 +60,32 @@ impl State {
             .collect();
         self.undo.clear();
         outcomes
+    }
+
+    /// Executes the command of a proposal, and all that follows from it. The caller takes back a refused one.
+    fn carry_out_proposal(
+        &mut self,
+        context: Context<'_>,
+        proposal: &Proposal,
+    ) -> Result<Effect, Rejection> {
+        let command = &proposal.command;
+        self.check_author(context, command)?;
+        self.check_revision(proposal.if_match, command)?;
+        let risks = match self.knows_uses() {
+            true => self.risks(command, context.actor),
+            false => Vec::new(),
+        };
+        // Read before the command, which may turn the protection off.
+        let is_protecting = !risks.is_empty() && self.settings().protect_in_use;
+        let effect = self.execute(context, command)?;
+        self.check_administrator_stays()?;
+        Self::check_protection(is_protecting, proposal, &risks)?;
+        self.follow_rights(context);
+        self.follow_releases(context);
+        self.audit_risks(context, is_protecting, risks);
+        self.audit(context, command);
+        self.keep(context, proposal.remember, &effect);
+        Ok(effect)
     }
 
     pub(super) fn execute(

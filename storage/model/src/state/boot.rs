@@ -94,6 +94,14 @@ impl State {
                     );
                     BootTarget::Local
                 }
+                (Some(_), Some(install), Some(machine)) if install.is_suspended() => {
+                    rule = format!(
+                        "{rule}; but its install was ordered before the cluster was restored, so the machine boots \
+                         its disk (to decide: muster machines cancel {0}, or muster machines install {0} --bootenv {name})",
+                        machine.name
+                    );
+                    BootTarget::Local
+                }
                 (Some(bootenv), None, None) if bootenv.installs => {
                     rule = format!("{rule}, which installs, so unknown machines do not get it");
                     BootTarget::Hold {

@@ -185,6 +185,7 @@ fn price(row: &Row) -> Option<(Budget, u64)> {
         Row::Inventory(it) => (Budget::Hardware, row_cost(it)),
         Row::Pooled(it) => (Budget::Claims, row_cost(it)),
         Row::Claim(it) => (Budget::Claims, row_cost(it)),
+        Row::Unerased(unerased) => (Budget::Claims, row_cost(unerased)),
         Row::FormerMark(it) => (Budget::Marks, row_cost(it)),
         // Other events take about as much memory as they have stored bytes, and those have a limit.
         Row::Event(change) => match &change.subject {

@@ -1,13 +1,14 @@
 //! The rules for machines in pools: no machine has two holders, and none is free before its release has succeeded
 //! (invariant 18).
 //!
-//! Here machines come into pools and leave them. `choice` says which ones a claim gets, `holding` gives them to it, and
-//! `release` takes them back.
+//! Here machines come into pools and leave them. `choice` says which ones a claim gets, `holding` gives them to it,
+//! `release` takes them back, and `unerased` remembers those that were deleted before they were erased.
 
 mod choice;
 mod holding;
 mod release;
 mod table;
+mod unerased;
 
 pub(super) use table::ClaimTables;
 
@@ -110,10 +111,15 @@ impl State {
             ClaimCommand::Claim(order) => {
                 return self.claim_machines(context, order).map(Effect::Claimed);
             }
-            ClaimCommand::Release { machines, holder } => {
-                let released = self.release_machines(context, machines, holder.as_deref());
+            ClaimCommand::Release {
+                machines,
+                holder,
+                claim,
+            } => {
+                let released = self.release_machines(context, machines, holder.as_deref(), *claim);
                 return released.map(Effect::Claimed);
             }
+            ClaimCommand::Finish { holder, pool, id } => self.finish_claim(holder, pool, *id)?,
             ClaimCommand::Reseal {
                 holder,
                 pool,
@@ -134,6 +140,12 @@ impl State {
             .ok_or_else(|| not_found(ObjectKind::MachinePool, name))
     }
 
+    /// Whether a machine is in this pool, and not withdrawn.
+    pub fn is_offered_in(&self, pool: &str, machine: Uuid) -> bool {
+        let pooled = self.pooled(machine);
+        pooled.is_some_and(|pooled| pooled.pool == pool && !pooled.is_withdrawn)
+    }
+
     /// Puts a machine into a pool. One that has a row keeps its phase, so no offer ends a claim or a release.
     pub(super) fn offer_machine(
         &mut self,
@@ -143,7 +155,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let machine = self.named_machine(uuid)?;
         let known = self.pooled(uuid);
-        if known.is_some_and(|it| it.pool == pool && !it.is_withdrawn) {
+        if self.is_offered_in(pool, uuid) {
             return Ok(());
         }
         self.check_not_held(machine)?;
@@ -181,21 +193,6 @@ impl State {
         Ok(())
     }
 
-    /// Withdraws the free machines of a restored cluster. The old cluster may have given them to somebody.
-    pub(super) fn withdraw_after_restore(&mut self, context: Context<'_>) {
-        let unheld = self.all_pooled().filter(|it| it.phase == PoolPhase::Free);
-        for pooled in Vec::from_iter(unheld.cloned()) {
-            let why =
-                "it may have been claimed since the backup; if nobody uses it, offer it again";
-            let withdrawn = Pooled {
-                is_withdrawn: true,
-                why: why.to_owned(),
-                ..pooled
-            };
-            self.write_pooled(context, withdrawn);
-        }
-    }
-
     /// Refuses a change that would take a machine from its holder.
     pub(super) fn check_not_held(&self, machine: &Machine) -> Result<(), Rejection> {
         match self.claim_of(machine.uuid) {
@@ -224,7 +221,7 @@ impl State {
         }
     }
 
-    fn write_pooled(&mut self, context: Context<'_>, pooled: Pooled) {
+    pub(super) fn write_pooled(&mut self, context: Context<'_>, pooled: Pooled) {
         let action = match self.pooled(pooled.machine) {
             Some(known) if *known == pooled => return,
             Some(_) => Action::Updated,

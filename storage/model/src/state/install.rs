@@ -95,7 +95,9 @@ impl State {
     ) -> Result<Effect, Rejection> {
         let machine = self.named_machine(uuid)?;
         self.check_unlocked(machine)?;
-        if self.active_install(uuid).is_some() {
+        // A new order takes the place of one that a restore has suspended.
+        let is_in_the_way = |install: &Install| !(self.knows_uses() && install.is_suspended());
+        if self.active_install(uuid).is_some_and(is_in_the_way) {
             return Err(Rejection::Conflict(format!(
                 "machine `{0}` is already being installed; to cancel this, run `muster machines cancel {0}`",
                 machine.name
@@ -426,7 +428,7 @@ impl State {
         self.changed(context, action, Subject::Install(install));
     }
 
-    fn put_install(&mut self, install: Install) {
+    pub(super) fn put_install(&mut self, install: Install) {
         self.put(
             RowKey::Install(install.machine),
             Some(Row::Install(Arc::new(install))),

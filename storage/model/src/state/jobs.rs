@@ -33,7 +33,7 @@ use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
     Actor, Agents, Job, JobPhase, JobStatus, Machine, Output, OutputValue, Run, RunChange,
-    RunPhase, Sha256, Timestamp,
+    RunPhase, SelectorSyntax, Sha256, Timestamp,
 };
 
 /// The first schema in which a step with `at_once` is one place, and `one` is chosen when its turn comes.
@@ -145,6 +145,11 @@ impl State {
         let status = self.jobs.statuses.get(&job.id);
         let successor = status.and_then(|it| it.taken_by.as_ref());
         successor.unwrap_or(&job.ordered_by)
+    }
+
+    /// How new workflows and jobs read their selectors.
+    pub fn selector_syntax(&self) -> SelectorSyntax {
+        SelectorSyntax::of_schema(self.schema())
     }
 
     /// Whether the schema of the cluster has the rules of [`PLACES`].

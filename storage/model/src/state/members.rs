@@ -11,6 +11,9 @@ use crate::{
     Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp, User,
 };
 
+/// The versions that support this schema suspend the installs of a backup.
+const SUSPENDS_INSTALLS: u16 = 7;
+
 impl State {
     pub(super) fn found(
         &mut self,
@@ -93,6 +96,10 @@ impl State {
             ..refounding.member.clone()
         };
         self.write_member(context, member, Action::Created);
+        // Only the version that restores applies this command, so the rule holds for backups of any schema.
+        if refounding.member.max_schema >= SUSPENDS_INSTALLS {
+            self.suspend_installs();
+        }
         self.pause(context);
         Ok(Effect::Member(id))
     }

@@ -46,6 +46,7 @@ mod time;
 mod timeline;
 mod tokens;
 mod upgrade;
+mod uses;
 mod zone_names;
 mod zones;
 
@@ -68,5 +69,6 @@ pub use remember::{KEY_MILLIS, KEY_MILLIS_MIN, KEYS_MAX, RETRIES_MAX, RETRY_MILL
 pub use row::{Digest, Row, RowKey, RowWrite};
 pub use signed::{SignedLoader, UsualLoader};
 pub use table::{ClusterIdentity, EVENTS_MAX, EVENTS_OCTETS_MAX, Gone, Meta, State};
+pub use uses::{Harm, MachineUse, PendingAction, Risk};
 pub use zone_names::{ListedName, NameOwner, NameSource};
 pub use zones::parents;

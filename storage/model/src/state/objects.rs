@@ -224,7 +224,7 @@ impl State {
             self.check_unlocked(machine)?;
             self.check_not_held(machine)?;
             self.check_in_no_job(machine)?;
-            self.forget_pooled(context, machine.uuid);
+            self.remove_from_pool(context, machine);
             self.forget_boots(machine.uuid);
             self.forget_agents(machine.uuid);
         }

@@ -408,7 +408,7 @@ impl State {
         }
         self.set_paused(true);
         self.pause_jobs(context);
-        self.withdraw_after_restore(context);
+        self.doubt_pools(context);
         for mut power in Vec::from_iter(self.powers().cloned()) {
             let machine = power.machine;
             power.order.iter_mut().for_each(|it| it.install = None);

@@ -18,6 +18,7 @@ use crate::{
     Agents, Applied, BootReport, Discovered, FormerMark, Identifier, Install, Inventory, Job,
     JobStatus, JoinToken, Lease, Lock, Mac, MachineClaim, Mark, Member, NodeId, Object, ObjectKind,
     Output, Pooled, Power, ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline, Token,
+    UnerasedMachine,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.
@@ -87,6 +88,8 @@ pub enum RowKey {
     Pooled(Uuid),
     /// A claim, by its holder and its pool.
     Claim(String, String),
+    /// A machine that was deleted before it was erased, by the UUID that it had. Since schema 7.
+    Unerased(Uuid),
 }
 
 /// The value of a row.
@@ -157,6 +160,8 @@ pub enum Row {
     Pooled(Arc<Pooled>),
     /// See [`RowKey::Claim`].
     Claim(Arc<MachineClaim>),
+    /// See [`RowKey::Unerased`].
+    Unerased(Arc<UnerasedMachine>),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -217,6 +222,7 @@ impl RowKey {
             Self::Agents(machine) => table(29, machine.as_bytes()),
             Self::Pooled(machine) => table(30, machine.as_bytes()),
             Self::Claim(holder, pool) => table(31, format!("{holder}\0{pool}").as_bytes()),
+            Self::Unerased(machine) => table(32, machine.as_bytes()),
         }
     }
 }
@@ -256,6 +262,7 @@ impl Row {
             Self::Agents(agents) => RowKey::Agents(agents.machine),
             Self::Pooled(pooled) => RowKey::Pooled(pooled.machine),
             Self::Claim(claim) => RowKey::Claim(claim.holder.clone(), claim.pool.clone()),
+            Self::Unerased(unerased) => RowKey::Unerased(unerased.pooled.machine),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use super::row::RowKey;
 use super::table::{Context, State};
+use super::uses::MachineUse;
 use crate::command::{Effect, Rejection};
-use crate::{Applied, Machine, ObjectKind, SetName};
+use crate::{Applied, AppliedField, Machine, Object, ObjectKind, SetName};
 
 impl State {
     /// What each set has written into each object, by kind and key.
@@ -28,9 +29,42 @@ impl State {
             .take_while(move |applied| applied.key == key)
     }
 
-    /// Why an object is in use, so that no apply deletes it. Only machines can be.
+    /// Why an object is in use, so that no apply deletes it: a machine, or a profile in which jobs have stored values.
     pub fn why_in_use(&self, kind: ObjectKind, key: &str) -> Option<String> {
-        let machine: &Machine = self.get(key).filter(|_| kind == ObjectKind::Machine)?;
+        match &self.object(kind, key)?.object {
+            Object::Machine(machine) => self.why_busy(machine).or_else(|| {
+                let uses = self.uses_of(machine);
+                (!uses.is_empty()).then(|| format!("it is {}", MachineUse::list(&uses)))
+            }),
+            profile @ Object::Profile(_) => {
+                let names = self.only_copies_in(profile);
+                let reason = format!(
+                    "jobs have stored values in it that no file has: {}; to delete it anyway, run `muster profiles delete {key}`",
+                    names.join(", ")
+                );
+                (!names.is_empty()).then_some(reason)
+            }
+            _ => None,
+        }
+    }
+
+    /// The params that jobs have stored in a profile, and that no file can bring back. An export has no secrets.
+    fn only_copies_in<'a>(&self, profile: &'a Object) -> Vec<&'a str> {
+        let key = profile.key();
+        let is_in_file = |name: &String| {
+            self.sets_of(ObjectKind::Profile, &key).any(|applied| {
+                matches!(applied.fields.get("params"), Some(AppliedField::Fields(params)) if params.contains_key(name))
+            })
+        };
+        let stored = self.stored_by_jobs(profile).into_iter();
+        stored
+            .filter(|name| self.is_secure(name) || !is_in_file(name))
+            .map(String::as_str)
+            .collect()
+    }
+
+    /// The reasons to keep a machine that schema 6 knows.
+    fn why_busy(&self, machine: &Machine) -> Option<String> {
         if self.lock(machine.uuid).is_some() {
             return Some("it is locked".to_owned());
         }
@@ -55,7 +89,14 @@ impl State {
         set: &SetName,
     ) -> Result<Effect, Rejection> {
         let is_own = self.sets_of(kind, key).map(|it| &it.set).eq([set]);
-        if !is_own || self.why_in_use(kind, key).is_some() {
+        let machine = self
+            .get::<Machine>(key)
+            .filter(|_| kind == ObjectKind::Machine);
+        let why_kept = match self.knows_uses() {
+            true => self.why_in_use(kind, key),
+            false => machine.and_then(|machine| self.why_busy(machine)),
+        };
+        if !is_own || why_kept.is_some() {
             // This changed after the node had planned the apply. It plans again.
             let current = self.revision_of(kind, key);
             return Err(Rejection::Stale { current });

@@ -69,6 +69,7 @@ fn entries() -> Vec<(&'static str, Entry)> {
                 actor: Actor("admin".into()),
                 origin: None,
                 if_match: None,
+                overridden: Vec::new(),
                 remember: remember(name),
                 command,
             };
@@ -140,6 +141,7 @@ fn what_schema_2_has_more_has_frozen_entries() {
             actor: Actor("test".into()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         };

@@ -79,6 +79,7 @@ impl World {
             actor: Actor("tester".into()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command,
         });

@@ -70,6 +70,7 @@ fn run(cases: Vec<Case>, mut show: impl FnMut(usize, &Entry, String)) -> State {
             actor: Actor(actor.into()),
             origin: from_value(origin).unwrap(),
             if_match: case.if_match.map(Revision),
+            overridden: Vec::new(),
             remember: None,
             command: command.unwrap_or_else(|why| panic!("entry {number}: {why}")),
         }];

@@ -4,3 +4,4 @@ mod addresses;
 mod ids;
 mod loaders;
 mod pools;
+mod selectors;

@@ -46,6 +46,7 @@
       address: listed?.address,
       power: listed?.power,
       run: listed?.run,
+      in_use: listed?.in_use,
       steps: timeline.value?.items,
     },
   );

@@ -6,7 +6,7 @@
   import Notice from '../../parts/Notice.svelte';
   import Said from '../../parts/Said.svelte';
   import { labelWord } from '../../site/filter';
-  import { detailOf, isOpen, stateOf, type Machine } from '../../site/machine';
+  import { detailOf, isOpen, stateOf, usesOf, type Machine } from '../../site/machine';
   import { query } from '../../site/query.svelte';
   import { to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
@@ -64,6 +64,13 @@
     <Said text="{install.why ?? ''}." />
     {#if report.value?.body && report.value.at >= install.ordered_at}<pre class="why">{report.value.body}</pre>{/if}
   </Notice>
+{:else if state === 'suspended' && install}
+  <Notice tone="late">
+    <strong>The install of {install.bootenv} is suspended.</strong>
+    It was requested before a restore, and may have finished since the backup. Request it again, or cancel it.
+  </Notice>
+{:else if state === 'used' && !machine.claim}
+  <Notice tone="good"><strong>In use:</strong> <Said text="{usesOf(machine).join(', ')}." /></Notice>
 {:else if state === 'late' && !ofBoot.length}
   <Notice tone="late">
     <strong>The last sign of this machine came <Ago time={detailOf(machine).since} />.</strong>

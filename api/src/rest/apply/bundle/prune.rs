@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_input::{Draft, PASSWORD, required};
 use muster_storage::access::Rights;
 use muster_storage::model::{
-    Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet,
+    Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet, Task,
 };
 use muster_storage::state::Rehearsal;
 use muster_storage::{Command, Rejection, State};
@@ -263,8 +263,8 @@ fn why_shared(state: &State, applied: &Applied) -> Option<String> {
     is_part.then(|| "the set only had some of its fields".to_owned())
 }
 
-/// Those of these objects that are in use, with the reason: machines, their reservations, and their subnets unless
-/// a new subnet takes over.
+/// Those of these objects that are in use, with the reason: machines, their reservations, their subnets unless
+/// a new subnet takes over, and profiles.
 async fn in_use(
     app: &App,
     objects: &BTreeSet<Key>,
@@ -340,5 +340,32 @@ async fn in_use(
         }
     });
     found.extend(needed);
+    found.extend(app.cluster.read(|state| profiles_in_use(state, objects)));
     Ok(found)
+}
+
+/// The profiles with values that only jobs have stored, and the tasks that store them. Without these tasks, the next
+/// prune could not tell such values from others.
+fn profiles_in_use(state: &State, objects: &BTreeSet<Key>) -> BTreeMap<Key, String> {
+    let mut found = BTreeMap::new();
+    for (kind, name) in objects
+        .iter()
+        .filter(|(kind, _)| *kind == ObjectKind::Profile)
+    {
+        let (Some(reason), Some(profile)) =
+            (state.why_in_use(*kind, name), state.object(*kind, name))
+        else {
+            continue;
+        };
+        found.insert((*kind, name.clone()), reason);
+        let stored = state.stored_by_jobs(&profile.object);
+        let storing = state.all::<Task>().filter(|task| {
+            task.profile.is_some() && task.kept().any(|param| stored.contains(&param))
+        });
+        for task in storing {
+            let reason = format!("profile `{name}` stays with values of this task");
+            found.insert((ObjectKind::Task, task.name.clone()), reason);
+        }
+    }
+    found
 }

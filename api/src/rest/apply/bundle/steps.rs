@@ -9,6 +9,7 @@ use muster_types::Problem;
 use uuid::Uuid;
 
 use crate::App;
+use crate::rest::write::in_use::Assessment;
 use crate::rest::write::{Caller, rejected, write};
 
 /// The most bytes of objects that are written in one step. A proposal may have a third more.
@@ -31,7 +32,15 @@ pub async fn write_all(
     // A second request has other steps, so it must not get the outcomes of these.
     let caller = caller.clone().without_key();
     let (mut effects, mut revision) = (Vec::new(), Revision::default());
-    for step in split(deletions_last(app, &caller, commands)?) {
+    let steps = split(deletions_last(app, &caller, commands)?);
+    for step in &steps {
+        let whole = Command::Many(step.clone());
+        let assessment = app
+            .cluster
+            .read(|state| Assessment::of(&caller, caller.rights(), state, &whole));
+        assessment.refusal.map_or(Ok(()), Err)?;
+    }
+    for step in steps {
         let done = effects.len();
         let written = write_step(app, caller.clone(), step).await;
         let (more, at) = written.map_err(|mut problem| {
@@ -85,13 +94,17 @@ pub fn try_out(
     commands: &[Command],
 ) -> Result<(), Rejection> {
     commands.chunks(Command::MANY_MAX).try_for_each(|commands| {
+        let command = Command::Many(commands.to_vec());
+        // The real write refuses what is protected, and says why.
+        let risks = copy.state().risks(&command, &caller.access.actor);
         let proposal = Proposal {
             request: RequestId(Uuid::new_v4()),
             actor: caller.access.actor.clone(),
             origin: None,
             if_match: None,
+            overridden: risks.iter().map(|risk| risk.machine).collect(),
             remember: None,
-            command: Command::Many(commands.to_vec()),
+            command,
         };
         let applied = copy.apply(app.cluster.now(), proposal);
         applied.map_or(Ok(()), |(outcome, _)| outcome.result.map(drop))

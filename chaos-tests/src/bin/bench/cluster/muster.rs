@@ -339,6 +339,7 @@ impl Caller for Proposer {
             actor: Actor("bench".into()),
             origin: None,
             if_match: None,
+            overridden: Vec::new(),
             remember: None,
             command: Write::Put {
                 object: Object::Profile(profile),

@@ -22,7 +22,18 @@ impl Check<'_> {
                 .iter()
                 .try_for_each(|machine| self.manages_pool_of(*machine)),
             ClaimCommand::Claim(order) => self.claim_order(order),
-            ClaimCommand::Release { machines, holder } => self.release(machines, holder.as_deref()),
+            ClaimCommand::Release {
+                machines, holder, ..
+            } => self.release(machines, holder.as_deref()),
+            ClaimCommand::Finish { holder, pool, .. } => {
+                let claim = self.state.claim(holder, pool);
+                match claim.is_none_or(|claim| claim.user.0 == self.rights.user()) {
+                    true => self
+                        .rights
+                        .require(Verb::Claim, &Target::named(Scope::POOLS, pool.as_str())),
+                    false => self.manages(pool),
+                }
+            }
             ClaimCommand::Reseal { .. } => self
                 .rights
                 .require(Verb::Admin, &Target::all(Scope::Cluster)),
@@ -96,7 +107,10 @@ impl Check<'_> {
             let mut others = machines.iter().filter(|machine| !may(**machine));
             return others.try_for_each(|machine| self.manages_pool_of(*machine));
         }
-        let meant = self.state.meant_by_release(machines, holder).into_iter();
+        let meant = self
+            .state
+            .meant_by_release(machines, holder, None)
+            .into_iter();
         let mut others = meant.filter(|it| it.is_held() && !self.rights.may_release(it));
         others.try_for_each(|it| self.manages(&it.pool))
     }

@@ -67,7 +67,7 @@ impl AtOnce {
 
 impl DelegateTo {
     /// Its long form.
-    pub(crate) fn delegation(&self) -> Delegation {
+    pub fn delegation(&self) -> Delegation {
         match self {
             Self::Short(on) => Delegation {
                 on: on.clone(),

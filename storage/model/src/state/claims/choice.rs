@@ -9,7 +9,7 @@ use crate::command::{ClaimOrder, Rejection};
 use crate::rules::{check_name, invalid, not_found};
 use crate::state::PAUSED;
 use crate::state::table::State;
-use crate::{Actor, Machine, MachineClaim, ObjectKind, PoolPhase, Pooled};
+use crate::{Actor, ClaimCreation, Machine, MachineClaim, ObjectKind, PoolPhase, Pooled};
 
 impl State {
     /// The machines that a claim of this user would get now, beside those that it has.
@@ -50,8 +50,14 @@ impl State {
             PoolPhase::Free if self.lock(machine).is_some() => "locked",
             PoolPhase::Free if self.open_run(machine).is_some() => "in a job",
             PoolPhase::Free if self.active_install(machine).is_some() => "being installed",
+            PoolPhase::Free if self.has_purpose(machine) => "in use for another purpose",
             PoolPhase::Free => return None,
         })
+    }
+
+    fn has_purpose(&self, machine: Uuid) -> bool {
+        let machine = self.machine_with_uuid(machine);
+        machine.is_some_and(|machine| self.purposes_of(machine).next().is_some())
     }
 
     /// The machines of a claim, in the order of their names.
@@ -91,6 +97,9 @@ impl State {
         let Some(claim) = self.claim(holder, &order.pool) else {
             return Ok(());
         };
+        if let Some(creation) = order.creation {
+            return check_same_creation(claim, creation);
+        }
         let brings_nothing =
             order.bootenv.is_none() && order.params.is_empty() && order.sealed.is_empty();
         let brings_the_same = order.bootenv == claim.bootenv
@@ -176,6 +185,19 @@ impl State {
         } else {
             None
         }
+    }
+}
+
+/// A creation may repeat itself, or take over an unfinished one with the same inputs. Any other claim is somebody's.
+fn check_same_creation(claim: &MachineClaim, new: ClaimCreation) -> Result<(), Rejection> {
+    let continues =
+        |known: ClaimCreation| known == new || claim.is_unfinished && known.inputs == new.inputs;
+    match claim.creation.is_some_and(continues) {
+        true => Ok(()),
+        false => Err(Rejection::Exists {
+            kind: "claim".to_owned(),
+            key: claim.holder.clone(),
+        }),
     }
 }
 

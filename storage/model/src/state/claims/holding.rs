@@ -21,6 +21,20 @@ impl State {
     ) -> Result<Vec<Uuid>, Rejection> {
         let chosen = self.choose(order, context.actor)?;
         let claim = match self.claim(&order.holder, &order.pool).cloned() {
+            Some(known)
+                if order
+                    .creation
+                    .is_some_and(|new| known.creation != Some(new)) =>
+            {
+                // With another id, the creation that was taken over can neither finish the claim nor release it.
+                let adopted = MachineClaim {
+                    id: context.revision,
+                    creation: order.creation,
+                    ..known
+                };
+                self.put_claim(adopted.clone());
+                adopted
+            }
             Some(known) => known,
             None => self.add_claim(context, order)?,
         };
@@ -53,6 +67,8 @@ impl State {
             bootenv: order.bootenv.clone(),
             params: order.params.clone(),
             sealed: order.sealed.clone(),
+            creation: order.creation,
+            is_unfinished: order.creation.is_some(),
         };
         let cost = row_cost(&claim);
         if cost > MachineClaim::COST_MAX {
@@ -83,6 +99,28 @@ impl State {
         };
         self.cancel_power(context, machine, "the machine was claimed");
         self.order_power(context, machine, action, None)
+    }
+
+    pub(super) fn finish_claim(
+        &mut self,
+        holder: &str,
+        pool: &str,
+        id: Revision,
+    ) -> Result<(), Rejection> {
+        let claim = self
+            .claim(holder, pool)
+            .filter(|claim| claim.id == id)
+            .cloned();
+        let claim = claim.ok_or_else(|| {
+            Rejection::Conflict(format!(
+                "claim {id} of `{holder}` was released, or another creation has taken it over"
+            ))
+        })?;
+        self.put_claim(MachineClaim {
+            is_unfinished: false,
+            ..claim
+        });
+        Ok(())
     }
 
     pub(super) fn reseal_claim(

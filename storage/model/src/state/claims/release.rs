@@ -10,18 +10,30 @@ use crate::event::Subject;
 use crate::state::PAUSED;
 use crate::state::row::RowKey;
 use crate::state::table::{Context, State};
-use crate::{Actor, LOCAL, MachineClaim, MachinePool, Object, PoolPhase, Pooled, RunPhase, Work};
+use crate::{
+    Actor, LOCAL, MachineClaim, MachinePool, Object, PoolPhase, Pooled, Revision, RunPhase, Work,
+};
 
 impl State {
     /// The machines that a release is about, each once. Those that are in no pool are left out.
-    pub(crate) fn meant_by_release(&self, machines: &[Uuid], holder: Option<&str>) -> Vec<&Pooled> {
-        if let (Some(holder), []) = (holder, machines) {
-            return self.pooled_under(&self.claims.by_holder, holder).collect();
-        }
-        let named = BTreeSet::from_iter(machines.iter().copied());
-        let rows = named.into_iter().filter_map(|it| self.pooled(it));
-        rows.filter(|it| holder.is_none() || it.holder.as_deref() == holder)
-            .collect()
+    pub fn meant_by_release(
+        &self,
+        machines: &[Uuid],
+        holder: Option<&str>,
+        claim: Option<Revision>,
+    ) -> Vec<&Pooled> {
+        let mut meant: Vec<&Pooled> = match (holder, machines) {
+            (Some(holder), []) => self.pooled_under(&self.claims.by_holder, holder).collect(),
+            _ => BTreeSet::from_iter(machines)
+                .into_iter()
+                .filter_map(|uuid| self.pooled(*uuid))
+                .collect(),
+        };
+        meant.retain(|pooled| holder.is_none() || pooled.holder.as_deref() == holder);
+        meant.retain(|pooled| {
+            claim.is_none() || self.claim_of(pooled.machine).map(|held| held.id) == claim
+        });
+        meant
     }
 
     /// Gives the machines whose release has begun or goes on.
@@ -30,11 +42,15 @@ impl State {
         context: Context<'_>,
         machines: &[Uuid],
         holder: Option<&str>,
+        claim: Option<Revision>,
     ) -> Result<Vec<Uuid>, Rejection> {
         if holder.is_none() {
             machines.iter().try_for_each(|it| self.check_pooled(*it))?;
         }
-        let meant = self.releasable(context.actor, machines, holder)?;
+        let meant = self.releasable(
+            context.actor,
+            self.meant_by_release(machines, holder, claim),
+        )?;
         let released = Vec::from_iter(meant.iter().map(|it| it.machine));
         let due = meant
             .into_iter()
@@ -66,15 +82,10 @@ impl State {
     }
 
     /// The rights are asked again, because a machine may have got another holder since a node checked them.
-    fn releasable(
-        &self,
-        by: &Actor,
-        machines: &[Uuid],
-        holder: Option<&str>,
-    ) -> Result<Vec<Pooled>, Rejection> {
+    fn releasable(&self, by: &Actor, meant: Vec<&Pooled>) -> Result<Vec<Pooled>, Rejection> {
         let rights = self.rights_of_actor(by);
         let mut releasable = Vec::new();
-        for pooled in self.meant_by_release(machines, holder) {
+        for pooled in meant {
             let machine = self.named_machine(pooled.machine)?;
             let may = rights.as_ref().is_none_or(|it| it.may_release(pooled));
             if may && pooled.phase != PoolPhase::Free {
@@ -106,6 +117,7 @@ impl State {
             since: context.at,
             revision: context.revision,
             kept: BTreeSet::new(),
+            is_restored: false,
             ..pooled
         };
         self.write_pooled(context, released.clone());
@@ -140,12 +152,13 @@ impl State {
         Ok(())
     }
 
-    /// Takes a machine from its claim, with the params that jobs have kept. None of them may steer the release.
+    /// Takes a machine from its claim, with its purposes and the params that jobs have kept. None of them may steer the release.
     fn take_from_claim(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<(), Rejection> {
         let known = self.named_machine(pooled.machine)?;
         let mut machine = known.clone();
         machine.params.retain(|name, _| !pooled.kept.contains(name));
         machine.sealed.retain(|name, _| !pooled.kept.contains(name));
+        self.strip_purposes(&mut machine);
         if machine != *known {
             self.write_object(context, Object::Machine(machine));
         }
@@ -256,8 +269,12 @@ impl State {
         if pooled.is_withdrawn {
             return self.forget_pooled(context, pooled.machine);
         }
+        let machine = self.machine_with_uuid(pooled.machine);
+        let by_step =
+            machine.filter(|machine| self.knows_uses() && self.has_bootenv_by_job(machine));
         let freed = Pooled {
             revision: pooled.revision,
+            left_in: by_step.map(|machine| machine.bootenv.clone()),
             ..super::free(context, &pooled.pool, pooled.machine)
         };
         self.write_pooled(context, freed);

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::state::indexes::update;
 use crate::state::row::{Row, RowKey};
-use crate::{MachineClaim, Pooled};
+use crate::{Mac, MachineClaim, Pooled, UnerasedMachine};
 
 /// Machines by a name.
 pub(super) type Index = BTreeSet<(String, Uuid)>;
@@ -20,6 +20,9 @@ pub(in crate::state) struct ClaimTables {
     pub(super) by_pool: Index,
     pub(super) by_holder: Index,
     pub(super) by_user: Index,
+    /// By the UUID that the machine had.
+    pub(super) unerased: BTreeMap<Uuid, Arc<UnerasedMachine>>,
+    unerased_by_mac: BTreeSet<(Mac, Uuid)>,
 }
 
 impl ClaimTables {
@@ -27,6 +30,7 @@ impl ClaimTables {
     pub fn index(&mut self, key: &RowKey, row: Option<Row>) -> Option<Row> {
         match key {
             RowKey::Pooled(machine) => self.index_pooled(*machine, row),
+            RowKey::Unerased(machine) => self.index_unerased(*machine, row),
             RowKey::Claim(holder, pool) => {
                 let key = (holder.clone(), pool.clone());
                 let old = match row {
@@ -41,7 +45,32 @@ impl ClaimTables {
 
     pub fn rows(&self) -> impl Iterator<Item = Row> {
         let pooled = self.pooled.values().cloned().map(Row::Pooled);
-        pooled.chain(self.claims.values().cloned().map(Row::Claim))
+        let claims = self.claims.values().cloned().map(Row::Claim);
+        let unerased = self.unerased.values().cloned().map(Row::Unerased);
+        pooled.chain(claims).chain(unerased)
+    }
+
+    /// The deleted machine that had this MAC and was not erased.
+    pub(super) fn unerased_with(&self, mac: Mac) -> Option<Uuid> {
+        let mut found = self
+            .unerased_by_mac
+            .range((mac, Uuid::nil())..=(mac, Uuid::max()));
+        found.next().map(|(_, machine)| *machine)
+    }
+
+    fn index_unerased(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {
+        let entries = |unerased: &UnerasedMachine| {
+            Vec::from_iter(unerased.macs.iter().map(|mac| (*mac, machine)))
+        };
+        let old = self.unerased.remove(&machine);
+        if let Some(old) = &old {
+            update(&mut self.unerased_by_mac, entries(old), false);
+        }
+        if let Some(Row::Unerased(new)) = row {
+            update(&mut self.unerased_by_mac, entries(&new), true);
+            self.unerased.insert(machine, new);
+        }
+        old.map(Row::Unerased)
     }
 
     fn index_pooled(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {

@@ -8,7 +8,7 @@ use super::DISCOVERY;
 use crate::command::{Actor, JobOrder, PutMode, Rejection};
 use crate::event::Action;
 use crate::state::table::{Context, State};
-use crate::state::{Budget, PAUSED};
+use crate::state::{Budget, MachineUse, PAUSED};
 use crate::{
     Command, Discovered, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK, Kind as _, Mac,
     Machine, Mark, Object, ObjectKind, Reservation, Revision, Sighting, Timestamp, Work,
@@ -123,7 +123,15 @@ impl State {
             return Err(format!("it has a part of the ignored machine {other}"));
         }
         if let Some(like) = self.likeness(sighting) {
-            return Err(like.to_string());
+            let known = self
+                .get::<Machine>(&like.machine)
+                .filter(|_| !like.is_former && !like.is_tie);
+            return Err(
+                match known.map(|machine| self.uses_of(machine)).as_deref() {
+                    None | Some([]) => like.to_string(),
+                    Some(uses) => format!("{like}, which is {}", MachineUse::list(uses)),
+                },
+            );
         }
         if self.is_paused() {
             return Err(PAUSED.to_owned());

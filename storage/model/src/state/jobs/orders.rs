@@ -5,10 +5,37 @@ use uuid::Uuid;
 use crate::command::Rejection;
 use crate::state::table::{Context, State};
 use crate::{
-    Bootenv, InstallPhase, Job, LOCAL, PowerAction, PowerPhase, Run, RunPhase, StepOutcome, Work,
+    Bootenv, InstallPhase, Job, LOCAL, Machine, PowerAction, PowerPhase, Run, RunPhase,
+    StepOutcome, Work,
 };
 
 impl State {
+    /// Whether a machine has its bootenv from a step `boot`: of the job that it is in, or of its release. Such a bootenv
+    /// is not configuration.
+    pub fn has_bootenv_by_job(&self, machine: &Machine) -> bool {
+        let pooled = self.pooled(machine.uuid);
+        if pooled.is_some_and(|pooled| pooled.left_in.as_ref() == Some(&machine.bootenv)) {
+            return true;
+        }
+        let release = || Some(&**self.run_of(pooled?.job?, machine.uuid)?);
+        let run = self.open_run(machine.uuid).or_else(release);
+        let Some((run, (job, _))) = run.and_then(|run| Some((run, self.job(run.job)?))) else {
+            return false;
+        };
+        let has_begun = |step: usize| {
+            step == run.step && run.former_bootenv.is_some()
+                || run
+                    .results
+                    .iter()
+                    .any(|result| result.step == step && result.outcome != StepOutcome::Skipped)
+        };
+        let mut steps = job.steps_of(run);
+        steps.any(|(number, step)| {
+            matches!(&step.work, Work::Boot(bootenv) if *bootenv == machine.bootenv)
+                && has_begun(number)
+        })
+    }
+
     /// Orders the install and the power that a step needs. Says whether it has ordered either.
     pub(super) fn give_orders(
         &mut self,

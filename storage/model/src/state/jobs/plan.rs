@@ -7,6 +7,7 @@ mod obstacles;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use crate::command::{Actor, JobOrder};
 use crate::state::State;
@@ -28,6 +29,8 @@ pub struct Plan {
     pub runs: Vec<Run>,
     /// The names of the workflows in it.
     pub workflows: BTreeSet<String>,
+    /// Each use of a workflow, with the steps that it has become.
+    pub workflow_steps: Vec<(String, Range<usize>)>,
     /// The params that name steps.
     pub step_params: BTreeSet<String>,
     /// All that blocks it, each with the machines that it is about.
@@ -78,11 +81,13 @@ impl State {
             blocks: Vec::new(),
             delegates: Vec::new(),
             is_inline: order.task.is_some(),
+            schema: self.knows_uses().then(|| self.schema()),
         };
         let mut plan = Plan {
             job,
             runs: Vec::new(),
             workflows: BTreeSet::new(),
+            workflow_steps: Vec::new(),
             step_params: BTreeSet::new(),
             obstacles: BTreeMap::new(),
         };

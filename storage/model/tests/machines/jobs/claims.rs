@@ -43,17 +43,18 @@ pub(super) fn claim(holder: &str, count: u32) -> ClaimCommand {
 
 pub(super) fn release(holder: &str) -> ClaimCommand {
     ClaimCommand::Release {
+        claim: None,
         machines: Vec::new(),
         holder: Some(holder.to_owned()),
     }
 }
 
-fn withdraw(machine: Uuid) -> ClaimCommand {
+pub(super) fn withdraw(machine: Uuid) -> ClaimCommand {
     let machines = vec![machine];
     ClaimCommand::Withdraw { machines }
 }
 
-fn delete(kind: ObjectKind, key: &str) -> Command {
+pub(super) fn delete(kind: ObjectKind, key: &str) -> Command {
     let key = key.to_owned();
     Command::Delete { kind, key }
 }

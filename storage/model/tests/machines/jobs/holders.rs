@@ -10,7 +10,11 @@ use crate::machines::{World, has};
 use crate::site::entry;
 
 impl World {
-    fn try_as(&mut self, user: &str, command: impl Into<Command>) -> Result<Effect, Rejection> {
+    pub(super) fn try_as(
+        &mut self,
+        user: &str,
+        command: impl Into<Command>,
+    ) -> Result<Effect, Rejection> {
         self.index += 1;
         let mut entry = entry(self.now, command.into());
         entry.proposals[0].actor = Actor(user.to_owned());
@@ -22,7 +26,7 @@ impl World {
         Rights::of_user(&self.state, user).unwrap()
     }
 
-    fn allows(&self, user: &str, command: impl Into<Command>) -> bool {
+    pub(super) fn allows(&self, user: &str, command: impl Into<Command>) -> bool {
         self.rights(user)
             .check(&self.state, &command.into())
             .is_ok()
@@ -92,6 +96,7 @@ fn nobody_joins_or_releases_the_claim_of_another_user() {
         "another user",
     );
     let by_name = ClaimCommand::Release {
+        claim: None,
         machines: vec![world.uuid("m1")],
         holder: None,
     };

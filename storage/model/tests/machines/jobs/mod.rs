@@ -6,6 +6,7 @@ mod claims;
 mod conditions;
 mod delegates;
 mod fence;
+mod histories;
 mod holders;
 mod kept;
 mod orders;
@@ -16,6 +17,7 @@ mod rights;
 mod rolling;
 mod steps;
 mod time;
+mod uses;
 
 use muster_model::command::{Admission, JobCommand, JobOrder, Steering, StepReport};
 use muster_model::event::Subject;

@@ -174,7 +174,8 @@ impl Casting<'_, '_> {
                 None => {}
             }
             for selector in task.groups.values() {
-                if let Err(why) = fill_in(selector).and_then(|it| Selector::parse(&it)) {
+                let read = |filled: String| Selector::of_workflow(&filled, job.selector_syntax());
+                if let Err(why) = fill_in(selector).and_then(read) {
                     note("groups", why);
                 }
             }
@@ -213,7 +214,7 @@ impl Casting<'_, '_> {
                 "a job can have at most {SEARCHES_MAX} different ones; order it for fewer machines"
             ));
         }
-        let selector = Selector::parse(text)?;
+        let selector = Selector::of_workflow(text, self.state.selector_syntax())?;
         let fitting = self.state.all::<Machine>().filter(|it| selector.fits(it));
         let machines = Vec::from_iter(fitting.map(|it| it.uuid).take(DELEGATES_MAX + 1));
         match machines.len() {
@@ -272,7 +273,10 @@ fn fits(on: &On, variables: &Variables<'_>) -> Result<bool, String> {
     let machine = variables.machine;
     let labels = match on {
         On::Labels(labels) => labels,
-        On::Selector(text) => return Ok(Selector::parse(&variables.fill_in(text)?)?.fits(machine)),
+        On::Selector(text) => {
+            let syntax = variables.state.selector_syntax();
+            return Ok(Selector::of_workflow(&variables.fill_in(text)?, syntax)?.fits(machine));
+        }
     };
     for (name, written) in labels {
         let Some(own) = machine.labels.get(name) else {

@@ -141,6 +141,10 @@ impl<'a> Layout<'a, '_> {
         let always = self.next();
         inner.is_own_cleanup |= scope.is_in_place && !scope.one;
         self.add_steps(name, &workflow.always, &inner);
+        let steps = from..self.next();
+        self.plan
+            .workflow_steps
+            .push((workflow.name.clone(), steps));
         if always < self.next() {
             let block = Block {
                 always: Some(always),

@@ -1,0 +1,149 @@
+//! Tells the sender of a write which machines in use it harms, and passes on its override of `protect_in_use`.
+//!
+//! Every write comes through here, so no handler can forget it. The state decides, in `State::risks`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::extract::Request;
+use axum::middleware::Next;
+use axum::response::Response;
+use muster_storage::access::{Rights, Target};
+use muster_storage::state::Risk;
+use muster_storage::{Command, State};
+use muster_types::{Code, Problem, fields};
+use parking_lot::Mutex;
+use serde_json::{Map, Value};
+use uuid::Uuid;
+
+use super::Caller;
+use crate::access::visible;
+
+/// How many machines an answer describes. People read them before they answer a question.
+const TOLD_MAX: usize = 20;
+
+/// Stands for all machines in `override_in_use`.
+const ALL: &str = "*";
+
+/// The warnings that the writes of one request have earned. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct UseWarnings(Arc<Mutex<Vec<String>>>);
+
+impl UseWarnings {
+    pub fn add(&self, texts: Vec<String>) {
+        self.0.lock().extend(texts);
+    }
+
+    /// The first warnings, and how many more there are. Whoever takes them puts them into the answer.
+    pub fn take(&self) -> Vec<String> {
+        shortened(std::mem::take(&mut *self.0.lock()))
+    }
+}
+
+/// What a command would do to machines in use.
+#[derive(Default)]
+pub struct Assessment {
+    /// A text for each such machine.
+    pub warnings: Vec<String>,
+    /// The protected machines that the request names.
+    pub overridden: Vec<Uuid>,
+    /// The answer if it does not name them all.
+    pub refusal: Option<Problem>,
+}
+
+impl Assessment {
+    pub fn of(caller: &Caller, rights: &Rights, state: &State, command: &Command) -> Self {
+        let risks = state.risks(command, &caller.access.actor);
+        if risks.is_empty() {
+            return Self::default();
+        }
+        let named = caller.override_in_use.as_deref().unwrap_or_default();
+        let named = BTreeSet::from_iter(named.split(',').map(str::trim));
+        let is_named = |risk: &&Risk| {
+            [ALL, &risk.name, &risk.machine.to_string()]
+                .iter()
+                .any(|name| named.contains(name))
+        };
+        let is_on = state.settings().protect_in_use;
+        let protected = Vec::from_iter(risks.iter().filter(|risk| is_on && risk.is_protected));
+        let (overridden, refused): (Vec<&Risk>, Vec<&Risk>) =
+            protected.iter().copied().partition(is_named);
+        let describe = |risk: &Risk| describe(rights, state, risk);
+        Self {
+            warnings: risks.iter().map(describe).collect(),
+            overridden: overridden.iter().map(|risk| risk.machine).collect(),
+            refusal: (!refused.is_empty())
+                .then(|| refusal(refused.into_iter().map(describe).collect(), &protected)),
+        }
+    }
+}
+
+fn describe(rights: &Rights, state: &State, risk: &Risk) -> String {
+    let machine = state.machine_with_uuid(risk.machine);
+    match machine
+        .is_some_and(|machine| visible::field(rights, &Target::machine(machine), fields::IN_USE))
+    {
+        true => risk.to_string(),
+        false => format!(
+            "machine `{}` is in use; this request {}",
+            risk.name,
+            risk.harm.effect()
+        ),
+    }
+}
+
+fn refusal(reasons: Vec<String>, protected: &[&Risk]) -> Problem {
+    let names = Vec::from_iter(BTreeSet::from_iter(
+        protected.iter().map(|risk| risk.name.as_str()),
+    ));
+    let value = match names.len() > TOLD_MAX {
+        true => "NAME,NAME,…".to_owned(),
+        false => names.join(","),
+    };
+    let detail = format!(
+        "{}\nthe setting `protect_in_use` refuses this; to do it anyway, add `override_in_use={value}`",
+        shortened(reasons).join("\n")
+    );
+    Problem::new(Code::Protected, detail).with("machines", names)
+}
+
+fn shortened(mut texts: Vec<String>) -> Vec<String> {
+    if texts.len() > TOLD_MAX {
+        let more = texts.split_off(TOLD_MAX).len();
+        texts.push(format!("and {more} more machines that are in use"));
+    }
+    texts
+}
+
+/// Adds the warnings that no handler has taken to `warnings` in the answer.
+pub async fn tell(mut request: Request, next: Next) -> Response {
+    if request.method().is_safe() {
+        return next.run(request).await;
+    }
+    let warnings = UseWarnings::default();
+    request.extensions_mut().insert(warnings.clone());
+    let response = next.run(request).await;
+    match response.status().is_success() {
+        true => with_warnings(response, warnings.take()).await,
+        false => response,
+    }
+}
+
+/// Puts warnings before the others of an answer. An answer without a JSON object stays as it is.
+pub async fn with_warnings(answer: Response, mut warnings: Vec<String>) -> Response {
+    if warnings.is_empty() {
+        return answer;
+    }
+    let (mut parts, body) = answer.into_parts();
+    let bytes = axum::body::to_bytes(body, usize::MAX)
+        .await
+        .unwrap_or_default();
+    let Ok(mut object) = serde_json::from_slice::<Map<String, Value>>(&bytes) else {
+        return Response::from_parts(parts, bytes.into());
+    };
+    let known = object.remove(fields::WARNINGS).unwrap_or_default();
+    warnings.extend(serde_json::from_value::<Vec<String>>(known).unwrap_or_default());
+    object.insert(fields::WARNINGS.to_owned(), warnings.into());
+    parts.headers.remove(axum::http::header::CONTENT_LENGTH);
+    Response::from_parts(parts, Value::Object(object).to_string().into())
+}

@@ -1,0 +1,163 @@
+//! OpenTofu erases only the machine of its own claim, and only when its plan has said so.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+
+use super::site::Site;
+
+const GUARDED: &str = include_str!("../../../fixtures/terraform/guarded.tf");
+const OBJECTS: &str = include_str!("../../../fixtures/terraform/objects.tf");
+
+const TAKEN: &str = "already has a claim";
+
+/// Applies the instance in a pool of all machines. Returns the name of its machine.
+fn create(site: &Site) -> Result<String> {
+    site.offer_all()?;
+    site.desk.init(GUARDED)?;
+    site.desk.run("tofu apply")?;
+    site.held()?.remove("web").context("web holds nothing")
+}
+
+/// Makes the state one of 0.5.0, which has no id of the claim.
+fn forget_claim_id(site: &Site) -> Result<()> {
+    let mut state: Value = serde_json::from_str(&site.desk.read("terraform.tfstate")?)?;
+    let attributes = state["resources"][0]["instances"][0]["attributes"].as_object_mut();
+    attributes
+        .and_then(|all| all.remove("claim_id"))
+        .context("the state has no id")?;
+    site.desk.write("terraform.tfstate", &state.to_string())
+}
+
+#[test]
+fn a_test_another_workspace_and_create_before_destroy_leave_the_machine_alone() -> Result<()> {
+    Site::run(2, |site| {
+        let desk = &site.desk;
+        let name = create(site)?;
+        desk.write("main.tftest.hcl", "run \"creates\" {}\n")?;
+        desk.run_in_vain("tofu test", TAKEN)?;
+        desk.run_in_vain("tofu workspace new other; tofu apply", TAKEN)?;
+        desk.run("tofu destroy; tofu workspace select default")?;
+
+        let lifecycle = "resource \"muster_instance\" \"web\" {\n  lifecycle {\n    create_before_destroy = true\n  }\n}\n";
+        desk.write("override.tf", lifecycle)?;
+        desk.run_in_vain("tofu apply -replace=muster_instance.web", TAKEN)?;
+        desk.run("tofu apply")?;
+        desk.plans(&[])?;
+        ensure!(
+            site.held()?.get("web") == Some(&name),
+            "{name} was released"
+        );
+        site.check_totals(1, 0)
+    })
+}
+
+#[test]
+fn an_old_state_does_not_release_a_later_claim_of_its_holder() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        create(site)?;
+        desk.run("cp terraform.tfstate old.tfstate; tofu destroy")?;
+        site.muster("users add ben --robot --roles admin")?;
+        desk.run("MUSTER_TOKEN=$(muster tokens create ben --name own) muster machines claim --pool lab --holder web")?;
+        desk.run("cp old.tfstate terraform.tfstate; tofu destroy -refresh=false; cp old.tfstate terraform.tfstate")?;
+        forget_claim_id(site)?;
+        desk.run_in_vain("tofu destroy", "has made the present claim")?;
+        ensure!(
+            site.held()?.contains_key("web"),
+            "the later claim was released"
+        );
+        site.check_totals(1, 1)
+    })
+}
+
+#[test]
+fn a_state_of_the_last_release_has_an_empty_plan_and_can_be_destroyed() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        site.offer_all()?;
+        desk.init(GUARDED)?;
+        // Such a claim has no creation, as those of 0.5.0.
+        desk.run("muster machines claim --pool lab --holder web --bootenv image --power --wait")?;
+        desk.run_in_vain("tofu apply", TAKEN)?;
+        desk.write(
+            "main.tf",
+            &desk
+                .read("main.tf")?
+                .replace("ssh_keys ", "# ")
+                .replace("user_data ", "# "),
+        )?;
+        desk.run("tofu import muster_instance.web web")?;
+        forget_claim_id(site)?;
+        desk.plans(&[])?;
+        desk.run("tofu destroy")?;
+        site.check_all_free()
+    })
+}
+
+#[test]
+fn harmless_changes_replace_nothing_and_typos_erase_nothing() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        let name = create(site)?;
+        site.muster(&format!("machines label {name} tier=gold"))?;
+        desk.write("terraform.tfvars", "keys_are_reversed = true\n")?;
+        desk.plans(&[])?;
+        desk.write("terraform.tfvars", "labels = { tier = \"gold\" }\n")?;
+        desk.plans(&["update muster_instance.web"])?;
+        desk.run("tofu apply")?;
+
+        desk.run_in_vain("tofu apply -var pool=lba", "lba")?;
+        desk.run_in_vain(
+            "tofu apply -var 'labels={tier=\"glod\"}'",
+            "too few machines",
+        )?;
+        desk.write("role.yaml", "{kind: role, name: tenant, rules: [{verbs: [claim], kinds: [pools], names: [lab]}, {verbs: [read, use], kinds: ['*']}]}")?;
+        desk.run("muster apply -f role.yaml; muster users add ci --robot --roles tenant; muster tokens create ci --name own >ci.token")?;
+        desk.run_in_vain(
+            "MUSTER_TOKEN=$(cat ci.token) tofu apply -var pool=lba",
+            "lba",
+        )?;
+        site.check_totals(1, 0)
+    })
+}
+
+#[test]
+fn a_machine_keeps_the_params_of_others_and_the_bootenv_of_its_release() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        desk.init(&OBJECTS.replace(
+            "labels   =",
+            "params   = { locale = \"en_GB.UTF-8\", keyboard = \"gb\" }\n  labels   =",
+        ))?;
+        desk.run("tofu apply; muster params set kubernetes-member prod --machine db1")?;
+        desk.plans(&[])?;
+        desk.write(
+            "main.tf",
+            &desk.read("main.tf")?.replace(", keyboard = \"gb\"", ""),
+        )?;
+        desk.run("tofu apply")?;
+        let params = site.muster("machines get db1")?["params"].to_string();
+        ensure!(
+            params == r#"{"kubernetes-member":"prod","locale":"en_GB.UTF-8"}"#,
+            "{params}"
+        );
+
+        let mac = site.muster("machines get p0")?["macs"].to_string();
+        let machine = format!(
+            "resource \"muster_machine\" \"p0\" {{\n  name = \"p0\"\n  macs = {mac}\n  bootenv = \"local\"\n}}\n"
+        );
+        desk.write("pooled.tf", &machine)?;
+        site.offer_all()?;
+        desk.run(
+            "tofu import muster_machine.p0 p0; muster machines claim --pool lab --holder web",
+        )?;
+        desk.run("muster machines release --holder web --wait")?;
+        ensure!(site.muster("machines get p0")?["bootenv"] == "rescue");
+        desk.plans(&[])?;
+        ensure!(
+            !desk.run("muster export")?.contains("bootenv: rescue"),
+            "the export has the bootenv of the release"
+        );
+        Ok(())
+    })
+}

@@ -1,0 +1,132 @@
+//! Finds the claim of an instance. A holder's name is not enough: another state or person may use it too.
+
+use muster_client::{Call, Client, Error};
+use muster_types::access::WHOAMI;
+use muster_types::claims::{
+    Claim, ClaimedMachine, ClaimsQuery, CreationPhase, FINISH_CLAIM, FinishedClaim, LIST_CLAIMS,
+};
+use serde::de::DeserializeOwned;
+use serde_json::Value as Json;
+
+use super::plan::{self, claim_id, text};
+use crate::change::Kept;
+use crate::site;
+use crate::value::Value;
+
+/// Whose claim holds the machine of an instance.
+pub enum Holding {
+    /// That of the instance.
+    Own(Box<Claim>, Box<ClaimedMachine>),
+    /// The state is from 0.5.0, which has no id, and this other user has made the claim.
+    OtherUser(String),
+    /// Nobody's, or a later claim with the same holder.
+    Ended,
+}
+
+/// Reads who holds the machine of an instance now.
+pub async fn holding(client: &Client, instance: &Value) -> Result<Holding, String> {
+    let page = site::read(client, &claims_of(text(instance, "holder"))).await?;
+    let Some((claim, machine)) = with_machine(items(page)?, text(instance, "uuid")) else {
+        return Ok(Holding::Ended);
+    };
+    let is_own = match claim_id(instance) {
+        Some(id) => id == claim.id,
+        // Only a newer provider makes such a claim, and it stores the id.
+        None if claim.creation.is_some() => false,
+        None => {
+            let account = site::read(client, &Call::to(&WHOAMI, &[]).cast()).await?;
+            if account.is_none_or(|account| account["user"] != claim.user) {
+                return Ok(Holding::OtherUser(claim.user));
+            }
+            true
+        }
+    };
+    Ok(match is_own {
+        true => Holding::Own(Box::new(claim), Box::new(machine)),
+        false => Holding::Ended,
+    })
+}
+
+/// The instance as it is now. Null if its claim has ended.
+pub async fn read(client: &Client, instance: &Value) -> Result<Kept, String> {
+    Ok(Kept::of(match holding(client, instance).await? {
+        Holding::Own(claim, machine) => {
+            // Its create could not say so. A user who may only read cannot either, and the next read tries again.
+            let _ = finish(client, &claim).await;
+            plan::with_machine(instance, claim.id, &machine)
+        }
+        Holding::OtherUser(_) => instance.clone(),
+        Holding::Ended => Value::Null,
+    }))
+}
+
+/// Says that a state has this claim, so that no other create takes it over.
+pub async fn finish(client: &Client, claim: &Claim) -> Result<(), Error> {
+    if claim.creation != Some(CreationPhase::Unfinished) {
+        return Ok(());
+    }
+    let finished = FinishedClaim {
+        pool: claim.pool.clone(),
+        holder: claim.holder.clone(),
+        id: claim.id,
+    };
+    let call = Call::to(&FINISH_CLAIM, &[]).newer().body(&finished);
+    client.json(call).await.map(drop)
+}
+
+/// The instance of a holder.
+pub async fn import(client: &Client, holder: &str) -> Result<Kept, String> {
+    let claims: Vec<Claim> = items(site::read(client, &claims_of(holder)).await?)?;
+    let [claim] = claims.as_slice() else {
+        return Err(format!(
+            "holder `{holder}` has {} claims, and an instance is one; `muster machines claims` shows the holders",
+            claims.len()
+        ));
+    };
+    Ok(Kept::of(plan::imported(claim, only_machine(claim)?)))
+}
+
+pub fn only_machine(claim: &Claim) -> Result<&ClaimedMachine, String> {
+    match claim.machines.as_slice() {
+        [machine] => Ok(machine),
+        all => Err(format!(
+            "holder `{}` has {} machines, and an instance is one; give it a holder of its own",
+            claim.holder,
+            all.len()
+        )),
+    }
+}
+
+pub fn query(holder: &str) -> ClaimsQuery {
+    ClaimsQuery {
+        holder: Some(holder.to_owned()),
+        pool: None,
+    }
+}
+
+pub fn claims_of(holder: &str) -> Call {
+    Call::to(&LIST_CLAIMS, &[])
+        .newer()
+        .with(&query(holder))
+        .cast()
+}
+
+/// The one of these claims that has this machine.
+pub fn with_machine(claims: Vec<Claim>, uuid: &str) -> Option<(Claim, ClaimedMachine)> {
+    claims.into_iter().find_map(|claim| {
+        let machine = claim
+            .machines
+            .iter()
+            .find(|machine| machine.uuid == uuid)?
+            .clone();
+        Some((claim, machine))
+    })
+}
+
+/// The items of a list. A list that is missing is not empty.
+pub fn items<T: DeserializeOwned>(page: Option<Json>) -> Result<Vec<T>, String> {
+    let page =
+        page.ok_or("this cluster has no claims; upgrade it, and run `muster cluster finalize`")?;
+    serde_json::from_value(page["items"].clone())
+        .map_err(|error| Error::Unreadable(error).to_string())
+}

@@ -1,0 +1,107 @@
+//! What the commands say and refuse before a machine that somebody uses is erased.
+
+use std::fs;
+
+use crate::process::workstation::{Site, Workstation};
+use crate::process::{serve, started};
+use crate::site_files::{logged_in, machines};
+
+const MEMBER: &str = "a member of Kubernetes cluster `prod`";
+
+const CLUSTER: &str = "\
+kind: profile
+name: kubernetes-prod
+params: {kubernetes-version: 1.33.4, kubernetes-address: 192.0.2.9}
+";
+
+/// A site with the content `kubernetes`, and the machines `m1` and `m2`.
+fn with_kubernetes() -> (Workstation, Site) {
+    let (user, site) = logged_in();
+    user.done("content install kubernetes");
+    fs::write(
+        user.path("site.yaml"),
+        format!("{CLUSTER}{}", machines(1..=2)),
+    )
+    .unwrap();
+    user.done("apply -f site.yaml");
+    (user, site)
+}
+
+#[test]
+fn a_member_is_listed_as_in_use_and_installed_only_after_a_question_or_an_override() {
+    let (user, _site) = with_kubernetes();
+    user.done("params set kubernetes-member prod --machine m1");
+    user.check("machines list", 0, MEMBER);
+    user.check("machines install m1 --bootenv deb --dry-run", 0, MEMBER);
+    let mut terminal = user.terminal("muster machines install m1 --bootenv deb");
+    assert!(terminal.shows("Continue? [y/N]").contains(MEMBER));
+    terminal.press("n\n");
+    assert_eq!(terminal.exit_code(), 1);
+
+    fs::write(user.path("protect.yaml"), "protect_in_use: true").unwrap();
+    user.done("settings patch cluster -f protect.yaml");
+    let install = "machines install m1 --bootenv deb --yes --force";
+    user.check(install, 4, "--override-in-use m1");
+    user.check(&format!("{install} --override-in-use m1"), 0, MEMBER);
+    user.check("audit list", 0, "in_use");
+    user.done("machines install m2 --bootenv deb");
+}
+
+#[test]
+fn kubernetes_create_installs_nothing_if_kubeadm_was_never_uploaded() {
+    let (user, _site) = with_kubernetes();
+    user.done("machines label m1 kubernetes=prod kubernetes-role=control-plane");
+    user.done("params set install-agent true");
+    let create = "run kubernetes-create -l kubernetes=prod --param kubernetes-bootenv=deb --yes";
+    user.check(create, 1, "kubernetes/1.33.4/kubeadm");
+    user.check("jobs list -o json", 0, "[]");
+}
+
+#[test]
+fn a_revert_keeps_what_jobs_have_stored_in_a_profile() {
+    let (user, _site) = with_kubernetes();
+    let before = user.done("profiles get kubernetes-prod -o json");
+    let before: serde_json::Value = serde_json::from_str(&before).unwrap();
+    user.done("params set kubernetes-founder m1 --profile kubernetes-prod");
+    user.done("params set kubernetes-version 1.34.1 --profile kubernetes-prod");
+    let revert = format!("revert profile kubernetes-prod --to {}", before["revision"]);
+    user.check(&revert, 0, "kubernetes-founder");
+    let after = user.check("profiles get kubernetes-prod", 0, "kubernetes-founder");
+    assert!(after.contains("1.33.4"), "{after}");
+}
+
+#[test]
+fn new_content_does_not_make_the_name_of_a_param_fail() {
+    let (user, _site) = with_kubernetes();
+    user.done("params set os-version 9");
+    user.check("params set keybaord us", 2, "did you mean `keyboard`");
+    user.done("params set keybaord us --force");
+    user.done("params set keybaord de");
+}
+
+#[test]
+fn an_install_from_before_a_restore_waits_for_a_person() {
+    let (user, site) = logged_in();
+    user.done("machines install a-1 --bootenv deb");
+    let with_passphrase = "backup.tar --passphrase-file password";
+    user.done(&format!("backup {with_passphrase} --artifacts"));
+    drop(site);
+
+    let pending = "the install of machine `a-1` with `deb` was ordered before the restore";
+    user.check(
+        &format!("--data-dir new restore {with_passphrase}"),
+        0,
+        pending,
+    );
+    let dir = user.path("new");
+    let _node = started(&mut serve(&dir), &dir);
+    user.done("--data-dir new cluster resume");
+    let doctor = user.command("--data-dir new doctor").output().unwrap();
+    assert!(crate::process::said(&doctor).contains(pending));
+    let explain = "--data-dir new boot explain a-1 -o json";
+    user.check(explain, 0, "\"target\": \"local\"");
+
+    user.done("--data-dir new machines cancel a-1");
+    user.done("--data-dir new machines install a-1 --bootenv deb");
+    user.check(explain, 0, "\"target\": \"install\"");
+}

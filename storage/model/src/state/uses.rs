@@ -1,0 +1,193 @@
+//! Who uses a machine (invariant 19). `risks` says which uses a command would harm, and `restored` what a restore
+//! leaves in doubt.
+
+mod restored;
+mod risks;
+
+pub use restored::PendingAction;
+pub use risks::{Harm, Risk};
+
+use std::fmt;
+
+use serde_json::Value;
+
+use super::table::State;
+use crate::{Machine, Object, PoolPhase, Pooled, Purpose, Task};
+
+/// The first schema whose rules ask who uses a machine.
+const SCHEMA: u16 = 7;
+
+/// The most characters of the value of a purpose that messages show.
+const VALUE_SHOWN_MAX: usize = 100;
+
+/// One use of a machine. Its text completes the sentence "The machine is …".
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MachineUse {
+    /// A claim holds it.
+    Claim {
+        /// The holder.
+        holder: String,
+        /// The user who has claimed it.
+        user: String,
+    },
+    /// Its release has not succeeded, so its disks may have the data of this holder.
+    Unerased {
+        /// Its last holder.
+        holder: String,
+    },
+    /// It is free in this pool, so a claim can take it at any time.
+    Pool(String),
+    /// It was in this pool when the backup was made. The old cluster may have given it to somebody since.
+    Restored(String),
+    /// It is in a job.
+    Job {
+        /// The number of the job.
+        id: u64,
+        /// Its task or workflow.
+        name: String,
+    },
+    /// It has a param that marks a purpose.
+    Purpose {
+        /// The name of the param.
+        param: String,
+        /// The words of the declaration, with the value.
+        text: String,
+    },
+}
+
+impl State {
+    /// Whether the schema of the cluster has the rules that ask who uses a machine.
+    pub fn knows_uses(&self) -> bool {
+        self.schema() >= SCHEMA
+    }
+
+    /// All uses of a machine. It is in use unless there are none.
+    pub fn uses_of(&self, machine: &Machine) -> Vec<MachineUse> {
+        let mut uses = Vec::new();
+        if let Some(pooled) = self.pooled(machine.uuid) {
+            uses.extend(use_by_pool(pooled));
+            uses.extend(
+                self.is_restored(pooled)
+                    .then(|| MachineUse::Restored(pooled.pool.clone())),
+            );
+        }
+        uses.extend(self.purposes_of(machine));
+        let job = self
+            .open_run(machine.uuid)
+            .and_then(|run| self.job(run.job));
+        uses.extend(job.map(|(job, _)| MachineUse::Job {
+            id: job.id,
+            name: job.name.clone(),
+        }));
+        uses
+    }
+
+    /// The purpose that a param marks, if it marks one.
+    pub fn purpose_of_param(&self, name: &str) -> Option<&Purpose> {
+        self.param(name)?.purpose.as_deref()
+    }
+
+    /// The uses that the params of a machine mark.
+    pub(super) fn purposes_of<'a>(
+        &'a self,
+        machine: &'a Machine,
+    ) -> impl Iterator<Item = MachineUse> + 'a {
+        machine.params.iter().filter_map(|(param, value)| {
+            let words = self.purpose_of_param(param)?.text.trim();
+            let shown = match value {
+                Value::Null | Value::Bool(false) => return None,
+                Value::String(text) if text.trim().is_empty() => return None,
+                Value::String(text) => Some(text.clone()),
+                Value::Number(number) => Some(number.to_string()),
+                Value::Bool(true) | Value::Array(_) | Value::Object(_) => None,
+            };
+            Some(MachineUse::Purpose {
+                param: param.clone(),
+                text: shown.map_or_else(
+                    || words.to_owned(),
+                    |value| format!("{words} `{}`", in_one_line(&value)),
+                ),
+            })
+        })
+    }
+
+    /// Takes from a machine the labels and params that content declares for purposes. Also those of a purpose that it
+    /// was only meant to get, or the next workflow would select it by them.
+    pub(super) fn strip_purposes(&self, machine: &mut Machine) {
+        for param in self.declared() {
+            let Some(purpose) = &param.purpose else {
+                continue;
+            };
+            machine
+                .labels
+                .retain(|name, _| !purpose.labels.contains(name));
+            for name in purpose.params.iter().chain([&param.name]) {
+                machine.params.remove(name);
+                machine.sealed.remove(name);
+            }
+        }
+    }
+
+    /// The params of a profile that tasks store in profiles. The profile may have their only copy.
+    pub fn stored_by_jobs<'a>(&self, object: &'a Object) -> Vec<&'a String> {
+        let Object::Profile(profile) = object else {
+            return Vec::new();
+        };
+        let storing = Vec::from_iter(self.all::<Task>().filter(|task| task.profile.is_some()));
+        let is_stored = |name: &&String| {
+            storing
+                .iter()
+                .any(|task| task.kept().any(|kept| kept == *name))
+        };
+        let names = profile.params.keys().chain(profile.sealed.keys());
+        names.filter(is_stored).collect()
+    }
+}
+
+fn use_by_pool(pooled: &Pooled) -> Option<MachineUse> {
+    let holder = pooled.holder.clone().unwrap_or_default();
+    match pooled.phase {
+        PoolPhase::Free if pooled.is_withdrawn => None,
+        PoolPhase::Free => Some(MachineUse::Pool(pooled.pool.clone())),
+        PoolPhase::Held => Some(MachineUse::Claim {
+            holder,
+            user: pooled
+                .user
+                .as_ref()
+                .map(|user| user.0.clone())
+                .unwrap_or_default(),
+        }),
+        PoolPhase::Releasing | PoolPhase::Failed => Some(MachineUse::Unerased { holder }),
+    }
+}
+
+/// A script on the machine may have written the value.
+fn in_one_line(value: &str) -> String {
+    let letters = value.trim().chars().take(VALUE_SHOWN_MAX);
+    letters
+        .map(|letter| if letter.is_control() { ' ' } else { letter })
+        .collect()
+}
+
+impl MachineUse {
+    /// These uses as a list in a sentence.
+    pub fn list(uses: &[Self]) -> String {
+        Vec::from_iter(uses.iter().map(Self::to_string)).join(" and ")
+    }
+}
+
+impl fmt::Display for MachineUse {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Claim { holder, user } => write!(f, "held by `{holder}` of user `{user}`"),
+            Self::Unerased { holder } => write!(f, "not yet erased after its holder `{holder}`"),
+            Self::Pool(pool) => write!(f, "free in pool `{pool}`"),
+            Self::Restored(pool) => write!(
+                f,
+                "possibly with a new holder from pool `{pool}` since the backup"
+            ),
+            Self::Job { id, name } => write!(f, "in job {id} (`{name}`)"),
+            Self::Purpose { text, .. } => f.write_str(text),
+        }
+    }
+}

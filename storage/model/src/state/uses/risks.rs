@@ -1,0 +1,370 @@
+//! Which machines in use a command would harm. Warnings, the setting `protect_in_use` and the audit log all ask here.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use uuid::Uuid;
+
+use super::MachineUse;
+use crate::command::{ClaimCommand, JobCommand, JobOrder, Proposal, Rejection, Steering};
+use crate::journal::Act;
+use crate::state::Plan;
+use crate::state::table::{Context, State};
+use crate::{Actor, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, Run, Task, Work};
+
+/// What a command does to a machine, the worst first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Harm {
+    /// An install or a task overwrites its disks.
+    Erase,
+    /// It is taken from its holder, and its pool erases it.
+    Release,
+    /// A job goes on that erases it.
+    ContinueErase,
+    /// The site forgets it.
+    Delete,
+    /// It is put into a pool.
+    Offer,
+    /// It no longer boots its disk.
+    BootOther,
+    /// It boots its disk again.
+    BootDisk,
+    /// A job gives it a purpose.
+    AddPurpose,
+    /// It loses the mark of its purpose.
+    RemovePurpose,
+}
+
+/// A machine in use, and what a command would do to it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Risk {
+    /// The UUID of the machine.
+    pub machine: Uuid,
+    /// Its name.
+    pub name: String,
+    /// What the command does.
+    pub harm: Harm,
+    /// The uses that this harms.
+    pub uses: Vec<MachineUse>,
+    /// Whether the setting `protect_in_use` refuses it. It never refuses the holder.
+    pub is_protected: bool,
+    labels: BTreeMap<String, String>,
+}
+
+impl State {
+    /// The machines in use that a command of this actor would harm. All parts of it are compared with the present state.
+    pub fn risks(&self, command: &Command, by: &Actor) -> Vec<Risk> {
+        let of_uuid =
+            |uuid: Uuid, harm| self.risk(self.machine_with_uuid(uuid)?, harm, by, |_| true);
+        match command {
+            Command::Many(commands) => commands
+                .iter()
+                .flat_map(|part| self.risks(part, by))
+                .collect(),
+            Command::OrderInstall { machine, .. } => Vec::from_iter(of_uuid(*machine, Harm::Erase)),
+            Command::Put {
+                object: Object::Machine(new),
+                ..
+            }
+            | Command::Apply {
+                object: Object::Machine(new),
+                ..
+            } => self.risks_of_change(new, by),
+            Command::Delete {
+                kind: ObjectKind::Machine,
+                key,
+            } => {
+                let machine = self.get::<Machine>(key);
+                Vec::from_iter(machine.and_then(|machine| of_uuid(machine.uuid, Harm::Delete)))
+            }
+            Command::Claim(command) => {
+                let (machines, harm) = self.handed_on(command);
+                machines
+                    .into_iter()
+                    .filter_map(|uuid| of_uuid(uuid, harm))
+                    .collect()
+            }
+            Command::Job(command) => match &**command {
+                JobCommand::Order(order) => self.risks_of_order(order, by),
+                JobCommand::Steer { job, how, machines } => {
+                    let erased = self.erased_after(*job, *how, machines).into_iter();
+                    erased
+                        .filter_map(|uuid| of_uuid(uuid, Harm::ContinueErase))
+                        .collect()
+                }
+                _ => Vec::new(),
+            },
+            // A prune keeps what is in use, and a discovery rule acts only on machines that the site has never known.
+            _ => Vec::new(),
+        }
+    }
+
+    /// The risk for those uses of a machine that this harms and that `counts` accepts.
+    fn risk(
+        &self,
+        machine: &Machine,
+        harm: Harm,
+        by: &Actor,
+        counts: impl Fn(&MachineUse) -> bool,
+    ) -> Option<Risk> {
+        let pooled = self.pooled(machine.uuid);
+        let is_holder =
+            pooled.is_some_and(|pooled| pooled.is_held() && pooled.user.as_ref() == Some(by));
+        let release_job = pooled.and_then(|pooled| pooled.job);
+        let mut uses = self.uses_of(machine);
+        uses.retain(|used| counts(used) && harm.affects(used, is_holder, release_job));
+        // An offer frees no machine that is not erased.
+        let is_harmless =
+            |used: &MachineUse| harm == Harm::Offer && matches!(used, MachineUse::Unerased { .. });
+        (!uses.is_empty()).then(|| Risk {
+            machine: machine.uuid,
+            name: machine.name.clone(),
+            harm,
+            is_protected: !is_holder && !uses.iter().all(is_harmless),
+            uses,
+            labels: machine.labels.clone(),
+        })
+    }
+
+    fn risks_of_change(&self, new: &Machine, by: &Actor) -> Vec<Risk> {
+        let Some(known) = self.get::<Machine>(&new.name) else {
+            return Vec::new();
+        };
+        let boot = match new.bootenv == LOCAL {
+            true => Harm::BootDisk,
+            false => Harm::BootOther,
+        };
+        let boot = Some(boot).filter(|_| new.bootenv != known.bootenv);
+        let boot = boot.and_then(|harm| self.risk(known, harm, by, |_| true));
+        let is_removed = |used: &MachineUse| !self.purposes_of(new).any(|staying| staying == *used);
+        boot.into_iter()
+            .chain(self.risk(known, Harm::RemovePurpose, by, is_removed))
+            .collect()
+    }
+
+    /// The machines that an offer or a release changes.
+    fn handed_on(&self, command: &ClaimCommand) -> (Vec<Uuid>, Harm) {
+        match command {
+            ClaimCommand::Offer { pool, machines } => {
+                let new = machines
+                    .iter()
+                    .filter(|uuid| !self.is_offered_in(pool, **uuid));
+                (new.copied().collect(), Harm::Offer)
+            }
+            ClaimCommand::Release {
+                machines,
+                holder,
+                claim,
+            } => {
+                let meant = self
+                    .meant_by_release(machines, holder.as_deref(), *claim)
+                    .into_iter();
+                let due = meant
+                    .filter(|pooled| matches!(pooled.phase, PoolPhase::Held | PoolPhase::Failed));
+                (due.map(|pooled| pooled.machine).collect(), Harm::Release)
+            }
+            // A claim gets only machines that have no use but their pool.
+            ClaimCommand::Claim(_)
+            | ClaimCommand::Finish { .. }
+            | ClaimCommand::Withdraw { .. }
+            | ClaimCommand::Reseal { .. } => (Vec::new(), Harm::Offer),
+        }
+    }
+
+    fn risks_of_order(&self, order: &JobOrder, by: &Actor) -> Vec<Risk> {
+        let machines = order
+            .machines
+            .iter()
+            .filter_map(|uuid| self.machine_with_uuid(*uuid));
+        let in_use = machines.filter(|machine| !self.uses_of(machine).is_empty());
+        let order = JobOrder {
+            machines: in_use.map(|machine| machine.uuid).collect(),
+            ..order.clone()
+        };
+        if order.machines.is_empty() {
+            return Vec::new();
+        }
+        let plan = self.plan(&order, by, self.time());
+        plan.runs
+            .iter()
+            .filter_map(|run| self.risk_of_run(&plan, run, by))
+            .collect()
+    }
+
+    /// The worst that the steps of one machine do to its uses.
+    fn risk_of_run(&self, plan: &Plan, run: &Run, by: &Actor) -> Option<Risk> {
+        let (job, machine) = (&plan.job, self.machine_with_uuid(run.machine)?);
+        let mut steps_by_harm = BTreeMap::<Harm, Vec<usize>>::new();
+        for (number, step) in job.steps_of(run) {
+            let harm = match &step.work {
+                _ if job.destroys(number) => Harm::Erase,
+                Work::Boot(bootenv) if bootenv != LOCAL => Harm::BootOther,
+                _ if job
+                    .task(number)
+                    .is_some_and(|task| self.adds_purpose(task, machine)) =>
+                {
+                    Harm::AddPurpose
+                }
+                _ => continue,
+            };
+            steps_by_harm.entry(harm).or_default().push(number);
+        }
+        steps_by_harm.into_iter().find_map(|(harm, steps)| {
+            let is_foreign = |used: &MachineUse| {
+                steps
+                    .iter()
+                    .any(|step| !self.looks_after(plan, *step, used))
+            };
+            self.risk(machine, harm, by, is_foreign)
+        })
+    }
+
+    /// Whether a task may mark a machine with a purpose that it does not have yet.
+    fn adds_purpose(&self, task: &Task, machine: &Machine) -> bool {
+        let is_new = |name: &String| {
+            let mut present = self.purposes_of(machine);
+            !present.any(|used| matches!(used, MachineUse::Purpose { param, .. } if param == *name))
+        };
+        let mut marks = task
+            .kept()
+            .filter(|name| self.purpose_of_param(name).is_some());
+        task.profile.is_none() && marks.any(is_new)
+    }
+
+    /// Whether a step belongs to one of the workflows that a purpose names as its own.
+    fn looks_after(&self, plan: &Plan, step: usize, used: &MachineUse) -> bool {
+        let MachineUse::Purpose { param, .. } = used else {
+            return false;
+        };
+        let own = self
+            .purpose_of_param(param)
+            .map_or(&[][..], |purpose| &purpose.workflows);
+        let mut workflows = plan.workflow_steps.iter();
+        workflows.any(|(name, steps)| steps.contains(&step) && own.contains(name))
+    }
+
+    /// The machines that a job may still erase after somebody has let it go on.
+    fn erased_after(&self, job: u64, how: Steering, machines: &[Uuid]) -> Vec<Uuid> {
+        if matches!(how, Steering::Pause | Steering::Cancel) {
+            return Vec::new();
+        }
+        let named = BTreeSet::from_iter(machines);
+        let meant = self
+            .runs(job)
+            .filter(|run| named.is_empty() || named.contains(&run.machine));
+        meant
+            .filter(|run| self.may_still_erase(run))
+            .map(|run| run.machine)
+            .collect()
+    }
+
+    /// Refuses a proposal that harms a machine in use without naming it, if the site has asked for that.
+    pub(in crate::state) fn check_protection(
+        is_on: bool,
+        proposal: &Proposal,
+        risks: &[Risk],
+    ) -> Result<(), Rejection> {
+        let overridden = BTreeSet::from_iter(&proposal.overridden);
+        let mut protected = risks.iter().filter(|risk| is_on && risk.is_protected);
+        match protected.find(|risk| !overridden.contains(&risk.machine)) {
+            Some(risk) => Err(Rejection::Protected {
+                machine: risk.name.clone(),
+            }),
+            None => Ok(()),
+        }
+    }
+
+    /// Writes into the audit log which machines were in use.
+    pub(in crate::state) fn audit_risks(
+        &mut self,
+        context: Context<'_>,
+        is_protecting: bool,
+        risks: Vec<Risk>,
+    ) {
+        for risk in risks {
+            let mut detail = format!(
+                "it was {}; the request {}",
+                MachineUse::list(&risk.uses),
+                risk.harm.effect()
+            );
+            if is_protecting && risk.is_protected {
+                detail.push_str(", and has overridden `protect_in_use`");
+            }
+            let act = Act {
+                detail,
+                labels: risk.labels,
+                ..context.act("in_use", "machine", &risk.name)
+            };
+            self.append_act(context, act);
+        }
+    }
+}
+
+impl Harm {
+    /// Whether it harms this use. `release_job` is the job of the machine's release, if it has one.
+    fn affects(self, used: &MachineUse, is_holder: bool, release_job: Option<u64>) -> bool {
+        use MachineUse::{Claim, Job, Pool, Purpose, Restored, Unerased};
+        match (self, used) {
+            (Self::Erase | Self::Delete | Self::BootOther, _) => true,
+            (Self::Release | Self::AddPurpose, Claim { .. }) => !is_holder,
+            (Self::Release | Self::Offer, Job { id, .. }) => release_job != Some(*id),
+            (Self::Release | Self::Offer | Self::RemovePurpose, Purpose { .. })
+            | (Self::Release | Self::Offer | Self::ContinueErase, Restored(_))
+            | (Self::Offer | Self::BootDisk | Self::AddPurpose, Unerased { .. })
+            | (Self::BootDisk, Job { .. })
+            | (Self::AddPurpose, Pool(_)) => true,
+            _ => false,
+        }
+    }
+
+    /// Completes the sentence "The request …".
+    pub fn effect(self) -> &'static str {
+        match self {
+            Self::Erase => "overwrites its disk",
+            Self::Release => "releases it, and its pool erases it",
+            Self::ContinueErase => "continues a job that erases it",
+            Self::Delete => "deletes it",
+            Self::Offer => "offers it in a pool",
+            Self::BootOther => "makes it boot another system",
+            Self::BootDisk => "makes it boot its disk",
+            Self::AddPurpose => "gives it a purpose",
+            Self::RemovePurpose => "removes that mark",
+        }
+    }
+}
+
+impl fmt::Display for Risk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            name, harm, uses, ..
+        } = self;
+        write!(
+            f,
+            "machine `{name}` is {}; this request {}",
+            MachineUse::list(uses),
+            harm.effect()
+        )?;
+        for used in uses {
+            match (harm, used) {
+                (Harm::Erase, MachineUse::Pool(_)) => write!(
+                    f,
+                    ". The next claim can overwrite it again, unless you run `muster machines withdraw {name}`"
+                )?,
+                (Harm::Erase | Harm::AddPurpose, MachineUse::Unerased { .. }) => {
+                    f.write_str(". Its release can still erase it afterwards")?;
+                }
+                (Harm::Offer, MachineUse::Unerased { .. }) => {
+                    write!(
+                        f,
+                        ". No claim gets it before `muster machines release {name}` has succeeded"
+                    )?;
+                }
+                (Harm::Offer, MachineUse::Purpose { .. }) => {
+                    f.write_str(". No claim gets it while it has this purpose")?;
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,291 @@
+//! Who uses a machine, what the setting `protect_in_use` refuses, and what a restore leaves to a person.
+
+use muster_model::command::{ClaimCommand, PowerCommand, Steering, StepReport};
+use muster_model::state::{BootClient, BootTarget, MachineUse};
+use muster_model::{Actor, ClaimCreation, Command, Object, ObjectKind, Revision};
+use serde_json::json;
+use uuid::Uuid;
+
+use super::claims::{claim, claim_with, delete, lab, offer, release};
+use super::{FIRST, site};
+use crate::machines::{World, has, mac, put};
+use crate::site::entry;
+
+impl World {
+    /// Declares the param `member` as the mark of a purpose, and the task `join` that stores it.
+    pub(super) fn declare_purpose(&mut self) {
+        let purpose = json!({"text": "a member of", "labels": ["cluster"], "params": ["role"], "workflows": ["replace"]});
+        self.put("param", json!({"name": "member", "purpose": purpose}));
+        self.put(
+            "task",
+            json!({"name": "join", "script": "true", "keeps": ["member"]}),
+        );
+    }
+
+    fn make_member(&mut self, name: &str) {
+        let machine = self.uuid(name);
+        self.run(self.order_with("join", |order| order.machines = vec![machine]));
+        let report = StepReport {
+            params: [("member".to_owned(), json!("prod"))].into(),
+            ..self.script(name, FIRST)
+        };
+        self.send(report);
+    }
+
+    fn protect(&mut self) {
+        self.put("settings", json!({"protect_in_use": true}));
+    }
+
+    fn uses(&self, name: &str) -> String {
+        MachineUse::list(&self.state.uses_of(self.state.machine(name).unwrap()))
+    }
+
+    fn install_order(&self, name: &str) -> Command {
+        Command::OrderInstall {
+            machine: self.uuid(name),
+            bootenv: "deb".into(),
+            attempts: None,
+        }
+    }
+
+    fn gets_installer(&self, number: u16) -> bool {
+        let plan = self.state.boot_plan(&BootClient { mac: mac(number) });
+        matches!(plan.target, BootTarget::Install { .. })
+    }
+
+    /// The machine with other values in some fields.
+    fn changed(&self, name: &str, fields: serde_json::Value) -> Command {
+        let mut all = Object::Machine(self.state.machine(name).unwrap().clone()).fields();
+        all.extend(fields.as_object().unwrap().clone());
+        put("machine", all.into())
+    }
+}
+
+#[test]
+fn a_machine_is_used_by_a_claim_a_pool_a_job_or_a_purpose() {
+    let mut world = lab(2);
+    world.declare_purpose();
+    world.run(claim("web", 1));
+    world.make_member("m1");
+    world.order("once");
+    assert_eq!(
+        world.uses("m1"),
+        "held by `web` of user `test` and a member of `prod` and in job 2 (`once`)"
+    );
+    assert_eq!(world.uses("m2"), "free in pool `lab` and in job 2 (`once`)");
+}
+
+#[test]
+fn the_protection_refuses_each_way_to_harm_a_member_unless_the_proposal_names_it() {
+    let mut world = site(1);
+    world.declare_purpose();
+    world.make_member("m1");
+    world.put("pool", json!({"name": "lab"}));
+    world.workflow("wipe", json!([{"boot": "ram"}, {"task": "erase"}]));
+    world.protect();
+    let machine = world.uuid("m1");
+    for command in [
+        world.install_order("m1"),
+        world.order_with("wipe", |_| {}).into(),
+        offer(vec![machine]).into(),
+        delete(ObjectKind::Machine, "m1"),
+        world.changed("m1", json!({"bootenv": "ram"})),
+        world.changed("m1", json!({"params": {}})),
+        Command::Many(vec![put("settings", json!({})), world.install_order("m1")]),
+    ] {
+        world.refuses(command.clone(), "protect_in_use");
+        let mut overriding = entry(world.now, command);
+        overriding.proposals[0].overridden = vec![machine];
+        let outcomes = world
+            .state
+            .clone()
+            .apply(Revision::new(world.index + 1, 0), &overriding);
+        assert!(outcomes[0].0.result.is_ok(), "{outcomes:?}");
+    }
+    world.run(world.changed("m1", json!({"description": "harmless"})));
+    world.order("once");
+}
+
+#[test]
+fn without_the_protection_the_audit_log_names_the_use() {
+    let mut world = lab(1);
+    world.run(claim("web", 1));
+    world.try_as("admin", world.install_order("m1")).unwrap();
+    let tail = world.state.tail(muster_model::journal::Stream::Audit, 0);
+    let entries =
+        tail.map(|entry| muster_model::journal::JournalEntry::decode(&entry.stored.0).unwrap());
+    has(
+        format!("{:?}", Vec::from_iter(entries)),
+        "it was held by `web` of user `test`; the request overwrites its disk",
+    );
+}
+
+#[test]
+fn holders_and_the_workflows_of_a_purpose_are_not_hindered() {
+    let mut world = lab(1);
+    world.protect();
+    world.run(claim("web", 1));
+    assert!(world.try_as("admin", world.install_order("m1")).is_err());
+    assert!(world.try_as("admin", release("web")).is_err());
+    world.run(world.install_order("m1"));
+    world.run(release("web"));
+
+    let mut world = site(1);
+    world.declare_purpose();
+    world.make_member("m1");
+    world.protect();
+    world.workflow("replace", json!([{"install": "deb"}]));
+    world.workflow("more", json!([{"workflow": "replace"}, {"install": "deb"}]));
+    world.refuses(world.order_with("more", |_| {}), "protect_in_use");
+    world.order("replace");
+}
+
+#[test]
+fn a_release_removes_only_what_content_declares_for_purposes() {
+    let mut world = lab(1);
+    world.declare_purpose();
+    world.run(claim("web", 1));
+    let fields = json!({"labels": {"cluster": "prod", "rack": "r1"}, "params": {"member": "prod", "role": "x", "own": 1}});
+    world.run(world.changed("m1", fields));
+    world.run(release("web"));
+    let machine = world.state.machine("m1").unwrap();
+    assert_eq!(
+        json!([machine.labels, machine.params]),
+        json!([{"rack": "r1"}, {"own": 1}])
+    );
+}
+
+#[test]
+fn no_claim_gets_a_free_machine_that_has_a_purpose() {
+    let mut world = lab(1);
+    world.declare_purpose();
+    world.make_member("m1");
+    world.refuses(claim("web", 1), "1 in use for another purpose");
+}
+
+#[test]
+fn a_machine_whose_release_has_failed_is_not_freed_by_coming_back() {
+    for keeps_uuid in [true, false] {
+        let mut world = lab(1);
+        world.run(claim("web", 1));
+        world.run(release("web"));
+        world.steer(Steering::Cancel, &[]);
+        let undelete = world.changed("m1", json!({}));
+        world.delete_machine("m1");
+        world.reload();
+        match keeps_uuid {
+            true => world.run(undelete),
+            false => world.put("machine", json!({"name": "m1", "macs": [mac(1)]})),
+        }
+        assert_eq!(world.uses("m1"), "not yet erased after its holder `web`");
+        world.run(offer(vec![world.uuid("m1")]));
+        assert_eq!(world.pool_phases(), "release_failed");
+    }
+}
+
+#[test]
+fn after_a_restore_installs_and_releases_wait_for_a_person() {
+    let mut world = lab(2);
+    world.run(claim("web", 1));
+    world.run(release("web"));
+    world.run(world.install_order("m2"));
+    world.restore();
+    world.run(PowerCommand::Resume);
+    assert!(!world.gets_installer(2));
+    let pending = Vec::from_iter(
+        world
+            .state
+            .pending_after_restore()
+            .iter()
+            .map(ToString::to_string),
+    );
+    assert_eq!(pending.len(), 2, "{pending:?}");
+    has(&pending[0], "the install of machine `m2`");
+    has(&pending[1], "may have a new holder");
+    let retry = world
+        .state
+        .risks(&release("web").into(), &Actor("test".into()));
+    has(&retry[0], "possibly with a new holder");
+
+    world.run(world.install_order("m2"));
+    assert!(world.gets_installer(2));
+    assert_eq!(world.state.pending_after_restore().len(), 1);
+}
+
+#[test]
+fn an_installer_that_runs_during_a_recovery_can_finish() {
+    let mut world = site(1);
+    let machine = world.uuid("m1");
+    world.run(world.install_order("m1"));
+    let attempt = world.begin_install(machine);
+    world.restore();
+    assert!(!world.gets_installer(1));
+    world.end_install(machine, attempt, muster_model::Status::Done);
+    assert_eq!(
+        world.state.install(machine).unwrap().phase.to_string(),
+        "installed"
+    );
+}
+
+fn create(id: u128, inputs: u64) -> ClaimCommand {
+    let id = Uuid::from_u128(id);
+    claim_with("web", 1, |order| {
+        order.creation = Some(ClaimCreation { id, inputs })
+    })
+}
+
+fn finish(id: Revision) -> ClaimCommand {
+    let (holder, pool) = ("web".to_owned(), "lab".to_owned());
+    ClaimCommand::Finish { holder, pool, id }
+}
+
+#[test]
+fn a_creation_takes_over_only_an_unfinished_one_with_the_same_inputs() {
+    let mut world = lab(2);
+    let id = |world: &World| world.state.claim("web", "lab").unwrap().id;
+    world.run(create(1, 7));
+    let first = id(&world);
+    world.run(create(1, 7));
+    assert_eq!(id(&world), first);
+    world.refuses(create(2, 8), "exists");
+    assert!(world.try_as("admin", create(2, 7)).is_err());
+
+    world.run(create(2, 7));
+    world.refuses(finish(first), "taken it over");
+    world.run(ClaimCommand::Release {
+        machines: Vec::new(),
+        holder: Some("web".to_owned()),
+        claim: Some(first),
+    });
+    assert_eq!(world.pool_phases(), "held free");
+
+    world.run(finish(id(&world)));
+    world.refuses(create(3, 7), "exists");
+    world.run(claim("web", 1));
+    world.run(claim("plain", 1));
+    world.refuses(
+        claim_with("plain", 1, |order| {
+            order.creation = Some(ClaimCreation {
+                id: Uuid::nil(),
+                inputs: 7,
+            })
+        }),
+        "exists",
+    );
+}
+
+#[test]
+fn the_bootenv_of_a_boot_step_is_by_its_job_until_that_has_ended() {
+    let mut world = site(1);
+    world.workflow("look", json!([{"boot": "ram"}, {"task": "once"}]));
+    let is_by_job = |world: &World| {
+        world
+            .state
+            .has_bootenv_by_job(world.state.machine("m1").unwrap())
+    };
+    assert!(!is_by_job(&world));
+    world.order("look");
+    assert!(is_by_job(&world));
+    world.steer(Steering::Cancel, &[]);
+    assert!(!is_by_job(&world));
+}
