@@ -26,10 +26,6 @@ use crate::tls::{Authority, Names, NodeKey, Sealer};
 use crate::types::{Address, LogId, Membership, StoredMembership, Vote};
 use crate::wire::proto;
 
-/// How many log entries are skipped. What the old cluster wrote last is lost, and the new one must
-/// not use the same revisions for something else.
-const PASSED_OVER: u64 = 1 << 24;
-
 /// Term of the entry that makes the new cluster.
 const TERM: u64 = 1;
 
@@ -96,7 +92,7 @@ pub fn refound(
         cluster.ok_or_else(|| corrupt("the state does not belong to a cluster".to_owned()))?;
     let authority = Authority::open(&cluster, keyring)?;
     let (cluster_id, sealer, key) = (Uuid::new_v4(), Sealer::generate(), NodeKey::generate()?);
-    let index = last.saturating_add(PASSED_OVER);
+    let index = last.saturating_add(Refounding::SKIPPED_ENTRIES);
     // No node runs that could check this name. It is the best that the audit record can get.
     let login = ["SUDO_USER", "LOGNAME"]
         .into_iter()

@@ -14,6 +14,8 @@ const REQUEST: &str = "request";
 
 const OF_OBJECTS: &[&str] = &["created", "updated", "deleted"];
 
+const OF_MACHINES: &[&str] = &["created", "updated", "deleted", "in_use"];
+
 /// Kinds with other actions than those of objects.
 const OTHERS: &[(&str, &[&str])] = &[
     (
@@ -84,7 +86,10 @@ pub fn kinds() -> impl Iterator<Item = (&'static str, &'static [&'static str])> 
         .into_iter()
         .filter(|kind| *kind != ObjectKind::User);
     objects
-        .map(|kind| (kind.singular(), OF_OBJECTS))
+        .map(|kind| match kind {
+            ObjectKind::Machine => (kind.singular(), OF_MACHINES),
+            _ => (kind.singular(), OF_OBJECTS),
+        })
         .chain(OTHERS.iter().copied())
 }
 

@@ -7,6 +7,7 @@ use muster_input::outdated_advice;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
+use muster_types::fields;
 
 use super::param_typos::ParamTypos;
 use super::size::too_large;
@@ -82,6 +83,11 @@ pub fn warnings_for<'a>(
         texts.extend(stops_webhooks(rights, state, object));
         texts.extend(differs_in_case(rights, state, object));
         texts.extend(typos.of_object(object));
+        if let Object::Machine(machine) = object
+            && visible::field(rights, &Target::machine(machine), fields::IN_USE)
+        {
+            texts.extend(state.pending_loss_of_purpose(machine));
+        }
         if reads_steps {
             texts.extend(changed_rules::warnings(state, object));
         }

@@ -308,7 +308,10 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
         fields::BOOTENV_BY_JOB => Some(state.has_bootenv_by_job(machine).into()),
         "phase" => state
             .install(uuid)
-            .and_then(|it| serde_json::to_value(it.phase).ok()),
+            .and_then(|install| match install.is_suspended() {
+                true => Some("suspended".into()),
+                false => serde_json::to_value(install.phase).ok(),
+            }),
         "address" => state
             .address_of_machine(machine, state.time())
             .map(|it| it.to_string().into()),

@@ -14,7 +14,7 @@ use muster_storage::model::Pooled;
 use muster_storage::{Command, Effect, Revision};
 use muster_types::Problem;
 use muster_types::claims::{
-    self as api, ChangedMachines, Claim, ClaimsQuery, FinishedClaim, PooledMachine, Release,
+    self as api, Claim, ClaimsQuery, FinishedClaim, PooledMachinePage, Release,
 };
 use muster_types::values::Page;
 use uuid::Uuid;
@@ -73,7 +73,7 @@ async fn release(
     State(app): State<Shared>,
     On(caller): On,
     body: Document<Release>,
-) -> Result<Json<ChangedMachines>, Problem> {
+) -> Result<Json<PooledMachinePage>, Problem> {
     let command = match caller.repeats(&app) {
         // The first try has ended the rights on the machines. The cluster answers with its outcome.
         true => Command::Many(Vec::new()),
@@ -143,15 +143,15 @@ async fn finish(
 }
 
 /// The answer to an offer or a release of these machines.
-fn changed(app: &App, caller: &Caller, machines: &[Uuid]) -> ChangedMachines {
-    ChangedMachines {
-        page: caller.read_written(app, |state| {
+fn changed(app: &App, caller: &Caller, machines: &[Uuid]) -> PooledMachinePage {
+    PooledMachinePage {
+        warnings: caller.use_warnings.take(),
+        ..caller.read_written(app, |state| {
             page(
                 state,
                 machines.iter().filter_map(|uuid| state.pooled(*uuid)),
             )
-        }),
-        warnings: caller.use_warnings.take(),
+        })
     }
 }
 
@@ -183,8 +183,11 @@ fn uuid_of(rights: &Rights, state: &muster_storage::State, key: &str) -> Result<
 fn page<'a>(
     state: &muster_storage::State,
     machines: impl Iterator<Item = &'a Pooled>,
-) -> Page<PooledMachine> {
+) -> PooledMachinePage {
     let mut items = Vec::from_iter(machines.map(|it| view::pooled(state, it)));
     items.sort_by(|left, right| left.machine.cmp(&right.machine));
-    Page::whole(items, state.revision())
+    PooledMachinePage {
+        page: Page::whole(items, state.revision()),
+        warnings: Vec::new(),
+    }
 }

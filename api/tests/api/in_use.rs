@@ -1,6 +1,8 @@
 //! What the answers say about machines in use, and what the API keeps from being undone by accident.
 
-use muster_storage::command::{JobCommand, JobOrder};
+use muster_storage::Command;
+use muster_storage::command::{JobCommand, JobOrder, PutMode};
+use muster_storage::model::Object;
 use serde_json::{Value, json};
 
 use crate::common::rack::{column, machine, url};
@@ -169,6 +171,29 @@ async fn a_prune_keeps_a_member_and_a_profile_with_what_jobs_have_stored() {
     assert!(item("m1").contains(MEMBER), "{pruned}");
     assert!(item("m2").contains("deleted"), "{pruned}");
     assert!(warnings(api.delete("/api/v1/dry-run/profiles/prod").await).contains("only copy"));
+}
+
+#[tokio::test]
+async fn a_revert_keeps_what_a_job_has_stored_since_and_undoes_what_a_person_has() {
+    let api = site().await;
+    let profile = json!({"kind": "profile", "name": "prod", "params": {"size": 3}});
+    api.apply(&json!([profile])).await.expect(200);
+    let first = api.get("/api/v1/profiles/prod").await.json()["revision"].clone();
+    let stored = json!({"name": "prod", "params": {"size": 3, "founder": "m1"}});
+    let by_script = Command::Put {
+        object: Object::Profile(serde_json::from_value(stored).unwrap()),
+        mode: PutMode::Replace,
+    };
+    api.propose_as("machine:m1", by_script).await;
+    api.patch("/api/v1/profiles/prod", &json!({"params": {"size": 5}}))
+        .await
+        .expect(200);
+    let reverted = api
+        .post("/api/v1/revert/profiles/prod", &json!({"to": first}))
+        .await;
+    assert!(warnings(reverted).contains("jobs have stored them since: founder"));
+    let now = api.get("/api/v1/profiles/prod").await.json();
+    assert_eq!(now["params"], json!({"size": 3, "founder": "m1"}));
 }
 
 #[tokio::test]

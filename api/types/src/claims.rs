@@ -25,16 +25,16 @@ endpoints! {
     /// Who holds which machines, and since when.
     pub const LIST_CLAIMS: Endpoint<Page<Claim>, (), ClaimsQuery> = get("/claims", Anywhere(Verb::Read));
     /// Give machines back, which runs the workflow of their pool. Needs `claim` on the pool, or `write` for those of others.
-    pub const RELEASE_MACHINES: Endpoint<ChangedMachines, Release> =
+    pub const RELEASE_MACHINES: Endpoint<PooledMachinePage, Release> =
         post("/claims/release", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Put machines into a pool, where they can be claimed at once. A pool that does not exist is created.
-    pub const OFFER_MACHINES: Endpoint<ChangedMachines, Offer> =
+    pub const OFFER_MACHINES: Endpoint<PooledMachinePage, Offer> =
         post("/pooled/offer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Take machines that nobody holds out of their pools.
-    pub const WITHDRAW_MACHINES: Endpoint<Page<PooledMachine>, Withdrawal> =
+    pub const WITHDRAW_MACHINES: Endpoint<PooledMachinePage, Withdrawal> =
         post("/pooled/withdraw", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404]);
     /// The machines in pools. Those that you have held are listed until they are free again.
-    pub const LIST_POOLED: Endpoint<Page<PooledMachine>, (), ClaimsQuery> = get("/pooled", Anywhere(Verb::Read));
+    pub const LIST_POOLED: Endpoint<PooledMachinePage, (), ClaimsQuery> = get("/pooled", Anywhere(Verb::Read));
     /// How many machines of each pool are free.
     pub const LIST_POOL_USAGE: Endpoint<Page<PoolUsage>> = get("/pool-usage", Right(Verb::Read, Scope::POOLS));
 }
@@ -144,12 +144,12 @@ words! {
 }
 
 answers! {
-    /// The machines that were offered or released.
-    pub struct ChangedMachines {
+    /// Machines of pools.
+    pub struct PooledMachinePage {
         /// The machines.
         #[serde(flatten)]
         pub page: Page<PooledMachine>,
-        /// Which of them were in use.
+        /// After an offer or a release, which of them were in use.
         pub warnings?: Vec<String> = [IN_USE],
     }
 

@@ -26,6 +26,8 @@ pub struct Plan {
     pub state: Value,
     /// The attributes whose change destroys it and creates another one.
     pub replaced_by: Vec<&'static str>,
+    /// What people should know before they agree.
+    pub warnings: Vec<String>,
 }
 
 impl Plan {
@@ -33,7 +35,11 @@ impl Plan {
     pub fn new(prior: &Value, state: Value, fixed: &[&'static str]) -> Self {
         let changes = |name: &&'static str| !prior.is_null() && state.get(name) != prior.get(name);
         let replaced_by = fixed.iter().copied().filter(changes).collect();
-        Self { state, replaced_by }
+        Self {
+            state,
+            replaced_by,
+            warnings: Vec::new(),
+        }
     }
 }
 

@@ -24,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 use crate::change::{Applied, Change, Kept, Plan};
 use crate::site::{self, Failure, PATIENCE, PAUSE, has_code, lacks_field};
 use crate::value::Value;
+pub use checks::release_warnings;
 use claims::{Holding, claims_of, items, only_machine, query};
 pub use claims::{import, read};
 pub use plan::attributes;

@@ -123,6 +123,16 @@ pub struct Schemas {
     pub resources: BTreeMap<String, Schema>,
     #[prost(btree_map = "string, message", tag = "3")]
     pub data_sources: BTreeMap<String, Schema>,
+    #[prost(message, optional, tag = "6")]
+    pub capabilities: Option<Capabilities>,
+}
+
+/// The optional parts of the protocol that a provider supports.
+#[derive(Clone, PartialEq, Message)]
+pub struct Capabilities {
+    /// Whether a destroy is planned by `PlanResourceChange` too.
+    #[prost(bool, tag = "1")]
+    pub plan_destroy: bool,
 }
 
 /// The request of `ConfigureProvider`.

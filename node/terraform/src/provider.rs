@@ -9,9 +9,9 @@ use crate::change::{Applied, Change, Kept, Plan};
 use crate::instance::{self, Instances};
 use crate::object::Objects;
 use crate::protocol::{
-    ApplyAnswer, ChangeRequest, ConfigureAnswer, ConfigureRequest, DataRequest, Diagnostic, Empty,
-    Encoded, ImportAnswer, ImportRequest, Imported, Path, PlanAnswer, ReadAnswer, ReadRequest,
-    Schemas, Step, UpgradeRequest,
+    ApplyAnswer, Capabilities, ChangeRequest, ConfigureAnswer, ConfigureRequest, DataRequest,
+    Diagnostic, Empty, Encoded, ImportAnswer, ImportRequest, Imported, Path, PlanAnswer,
+    ReadAnswer, ReadRequest, Schemas, Step, UpgradeRequest,
 };
 use crate::schema;
 use crate::site::{self, Connect, Login};
@@ -70,6 +70,7 @@ impl Provider {
     pub fn schemas(&self) -> Schemas {
         let mut all = Schemas {
             provider: Some(schema::message(&site::attributes())),
+            capabilities: Some(Capabilities { plan_destroy: true }),
             ..Schemas::default()
         };
         all.resources.insert(
@@ -203,7 +204,7 @@ impl Provider {
                     true => instance::PLANNED.to_vec(),
                     false => request.private,
                 },
-                diagnostics: Vec::new(),
+                diagnostics: plan.warnings.into_iter().map(Diagnostic::warning).collect(),
             },
             Err(why) => PlanAnswer {
                 diagnostics: vec![Diagnostic::error("Cannot plan this resource", why)],
@@ -214,20 +215,17 @@ impl Provider {
 
     async fn planned(&self, request: &ChangeRequest) -> Result<Plan, String> {
         let Change { prior, config, .. } = change(request)?;
-        if config.is_null() {
-            return Ok(Plan::new(&prior.state, Value::Null, &[]));
+        let client = self.client.get();
+        let mut plan = match request.type_name.as_str() {
+            _ if config.is_null() => Plan::new(&prior.state, Value::Null, &[]),
+            INSTANCE => self.instances.plan(client, &prior, &config).await?,
+            name => self.objects(name)?.plan(client, &prior, &config).await,
+        };
+        let destroys = config.is_null() || !plan.replaced_by.is_empty();
+        if let Some(client) = client.filter(|_| destroys && request.type_name == INSTANCE) {
+            plan.warnings = instance::release_warnings(client, &prior.state).await;
         }
-        match request.type_name.as_str() {
-            INSTANCE => {
-                self.instances
-                    .plan(self.client.get(), &prior, &config)
-                    .await
-            }
-            name => Ok(self
-                .objects(name)?
-                .plan(self.client.get(), &prior, &config)
-                .await),
-        }
+        Ok(plan)
     }
 
     /// `ApplyResourceChange`.

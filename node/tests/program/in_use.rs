@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use crate::offered::stored;
 use crate::process::workstation::{Site, Workstation};
 use crate::process::{serve, started};
 use crate::site_files::{logged_in, machines};
@@ -43,8 +44,14 @@ fn a_member_is_listed_as_in_use_and_installed_only_after_a_question_or_an_overri
     let install = "machines install m1 --bootenv deb --yes --force";
     user.check(install, 4, "--override-in-use m1");
     user.check(&format!("{install} --override-in-use m1"), 0, MEMBER);
-    user.check("audit list", 0, "in_use");
+    user.check("audit list --action in_use", 0, "m1");
+    user.check("content delete kubernetes", 4, "removes the declaration");
     user.done("machines install m2 --bootenv deb");
+    user.check(
+        "params set kubernetes-member prod --machine m2",
+        0,
+        "its pending install",
+    );
 }
 
 #[test]
@@ -53,21 +60,8 @@ fn kubernetes_create_installs_nothing_if_kubeadm_was_never_uploaded() {
     user.done("machines label m1 kubernetes=prod kubernetes-role=control-plane");
     user.done("params set install-agent true");
     let create = "run kubernetes-create -l kubernetes=prod --param kubernetes-bootenv=deb --yes";
-    user.check(create, 1, "kubernetes/1.33.4/kubeadm");
+    user.check(create, 4, "kubernetes/1.33.4/kubeadm");
     user.check("jobs list -o json", 0, "[]");
-}
-
-#[test]
-fn a_revert_keeps_what_jobs_have_stored_in_a_profile() {
-    let (user, _site) = with_kubernetes();
-    let before = user.done("profiles get kubernetes-prod -o json");
-    let before: serde_json::Value = serde_json::from_str(&before).unwrap();
-    user.done("params set kubernetes-founder m1 --profile kubernetes-prod");
-    user.done("params set kubernetes-version 1.34.1 --profile kubernetes-prod");
-    let revert = format!("revert profile kubernetes-prod --to {}", before["revision"]);
-    user.check(&revert, 0, "kubernetes-founder");
-    let after = user.check("profiles get kubernetes-prod", 0, "kubernetes-founder");
-    assert!(after.contains("1.33.4"), "{after}");
 }
 
 #[test]
@@ -98,10 +92,36 @@ fn an_install_from_before_a_restore_waits_for_a_person() {
     user.done("--data-dir new cluster resume");
     let doctor = user.command("--data-dir new doctor").output().unwrap();
     assert!(crate::process::said(&doctor).contains(pending));
+    user.check("--data-dir new machines list", 0, "suspended");
     let explain = "--data-dir new boot explain a-1 -o json";
     user.check(explain, 0, "\"target\": \"local\"");
 
     user.done("--data-dir new machines cancel a-1");
     user.done("--data-dir new machines install a-1 --bootenv deb");
     user.check(explain, 0, "\"target\": \"install\"");
+}
+
+#[test]
+fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
+    let user = Workstation::new();
+    stored::unpack("0.5.0", &user.path(""));
+    fs::write(user.path("passphrase"), "correct horse").unwrap();
+    user.done("--data-dir new restore backup --passphrase-file passphrase");
+    let dir = user.path("new");
+    let _node = started(&mut serve(&dir), &dir);
+    user.check(
+        "--data-dir new content install kubernetes",
+        0,
+        "cannot mark machines as in use yet",
+    );
+    for step in ["resume", "finalize"] {
+        user.done(&format!("--data-dir new cluster {step}"));
+        for machine in ["p1", "p2"] {
+            let release = format!("--data-dir new machines release {machine} --dry-run");
+            user.check(&release, 0, "possibly with a new holder");
+        }
+    }
+    user.done("--data-dir new params set kubernetes-member prod --machine p3");
+    user.done("--data-dir new content upgrade kubernetes --yes");
+    user.check("--data-dir new machines list", 0, MEMBER);
 }

@@ -501,6 +501,12 @@ pub struct Refounding {
     pub member: Member,
 }
 
+impl Refounding {
+    /// How many log entries are skipped. What the old cluster wrote last is lost, and the new one must not use the same
+    /// revisions for something else.
+    pub const SKIPPED_ENTRIES: u64 = 1 << 24;
+}
+
 /// A DHCP client, as described by one of its packets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename = "Client")]

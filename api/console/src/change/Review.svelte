@@ -26,7 +26,9 @@
     ...(problem?.code === 'protected' ? (problem.machines ?? []) : []),
     ...(outcome?.refused ?? []).filter((it) => it.code === 'protected').map((it) => it.key),
   ]);
-  const flags = $derived((force ? ' --force' : '') + (overridden.length ? ` --override-in-use ${overridden.join()}` : ''));
+  const flags = $derived(
+    (force ? ' --force' : '') + (overridden.length ? ` --override-in-use ${overridden.join()}` : ''),
+  );
   const many = $derived(outcome?.done.length ?? 0);
   const danger = $derived(outcome?.danger ?? plan.danger);
   const isDangerous = $derived(Boolean(danger || outcome?.hurts?.length || overridden.length));

@@ -8,7 +8,7 @@ use muster_render::template;
 use muster_render::template::trial::{Case, Overlay, varied};
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
-use muster_storage::model::{Machine, Object};
+use muster_storage::model::{Content, Machine, Object};
 use muster_storage::state::INSTALL_RUNS;
 use muster_storage::{Command, State};
 use muster_types::Problem;
@@ -32,7 +32,11 @@ async fn install(
     Forced(force): Forced,
     body: Document<ContentOrder>,
 ) -> Result<Json<ContentResult>, Problem> {
-    let ContentOrder { content } = body.parse()?;
+    let ContentOrder { mut content } = body.parse()?;
+    let left_out = match app.cluster.read(State::knows_uses) {
+        true => Vec::new(),
+        false => content.iter_mut().filter_map(remove_purposes).collect(),
+    };
     let mut objects: Vec<_> = content
         .into_iter()
         .map(|it| Object::Content(it.into()))
@@ -67,9 +71,28 @@ async fn install(
             .read(|state| prepare::warnings_for(rights, state, &*prepare::unpacked(&objects)));
         answer.told.warnings = Some(prepare::told(&warnings));
     }
+    answer
+        .told
+        .warnings
+        .get_or_insert_default()
+        .extend(left_out);
     answer.told.trial = report.map(|it| it.trial());
     answer.revision = app.cluster.read(State::revision).0;
     Ok(Json(answer))
+}
+
+/// Makes content fit a cluster whose schema has no purposes. Returns a warning if it had any.
+fn remove_purposes(content: &mut Content) -> Option<String> {
+    let removed = content
+        .declares
+        .iter_mut()
+        .filter_map(|param| param.purpose.take());
+    (removed.count() > 0).then(|| {
+        format!(
+            "content `{}` cannot mark machines as in use yet; run `muster cluster finalize`, then `muster content upgrade`",
+            content.name
+        )
+    })
 }
 
 /// The machines that boot a bootenv, and those that were installed by one, as if they booted it. Only those

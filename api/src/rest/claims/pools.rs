@@ -8,8 +8,7 @@ use muster_storage::command::{ClaimCommand, PutMode};
 use muster_storage::model::{MachinePool, Object, ObjectKind};
 use muster_types::Problem;
 use muster_types::claims::{
-    self as api, ChangedMachines, ClaimsQuery, Offer, PoolState, PoolUsage, PooledMachine,
-    Withdrawal,
+    self as api, ClaimsQuery, Offer, PoolState, PoolUsage, PooledMachinePage, Withdrawal,
 };
 use muster_types::values::Page;
 
@@ -32,7 +31,7 @@ async fn offer(
     State(app): State<Shared>,
     On(caller): On,
     body: Document<Offer>,
-) -> Result<Json<ChangedMachines>, Problem> {
+) -> Result<Json<PooledMachinePage>, Problem> {
     let Offer { pool, machines } = body.read()?;
     let machines = named(&app, caller.rights(), &machines)?;
     let mut command = Command::from(ClaimCommand::Offer {
@@ -59,7 +58,7 @@ async fn withdraw(
     State(app): State<Shared>,
     On(caller): On,
     body: Document<Withdrawal>,
-) -> Result<Json<Page<PooledMachine>>, Problem> {
+) -> Result<Json<PooledMachinePage>, Problem> {
     let Withdrawal { machines } = body.read()?;
     let machines = named(&app, caller.rights(), &machines)?;
     // Afterwards a free machine has no row.
@@ -76,7 +75,7 @@ async fn withdraw(
         ClaimCommand::Withdraw { machines }.into(),
     )
     .await?;
-    for item in &mut answer.items {
+    for item in &mut answer.page.items {
         item.phase = PoolState::Withdrawn;
     }
     Ok(Json(answer))
@@ -86,7 +85,7 @@ async fn list(
     State(app): State<Shared>,
     access: Access,
     Params(query): Params<ClaimsQuery>,
-) -> Result<Json<Page<PooledMachine>>, Problem> {
+) -> Result<Json<PooledMachinePage>, Problem> {
     Ok(Json(app.cluster.read(|state| {
         let meant = state.all_pooled().filter(|it| is_meant(&query, it));
         page(

@@ -101,8 +101,8 @@ fn refusal(reasons: Vec<String>, protected: &[&Risk]) -> Problem {
         false => names.join(","),
     };
     let detail = format!(
-        "{}\nthe setting `protect_in_use` refuses this; to do it anyway, add `override_in_use={value}`",
-        shortened(reasons).join("\n")
+        "{}. The setting `protect_in_use` refuses this; to do it anyway, add `override_in_use={value}`",
+        shortened(reasons).join(". ")
     );
     Problem::new(Code::Protected, detail).with("machines", names)
 }

@@ -148,9 +148,13 @@ impl Api {
 
     /// Writes what a node writes.
     pub async fn propose(&self, command: Command) {
+        self.propose_as("node:n1", command).await;
+    }
+
+    pub async fn propose_as(&self, actor: &str, command: Command) {
         let proposal = Proposal {
             request: RequestId(Uuid::new_v4()),
-            actor: Actor("node:n1".to_owned()),
+            actor: Actor(actor.to_owned()),
             origin: None,
             if_match: None,
             overridden: Vec::new(),

@@ -117,6 +117,16 @@ fn harmless_changes_replace_nothing_and_typos_erase_nothing() -> Result<()> {
             "MUSTER_TOKEN=$(cat ci.token) tofu apply -var pool=lba",
             "lba",
         )?;
+        desk.write(
+            "purpose.yaml",
+            "{kind: param, name: member, purpose: {text: a member of}}",
+        )?;
+        desk.run(&format!(
+            "muster apply -f purpose.yaml; muster params set member prod --machine {name}"
+        ))?;
+        desk.run("tofu plan -destroy -no-color >destroy.txt")?;
+        let plan = desk.read("destroy.txt")?;
+        ensure!(plan.contains("a member of `prod`"), "{plan}");
         site.check_totals(1, 0)
     })
 }

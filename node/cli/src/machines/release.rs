@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use clap::Args;
 use muster_client::Call;
 use muster_types::claims::{
-    ChangedMachines, ClaimsQuery, LIST_POOLED, PoolState, PooledMachine, RELEASE_MACHINES, Release,
+    ClaimsQuery, LIST_POOLED, PoolState, PooledMachine, PooledMachinePage, RELEASE_MACHINES,
+    Release,
 };
 
 use super::pools;
@@ -49,7 +50,7 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
     if !options.yes && !mode.dry_run && confirm::can_ask() {
         ask(&context.client.ask(call.clone().dry_run()).await?)?;
     }
-    let (ChangedMachines { page, warnings }, json) =
+    let (PooledMachinePage { page, warnings }, json) =
         context.client.ask_with_json(mode.of(call)).await?;
     warn(&warnings);
     if page.items.is_empty() {
@@ -77,10 +78,10 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
 
 /// Names the machines of a dry run with their holders, and asks whether to go on.
 fn ask(
-    ChangedMachines {
+    PooledMachinePage {
         page: foreseen,
         warnings,
-    }: &ChangedMachines,
+    }: &PooledMachinePage,
 ) -> Result<(), Error> {
     warn(warnings);
     if foreseen.items.is_empty() {
@@ -107,7 +108,7 @@ async fn until_ended(
     let query = ClaimsQuery { holder, pool: None };
     until(GOES_ON, async || {
         let call = Call::to(&LIST_POOLED, &[]).with(&query).newer();
-        let mut machines = context.client.ask(call).await?.items;
+        let mut machines = context.client.ask(call).await?.page.items;
         machines.retain(|it| uuids.contains(it.uuid.as_str()));
         let has_ended = machines.iter().all(|it| it.phase != PoolState::Releasing);
         Ok(has_ended.then(|| failures(&machines)))

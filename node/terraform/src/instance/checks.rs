@@ -1,8 +1,8 @@
-//! What a plan asks the cluster before it replaces an instance, and so erases its machine.
+//! What a plan asks the cluster before it replaces or destroys an instance, and so erases its machine.
 
 use muster_client::{Call, Client, Error};
 use muster_types::Code;
-use muster_types::claims::{CLAIM_MACHINES, NewClaim};
+use muster_types::claims::{CLAIM_MACHINES, NewClaim, RELEASE_MACHINES, Release};
 use muster_types::objects::SEARCH;
 use muster_types::selector::quoted;
 
@@ -42,6 +42,18 @@ pub async fn try_out(client: &Client, planned: &Value) -> Result<(), String> {
         Err(error) if is_mistake(&error) => Err(site::told(error)),
         _ => Ok(()),
     }
+}
+
+/// The other uses that the release of an instance would end. The user of a plan may lack the permission to ask.
+pub async fn release_warnings(client: &Client, instance: &Value) -> Vec<String> {
+    let release = Release {
+        machines: vec![text(instance, "uuid").to_owned()],
+        holder: Some(text(instance, "holder").to_owned()),
+        claim: None,
+    };
+    let call = Call::to(&RELEASE_MACHINES, &[]).newer().body(&release);
+    let tried = client.ask(call.dry_run()).await;
+    tried.map(|released| released.warnings).unwrap_or_default()
 }
 
 fn is_mistake(error: &Error) -> bool {

@@ -146,6 +146,13 @@ fn opened_and_restored(version: &str) -> Value {
     json!({"opened": opened, "restored": restored})
 }
 
+/// A restore takes the attempts from pending installs, so that they wait for a person.
+fn is_suspension(difference: &str) -> bool {
+    difference.starts_with(".restored.")
+        && difference.contains("install.attempts was")
+        && difference.ends_with("and is 0")
+}
+
 #[test]
 fn what_a_release_stored_is_opened_and_restored_whole() {
     for version in releases("0.1.0") {
@@ -156,7 +163,7 @@ fn what_a_release_stored_is_opened_and_restored_whole() {
         }
         let before = serde_json::from_str(&read(&record)).unwrap();
         let now = opened_and_restored(version);
-        let gone: Vec<String> = lacks(&before, &now).collect();
+        let gone = Vec::from_iter(lacks(&before, &now).filter(|line| !is_suspension(line)));
         assert!(
             gone.is_empty(),
             "{version} stored more:\n{}",

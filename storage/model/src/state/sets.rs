@@ -29,7 +29,8 @@ impl State {
             .take_while(move |applied| applied.key == key)
     }
 
-    /// Why an object is in use, so that no apply deletes it: a machine, or a profile in which jobs have stored values.
+    /// Why an object is in use, so that no apply deletes it: a machine, a profile in which jobs have stored values,
+    /// or the declaration of a purpose.
     pub fn why_in_use(&self, kind: ObjectKind, key: &str) -> Option<String> {
         match &self.object(kind, key)?.object {
             Object::Machine(machine) => self.why_busy(machine).or_else(|| {
@@ -44,7 +45,7 @@ impl State {
                 );
                 (!names.is_empty()).then_some(reason)
             }
-            _ => None,
+            other => self.why_purpose_is_needed(other),
         }
     }
 

@@ -80,7 +80,7 @@ impl State {
                 found: to,
             });
         }
-        let had_roles = self.has_roles();
+        let (had_roles, knew_uses) = (self.has_roles(), self.knows_uses());
         let meta = Meta {
             schema: to,
             ..self.meta.clone()
@@ -92,6 +92,9 @@ impl State {
         }
         if self.has_roles() && !had_roles {
             self.introduce_roles(context);
+        }
+        if self.knows_uses() && !knew_uses {
+            self.mark_restored_pools(context);
         }
         self.changed(context, Action::Updated, Subject::Schema(to));
         Ok(Effect::Done)

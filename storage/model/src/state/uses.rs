@@ -7,12 +7,13 @@ mod risks;
 pub use restored::PendingAction;
 pub use risks::{Harm, Risk};
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde_json::Value;
 
 use super::table::State;
-use crate::{Machine, Object, PoolPhase, Pooled, Purpose, Task};
+use crate::{Job, Machine, Object, PoolPhase, Pooled, Purpose, Task, Workflow};
 
 /// The first schema whose rules ask who uses a machine.
 const SCHEMA: u16 = 7;
@@ -111,6 +112,69 @@ impl State {
         })
     }
 
+    /// The marks of the purposes that name the workflow of this job as their own, or a workflow inside it.
+    fn purposes_served_by(&self, job: &Job) -> Vec<&str> {
+        let (mut open, mut workflows) = (vec![&job.name], BTreeSet::new());
+        while let Some(name) = open.pop() {
+            if let Some(workflow) = self.get::<Workflow>(name)
+                && workflows.insert(name)
+            {
+                open.extend(
+                    workflow
+                        .all_steps()
+                        .filter_map(|step| step.workflow.as_ref()),
+                );
+            }
+        }
+        let is_served =
+            |purpose: &Purpose| purpose.workflows.iter().any(|own| workflows.contains(own));
+        let served = self
+            .declared()
+            .filter(|param| param.purpose.as_deref().is_some_and(is_served));
+        served.map(|param| param.name.as_str()).collect()
+    }
+
+    /// Says so if a machine with a purpose has an install or a job pending that will erase it. That may have been
+    /// ordered before the machine got its purpose, and so without a warning.
+    pub fn pending_loss_of_purpose(&self, machine: &Machine) -> Option<String> {
+        let mut purposes = Vec::from_iter(self.purposes_of(machine));
+        purposes.first()?;
+        let pending = match self.open_run(machine.uuid) {
+            Some(run) => {
+                let (job, _) = self.job(run.job).filter(|_| self.may_still_erase(run))?;
+                let own = self.purposes_served_by(job);
+                purposes.retain(|used| !used.is_marked_by(&own));
+                format!("job {} (`{}`) may still erase it", job.id, job.name)
+            }
+            None => {
+                let install = self
+                    .active_install(machine.uuid)
+                    .filter(|install| !install.is_suspended())?;
+                format!(
+                    "its pending install with `{}` will erase it",
+                    install.bootenv
+                )
+            }
+        };
+        (!purposes.is_empty())
+            .then(|| format!("it is {}, and {pending}", MachineUse::list(&purposes)))
+    }
+
+    /// Why a param or content is needed: a machine has a purpose that it declares.
+    pub(super) fn why_purpose_is_needed(&self, object: &Object) -> Option<String> {
+        let marks = purpose_marks(object);
+        marks.first()?;
+        self.all::<Machine>().find_map(|machine| {
+            let used = self
+                .purposes_of(machine)
+                .find(|used| used.is_marked_by(&marks))?;
+            Some(format!(
+                "it declares a purpose, and machine `{}` is {used}",
+                machine.name
+            ))
+        })
+    }
+
     /// Takes from a machine the labels and params that content declares for purposes. Also those of a purpose that it
     /// was only meant to get, or the next workflow would select it by them.
     pub(super) fn strip_purposes(&self, machine: &mut Machine) {
@@ -144,6 +208,17 @@ impl State {
     }
 }
 
+/// The names of the params with a purpose that a param or content declares.
+fn purpose_marks(object: &Object) -> Vec<&str> {
+    let declared = match object {
+        Object::Param(param) => std::slice::from_ref(param),
+        Object::Content(content) => &content.declares,
+        _ => &[],
+    };
+    let marks = declared.iter().filter(|param| param.purpose.is_some());
+    marks.map(|param| param.name.as_str()).collect()
+}
+
 fn use_by_pool(pooled: &Pooled) -> Option<MachineUse> {
     let holder = pooled.holder.clone().unwrap_or_default();
     match pooled.phase {
@@ -170,6 +245,11 @@ fn in_one_line(value: &str) -> String {
 }
 
 impl MachineUse {
+    /// Whether it is a purpose that one of these params marks.
+    fn is_marked_by(&self, marks: &[&str]) -> bool {
+        matches!(self, Self::Purpose { param, .. } if marks.contains(&param.as_str()))
+    }
+
     /// These uses as a list in a sentence.
     pub fn list(uses: &[Self]) -> String {
         Vec::from_iter(uses.iter().map(Self::to_string)).join(" and ")

@@ -111,12 +111,16 @@ impl World {
         self.stall(machine)
     }
 
-    fn stall(&mut self, machine: Uuid) -> bool {
+    fn wait_for_stall(&mut self, machine: Uuid) {
         self.pass(self.state.settings().boot_stall_secs.into());
         self.run(Command::BootStalled {
             machine,
             node: NodeId(1),
         });
+    }
+
+    fn stall(&mut self, machine: Uuid) -> bool {
+        self.wait_for_stall(machine);
         assert_eq!(self.alerts(), ["boot_stalled"]);
         self.state.open_power_orders().count() == 1
     }
@@ -332,7 +336,10 @@ fn a_stall_cycles_nothing_after_another_order_or_a_restore() {
         world.run(report(world.node(1, m1), Done));
         if is_restored {
             world.restore();
-            assert!(!world.stall(m1));
+            // Its install is suspended, so nobody waits for its boot.
+            world.wait_for_stall(m1);
+            assert!(world.alerts().is_empty());
+            assert_eq!(world.state.open_power_orders().count(), 0);
         } else {
             world.run(order(m1, On));
             assert!(!world.is_cycled_after_a_stall(m1));

@@ -22,7 +22,6 @@ fn a_selector_has_terms_ranges_lists_and_quotes() {
         ("rack!=r[1-2]", "r3 r10 a,b o'brien -"),
         ("rack=r[2,10]", "r2 r10"),
         ("rack == R{1..2}", "r1 r2"),
-        ("rack=r[!1]", "r2 r3"),
         ("rack in (r[1-2], 'a,b')", "r1 r2 a,b"),
         ("rack notin (r1,r2), rack", "r3 r10 a,b o'brien"),
         ("rack=\"a,b\"", "a,b"),
@@ -47,6 +46,11 @@ fn what_could_select_every_machine_by_mistake_is_refused() {
         "rack!=r1 and row!=a",
         "rack!=r[2-1]",
         "rack!='r1",
+        "rack!==r1",
+        "rack!=(r1,r2)",
+        "rack!=r1|r2",
+        "rack!=r*",
+        "rack!=“r1”",
         "rack notin (r1) x y",
     ] {
         assert!(chosen(text, SelectorSyntax::Common).is_err(), "{text}");

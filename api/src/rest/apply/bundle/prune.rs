@@ -264,7 +264,7 @@ fn why_shared(state: &State, applied: &Applied) -> Option<String> {
 }
 
 /// Those of these objects that are in use, with the reason: machines, their reservations, their subnets unless
-/// a new subnet takes over, and profiles.
+/// a new subnet takes over, and [`others_in_use`].
 async fn in_use(
     app: &App,
     objects: &BTreeSet<Key>,
@@ -340,25 +340,25 @@ async fn in_use(
         }
     });
     found.extend(needed);
-    found.extend(app.cluster.read(|state| profiles_in_use(state, objects)));
+    found.extend(app.cluster.read(|state| others_in_use(state, objects)));
     Ok(found)
 }
 
-/// The profiles with values that only jobs have stored, and the tasks that store them. Without these tasks, the next
-/// prune could not tell such values from others.
-fn profiles_in_use(state: &State, objects: &BTreeSet<Key>) -> BTreeMap<Key, String> {
+/// The declarations of purposes that machines have, the profiles with values that only jobs have stored, and the tasks
+/// that store them. Without these tasks, the next prune could not tell such values from others.
+fn others_in_use(state: &State, objects: &BTreeSet<Key>) -> BTreeMap<Key, String> {
     let mut found = BTreeMap::new();
     for (kind, name) in objects
         .iter()
-        .filter(|(kind, _)| *kind == ObjectKind::Profile)
+        .filter(|(kind, _)| *kind != ObjectKind::Machine)
     {
-        let (Some(reason), Some(profile)) =
+        let (Some(reason), Some(record)) =
             (state.why_in_use(*kind, name), state.object(*kind, name))
         else {
             continue;
         };
         found.insert((*kind, name.clone()), reason);
-        let stored = state.stored_by_jobs(&profile.object);
+        let stored = state.stored_by_jobs(&record.object);
         let storing = state.all::<Task>().filter(|task| {
             task.profile.is_some() && task.kept().any(|param| stored.contains(&param))
         });

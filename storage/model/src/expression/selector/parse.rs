@@ -72,6 +72,11 @@ fn label_test(text: &str, reader: Reader) -> Result<(LabelTest, bool), String> {
     let signs = [("==", false), ("=", false), ("!=", true)];
     for (sign, is_negated) in signs.into_iter().filter(|_| !text.starts_with("=~")) {
         if let Some(written) = text.strip_prefix(sign) {
+            if is_negated && seems_mistyped(written.trim()) {
+                return Err(format!(
+                    "`{written}` is no plain value, and `!=` would select every machine; write `notin (A, B)` or a range such as `r[1-3]`, or put the value in straight quotes"
+                ));
+            }
             return Ok((LabelTest::OneOf(vec![value(written, reader)?]), is_negated));
         }
     }
@@ -87,6 +92,12 @@ fn label_test(text: &str, reader: Reader) -> Result<(LabelTest, bool), String> {
         Reader::Search => Ok((LabelTest::Comparison(text.to_owned()), false)),
         Reader::Workflow => Err(FORMS.to_owned()),
     }
+}
+
+/// Whether a value without quotes looks like a wildcard, a list, a third sign, or quotes from a word processor.
+fn seems_mistyped(written: &str) -> bool {
+    !written.starts_with(QUOTES)
+        && (written.starts_with(['=', '(', '“', '„', '‘']) || written.contains(['*', '|']))
 }
 
 /// What stands between the parentheses of `in (…)` or `notin (…)`, and whether it is the latter.

@@ -31,7 +31,7 @@ impl State {
         }
     }
 
-    /// Gives a machine that is in no pool the row of a deleted one with its UUID or one of its MACs.
+    /// Gives a machine that is free or in no pool the row of a deleted one with its UUID or one of its MACs.
     pub(in crate::state) fn recognise_unerased(&mut self, context: Context<'_>, machine: &Machine) {
         let tables = &self.claims;
         let by_mac = machine
@@ -40,7 +40,10 @@ impl State {
             .filter_map(|mac| tables.unerased_with(*mac));
         let mut candidates = [machine.uuid].into_iter().chain(by_mac);
         let found = candidates.find_map(|uuid| tables.unerased.get(&uuid));
-        let Some(former) = found.filter(|_| self.pooled(machine.uuid).is_none()) else {
+        let is_clean = self
+            .pooled(machine.uuid)
+            .is_none_or(|own| own.phase == PoolPhase::Free);
+        let Some(former) = found.filter(|_| is_clean) else {
             return;
         };
         let former = former.pooled.clone();

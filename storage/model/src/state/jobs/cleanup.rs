@@ -79,6 +79,12 @@ impl State {
         Some(failure)
     }
 
+    /// Whether a machine would do a step of `always` that destroys data, if it were cancelled now.
+    pub(in crate::state) fn erases_on_cancel(&self, job: &Job, run: &Run) -> bool {
+        let failure = self.failure_of(job, run, RunPhase::Cancelled);
+        failure.is_some_and(|failure| failure.cleanup.iter().any(|step| job.destroys(*step)))
+    }
+
     /// What is said of a job that was cancelled, when its machines have cleaned up.
     pub(super) fn after_cancel(&self, job: u64) -> String {
         let has_failed = |run: &Run, result: &StepResult| {

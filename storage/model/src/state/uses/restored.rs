@@ -3,8 +3,9 @@
 
 use std::fmt;
 
+use crate::command::Refounding;
 use crate::state::table::{Context, State};
-use crate::{DiscoveryRule, Install, JobPhase, PoolPhase, Pooled, Run};
+use crate::{DiscoveryRule, Install, JobPhase, PoolPhase, Pooled, Revision, Run};
 
 /// Something from before a restore that would erase machines.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,10 +64,40 @@ impl State {
         self.doubt_unerased();
     }
 
-    /// Whether the old cluster may have given a machine to somebody else. Older schemas have no room for the mark.
+    /// Stores the marks for which the former schema had no room.
+    pub(in crate::state) fn mark_restored_pools(&mut self, context: Context<'_>) {
+        let restored = self
+            .all_pooled()
+            .filter(|pooled| self.predates_restore(pooled));
+        for pooled in Vec::from_iter(restored.cloned()) {
+            self.write_pooled(
+                context,
+                Pooled {
+                    is_restored: true,
+                    ..pooled
+                },
+            );
+        }
+    }
+
+    /// Recognises an unmarked row from before a restore. The id of a node is the revision at which it joined, and all
+    /// nodes of a restored cluster have joined after the entries that the restore skipped.
+    fn predates_restore(&self, pooled: &Pooled) -> bool {
+        let first_join = self
+            .members()
+            .map(|member| Revision(member.id.0).log_index())
+            .min();
+        let after_gap = pooled
+            .revision
+            .log_index()
+            .saturating_add(Refounding::SKIPPED_ENTRIES);
+        first_join.is_some_and(|joined| joined >= after_gap)
+    }
+
+    /// Whether the old cluster may have given a machine to somebody else.
     pub fn is_restored(&self, pooled: &Pooled) -> bool {
         let is_withdrawn_by_restore = pooled.phase == PoolPhase::Free && pooled.is_withdrawn;
-        let is_unmarked = self.is_paused() && !self.knows_uses() && pooled.phase != PoolPhase::Free;
+        let is_unmarked = !self.knows_uses() && self.predates_restore(pooled);
         pooled.is_restored || is_withdrawn_by_restore || is_unmarked
     }
 
@@ -152,7 +183,8 @@ impl PendingAction {
                  `muster machines withdraw {machine}`"
             ),
             Self::Job { id, .. } => format!(
-                "look at its machines in `muster jobs get {id}`; cancel it for those that the old cluster has done"
+                "look at its machines in `muster jobs get {id}`; cancel it for those that the old cluster has done, \
+                 which still runs their steps of `always`"
             ),
             Self::Rule(_) => {
                 "before you resume, add the machines that came after the backup, or set `overwrite: false` in it".to_owned()

@@ -5,7 +5,7 @@ use std::fmt;
 
 use uuid::Uuid;
 
-use super::MachineUse;
+use super::{MachineUse, purpose_marks};
 use crate::command::{ClaimCommand, JobCommand, JobOrder, Proposal, Rejection, Steering};
 use crate::journal::Act;
 use crate::state::Plan;
@@ -25,6 +25,8 @@ pub enum Harm {
     Delete,
     /// It is put into a pool.
     Offer,
+    /// One of its MACs is taken away, so another machine can get it, and be installed in its place.
+    RemoveMac,
     /// It no longer boots its disk.
     BootOther,
     /// It boots its disk again.
@@ -33,6 +35,8 @@ pub enum Harm {
     AddPurpose,
     /// It loses the mark of its purpose.
     RemovePurpose,
+    /// The declaration of its purpose is removed.
+    UndeclarePurpose,
 }
 
 /// A machine in use, and what a command would do to it.
@@ -77,6 +81,11 @@ impl State {
                 let machine = self.get::<Machine>(key);
                 Vec::from_iter(machine.and_then(|machine| of_uuid(machine.uuid, Harm::Delete)))
             }
+            Command::Put { object, .. } | Command::Apply { object, .. } => {
+                let marks = purpose_marks(object);
+                self.risks_of_undeclaring(object.kind(), &object.key(), &marks, by)
+            }
+            Command::Delete { kind, key } => self.risks_of_undeclaring(*kind, key, &[], by),
             Command::Claim(command) => {
                 let (machines, harm) = self.handed_on(command);
                 machines
@@ -87,10 +96,7 @@ impl State {
             Command::Job(command) => match &**command {
                 JobCommand::Order(order) => self.risks_of_order(order, by),
                 JobCommand::Steer { job, how, machines } => {
-                    let erased = self.erased_after(*job, *how, machines).into_iter();
-                    erased
-                        .filter_map(|uuid| of_uuid(uuid, Harm::ContinueErase))
-                        .collect()
+                    self.risks_of_steering(*job, *how, machines, by)
                 }
                 _ => Vec::new(),
             },
@@ -137,8 +143,31 @@ impl State {
         let boot = Some(boot).filter(|_| new.bootenv != known.bootenv);
         let boot = boot.and_then(|harm| self.risk(known, harm, by, |_| true));
         let is_removed = |used: &MachineUse| !self.purposes_of(new).any(|staying| staying == *used);
+        let loses_mac = known.macs.iter().any(|mac| !new.macs.contains(mac));
+        let mac = loses_mac.then(|| self.risk(known, Harm::RemoveMac, by, |_| true));
         boot.into_iter()
+            .chain(mac.flatten())
             .chain(self.risk(known, Harm::RemovePurpose, by, is_removed))
+            .collect()
+    }
+
+    /// The risks if a param or content declares only the purposes with the `staying` marks from now on.
+    fn risks_of_undeclaring(
+        &self,
+        kind: ObjectKind,
+        key: &str,
+        staying: &[&str],
+        by: &Actor,
+    ) -> Vec<Risk> {
+        let known = self.object(kind, key);
+        let mut lost = known.map_or(Vec::new(), |known| purpose_marks(&known.object));
+        lost.retain(|mark| !staying.contains(mark));
+        if lost.is_empty() {
+            return Vec::new();
+        }
+        let is_lost = |used: &MachineUse| used.is_marked_by(&lost);
+        self.all::<Machine>()
+            .filter_map(|machine| self.risk(machine, Harm::UndeclarePurpose, by, is_lost))
             .collect()
     }
 
@@ -243,18 +272,37 @@ impl State {
         workflows.any(|(name, steps)| steps.contains(&step) && own.contains(name))
     }
 
-    /// The machines that a job may still erase after somebody has let it go on.
-    fn erased_after(&self, job: u64, how: Steering, machines: &[Uuid]) -> Vec<Uuid> {
-        if matches!(how, Steering::Pause | Steering::Cancel) {
+    /// A machine may have got a purpose since the order of its job, or a new holder since a backup.
+    fn risks_of_steering(
+        &self,
+        job: u64,
+        how: Steering,
+        machines: &[Uuid],
+        by: &Actor,
+    ) -> Vec<Risk> {
+        let Some((job, _)) = self.job(job) else {
             return Vec::new();
-        }
+        };
+        let is_release = self.is_release(job.id);
+        let erases = |run: &Run| match how {
+            Steering::Pause => false,
+            Steering::Cancel => self.erases_on_cancel(job, run),
+            _ => is_release || self.may_still_erase(run),
+        };
         let named = BTreeSet::from_iter(machines);
-        let meant = self
-            .runs(job)
-            .filter(|run| named.is_empty() || named.contains(&run.machine));
+        let meant = self.runs(job.id).filter(|run| {
+            run.phase.is_open() && (named.is_empty() || named.contains(&run.machine))
+        });
+        let own = self.purposes_served_by(job);
+        let risk = |run: &Run| {
+            let machine = self.machine_with_uuid(run.machine)?;
+            self.risk(machine, Harm::ContinueErase, by, |used| {
+                !used.is_marked_by(&own)
+            })
+        };
         meant
-            .filter(|run| self.may_still_erase(run))
-            .map(|run| run.machine)
+            .filter(|run| erases(run))
+            .filter_map(|run| risk(run))
             .collect()
     }
 
@@ -309,6 +357,8 @@ impl Harm {
             (Self::Release | Self::AddPurpose, Claim { .. }) => !is_holder,
             (Self::Release | Self::Offer, Job { id, .. }) => release_job != Some(*id),
             (Self::Release | Self::Offer | Self::RemovePurpose, Purpose { .. })
+            | (Self::ContinueErase | Self::UndeclarePurpose | Self::RemoveMac, Purpose { .. })
+            | (Self::RemoveMac, Claim { .. } | Unerased { .. })
             | (Self::Release | Self::Offer | Self::ContinueErase, Restored(_))
             | (Self::Offer | Self::BootDisk | Self::AddPurpose, Unerased { .. })
             | (Self::BootDisk, Job { .. })
@@ -325,10 +375,12 @@ impl Harm {
             Self::ContinueErase => "continues a job that erases it",
             Self::Delete => "deletes it",
             Self::Offer => "offers it in a pool",
+            Self::RemoveMac => "takes a MAC away from it",
             Self::BootOther => "makes it boot another system",
             Self::BootDisk => "makes it boot its disk",
             Self::AddPurpose => "gives it a purpose",
             Self::RemovePurpose => "removes that mark",
+            Self::UndeclarePurpose => "removes the declaration of that purpose",
         }
     }
 }

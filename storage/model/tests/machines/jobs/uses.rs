@@ -91,6 +91,9 @@ fn the_protection_refuses_each_way_to_harm_a_member_unless_the_proposal_names_it
         delete(ObjectKind::Machine, "m1"),
         world.changed("m1", json!({"bootenv": "ram"})),
         world.changed("m1", json!({"params": {}})),
+        world.changed("m1", json!({"macs": [mac(9)]})),
+        put("param", json!({"name": "member"})),
+        delete(ObjectKind::Param, "member"),
         Command::Many(vec![put("settings", json!({})), world.install_order("m1")]),
     ] {
         world.refuses(command.clone(), "protect_in_use");
@@ -138,6 +141,37 @@ fn holders_and_the_workflows_of_a_purpose_are_not_hindered() {
     world.workflow("more", json!([{"workflow": "replace"}, {"install": "deb"}]));
     world.refuses(world.order_with("more", |_| {}), "protect_in_use");
     world.order("replace");
+}
+
+#[test]
+fn a_job_does_not_go_on_to_erase_a_machine_that_has_got_a_purpose_since_its_order() {
+    for (name, is_own) in [("reinstall", false), ("replace", true)] {
+        let mut world = site(1);
+        world.declare_purpose();
+        world.protect();
+        world.workflow(name, json!([{"approve": "Go?"}, {"install": "deb"}]));
+        world.order(name);
+        world.run(world.changed("m1", json!({"params": {"member": "prod"}})));
+        let warning = world
+            .state
+            .pending_loss_of_purpose(world.state.machine("m1").unwrap());
+        assert_eq!(warning.is_none(), is_own);
+        match is_own {
+            true => world.steer(Steering::Approve, &[]),
+            false => world.refuses(world.steering(Steering::Approve, &[]), "protect_in_use"),
+        }
+    }
+}
+
+#[test]
+fn a_free_machine_that_gets_the_mac_of_an_unerased_one_is_no_longer_free() {
+    let mut world = lab(2);
+    world.run(claim("web", 1));
+    world.run(release("web"));
+    world.steer(Steering::Cancel, &[]);
+    world.delete_machine("m1");
+    world.run(world.changed("m2", json!({"macs": [mac(1)]})));
+    assert_eq!(world.uses("m2"), "not yet erased after its holder `web`");
 }
 
 #[test]
