@@ -30,10 +30,22 @@
       check_mode: false
       register: upgrade
 
+    # Warnings about workflows come without a version too. They matter only before `finalize`.
+    - name: Read the warnings that are not about this version
+      ansible.builtin.command:
+        argv: [muster, cluster, upgrade, status, -o, json]
+      run_once: true
+      changed_when: false
+      check_mode: false
+      register: without_version
+
     - name: Stop if this version cannot be the next one
+      vars:
+        other_warnings: "{{ (without_version.stdout | from_json).warnings | default([]) }}"
+        version_warnings: "{{ (upgrade.stdout | from_json).warnings | default([]) | difference(other_warnings) }}"
       ansible.builtin.fail:
-        msg: "{{ (upgrade.stdout | from_json).warnings | join('; ') }}"
-      when: (upgrade.stdout | from_json).warnings | default([]) | length > 0
+        msg: "{{ version_warnings | join('; ') }}"
+      when: version_warnings | length > 0
       run_once: true
 
     - name: Put the nodes into their order

@@ -141,8 +141,10 @@ async fn a_prune_keeps_a_member_and_a_profile_with_what_jobs_have_stored() {
     let api = site().await;
     let task = json!({"kind": "task", "name": "found", "script": "true", "profile": "prod", "keeps": ["secret"]});
     let profile = json!({"kind": "profile", "name": "prod", "params": {"size": 3}});
-    let all = json!([task, profile, machine(1), machine(2)]);
+    let all = json!([task, profile, machine(4), machine(5)]);
     api.post("/api/v1/sets/site/apply", &all).await.expect(200);
+    api.change("m4", json!({"params": {"member": "prod"}}))
+        .await;
     api.patch(
         "/api/v1/profiles/prod",
         &json!({"params": {"secret": "keys"}}),
@@ -168,8 +170,8 @@ async fn a_prune_keeps_a_member_and_a_profile_with_what_jobs_have_stored() {
         "{pruned}"
     );
     assert!(item("found").contains("kept"), "{pruned}");
-    assert!(item("m1").contains(MEMBER), "{pruned}");
-    assert!(item("m2").contains("deleted"), "{pruned}");
+    assert!(item("m4").contains(MEMBER), "{pruned}");
+    assert!(item("m5").contains("deleted"), "{pruned}");
     assert!(warnings(api.delete("/api/v1/dry-run/profiles/prod").await).contains("only copy"));
 }
 

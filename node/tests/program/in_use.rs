@@ -121,7 +121,7 @@ fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
             user.check(&release, 0, "possibly with a new holder");
         }
     }
-    user.done("--data-dir new params set kubernetes-member prod --machine p3");
+    user.done("--data-dir new params set kubernetes-member prod --machine m2");
     user.done("--data-dir new content upgrade kubernetes --yes");
     user.check("--data-dir new machines list", 0, MEMBER);
 }
