@@ -24,8 +24,8 @@ suites := python3 -B $(scripts)/suites
 .PHONY: build build-chaos build-bench deb release agent console console-pictures demo demo-release demo-stop \
 	check test test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
 	test-long test-content test-api test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
-	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-licences fmt clean \
-	rocksdb setup previous payload kubernetes-lab terraform-lab compile-tests package-lab
+	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-licences lint-advisories lint-workflows fmt clean \
+	root rocksdb setup previous payload kubernetes-lab terraform-lab compile-tests package-lab
 
 # Building
 
@@ -70,9 +70,10 @@ deb: build
 	rm -rf target/package
 	deploy/deb/build.sh $(released) target/package
 
-# What is published of a release, at target/release-artifacts: package, binary, agent, SBOM, licences, checksums.
+# What is published of a release, at target/release-artifacts: package, binary, client, agent, SBOM, licences, checksums.
 release: no-suite-due
 	$(MAKE) build
+	$(call build_program,release,muster-client)
 	rm -rf target/release-artifacts
 	deploy/build/release.sh $(released) target/release-artifacts
 
@@ -86,7 +87,7 @@ build_checked = cargo build $(workspace) --bin muster --bin muster-agent --examp
 KEEP ?=
 RELEASE ?=
 demo: export MUSTER_BIN := $(if $(RELEASE),$(released),$(checked))
-demo: rocksdb console $(if $(RELEASE),build)
+demo: root rocksdb console $(if $(RELEASE),build)
 	@# What machines need is downloaded meanwhile.
 	@(deploy/build/setup.sh demo && $(scripts)/boot-payload.sh) & lab=$$!; \
 		deploy/build/timed.sh compile $(build_checked); built=$$?; wait $$lab && exit $$built
@@ -104,13 +105,13 @@ demo-stop:
 # The gate (docs/testing.md)
 
 # The demo, the tests, one upgrade, the package and the lints.
-check:
+check: root
 	@$(scripts)/check.sh
 
 # The tests of the gate. `make test TESTS='apply:: --no-capture'` passes filters and flags to nextest, and finds the
 # tests of suites too. Some of those need `make payload previous` first.
 TESTS ?=
-test: compile-tests
+test: $(if $(TESTS),,root) compile-tests
 ifeq ($(TESTS),)
 	$(timed) "test the logic of the console" $(npm) test
 	$(timed) "test the runner of suites" python3 -B -m unittest discover --start-directory $(scripts)/suites
@@ -255,6 +256,18 @@ lint: rocksdb console
 lint-licences:
 	$$(deploy/build/tool.sh cargo-deny) $(LOCKED) check --hide-inclusion-graph licenses bans sources
 
+# Needs the internet.
+lint-advisories:
+	$$(deploy/build/tool.sh cargo-deny) $(LOCKED) check advisories
+	$(npm) audit --omit dev
+
+# Needs micromamba.
+actionlint := $${XDG_CACHE_HOME:-$$HOME/.cache}/muster/tools/actionlint-1.7.12
+lint-workflows:
+	[ -x $(actionlint)/bin/actionlint ] || micromamba create --yes --quiet --no-deps --override-channels \
+		--channel conda-forge --prefix $(actionlint) actionlint=1.7.12
+	$(actionlint)/bin/actionlint
+
 fmt: console
 	cargo fmt --all
 	$(npm) run format
@@ -300,7 +313,11 @@ bench-jobs: build-bench payload
 
 # What the targets above need. Each step does nothing when its result is there.
 
+root:
+	@[ "$$(id -u)" -eq 0 ] || { echo "make: this needs root, because it runs nodes in network namespaces" >&2; exit 1; }
+
 rocksdb:
+	@deploy/build/check-rust.sh
 	@deploy/build/setup.sh build
 	@deploy/build/rocksdb.sh
 
@@ -323,7 +340,7 @@ terraform-lab: setup
 compile-tests: rocksdb console
 	@# The packages that tests call are installed meanwhile.
 	@deploy/build/setup.sh gate & packages=$$!; \
-		deploy/build/timed.sh "compile the tests" cargo test $(workspace) --no-run --quiet; \
+		deploy/build/timed.sh "compile the tests" cargo test $(workspace) --no-run; \
 		built=$$?; wait $$packages && exit $$built
 	@$(build_checked) --quiet
 

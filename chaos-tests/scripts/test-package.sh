@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the package of the last release in clean Debian containers with systemd, and creates a cluster of three with
 # the commands of docs/operate/install.md. Upgrades one node with the current package and the others with the playbook.
-# Then boots a machine, disturbs the restarts of a node and removes it.
+# Then boots a machine, disturbs the restarts of a node and removes it. Last, installs another cluster with the playbook.
 # Needs root, debootstrap, systemd-nspawn, the cgroups of systemd, Ansible and QEMU.
 #
 #   test-package.sh OLD NEW             the binaries of both versions
@@ -240,6 +240,7 @@ inside() {
     scheduled_backups
     purge node3
     ready node1 || fail "the others do not go on"
+    install_by_playbook
 }
 
 # take NODE [SETTING]: upgrades the node with the new package.
@@ -279,28 +280,51 @@ upgrade() {
     say "what installs machines is there, and says what it needs"
 }
 
-# playbook [FLAG]: runs the command of docs/operate/upgrade.md, in the directory of the new package.
+# playbook NAME [FLAG]: runs a playbook as the package has it, in the directory of that package.
 playbook() (
     cd "$work/new"
     HOME=$work ANSIBLE_HOST_KEY_CHECKING=false ANSIBLE_PRIVATE_KEY_FILE=$work/node1/root/root/.ssh/id_ed25519 \
-        ansible-playbook --inventory "$work/hosts" "$here/../../deploy/ansible/upgrade.yml" --user root "$@" \
-        --extra-vars "version=v$new package=$(echo ./*.deb)" >"$work/said" 2>&1 </dev/null
+        ansible-playbook --inventory "$work/hosts" "$work/node1/root/usr/share/muster/ansible/$1.yml" --user root \
+        "${@:2}" --extra-vars "version=v$new package=$(echo ./*.deb)" >"$work/said" 2>&1 </dev/null
 )
 
-# play: runs the upgrade playbook. Each node has the name of its host.
-play() {
+# inventory NUMBER…: writes the inventory for the playbooks. Each node has the name of its host.
+inventory() {
     local node
     {
         echo '[muster]'
-        for node in 1 2 3; do
+        for node; do
             echo "node$node ansible_host=192.0.2.1$node"
         done
     } >"$work/hosts"
-    playbook --check || fail "the playbook with --check"
+}
+
+install_by_playbook() {
+    local node
+    for node in 4 5 6; do
+        unpack "node$node" new
+        start "node$node" "192.0.2.1$node"
+    done
+    inventory 4 5 6
+    playbook install --check || fail "the install playbook with --check"
+    ! playbook install --limit node5 || fail "the install playbook creates a cluster without seeing all hosts"
+    playbook install || fail "the install playbook"
+    until_so "a cluster of three voters" eval "[ \$(voters node6) = 3 ]"
+    for node in 4 5 6; do check_files "node$node"; done
+    equal "whether node4 would found again" "$(on node4 'grep -c ^MUSTER_FOUND /etc/muster/muster.env || true')" 0
+    playbook install || fail "the second run of the install playbook"
+    equal "the hosts that its second run leaves alone" "$(grep -c 'changed=0 ' "$work/said")" 3
+    say "the playbook installs a cluster, and does nothing when it is run again"
+}
+
+# play: runs the upgrade playbook.
+play() {
+    inventory 1 2 3
+    playbook upgrade --check || fail "the playbook with --check"
     equal "the version after --check" "$(on node2 "dpkg-query -W -f '\${Version}' muster")" "$old-1"
     # The second run must change nothing.
     for _ in first second; do
-        playbook || fail "the playbook"
+        playbook upgrade || fail "the playbook"
         until_so "a cluster of three voters" eval "[ \$(voters node1) = 3 ]"
         equal "versions" "$(on node1 "muster --context local cluster status -o json" |
             grep -o '"version": "[^"]*"' | sort | uniq -c | xargs)" \

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Puts together what is published of a release: `make release` builds the binary and calls this.
 #
-#   release.sh BINARY DIR    leaves in DIR, which is empty or not there, the package, the binary, the agent,
+#   release.sh BINARY DIR    leaves in DIR, which is empty or not there, the package, the binary, the client, the agent,
 #                            what the binary is made of (CycloneDX), the licences, and the SHA-256 of each
 set -euo pipefail
 binary=$(realpath "$1")
@@ -17,10 +17,11 @@ name=muster-$version-$(uname -m)-linux
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$work"' EXIT
 
-echo "release: the package, the binary and the agent"
+echo "release: the package, the binary, the client and the agent"
 deploy/deb/build.sh "$binary" "$work/artifacts"
 install -m 755 "$binary" "$work/artifacts/$name"
 strip "$work/artifacts/$name"
+install -m 755 --strip target/bin/muster-client "$work/artifacts/${name/muster/muster-client}"
 install -m 755 target/bin/muster-agent "$work/artifacts/${name/muster/muster-agent}"
 
 # cargo-cyclonedx writes beside the manifests.
@@ -45,6 +46,6 @@ cat api/console/dist/site/assets/licences.txt >>"$work/artifacts/$name.licences.
 
 (cd "$work/artifacts" && sha256sum -- * >"$work/SHA256SUMS")
 install -m 644 -t "$dir" "$work/artifacts"/* "$work/SHA256SUMS"
-chmod 755 "$dir/$name" "$dir/${name/muster/muster-agent}"
+chmod 755 "$dir/$name" "$dir/${name/muster/muster-client}" "$dir/${name/muster/muster-agent}"
 echo "release: $dir has"
 ls -l "$dir"

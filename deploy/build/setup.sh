@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what building, the demo and the tests need on Debian 12 beside git, make and Rust.
 #
-# Says what apt-get will do before it does it, and does nothing when all is there.
+# Says what apt-get will do before it does it, and does nothing when all is there. Without apt, it names what is missing.
 # `setup.sh build` installs only what compiling needs, `setup.sh demo` also what the demo needs, `setup.sh gate`
 # also what `make check` needs, and `setup.sh` what all tests need. `setup.sh bench` adds to `build` what Muster is
 # measured beside, and `setup.sh api` what `make test-api` needs.
@@ -104,13 +104,50 @@ case "${1:-all}" in
     *) echo "usage: $0 [build|api|demo|gate|bench|all]" >&2; exit 2 ;;
 esac
 
-installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
+# A program that shows that a package is there, however it was installed. Other packages must come from Debian,
+# because the tests use their files at Debian's paths.
+declare -A signs=(
+    [g++]=c++ [xz-utils]=xz [python3]=python3 [rsync]=rsync [npm]=npm
+    [qemu-system-x86]=qemu-system-x86_64 [iproute2]=ip [curl]=curl
+    [nftables]=nft [wget]=wget [shellcheck]=shellcheck [jq]=jq [openssl]=openssl [zsh]=zsh [fish]=fish
+    [xorriso]=xorriso [gpg]=gpg [gpgv]=gpgv [openssh-client]=ssh [tcpdump]=tcpdump [ansible-core]=ansible-playbook
+)
+
+has_apt() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
+
+# bindgen loads the library from one of these places.
+has_libclang() {
+    local directory
+    for directory in ${LIBCLANG_PATH:+"$LIBCLANG_PATH"} /usr/lib64 /usr/lib /usr/local/lib /usr/lib*/llvm*/lib*; do
+        ! compgen -G "$directory/libclang.so*" >/dev/null || return 0
+    done
+    return 1
+}
+
+installed() {
+    if [ -n "${signs[$1]:-}" ] && PATH=$PATH:/usr/sbin:/sbin command -v "${signs[$1]}" >/dev/null; then
+        return 0
+    elif has_apt; then
+        [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
+    else
+        [ "$1" = libclang-dev ] && has_libclang
+    fi
+}
 
 missing=()
 for package in "${wanted[@]}"; do
     installed "$package" || missing+=("$package")
 done
 [ ${#missing[@]} -gt 0 ] || exit 0
+
+if ! has_apt; then
+    echo "setup: this host has no apt. Install these with its package manager; the names are Debian's:" >&2
+    for package in "${missing[@]}"; do
+        echo "  $package${signs[$package]:+, for the program ${signs[$package]}}" >&2
+    done
+    [ "${1:-}" = build ] || echo "setup: \`make build\` works on any Linux; the demo and the tests need Debian 12" >&2
+    exit 1
+fi
 
 if [ "$(id -u)" -ne 0 ]; then
     echo "setup: needs root to install: ${missing[*]}" >&2

@@ -5,15 +5,12 @@ name: muster-trial
 
 x-node: &node
   image: muster
-  build:
-    context: ../../target/package
-    dockerfile: ../../deploy/container/Containerfile
+  pull_policy: never
   restart: unless-stopped
-  # Nothing but ports below 1024, which the kernel lets everyone have in this network.
   cap_drop: [ALL]
+  # The binary has these, and does not start without them.
+  cap_add: [NET_BIND_SERVICE, NET_RAW]
   security_opt: ["no-new-privileges:true"]
-  sysctls:
-    net.ipv4.ip_unprivileged_port_start: "0"
   read_only: true
   tmpfs: [/tmp]
   ulimits:
@@ -33,6 +30,11 @@ x-joining: &joining
 services:
   node1:
     <<: *node
+    # Only this service builds the image. Several builds of one tag collide.
+    pull_policy: build
+    build:
+      context: ../../target/package
+      dockerfile: ../../deploy/container/Containerfile
     hostname: node1
     environment:
       <<: *environment
@@ -44,6 +46,9 @@ services:
   # Ends when the others have what they join with.
   token:
     image: muster
+    pull_policy: never
+    # Podman does not grant this by default.
+    cap_add: [NET_RAW]
     depends_on: [node1]
     # Until node1 answers.
     restart: on-failure
@@ -55,6 +60,7 @@ services:
 
   node2:
     <<: *node
+    depends_on: [node1]
     hostname: node2
     environment: *joining
     volumes: ["node2:/var/lib/muster", "token:/run/trial:ro"]
@@ -63,6 +69,7 @@ services:
 
   node3:
     <<: *node
+    depends_on: [node1]
     hostname: node3
     environment: *joining
     volumes: ["node3:/var/lib/muster", "token:/run/trial:ro"]
