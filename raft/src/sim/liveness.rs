@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use muster_storage::Command;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, Profile};
+use muster_storage::{Command, Revision, State};
 use tokio::time::{sleep, timeout};
 
 use super::world::{Life, World};
@@ -41,6 +41,7 @@ pub async fn watch(world: &Arc<World>) {
     let mut rounds_stuck: BTreeMap<u64, u32> = BTreeMap::new();
     loop {
         let nodes = world.alive();
+        let revisions_before = Vec::from_iter(nodes.iter().map(|node| revision_of(world, *node)));
         let writes = join_all(nodes.iter().map(|node| write_through(world.life(*node))));
         let (written, ()) = tokio::join!(writes, sleep(ROUND));
 
@@ -57,11 +58,13 @@ pub async fn watch(world: &Arc<World>) {
             ));
         }
 
-        for (node, has_written) in nodes.into_iter().zip(written) {
+        for ((node, has_written), before) in nodes.into_iter().zip(written).zip(revisions_before) {
             let state = world.life(node).map(|life| life.cluster.health().state);
             check_no_false_alarm(world, node, state);
+            // With packet loss, or between two partitions, a write can miss its round although the node commits entries.
+            let is_only_slow = world.net.is_lossy_or_cut() && revision_of(world, node) > before;
             let rounds = rounds_stuck.entry(node).or_default();
-            *rounds = if state == Some(HealthState::Healthy) && !has_written {
+            *rounds = if state == Some(HealthState::Healthy) && !has_written && !is_only_slow {
                 *rounds + 1
             } else {
                 0
@@ -73,6 +76,12 @@ pub async fn watch(world: &Arc<World>) {
             }
         }
     }
+}
+
+fn revision_of(world: &World, node: u64) -> Option<Revision> {
+    world
+        .life(node)
+        .map(|life| life.cluster.read(State::revision))
 }
 
 /// Whether a write through a node is committed, and applied there, within a round.

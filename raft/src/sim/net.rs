@@ -168,6 +168,12 @@ impl Net {
         inner.weather == Weather::fair() && !is_cut && !is_impaired(one) && !is_impaired(other)
     }
 
+    /// Whether links lose messages, or some are cut.
+    pub fn is_lossy_or_cut(&self) -> bool {
+        let inner = self.lock();
+        inner.weather != Weather::fair() || !inner.cut.is_empty()
+    }
+
     /// From now on the links are like this.
     pub fn set_weather(&self, weather: Weather) {
         self.lock().weather = weather;
