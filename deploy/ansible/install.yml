@@ -62,6 +62,8 @@
         - name: Install the package
           ansible.builtin.apt:
             deb: "{{ package_copy }}"
+            # For the boot loaders in the package `ipxe`.
+            install_recommends: true
 
         - name: Set the name and the address of the node
           ansible.builtin.lineinfile:
