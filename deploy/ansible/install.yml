@@ -62,8 +62,11 @@
         - name: Install the package
           ansible.builtin.apt:
             deb: "{{ package_copy }}"
-            # For the boot loaders in the package `ipxe`.
-            install_recommends: true
+
+        # The package recommends them, but Ansible ignores that for a file.
+        - name: Install the boot loaders
+          ansible.builtin.apt:
+            name: ipxe
 
         - name: Set the name and the address of the node
           ansible.builtin.lineinfile:
