@@ -13,6 +13,7 @@ build=(
     xz-utils        # packs the package
     python3         # runs the suites
     rsync           # copies a build for them
+    npm             # builds the console; Debian's package conflicts with other builds of Node.js
 )
 demo=(
     qemu-system-x86 # the machines that boot
@@ -90,9 +91,6 @@ bench=(
     xorriso         # makes the ISO that Muster serves
     iproute2        # the namespaces
 )
-
-# It builds the console. Debian's package conflicts with other builds of Node.js.
-command -v npm >/dev/null || build+=(npm)
 
 case "${1:-all}" in
     build) wanted=("${build[@]}") ;;

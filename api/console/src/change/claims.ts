@@ -7,14 +7,12 @@ import { command, count, groupBy, some } from '../site/words';
 import { whom } from './machines';
 import { as, nothing, type Plan, type Run } from './plan.svelte';
 
-type Changed = { items: Pooled[]; warnings?: string[] };
-
 const post = <T>(path: string, body: object, how: Run) => call<T>(as({ method: 'POST', path, body }, how));
 const namesOf = (items: Pooled[]) => items.map((it) => it.machine);
 
 /** One write for all machines or none. */
 async function changePool(path: string, body: Schema['Offer'] | Schema['Withdrawal'], how: Run) {
-  const { items, warnings = [] } = await post<Changed>(path, body, how);
+  const { items, warnings = [] } = await post<Schema['PooledMachinePage']>(path, body, how);
   const done = new Set(namesOf(items));
   return { ...nothing(), warnings, done: [...done], unchanged: body.machines.filter((it) => !done.has(it)) };
 }
@@ -68,7 +66,8 @@ export const claim = (body: Schema['NewClaim']): Plan => ({
   danger: body.bootenv ? `The install of ${body.bootenv} erases a disk of each new machine.` : undefined,
 });
 
-const releaseFor = (body: Schema['Release'], how: Run) => post<Changed>('/claims/release', body, how);
+const releaseFor = (body: Schema['Release'], how: Run) =>
+  post<Schema['PooledMachinePage']>('/claims/release', body, how);
 
 export function release(machines: string[]): Plan {
   let reviewed: [holder: string, items: Pooled[]][] = [];
