@@ -1,5 +1,5 @@
-# Works from a fresh clone on Debian 12 with git, make, root and a Rust toolchain. It lists the other packages that it
-# needs, and installs them with apt-get. docs/testing.md says what the targets are for.
+# Works from a fresh clone with git, make and a Rust toolchain. As root on Debian it installs the other programs that it
+# needs; elsewhere it names them. The tests need Debian 12 and root. docs/testing.md says what the targets are for.
 
 SHELL := /bin/bash
 # Cargo's own directory may be elsewhere.
@@ -18,24 +18,28 @@ export RUST_LIB_BACKTRACE ?= 0
 timed := @deploy/build/timed.sh
 scripts := chaos-tests/scripts
 nextest = $$(deploy/build/tool.sh cargo-nextest) nextest
-run_tests = $(nextest) run $(workspace)
+# Tests that are slow or need the lab are marked as ignored, for plain `cargo test`.
+run_tests = $(nextest) run $(workspace) --run-ignored all
 suites := python3 -B $(scripts)/suites
 
-.PHONY: build build-chaos build-bench deb release agent console console-pictures demo demo-release demo-stop \
-	check test test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
+.PHONY: build build-chaos build-bench deb rpm release agent console console-pictures demo demo-release demo-stop \
+	check test test-slow test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
 	test-long test-content test-api test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
 	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-licences lint-advisories lint-workflows fmt clean \
-	root rocksdb setup previous payload kubernetes-lab terraform-lab compile-tests package-lab
+	root host demo-host rocksdb setup previous payload kubernetes-lab terraform-lab compile-tests package-lab
 
 # Building
 
+# What is installed or measured has an optimised RocksDB. Debug builds take the one in .cargo/config.toml.
+with_release_rocksdb := ROCKSDB_LIB_DIR=$$(deploy/build/rocksdb.sh release) && export ROCKSDB_LIB_DIR &&
+
 # $(call build_program,PROFILE,NAME). A program takes minutes to build, so a target builds only the one that it needs.
 define build_program
-	cargo build $(workspace) --profile $(1) --bin $(2)
+	$(with_release_rocksdb) cargo build $(workspace) --profile $(1) --bin $(2)
 	install -D -m 755 -t target/bin $(cargo_target)/$(1)/$(2)
 endef
 
-build: rocksdb console agent
+build: host console agent
 	$(call build_program,release,muster)
 
 # The agent: a static program, for the discovery system. Only its own crate needs the flag.
@@ -61,17 +65,23 @@ $(console)/dist/site/index.html: $(console)/node_modules/.package-lock.json docs
 build-chaos: build
 	$(call build_program,measured,muster-chaos)
 
-build-bench: rocksdb $(if $(SHORT),,build)
+build-bench: host $(if $(SHORT),,build)
 	@deploy/build/setup.sh bench
 	$(call build_program,measured,muster-bench)
 
 # The Debian package, at target/package.
 deb: build
+	@deploy/build/setup.sh package
 	rm -rf target/package
 	deploy/deb/build.sh $(released) target/package
 
-# What is published of a release, at target/release-artifacts: package, binary, client, agent, SBOM, licences, checksums.
-release: no-suite-due
+# The RPM, beside the Debian package. It is built on Debian too.
+rpm: deb
+	deploy/build/check-portable.sh $(released)
+	deploy/rpm/build.sh target/package/*.deb target/package
+
+# What is published of a release, at target/release-artifacts: packages, programs, media, SBOM, licences, checksums.
+release: root no-suite-due setup
 	$(MAKE) build
 	$(call build_program,release,muster-client)
 	rm -rf target/release-artifacts
@@ -82,22 +92,22 @@ release: no-suite-due
 # With an example among the targets, cargo picks the same features as for the tests.
 build_checked = cargo build $(workspace) --bin muster --bin muster-agent --example demo
 
-# Three nodes provision a machine, lose their leader, and provision again. `make demo KEEP=1` leaves them running, and
-# says how to reach them; `make demo-stop` ends them. `make demo RELEASE=1` runs the binary of `make build`.
-KEEP ?=
+# Three nodes provision machines, lose their leader, and provision again. `make demo KEEP=1` leaves them running, and
+# says how to reach them; `make demo-stop` ends them. `make demo RELEASE=1` runs the binary of `make build`. As root on
+# Debian the machines are virtual ones, elsewhere simulated ones; `make demo FORM=simulated` takes those anywhere.
+export KEEP ?=
+export FORM ?=
 RELEASE ?=
 demo: export MUSTER_BIN := $(if $(RELEASE),$(released),$(checked))
-demo: root rocksdb console $(if $(RELEASE),build)
-	@# What machines need is downloaded meanwhile.
-	@(deploy/build/setup.sh demo && $(scripts)/boot-payload.sh) & lab=$$!; \
-		deploy/build/timed.sh compile $(build_checked); built=$$?; wait $$lab && exit $$built
-	@$(cargo_target)/debug/examples/demo $(if $(KEEP),--keep)
+demo: demo-host $(if $(RELEASE),build) rocksdb console
+	@$(scripts)/demo.sh $(cargo_target)/debug/examples/demo $(build_checked)
 
 # The demo on the release binary, which is left running and then stopped.
-keeper := /run/muster-demo/keeper.pid
+keeper := $${XDG_CACHE_HOME:-$$HOME/.cache}/muster/demo/keeper.pid
 demo-release:
 	@[ ! -e $(keeper) ] || flock --nonblock $(keeper) true || { echo 'A demo runs; `make demo-stop` ends it.' >&2; exit 1; }
-	trap $(scripts)/demo-stop.sh EXIT; $(MAKE) demo KEEP=1 RELEASE=1
+	trap $(scripts)/demo-stop.sh EXIT; $(MAKE) demo KEEP=1 RELEASE=1 FORM=emulated
+	deploy/build/check-portable.sh $(released)
 
 demo-stop:
 	@$(scripts)/demo-stop.sh
@@ -108,7 +118,7 @@ demo-stop:
 check: root
 	@$(scripts)/check.sh
 
-# The tests of the gate. `make test TESTS='apply:: --no-capture'` passes filters and flags to nextest, and finds the
+# The quick tests. `make test TESTS='apply:: --no-capture'` passes filters and flags to nextest, and finds the
 # tests of suites too. Some of those need `make payload previous` first.
 TESTS ?=
 test: $(if $(TESTS),,root) compile-tests
@@ -119,6 +129,10 @@ ifeq ($(TESTS),)
 else
 	$(run_tests) $(TESTS)
 endif
+
+# The other tests of the gate: the simulation, and the program as users run it.
+test-slow: root compile-tests
+	@$(suites) gate slow
 
 # One upgrade from the last release, and the package in a clean Debian.
 test-delivery: compile-tests package-lab previous
@@ -132,6 +146,7 @@ test-docs: compile-tests package-lab
 
 # One suite, now and in this clone: `make suite NAME=cluster`.
 suite: rocksdb
+	@deploy/build/setup.sh runner
 	@$(suites) one $(NAME)
 
 # The suites that are due, on the last commit and in the background. `make suites ALL=1` runs all, also the long ones.
@@ -156,7 +171,7 @@ test-long: payload previous compile-tests $(if $(TESTS),,test-content)
 
 # The tests of content share one rendering of everything, so they run in one process.
 test-content: payload
-	cargo test $(workspace) --test content
+	cargo test $(workspace) --test content -- --include-ignored
 
 # The OpenAPI document alone, with a generated client and schemathesis. Longer: `make test-api EXAMPLES=100 SEED=7`.
 test-api: rocksdb
@@ -212,7 +227,7 @@ proof: payload
 	mkdir -p target && touch target/proof.txt
 	[ ! -e $(proof_of_suites) ] || { cat $(proof_of_suites) >>target/proof.txt && rm $(proof_of_suites); }
 	LC_ALL=C sort -u -o chaos-tests/proof.txt chaos-tests/proof.txt target/proof.txt && rm target/proof.txt
-	MUSTER_REWRITE=1 cargo test $(workspace) --test content -- proof:: validators::
+	MUSTER_REWRITE=1 cargo test $(workspace) --test content -- --include-ignored proof:: validators::
 
 # The tests of the rules alone, within seconds of a change: `make rules`, or `make rules TESTS=objects::`. The model
 # is not optimised here; only the simulation needs that.
@@ -225,7 +240,7 @@ FIRST ?= 1
 SEED ?=
 sim: rocksdb
 	$(if $(SEED),MUSTER_SIM_SEED=$(SEED) MUSTER_SIM_ECHO=1,MUSTER_SIM_SEEDS=$(SEEDS) MUSTER_SIM_FIRST=$(FIRST)) \
-		$(run_tests) --lib --profile long --no-capture -E 'test(=sim::tests::$(if $(SEED),one_seed_holds,long::seeds_hold))'
+		$(run_tests) --test simulation --profile long --no-capture -E 'test(=seeds::$(if $(SEED),one_seed_holds,long::seeds_hold))'
 
 # Mutated DHCP packets, and damaged files of other servers, more of them than `make test` takes: `make fuzz ROUNDS=20000`.
 ROUNDS ?= 20000
@@ -283,7 +298,7 @@ benchmark = MUSTER_BIN=$(released) target/bin/muster-bench
 # Beside etcd, then the parts alone.
 bench: build-bench
 	$(benchmark) cluster $(BENCH)
-	cargo bench $(workspace) --profile measured --benches
+	$(with_release_rocksdb) cargo bench $(workspace) --profile measured --benches
 
 # The main figures in one run: DHCP beside Kea's pair, what a lease costs, one writer beside etcd, DNS beside dnsmasq.
 bench-headline: build-bench
@@ -297,7 +312,7 @@ bench-dhcp: build-bench $(if $(SHORT),console)
 ifeq ($(SHORT),)
 	$(benchmark) dhcp $(BENCH)
 else
-	cargo build $(workspace) --profile measured --bin muster
+	$(with_release_rocksdb) cargo build $(workspace) --profile measured --bin muster
 	install -m 755 $(cargo_target)/measured/muster target/bin/muster-$$(git describe --always --dirty --abbrev=10 --exclude '*')
 	MUSTER_BIN=$(cargo_target)/measured/muster target/bin/muster-bench dhcp --short $(BENCH) \
 		$(if $(BEFORE),--before target/bin/muster-$$(git rev-parse --short=10 $(BEFORE)))
@@ -314,11 +329,17 @@ bench-jobs: build-bench payload
 # What the targets above need. Each step does nothing when its result is there.
 
 root:
-	@[ "$$(id -u)" -eq 0 ] || { echo "make: this needs root, because it runs nodes in network namespaces" >&2; exit 1; }
+	@[ "$$(id -u)" -eq 0 ] || { echo 'make: this needs root; `make demo` and `cargo test --workspace` do not' >&2; exit 1; }
 
-rocksdb:
+host:
 	@deploy/build/check-rust.sh
 	@deploy/build/setup.sh build
+
+demo-host:
+	@deploy/build/check-rust.sh
+	@$(scripts)/demo-form.sh $(FORM) >/dev/null
+
+rocksdb: host
 	@deploy/build/rocksdb.sh
 
 setup: rocksdb

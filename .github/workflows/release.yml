@@ -1,4 +1,4 @@
-# Publishes the package, the binary, the client and the agent of a tag such as v0.6.0.
+# Publishes the packages, the programs and the media of a tag such as v0.6.0.
 name: release
 
 on:
@@ -14,6 +14,8 @@ jobs:
     timeout-minutes: 180
     container:
       image: rust:1.95-bookworm
+      # debootstrap mounts /proc in the systems of the media.
+      options: --privileged --volume /var/tmp
     steps:
       - uses: actions/checkout@v4
         with:

@@ -9,6 +9,8 @@ gate=${XDG_CACHE_HOME:-$HOME/.cache}/muster/gate
 passed=target/checked
 # Nothing may narrow the steps, or give them another binary.
 unset MAKEFLAGS TESTS KEEP RELEASE MUSTER_BIN PROGRAM
+# The demo must not fall back to simulated machines.
+export FORM=emulated
 
 # Prints a checksum of the compiler's version and of all files but the docs, committed or not.
 code() {
@@ -29,7 +31,7 @@ exec 8>"$gate/running.lock"
 flock --nonblock 8 || { echo "check: waiting for another \`make check\` on this host"; flock 8; }
 
 checked=$(code)
-steps=(demo test test-delivery lint)
+steps=(demo test test-slow test-delivery lint)
 if [ -z "${ALL:-}" ] && [ "$checked" = "$(cat $passed 2>/dev/null)" ]; then
     echo "check: this code has passed here, so only the docs are tested; \`make check ALL=1\` runs everything"
     steps=(test-docs)

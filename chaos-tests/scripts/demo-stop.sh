@@ -3,7 +3,7 @@
 set -euo pipefail
 
 # The process that keeps the demo has a lock on this file while it lives.
-keeper=/run/muster-demo/keeper.pid
+keeper=${XDG_CACHE_HOME:-$HOME/.cache}/muster/demo/keeper.pid
 if [ ! -e "$keeper" ]; then
     echo "No demo runs."
     exit

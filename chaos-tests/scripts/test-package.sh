@@ -6,6 +6,7 @@
 #
 #   test-package.sh OLD NEW             the binaries of both versions
 #   test-package.sh --alone NEW AGENT   only installs one node with this binary and this agent, and removes it
+#   test-package.sh --rpm NEW AGENT     installs, upgrades and removes the RPM, with Debian's `rpm`
 #
 # Everything is in namespaces that end with this script.
 set -euo pipefail
@@ -34,6 +35,16 @@ outside_alone() {
     prepare
     MUSTER_AGENT=$2 "$here/../../deploy/deb/build.sh" "$1" "$work/new" --fast >/dev/null
     isolated --inside-alone "$work"
+}
+
+outside_rpm() {
+    prepare
+    local release deb
+    for release in 1 2; do
+        deb=$(MUSTER_AGENT=$2 "$here/../../deploy/deb/build.sh" "$1" "$work/new" --fast --deb-revision $release)
+        RPM_PAYLOAD=w1.gzdio "$here/../../deploy/rpm/build.sh" "$deb" "$work/rpm-$release" >/dev/null
+    done
+    isolated --inside-rpm "$work"
 }
 
 version() { "$1" --version | cut -d ' ' -f 2; }
@@ -196,6 +207,54 @@ inside_alone() {
     check_process node1
     ready node1 || fail "the node does not serve"
     purge node1
+}
+
+# start_with_rpm NODE ADDRESS: boots a node that has this host's `rpm`, and both releases of the RPM.
+start_with_rpm() {
+    local root=$work/$1/root libraries
+    unpack "$1" new
+    mapfile -t libraries < <(ldd /usr/bin/rpm | grep -o '/[^ ]*')
+    cp --parents --recursive --dereference --update -t "$root" /usr/bin/rpm /usr/lib/rpm "${libraries[@]}"
+    cp "$work"/rpm-1/*.rpm "$root/root/1.rpm"
+    cp "$work"/rpm-2/*.rpm "$root/root/2.rpm"
+    start "$1" "$2"
+    on "$1" 'apt-get install ipxe' >/dev/null
+}
+
+# by_rpm NODE SETTINGS ARGUMENTS: rpm's database knows none of Debian's packages, so it cannot check dependencies.
+by_rpm() { on "$1" "$2 rpm --nodeps $3" >"$work/said" 2>&1 </dev/null; }
+
+inside_rpm() {
+    make_network
+    local node token before
+    for node in 1 2 3; do start_with_rpm "node$node" "192.0.2.1$node"; done
+    by_rpm node1 MUSTER_FOUND=true '--install 1.rpm' || fail "installing the RPM"
+    for node in node2 node3; do
+        token=$(on node1 'muster cluster join-token')
+        by_rpm $node "MUSTER_JOIN=192.0.2.11:8093 MUSTER_JOIN_TOKEN=$token" '--install 1.rpm' || fail "joining"
+    done
+    until_so "a cluster of three voters" eval "[ \$(voters node1) = 3 ]"
+    check_files node1
+    check_process node1
+    on node1 'rpm --verify --nodeps muster && test -e /usr/share/muster/ansible/install.yml' || fail "the files differ"
+    say "the RPM installs a cluster"
+
+    before=$(pid node1)
+    on node2 'muster cluster drain node2' >/dev/null
+    ! by_rpm node1 '' '--upgrade 2.rpm' || fail "two nodes drain at once"
+    equal "the release after a refused upgrade" "$(on node1 "rpm -q --qf '%{RELEASE}' muster") $(pid node1)" "1 $before"
+    on node2 'systemctl restart muster'
+    until_so "node2's return" on node1 'muster cluster upgrade check'
+    by_rpm node1 '' '--upgrade 2.rpm' || fail "the upgrade"
+    ready node1 || fail "the upgraded node is not ready"
+    [[ $(on node1 "journalctl --unit muster _PID=$before") == *'this node is drained'* ]] || fail "it was not drained"
+    check_files node1
+    say "an upgrade waits for its turn, drains the node and starts it again"
+
+    by_rpm node1 '' '--erase muster' || fail "removing the RPM"
+    on node1 '! systemctl is-active muster && test ! -e /usr/bin/muster -a -e /var/lib/muster/ca.pem' >/dev/null ||
+        fail "too much or too little was removed"
+    say "a node is removed, and its data kept"
 }
 
 inside() {
@@ -434,6 +493,8 @@ purge() {
 case $1 in
     --inside) work=$2 old=$3 new=$4; inside ;;
     --inside-alone) work=$2; inside_alone ;;
+    --inside-rpm) work=$2; inside_rpm ;;
+    --rpm) outside_rpm "$2" "$3" ;;
     --alone) outside_alone "$2" "$3" ;;
     *) outside "$1" "$2" ;;
 esac

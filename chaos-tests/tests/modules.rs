@@ -85,10 +85,13 @@ impl<'ast> Visit<'ast> for Uses {
 }
 
 fn is_for_tests(attributes: &[Attribute]) -> bool {
-    let is_test = |it: &Attribute| {
-        it.path().is_ident("cfg") && it.parse_args::<syn::Ident>().is_ok_and(|it| it == "test")
-    };
-    attributes.iter().any(is_test)
+    let for_tests: [Attribute; 2] = [
+        syn::parse_quote!(#[cfg(test)]),
+        syn::parse_quote!(#[cfg(feature = "test-support")]),
+    ];
+    attributes
+        .iter()
+        .any(|attribute| for_tests.contains(attribute))
 }
 
 fn parse(file: &Path) -> syn::File {

@@ -1,4 +1,4 @@
-# Installs a cluster on the Debian hosts of the group `muster`:
+# Installs a cluster on the hosts of the group `muster`, from the .deb or the RPM:
 #
 #   ansible-playbook -i hosts.ini install.yml -e package=./muster_0.6.0_amd64.deb
 #
@@ -15,6 +15,7 @@
   vars:
     settings_file: /etc/muster/muster.env
     package_copy: /var/cache/muster/{{ package | basename }}
+    is_rpm: "{{ package.endswith('.rpm') }}"
     members: "{{ groups.muster | map('extract', hostvars) | selectattr('is_member') | map(attribute='inventory_hostname') }}"
     # The others join through this node. If no host is a member, it creates the cluster.
     first_node: "{{ (members + groups.muster) | first }}"
@@ -59,14 +60,23 @@
     - name: Configure new hosts
       when: not is_member
       block:
-        - name: Install the package
+        - name: Install the .deb
           ansible.builtin.apt:
             deb: "{{ package_copy }}"
+          when: not is_rpm
 
         # The package recommends them, but Ansible ignores that for a file.
         - name: Install the boot loaders
           ansible.builtin.apt:
             name: ipxe
+          when: not is_rpm
+
+        - name: Install the RPM and the boot loaders
+          ansible.builtin.dnf:
+            name: ["{{ package_copy }}", ipxe-bootimgs-x86]
+            # The RPM is not signed.
+            disable_gpg_check: true
+          when: is_rpm
 
         - name: Set the name and the address of the node
           ansible.builtin.lineinfile:

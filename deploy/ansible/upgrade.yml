@@ -93,10 +93,16 @@
       changed_when: true
 
     # Stops the node, puts the new version in its place and starts it.
-    - name: Install the package
+    - name: Install the .deb
       ansible.builtin.apt:
         deb: "{{ place }}"
-      when: not ansible_check_mode
+      when: not ansible_check_mode and not package.endswith('.rpm')
+
+    - name: Install the RPM, which is not signed
+      ansible.builtin.dnf:
+        name: "{{ place }}"
+        disable_gpg_check: true
+      when: not ansible_check_mode and package.endswith('.rpm')
 
     - name: Wait until it is back, and nothing is amiss
       ansible.builtin.command:

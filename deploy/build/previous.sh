@@ -28,6 +28,9 @@ if [ ! -x "$binary" ]; then
     # gets the present profiles and, because there is an example, the features that tests want.
     sed -i '/^\[profile/,$d' "$source/Cargo.toml"
     sed -n '/^\[profile/,$p' Cargo.toml >>"$source/Cargo.toml"
+    # Only the simulation needs these optimised.
+    sed -i '/^\[profile.dev.package\]/a muster-model.opt-level = 0\nmuster-storage.opt-level = 0\nmuster-raft.opt-level = 0' \
+        "$source/Cargo.toml"
     # Cargo cannot tell two versions of a patched crate apart in one target directory.
     rm -rf "${source:?}/node/patches"
     cp -a node/patches "$source/node/patches"

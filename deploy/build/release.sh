@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Puts together what is published of a release: `make release` builds the binary and calls this.
 #
-#   release.sh BINARY DIR    leaves in DIR, which is empty or not there, the package, the binary, the client, the agent,
-#                            what the binary is made of (CycloneDX), the licences, and the SHA-256 of each
+#   release.sh BINARY DIR    leaves in DIR, which is empty or not there, the packages, the binary, the client, the agent,
+#                            the media, what the binary is made of (CycloneDX), the licences, and the SHA-256 of each
 set -euo pipefail
 binary=$(realpath "$1")
 mkdir -p "$2"
@@ -17,12 +17,17 @@ name=muster-$version-$(uname -m)-linux
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$work"' EXIT
 
-echo "release: the package, the binary, the client and the agent"
+echo "release: the packages, the binary, the client and the agent"
+deploy/build/check-portable.sh "$binary" target/bin/muster-client target/bin/muster-agent
 deploy/deb/build.sh "$binary" "$work/artifacts"
+deploy/rpm/build.sh "$work/artifacts"/*.deb "$work/artifacts"
 install -m 755 "$binary" "$work/artifacts/$name"
 strip "$work/artifacts/$name"
 install -m 755 --strip target/bin/muster-client "$work/artifacts/${name/muster/muster-client}"
 install -m 755 target/bin/muster-agent "$work/artifacts/${name/muster/muster-agent}"
+
+echo "release: the media"
+deploy/build/media.sh target/bin/muster-agent "$work/artifacts" "$version"
 
 # cargo-cyclonedx writes beside the manifests.
 echo "release: what it is made of"

@@ -2,28 +2,43 @@
 # Installs what building, the demo and the tests need on Debian 12 beside git, make and Rust.
 #
 # Says what apt-get will do before it does it, and does nothing when all is there. Without apt, it names what is missing.
-# `setup.sh build` installs only what compiling needs, `setup.sh demo` also what the demo needs, `setup.sh gate`
-# also what `make check` needs, and `setup.sh` what all tests need. `setup.sh bench` adds to `build` what Muster is
-# measured beside, and `setup.sh api` what `make test-api` needs.
+# `setup.sh build` installs only what compiling needs. The other lists add to that:
+#
+#   simulated, demo   the demo with simulated machines, and with virtual ones
+#   gate, all         `make check`, and all tests
+#   runner            the script that runs the suites
+#   api               `make test-api`
+#   package           the .deb and the RPM
+#   bench             what Muster is measured beside
 set -euo pipefail
 
 build=(
     g++             # RocksDB is C++
     libclang-dev    # bindgen reads RocksDB's C header with it
-    xz-utils        # packs the package
-    python3         # runs the suites
-    rsync           # copies a build for them
     npm             # builds the console; Debian's package conflicts with other builds of Node.js
 )
+runner=(
+    python3
+    rsync           # copies a build for the suites
+)
+package=(
+    xz-utils        # packs the .deb
+    rpm
+)
+simulated=(
+    iproute2        # namespaces, bridge, taps
+    curl            # an HTTP and TFTP client
+)
 demo=(
+    "${simulated[@]}"
     qemu-system-x86 # the machines that boot
     ipxe            # first-stage loaders: undionly.kpxe, snponly.efi, ipxe.efi
     ipxe-qemu       # the PXE ROM of an emulated network card
     ovmf            # UEFI firmware
-    iproute2        # namespaces, bridge, taps
-    curl            # an HTTP and TFTP client
 )
 gate=(
+    "${runner[@]}"
+    xz-utils        # packs the .deb
     isc-dhcp-client # dhclient
     nftables        # faults: cut links, silenced services
     wget            # fetches secrets as installers do
@@ -49,6 +64,7 @@ gate=(
     ipmitool        # checks the controller that the tests bring for cipher suite 17
 )
 suites=(
+    rpm             # builds and tests the RPM
     qemu-system-arm # arm64 machines, and their firmware
     qemu-efi-aarch64
     pxelinux        # another loader for BIOS, and the modules that it loads
@@ -94,18 +110,21 @@ bench=(
 
 case "${1:-all}" in
     build) wanted=("${build[@]}") ;;
+    runner) wanted=("${build[@]}" "${runner[@]}") ;;
+    package) wanted=("${build[@]}" "${package[@]}") ;;
+    simulated) wanted=("${build[@]}" "${simulated[@]}") ;;
     bench) wanted=("${build[@]}" "${bench[@]}") ;;
     api) wanted=("${build[@]}" "${api[@]}") ;;
     demo) wanted=("${build[@]}" "${demo[@]}") ;;
     gate) wanted=("${build[@]}" "${demo[@]}" "${gate[@]}" "${api[@]}") ;;
     all) wanted=("${build[@]}" "${demo[@]}" "${gate[@]}" "${api[@]}" "${suites[@]}") ;;
-    *) echo "usage: $0 [build|api|demo|gate|bench|all]" >&2; exit 2 ;;
+    *) echo "usage: $0 [build|simulated|demo|gate|all|runner|api|package|bench]" >&2; exit 2 ;;
 esac
 
 # A program that shows that a package is there, however it was installed. Other packages must come from Debian,
 # because the tests use their files at Debian's paths.
 declare -A signs=(
-    [g++]=c++ [xz-utils]=xz [python3]=python3 [rsync]=rsync [npm]=npm
+    [g++]=c++ [xz-utils]=xz [python3]=python3 [rsync]=rsync [npm]=npm [rpm]=rpmbuild
     [qemu-system-x86]=qemu-system-x86_64 [iproute2]=ip [curl]=curl
     [nftables]=nft [wget]=wget [shellcheck]=shellcheck [jq]=jq [openssl]=openssl [zsh]=zsh [fish]=fish
     [xorriso]=xorriso [gpg]=gpg [gpgv]=gpgv [openssh-client]=ssh [tcpdump]=tcpdump [ansible-core]=ansible-playbook
@@ -123,13 +142,12 @@ has_libclang() {
 }
 
 installed() {
-    if [ -n "${signs[$1]:-}" ] && PATH=$PATH:/usr/sbin:/sbin command -v "${signs[$1]}" >/dev/null; then
+    if [ "$1" = libclang-dev ] && has_libclang; then
         return 0
-    elif has_apt; then
-        [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
-    else
-        [ "$1" = libclang-dev ] && has_libclang
+    elif [ -n "${signs[$1]:-}" ] && PATH=$PATH:/usr/sbin:/sbin command -v "${signs[$1]}" >/dev/null; then
+        return 0
     fi
+    has_apt && [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 }
 
 missing=()
@@ -143,12 +161,16 @@ if ! has_apt; then
     for package in "${missing[@]}"; do
         echo "  $package${signs[$package]:+, for the program ${signs[$package]}}" >&2
     done
-    [ "${1:-}" = build ] || echo "setup: \`make build\` works on any Linux; the demo and the tests need Debian 12" >&2
+    if command -v dnf >/dev/null; then
+        echo "setup: for the build and the demo, run: sudo dnf install gcc-c++ clang-devel npm iproute" >&2
+    fi
+    [[ ${1:-} =~ ^(build|simulated)$ ]] ||
+        echo "setup: the build, the demo and \`cargo test\` work on any Linux; the other tests need Debian 12" >&2
     exit 1
 fi
 
 if [ "$(id -u)" -ne 0 ]; then
-    echo "setup: needs root to install: ${missing[*]}" >&2
+    echo "setup: some packages are missing; run: sudo apt-get install ${missing[*]}" >&2
     exit 1
 fi
 

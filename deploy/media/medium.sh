@@ -78,7 +78,8 @@ add_signed_loaders() {
 }
 
 grep -qsx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 ] ||
-    refuse "this medium is built from Debian's packages; run the command on a host with Debian 12 or later for amd64"
+    refuse "this medium is built from Debian's packages; run the command on a host with Debian 12 or later for amd64, or" \
+        "get its archive from a release of Muster and run: muster media import FILE.tar"
 [ -z "$disk" ] || [ ${#firmware[@]} = $# ] ||
     refuse "with --disk, --package takes only firmware for the installer; set the param \`packages\` for the others"
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")

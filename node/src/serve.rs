@@ -214,7 +214,11 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
     cluster.answer_with(node_api.answerer());
     let app = App::new(cluster.clone(), node_api, stopping.clone());
     recorder.audit_by(&app);
-    let tree = Tree::new(cluster.clone(), &options.loader_dir, recorder.clone());
+    let tree = Tree::new(
+        cluster.clone(),
+        &options.effective_loader_dir(),
+        recorder.clone(),
+    );
     let router = rest::router(app.clone())
         .merge(https::router(tree))
         .merge(agents.router())

@@ -44,6 +44,7 @@ use crate::wire::proto::{self, manage_request::Change};
 use crate::{Error, backup, cluster_time, time_correction, tls};
 
 /// The parts of a node. Each has its own subject, and knows only the parts that it needs.
+#[allow(missing_docs, reason = "public only for tests")]
 pub struct Parts {
     pub node: Arc<Node>,
     pub proposals: Arc<Proposals>,

@@ -37,8 +37,8 @@ pub async fn stamp(node: &Node) -> Timestamp {
     let deadline = tokio::time::Instant::now() + HEARING;
     loop {
         if let Some(now) = clock.now() {
-            #[cfg(test)]
-            let now = crate::sim::trusted_wall(node).unwrap_or(now);
+            #[cfg(feature = "test-support")]
+            let now = crate::test_support::trusted_wall(node).unwrap_or(now);
             return Timestamp(now);
         }
         if let Some(wall) = agreed_now(node) {

@@ -9,8 +9,8 @@ use muster_storage::state::Errand;
 use muster_storage::{Actor, Proposal, Rejection, State};
 use uuid::Uuid;
 
-#[cfg(test)]
-use crate::sim::{Mutant, broken};
+#[cfg(feature = "test-support")]
+use crate::test_support::Defect;
 use crate::{Cluster, Error};
 
 /// The most writes for one call: the end of a reboot, and the start of the next step, each perhaps twice.
@@ -30,9 +30,9 @@ impl Cluster {
         let mut due = seen;
         // This node may not know yet that the agent has done it.
         let is_in_doubt = matches!(due, Errand::Script(_) | Errand::Reboot);
-        #[cfg(test)]
+        #[cfg(feature = "test-support")]
         let is_in_doubt =
-            is_in_doubt && !broken(self.parts.node.memory.host(), Mutant::ScriptFromOldState);
+            is_in_doubt && !Defect::ScriptFromOldState.is_in(self.parts.node.memory.host());
         if is_in_doubt {
             due = self.read_linear(errand).await?;
         }

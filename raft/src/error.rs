@@ -95,7 +95,7 @@ pub enum Error {
 
 impl Error {
     /// Wraps an error of the system with what the node could not do.
-    pub(crate) fn io(doing: impl Into<String>) -> impl FnOnce(io::Error) -> Self {
+    pub fn io(doing: impl Into<String>) -> impl FnOnce(io::Error) -> Self {
         let doing = doing.into();
         move |source| match source.kind() {
             io::ErrorKind::InvalidData => Self::Corrupt(format!("{doing}: {source}")),

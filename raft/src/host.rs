@@ -14,8 +14,8 @@ pub enum Host {
     #[default]
     Real,
     /// One on virtual time, with a disk and a network that fail as they are told.
-    #[cfg(test)]
-    Simulated(std::sync::Arc<crate::sim::SimulatedHost>),
+    #[cfg(feature = "test-support")]
+    Simulated(std::sync::Arc<dyn crate::test_support::SimulatedHost>),
 }
 
 impl Host {
@@ -28,7 +28,7 @@ impl Host {
                     .unwrap_or_default();
                 u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
             }
-            #[cfg(test)]
+            #[cfg(feature = "test-support")]
             Self::Simulated(host) => host.wall(),
         }
     }
@@ -43,7 +43,7 @@ impl Host {
                     clock_gettime(ClockId::CLOCK_BOOTTIME).map_or(Duration::ZERO, Duration::from);
                 u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
             }
-            #[cfg(test)]
+            #[cfg(feature = "test-support")]
             Self::Simulated(host) => host.boot(),
         }
     }
@@ -57,8 +57,10 @@ impl Host {
         let running = match (self, jobs) {
             (Self::Real, Some(jobs)) => jobs.spawn_blocking(job),
             (Self::Real, None) => tokio::task::spawn_blocking(job),
-            #[cfg(test)]
-            (Self::Simulated(host), _) => return host.blocking(job).await,
+            #[cfg(feature = "test-support")]
+            (Self::Simulated(host), _) => {
+                return host.delay_blocking_work().await.and_then(|()| job());
+            }
         };
         running.await.map_err(io::Error::other)?
     }

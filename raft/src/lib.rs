@@ -2,13 +2,6 @@
 //!
 //! The only crate that knows openraft, tonic and prost, and that there is a leader.
 
-// The tests inside of this crate found clusters like those outside of it.
-#[cfg(test)]
-extern crate self as muster_raft;
-#[cfg(test)]
-#[path = "../tests/common/mod.rs"]
-mod common;
-
 // The modules are listed from the bottom to the top: each uses only modules above it in this list, or in
 // the same group.
 
@@ -74,9 +67,8 @@ mod errands;
 mod peer_server;
 mod start;
 
-#[cfg(test)]
-#[allow(clippy::unwrap_used, clippy::expect_used)]
-mod sim;
+#[cfg(feature = "test-support")]
+pub mod test_support;
 
 pub use artifacts::{Arriving, ArtifactWriter, Kept, Placement, UPLOAD_KEPT, Upload, UploadNote};
 pub use backup::{Backup, Restored, check_passphrase, restore};

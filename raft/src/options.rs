@@ -123,7 +123,7 @@ impl Options {
     }
 
     /// What the certificate of the node says.
-    pub(crate) fn names(&self, cluster: Uuid, node: u64) -> Names<'_> {
+    pub fn names(&self, cluster: Uuid, node: u64) -> Names<'_> {
         Names {
             cluster,
             node,
@@ -134,7 +134,7 @@ impl Options {
     }
 
     /// openraft's configuration. Several of its defaults are wrong for us; each is set here.
-    pub(crate) fn raft_config(&self) -> Result<Config, Error> {
+    pub fn raft_config(&self) -> Result<Config, Error> {
         let Timing {
             heartbeat,
             election,

@@ -67,6 +67,7 @@ pub type LogId = openraft::alias::LogIdOf<TypeConfig>;
 pub type Vote = openraft::alias::VoteOf<TypeConfig>;
 pub type LogEntry = openraft::Entry<LeaderId, EntryPayload<EntryBytes, Membership>>;
 pub type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
+/// The voters and learners, as openraft has them.
 pub type Membership = openraft::Membership<u64, Address>;
 pub type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;
 pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;

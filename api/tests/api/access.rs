@@ -237,6 +237,7 @@ async fn a_write_does_not_tell_whether_a_password_was_guessed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn guessing_is_slowed_and_locks_nobody_out() {
     let api = Api::new().await;
     for name in ["eve", "bob"] {

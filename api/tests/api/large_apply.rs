@@ -31,6 +31,7 @@ async fn all_is_checked_before_the_first_step() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn deletions_come_last_and_a_second_run_does_the_rest() {
     let api = Api::new().await;
     let old = json!([

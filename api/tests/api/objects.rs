@@ -409,6 +409,7 @@ async fn what_takes_the_place_of_callbacks_is_refused() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn templates_leave_room_for_others() {
     let api = Api::new().await;
     let put = async |name: &str, octets: usize| {

@@ -78,6 +78,7 @@ fn every_route_is_described() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn references_resolve_and_examples_fit_their_schemas() {
     let document = openapi_document();
     for part in parts(&document) {

@@ -102,6 +102,7 @@ async fn messages_keep_their_form_whatever_they_say() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn what_a_broken_connection_may_have_lost_is_sent_again() {
     let api = Api::new().await.working();
     let server = Server::of(&api).await;

@@ -61,6 +61,7 @@ async fn caught_up(api: &Api) {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn events_are_signed_and_have_no_secrets() {
     let api = isolated().await.working();
     api.put("/api/v1/params/pw", &json!({"secure": true}))
@@ -104,6 +105,7 @@ async fn events_are_signed_and_have_no_secrets() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn an_event_is_repeated_until_it_is_taken_and_the_next_node_goes_on() {
     let api = isolated().await.working();
     let mut receiver = subscribe(&api, "hook", json!({})).await;
@@ -132,6 +134,7 @@ async fn an_event_is_repeated_until_it_is_taken_and_the_next_node_goes_on() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_receiver_that_hangs_delays_no_other_and_a_new_url_gets_what_it_missed() {
     let api = isolated().await.working();
     let mut slow = subscribe(&api, "hook", json!({})).await;
@@ -152,6 +155,7 @@ async fn a_receiver_that_hangs_delays_no_other_and_a_new_url_gets_what_it_missed
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_webhook_sees_what_its_owner_may_read_now_and_ends_with_him() {
     let api = isolated().await.working();
     let rules = |rack: &str| json!([{"verbs": "read", "kinds": "machines", "selector": {"rack": rack}, "fields": "labels"}]);
@@ -194,6 +198,7 @@ async fn a_webhook_sees_what_its_owner_may_read_now_and_ends_with_him() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn streams_come_in_one_order_and_leases_only_by_name() {
     let api = isolated().await;
     let token = api
@@ -242,6 +247,7 @@ async fn streams_come_in_one_order_and_leases_only_by_name() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_receiver_that_was_away_too_long_is_told_of_the_gap() {
     let api = isolated().await;
     api.apply(&json!([{"kind": "settings", "journal": {"audit_entries": 1}}]))
@@ -275,6 +281,7 @@ async fn a_receiver_that_was_away_too_long_is_told_of_the_gap() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn nothing_goes_to_a_name_of_loopback_or_to_a_wrong_certificate() {
     let api = isolated().await.working();
     let local = Receiver::new(None).await;
@@ -317,6 +324,7 @@ async fn nothing_goes_to_a_name_of_loopback_or_to_a_wrong_certificate() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn an_idle_cluster_writes_nothing() {
     let api = isolated().await;
     let mut receiver = subscribe(&api, "hook", json!({})).await;
@@ -334,6 +342,7 @@ async fn an_idle_cluster_writes_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn orders_and_results_of_jobs_arrive() {
     let api = isolated().await.working();
     machine(&api, 1, "r1").await;

@@ -1,13 +1,13 @@
 //! `make demo KEEP=1`: three nodes and some machines keep running after the command has ended.
 //!
-//! The keeper runs the demo in a session of its own, so it outlives the shell. What it started ends with it. [`PLACE`]
-//! has what users need to reach the nodes, and `make demo-stop` ends it.
+//! The keeper runs the demo in a session of its own, so it outlives the shell. What it started ends with it.
+//! [`state_dir`] has what users need to reach the nodes, and `make demo-stop` ends it.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, ExitCode, Stdio};
 use std::thread;
 use std::time::Duration;
@@ -21,10 +21,9 @@ use nix::fcntl::{Flock, FlockArg};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, dup2_stderr, dup2_stdout, setsid};
 
-use crate::{M1, M2, Plan, when_interrupted};
+use crate::emulated::{M1, M2, Plan};
+use crate::{Form, when_interrupted};
 
-/// The state of the running demo.
-const PLACE: &str = "/run/muster-demo";
 /// The keeper's process id; locked while it runs.
 const KEEPER: &str = "keeper.pid";
 /// The instructions that are shown after the demo.
@@ -53,7 +52,8 @@ pub fn start() -> Result<ExitCode> {
     remove();
     let program = std::env::current_exe().context("finding this program")?;
     let mut keeper = Command::new(program)
-        .arg("--kept")
+        .args(std::env::args_os().skip(1))
+        .arg("--keeper")
         .stdin(Stdio::null())
         .spawn()
         .context("starting the keeper")?;
@@ -78,58 +78,74 @@ pub fn start() -> Result<ExitCode> {
 
 /// Removes the state of a demo.
 pub fn remove() {
-    let _ = fs::remove_dir_all(PLACE);
+    let _ = fs::remove_dir_all(state_dir());
 }
 
-/// Makes this process the keeper, for as long as the result lives.
-pub fn become_keeper() -> Result<Flock<File>> {
-    setsid().context("beginning a session")?;
-    fs::create_dir_all(PLACE).with_context(|| format!("making {PLACE}"))?;
-    let file = lock().context("another demo runs")?;
-    write(KEEPER, &std::process::id().to_string())?;
-    Ok(file)
+/// The process that keeps the demo running.
+pub struct Keeper {
+    _lock: Flock<File>,
+    /// One on the host's loopback for each node. They are opened before this process may leave the host's network.
+    listeners: Vec<TcpListener>,
 }
 
-/// Starts machines, forwards the nodes' API to this host, and restarts what ends.
-pub fn keep(cluster: &Cluster) -> Result<()> {
-    // A copy, as the next build may bring another version.
-    let program = cluster.lab().dir().join("muster");
-    fs::copy(node::binary()?, &program).context("copying muster")?;
-    for node in cluster.nodes() {
-        node.set_binary(&program);
-    }
-    let mut endpoints = Vec::new();
-    for (node, port) in cluster
-        .nodes()
-        .iter()
-        .zip((1..).map(|n| n * 10_000 + API_PORT))
-    {
-        endpoints.push(format!("https://127.0.0.1:{}", open(node.host(), port)?));
+impl Keeper {
+    /// Makes this process the keeper, for as long as the result lives.
+    pub fn new() -> Result<Self> {
+        setsid().context("beginning a session")?;
+        let dir = state_dir();
+        fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
+        let lock = lock().context("another demo runs")?;
+        write(KEEPER, &std::process::id().to_string())?;
+        let listeners = (1..=3).map(|number| listen(number * 10_000 + API_PORT));
+        Ok(Self {
+            _lock: lock,
+            listeners: listeners.collect::<Result<_>>()?,
+        })
     }
 
+    /// Starts machines, forwards the nodes' API to this host, and restarts what ends.
+    pub fn keep(mut self, cluster: &Cluster, form: Form) -> Result<()> {
+        // A copy, as the next build may bring another version.
+        let program = cluster.lab().dir().join("muster");
+        fs::copy(node::binary()?, &program).context("copying muster")?;
+        let mut endpoints = Vec::new();
+        for (node, listener) in cluster.nodes().iter().zip(self.listeners.drain(..)) {
+            node.set_binary(&program);
+            endpoints.push(format!("https://{}", listener.local_addr()?));
+            forward(listener, node.host().clone());
+        }
+
+        let mut racks = Racks::new(cluster)?;
+        racks.fill(cluster)?;
+        let mut machines = match form {
+            Form::Emulated => start_machines(cluster)?,
+            Form::Simulated => Vec::new(),
+        };
+        note_processes(cluster, &machines)?;
+        say_how_to_reach(cluster, &endpoints)?;
+
+        // Closes the output, so that a pipe sees its end.
+        let nowhere = File::options().write(true).open("/dev/null")?;
+        dup2_stdout(&nowhere)?;
+        dup2_stderr(&nowhere)?;
+        loop {
+            thread::sleep(LOOK);
+            // A failure is retried in the next round.
+            let _ = start_again(cluster, &mut machines);
+            let _ = racks.go_on();
+        }
+    }
+}
+
+fn start_machines(cluster: &Cluster) -> Result<Vec<Machine>> {
     // Machines that have shown their file stay up rather than switch themselves off.
     let stay = content::BOOTENV.replace("lab.report=", "lab.hold=86400 lab.report=");
     let m3 = content::machine(M3.name, M3.mac, M3.color);
     cluster.apply(&format!("{stay}---\n{m3}"))?;
-    let mut racks = Racks::new(cluster)?;
-    racks.fill(cluster)?;
-    let mut machines = Vec::new();
-    for plan in MACHINES {
-        machines.push(switch_on(cluster, plan)?);
-    }
-    note_processes(cluster, &machines)?;
-    say_how_to_reach(cluster, &endpoints)?;
-
-    // Closes the output, so that a pipe sees its end.
-    let nowhere = File::options().write(true).open("/dev/null")?;
-    dup2_stdout(&nowhere)?;
-    dup2_stderr(&nowhere)?;
-    loop {
-        thread::sleep(LOOK);
-        // A failure is retried in the next round.
-        let _ = start_again(cluster, &mut machines);
-        let _ = racks.go_on();
-    }
+    MACHINES
+        .iter()
+        .map(|plan| switch_on(cluster, plan))
+        .collect()
 }
 
 fn start_again(cluster: &Cluster, machines: &mut [Machine]) -> Result<()> {
@@ -165,11 +181,12 @@ fn say_how_to_reach(cluster: &Cluster, endpoints: &[String]) -> Result<()> {
     let password =
         fs::read_to_string(founder.join("admin-password")).context("reading the password")?;
     let (password, dir) = (password.trim(), cluster.lab().dir().display());
+    let state = state_dir().display().to_string();
     fs::copy(founder.join("ca.pem"), place("ca.pem")).context("copying the authority")?;
     write(
         "env",
         &format!(
-            "export PATH={dir}:$PATH MUSTER_ENDPOINT={} MUSTER_CA_FILE={PLACE}/ca.pem MUSTER_PASSWORD={password}\n",
+            "export PATH={dir}:$PATH MUSTER_ENDPOINT={} MUSTER_CA_FILE={state}/ca.pem MUSTER_PASSWORD={password}\n",
             endpoints.join(",")
         ),
     )?;
@@ -177,25 +194,25 @@ fn say_how_to_reach(cluster: &Cluster, endpoints: &[String]) -> Result<()> {
         REACH,
         &format!(
             "
-Three nodes, three emulated machines and three racks of simulated ones go on running.
+The three nodes go on running, with three more racks of simulated machines.
 
 The console, for user `admin` with password `{password}`:
 
-  {console}/        your browser warns unless it trusts {PLACE}/ca.pem
+  {console}/        your browser warns unless it trusts {state}/ca.pem
 
-As root on this host:
+In a shell of the user who has started the demo:
 
-  . {PLACE}/env          from here on `muster` asks these nodes
+  . {state}/env          from here on `muster` asks these nodes
   muster cluster status
   muster machines list
   muster render m1 hello.cfg     what m1 has shown
-  kill -9 $(cat {PLACE}/n1.pid)
-                                 ends a node, m1.pid a machine: it is started again within {} s
+  kill -9 $(cat {state}/n1.pid)
+                                 ends a node: it is started again within {} s
 
 The API, for the same user:
 
   {}
-  curl --cacert {PLACE}/ca.pem --user admin:{password} \\
+  curl --cacert {state}/ca.pem --user admin:{password} \\
       {}/api/v1/machines
 
 Logs are in {dir}. `make demo-stop` ends everything and removes it.
@@ -208,20 +225,21 @@ Logs are in {dir}. `make demo-stop` ends everything and removes it.
     )
 }
 
-/// Forwards a loopback port to the API of a node. Takes another port if this one is in use.
-fn open(host: &Host, port: u16) -> Result<u16> {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+/// Opens a loopback port, or another one if this one is in use.
+fn listen(port: u16) -> Result<TcpListener> {
+    TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .or_else(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))
-        .context("opening a port")?;
-    let port = listener.local_addr()?.port();
-    let host = host.clone();
+        .context("opening a port")
+}
+
+/// Forwards the connections of a port to the API of a node.
+fn forward(listener: TcpListener, host: Host) {
     thread::spawn(move || {
         for client in listener.incoming().flatten() {
             let host = host.clone();
             thread::spawn(move || connect(&host, &client));
         }
     });
-    Ok(port)
 }
 
 /// Copies between a client and the API of a node, until both have closed.
@@ -260,7 +278,7 @@ fn lock() -> Result<Flock<File>> {
     Flock::lock(file, FlockArg::LockExclusiveNonblock).map_err(|(_, error)| error.into())
 }
 
-/// Writes a file that only root may read.
+/// Writes a file that only its owner may read.
 fn write(name: &str, text: &str) -> Result<()> {
     let path = place(name);
     let mut options = File::options();
@@ -275,5 +293,12 @@ fn write(name: &str, text: &str) -> Result<()> {
 }
 
 fn place(name: &str) -> PathBuf {
-    Path::new(PLACE).join(name)
+    state_dir().join(name)
+}
+
+/// The state of the running demo. `demo-stop.sh` looks there too.
+fn state_dir() -> PathBuf {
+    let named = std::env::var_os("XDG_CACHE_HOME").filter(|dir| !dir.is_empty());
+    let usual = || std::env::home_dir().unwrap_or_default().join(".cache");
+    named.map_or_else(usual, PathBuf::from).join("muster/demo")
 }

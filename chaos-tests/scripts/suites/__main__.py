@@ -22,12 +22,15 @@ def gate(layout: Plan, known: Verdicts, part: str) -> bool:
     """Runs a part of the gate, after a check that each test has its place."""
     tests = nextest.Tests()
     mistakes = layout.mistakes(tests.all(), history.files("--cached"))
+    costly = filter(layout.is_costly, tests.not_ignored)
+    mistakes += [f"plain `cargo test` would run `{test}`; give it `#[ignore = \"REASON\"]`" for test in costly]
     chosen = {test for test in tests.all() if layout.is_in_gate(test, part)}
     others = set(tests.all()) - chosen
     # The length of an argument is limited, so the shorter list is named.
     expression = tests.filterset(chosen) if len(chosen) < len(others) else f"not ({tests.filterset(others)})"
-    profile = "default" if part == "test" else "suite"
-    status = subprocess.run(nextest.command("run", "--profile", profile, "-E", expression), check=False).returncode
+    profile = {"test": "default", "slow": "slow"}.get(part, "suite")
+    command = nextest.command("run", "--profile", profile, "-E", expression)
+    status = subprocess.run(["deploy/build/timed.sh", f"run {len(chosen)} tests", *command], check=False).returncode
     for mistake in mistakes:
         print(f"error: {plan.FILE}: {mistake}", flush=True)
     if part == "test":
@@ -37,6 +40,8 @@ def gate(layout: Plan, known: Verdicts, part: str) -> bool:
 
 def name_left_out(layout: Plan, known: Verdicts, left_out: set[str]) -> None:
     judge = Judge(layout)
+    slow = sum(layout.is_in_gate(test, "slow") for test in left_out)
+    print(f"{slow} slower tests were left to `make test-slow`, which `make check` runs too.")
     print("These suites were left out. `make suites` runs the due ones, and with ALL=1 the long ones too.")
     for suite in layout.suites:
         count = sum(map(suite.has, left_out)) + len(suite.targets)

@@ -11,6 +11,8 @@ from plan import Problem
 # As in `PASS [   1.250s] (3/20) muster-chaos::stories lab::name`. A test that still runs has `>` before its time.
 RESULT = re.compile(r"\s*([A-Z][A-Z +-]*?) \[ *([\d.]+)s\] (?:\(.*?\) )?(\S+) (\S+)$")
 PASSED = ("PASS", "LEAK")
+# `suites.toml` alone chooses the tests.
+ALL_TESTS = ("--ignore-default-filter", "--run-ignored", "all")
 
 
 def cargo_flags() -> list[str]:
@@ -19,7 +21,7 @@ def cargo_flags() -> list[str]:
 
 def command(verb: str, *flags: str) -> list[str]:
     tool = subprocess.check_output(["deploy/build/tool.sh", "cargo-nextest"], text=True).strip()
-    return [tool, "nextest", verb, *cargo_flags(), "--cargo-quiet", "--ignore-default-filter", *flags]
+    return [tool, "nextest", verb, *cargo_flags(), "--cargo-quiet", *ALL_TESTS, *flags]
 
 
 class Tests:
@@ -31,9 +33,14 @@ class Tests:
             raise Problem("the tests do not compile")
         # The name of each test by the id of its program and its path.
         self.names: dict[tuple[str, str], str] = {}
+        # The tests that plain `cargo test` runs.
+        self.not_ignored: list[str] = []
         for program_id, program in json.loads(listing.stdout)["rust-suites"].items():
-            for path in program["testcases"]:
-                self.names[program_id, path] = f"{program['binary-name']} {path}"
+            for path, test in program["testcases"].items():
+                name = f"{program['binary-name']} {path}"
+                self.names[program_id, path] = name
+                if not test["ignored"]:
+                    self.not_ignored.append(name)
 
     def all(self) -> list[str]:
         return sorted(self.names.values())

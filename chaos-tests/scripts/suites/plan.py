@@ -33,6 +33,8 @@ class Plan:
     gate: dict[str, tuple[str, ...]]
     suites: list[Suite]
     paths_for_no_suite: tuple[str, ...]
+    # The tests that `make test` leaves to `make test-slow`, unless they are in a suite.
+    slow: tuple[str, ...] = ()
 
     def suite(self, name: str) -> Suite:
         for suite in self.suites:
@@ -44,10 +46,15 @@ class Plan:
     def is_in_gate(self, test: str, part: str) -> bool:
         if is_long(test):
             return False
-        if test.startswith(self.gate[part]):
+        if test.startswith(self.gate.get(part, ())):
             return True
-        is_cheap = not test.startswith("stories ") and not any(suite.has(test) for suite in self.suites)
-        return part == "test" and is_cheap
+        if self.is_costly(test):
+            return False
+        return part == ("slow" if test.startswith(self.slow) else "test")
+
+    def is_costly(self, test: str) -> bool:
+        """Whether a test needs the lab, or is too slow for the gate."""
+        return test.startswith("stories ") or any(suite.has(test) for suite in self.suites)
 
     def calls_for(self, path: str, suite: Suite) -> bool:
         """Whether a change of this file makes the suite due."""
@@ -65,10 +72,10 @@ class Plan:
         """Tests that nothing would run, and entries that fit nothing, for example after a rename."""
         found = []
         for test in tests:
-            is_in_gate = any(self.is_in_gate(test, part) for part in self.gate)
+            is_in_gate = any(self.is_in_gate(test, part) for part in [*self.gate, "slow"])
             if not is_in_gate and not any(suite.has(test) for suite in self.suites):
                 found.append(f"the test `{test}` belongs nowhere; add it to a suite")
-        for entries in [*self.gate.values(), *(suite.tests for suite in self.suites)]:
+        for entries in [*self.gate.values(), self.slow, *(suite.tests for suite in self.suites)]:
             found += [f"no test begins with `{entry}`" for entry in unused(entries, tests)]
         for entries in [self.paths_for_no_suite, *(suite.paths for suite in self.suites)]:
             found += [f"no file begins with `{entry}`" for entry in unused(entries, files)]
@@ -93,4 +100,5 @@ def read() -> Plan:
         for name, fields in document["suites"].items()
     ]
     gate = {part: tuple(tests) for part, tests in document["gate"].items()}
-    return Plan(gate, suites, tuple(document["paths"]["for_no_suite"]))
+    slow = gate.pop("slow", ())
+    return Plan(gate, suites, tuple(document["paths"]["for_no_suite"]), slow)

@@ -1,6 +1,7 @@
 """The rules for what is due and where a test belongs, in a repository of their own."""
 
 import contextlib
+import dataclasses
 import io
 import tempfile
 import unittest
@@ -114,6 +115,11 @@ class Suites(unittest.TestCase):
         tests = [*TESTS, "program long::a", "stories cluster::restart::long::a"]
         chosen = [test for test in tests if self.plan.is_in_gate(test, "test")]
         self.assertEqual(chosen, ["stories cluster::restart", "program apply::a"])
+
+    def test_slow_tests_leave_the_quick_part_of_the_gate_but_not_their_suite(self) -> None:
+        layout = dataclasses.replace(self.plan, slow=("program ",))
+        for part, expected in [("test", ["stories cluster::restart"]), ("slow", ["program apply::a"])]:
+            self.assertEqual([test for test in TESTS if layout.is_in_gate(test, part)], expected)
 
     def test_a_test_without_a_place_and_an_entry_without_a_test_are_mistakes(self) -> None:
         files = ["raft/a.rs", "api/a.rs", "docs/api.md", "verdicts.txt"]

@@ -25,6 +25,7 @@ fn fills(command: &mut Command, figures: &[(&str, &str, usize)]) -> Result<Strin
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn cluster() -> Result<()> {
     // On a loopback of its own, no other test can take its ports.
     let lab = Lab::new()?;
@@ -43,6 +44,7 @@ fn cluster() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn dhcp() -> Result<()> {
     let figures = [
         ("New clients, DISCOVER to ACK", "8 |", 3),
@@ -55,6 +57,7 @@ fn dhcp() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn dhcp_beside_the_binary_before_a_change() -> Result<()> {
     let mut command = Command::new(built(BENCH)?);
     command.args(["dhcp", "--short", "--before"]);
@@ -66,6 +69,7 @@ fn dhcp_beside_the_binary_before_a_change() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn jobs() -> Result<()> {
     let figures = [
         ("DHCP beside agents", "150 |", 2),
@@ -75,6 +79,7 @@ fn jobs() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn boot() -> Result<()> {
     let figures = [
         ("An artifact of 16 MiB by HTTP", "1 client | Muster |", 3),

@@ -34,6 +34,7 @@ fn reaches(from: &Host, to: &Host, port: u16) -> Result<bool> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn faults_take_effect_and_heal() -> Result<()> {
     let lab = Lab::new()?;
     let (a, b, c) = (
@@ -84,6 +85,7 @@ fn faults_take_effect_and_heal() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nothing_stays_behind() -> Result<()> {
     let namespaces = || run(Command::new("ip").args(["netns", "list"]));
     let lab = Lab::new()?;
@@ -121,6 +123,7 @@ fn nothing_stays_behind() -> Result<()> {
 
 /// As when a test runner ends a test that takes too long.
 #[test]
+#[ignore = "needs the lab"]
 fn nothing_stays_behind_a_killed_process() -> Result<()> {
     let mut tool = Command::new(crate::built("muster-chaos")?)
         .args(["dhcp", "failover", "--lab", "kill-leader"])

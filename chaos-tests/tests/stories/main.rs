@@ -7,6 +7,7 @@
 macro_rules! cases {
     ($($name:ident: $story:expr;)*) => {$(
         #[test]
+        #[ignore = "needs the lab"]
         fn $name() -> anyhow::Result<()> {
             $story
         }
@@ -19,6 +20,7 @@ mod bench;
 mod boot;
 mod cluster;
 mod console;
+mod demo;
 mod dhcp;
 mod emulated;
 mod jobs;
@@ -27,6 +29,7 @@ mod lab;
 mod monitoring;
 mod package;
 mod power;
+mod rpm;
 mod service_address;
 mod site;
 mod terraform;

@@ -48,6 +48,7 @@ fn wait_finding(cluster: &Cluster, text: &str) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_address_moves_when_its_holder_is_killed_hangs_or_is_cut_off() -> Result<()> {
     on_site(3, |cluster| {
         let clients = OneAddress::new(cluster)?;
@@ -96,6 +97,7 @@ fn wait_taken_by_another(cluster: &Cluster, cut_off: usize) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn clients_with_one_address_go_on_while_each_node_is_drained_and_restarted() -> Result<()> {
     on_site(3, |cluster| {
         let ((), gaps) = OneAddress::new(cluster)?.during(|| {
@@ -122,6 +124,7 @@ fn clients_with_one_address_go_on_while_each_node_is_drained_and_restarted() -> 
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_last_node_holds_the_address_without_a_quorum() -> Result<()> {
     on_site(3, |cluster| {
         let (clients, first) = (OneAddress::new(cluster)?, holder(cluster)?);
@@ -136,6 +139,7 @@ fn the_last_node_holds_the_address_without_a_quorum() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn in_a_split_the_side_with_the_quorum_gives_out_leases() -> Result<()> {
     on_site(3, |cluster| {
         let first = holder(cluster)?;
@@ -156,6 +160,7 @@ fn in_a_split_the_side_with_the_quorum_gives_out_leases() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_that_hears_nobody_on_the_link_gives_way_although_it_has_a_quorum() -> Result<()> {
     // The site lists no router, because that is the switch itself, which no fault reaches.
     let cluster = Cluster::found(3)?;
@@ -167,6 +172,7 @@ fn a_holder_that_hears_nobody_on_the_link_gives_way_although_it_has_a_quorum() -
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_that_is_removed_gives_up_the_address_although_it_runs() -> Result<()> {
     on_site(3, |cluster| {
         let clients = OneAddress::new(cluster)?;
@@ -184,6 +190,7 @@ fn a_holder_that_is_removed_gives_up_the_address_although_it_runs() -> Result<()
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_without_port_53_leaves_the_address_to_a_node_that_has_it() -> Result<()> {
     on_site(2, |cluster| {
         let first = holder(cluster)?;
@@ -202,6 +209,7 @@ fn a_holder_without_port_53_leaves_the_address_to_a_node_that_has_it() -> Result
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_repairs_what_other_programs_do_to_its_network() -> Result<()> {
     on_site(1, |cluster| {
         let own = cluster.node(0).address();
@@ -248,6 +256,7 @@ fn found_with_clocks(size: usize) -> Result<(Cluster, Vec<WallClock>)> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_address_is_served_while_the_clock_of_a_node_is_wrong() -> Result<()> {
     let (cluster, clocks) = found_with_clocks(3)?;
     with_logs(&cluster, || {
@@ -272,6 +281,7 @@ fn the_address_is_served_while_the_clock_of_a_node_is_wrong() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_transfer_goes_on_at_the_next_holder() -> Result<()> {
     on_site(3, |cluster| {
         let (mut bytes, file) = (vec![0_u8; 1_200_000], cluster.lab().dir().join("file"));
@@ -307,6 +317,7 @@ fn a_transfer_goes_on_at_the_next_holder() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn tftp_hpa_goes_on_although_it_ignores_old_blocks() -> Result<()> {
     on_site(3, |cluster| {
         let (lab, mut bytes) = (cluster.lab(), vec![0_u8; 1_200_000]);
@@ -340,6 +351,7 @@ fn tftp_hpa_goes_on_although_it_ignores_old_blocks() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn firmware_is_sent_to_the_address_and_kernels_come_from_all_nodes() -> Result<()> {
     on_site(3, |cluster| {
         let macs = Vec::from_iter((0..12).map(|it| format!("52:54:00:00:01:{it:02x}")));
@@ -382,6 +394,7 @@ fn firmware_is_sent_to_the_address_and_kernels_come_from_all_nodes() -> Result<(
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_address_of_an_old_server_is_taken_when_that_is_gone() -> Result<()> {
     let cluster = Cluster::found(2)?;
     with_logs(&cluster, || {
@@ -422,6 +435,7 @@ fn the_address_of_an_old_server_is_taken_when_that_is_gone() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_routed_address_is_served_by_each_host_that_has_it() -> Result<()> {
     on_site(2, |cluster| {
         let routed = Ipv4Addr::new(10, 255, 0, 1);
@@ -459,6 +473,7 @@ fn a_routed_address_is_served_by_each_host_that_has_it() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_file_that_names_no_address_is_not_taken_for_a_change_by_others() -> Result<()> {
     let cluster = Cluster::found(1)?;
     let file = cluster.lab().dir().join("settings.yaml");
@@ -475,6 +490,7 @@ fn a_file_that_names_no_address_is_not_taken_for_a_change_by_others() -> Result<
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn addresses_that_cannot_work_are_refused_with_the_reason() -> Result<()> {
     on_site(1, |cluster| {
         cluster.apply(&format!(

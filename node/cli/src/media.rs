@@ -2,6 +2,7 @@
 
 mod add;
 mod apt;
+mod archive;
 mod build;
 mod cache;
 mod check;
@@ -31,6 +32,9 @@ pub use build::agent;
 pub use check::before_install;
 pub use rules::built_in_systems;
 
+/// Each file of a folder is an artifact, and all are listed in the medium.
+const FILES_MAX: usize = 1000;
+
 /// What can be done with media.
 #[derive(Debug, Subcommand)]
 pub enum MediaVerb {
@@ -38,7 +42,7 @@ pub enum MediaVerb {
     ///
     /// Only this host talks to the mirror. An interrupted download continues where it stopped.
     Add(Box<add::AddOptions>),
-    /// Upload an ISO or a folder. Every node then serves the files in it.
+    /// Upload an ISO, a folder or a tar archive. Every node then serves the files in it.
     ///
     /// The command recognises the system and installs its content. If the upload is interrupted,
     /// run the command again: it continues where it stopped.
@@ -98,8 +102,6 @@ async fn systems(context: &Context) -> Result<rules::Systems, Error> {
 
 /// The files of an ISO or a folder.
 fn open(path: &Path) -> Result<source::Source, Error> {
-    /// Each file of a folder is an artifact, and all are listed in the medium.
-    const FILES_MAX: usize = 1000;
     if !path.metadata().map_err(unreadable(path))?.is_dir() {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let iso = source::Image::open(path.to_owned(), name.into_owned())?;

@@ -1,14 +1,23 @@
 //! How a node is started: the flags of `muster serve`, and their `MUSTER_*` environment variables.
 
+mod os_family;
+
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::FalseyValueParser;
 use clap::{Args, ValueEnum};
 use muster_types::duration::duration;
 use serde::Serialize;
+
+pub use os_family::OsFamily;
+
+/// Where Debian's package has iPXE. This is the default of `--loader-dir`.
+const DEBIAN_LOADER_DIR: &str = "/usr/lib/ipxe";
+/// Where the RHEL family has it.
+const RHEL_LOADER_DIR: &str = "/usr/share/ipxe";
 
 /// `muster serve`.
 #[derive(Clone, Debug, Args, Serialize)]
@@ -109,12 +118,13 @@ pub struct ServeOptions {
         default_value_t = 53
     )]
     pub dns_port: u16,
-    /// Serve the first-stage loaders in this directory: undionly.kpxe, snponly.efi, ipxe.efi.
+    /// Serve the first-stage loaders in this directory: undionly.kpxe, snponly.efi, ipxe.efi. On the RHEL
+    /// family, /usr/share/ipxe takes the place of the default if that does not exist.
     #[arg(
         long,
         value_name = "DIR",
         env = "MUSTER_LOADER_DIR",
-        default_value = "/usr/lib/ipxe"
+        default_value = DEBIAN_LOADER_DIR
     )]
     pub loader_dir: PathBuf,
     /// With `--found`, read the first password of `admin` from this file [default: a random
@@ -190,4 +200,16 @@ pub enum LogFormat {
 fn backups_to_keep(typed: &str) -> Result<NonZeroUsize, &'static str> {
     let hint = "write a number from 1 up; to make no backups, leave out --backup-dir";
     typed.parse().map_err(|_| hint)
+}
+
+impl ServeOptions {
+    /// The directory from which loaders are served.
+    pub fn effective_loader_dir(&self) -> PathBuf {
+        let is_unused_default =
+            self.loader_dir == Path::new(DEBIAN_LOADER_DIR) && !self.loader_dir.exists();
+        if is_unused_default && OsFamily::of_host() == OsFamily::Rhel {
+            return RHEL_LOADER_DIR.into();
+        }
+        self.loader_dir.clone()
+    }
 }

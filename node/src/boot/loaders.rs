@@ -16,6 +16,9 @@ pub struct Standard {
     pub is_common: bool,
 }
 
+/// The one loader that is in a folder of the loader directory.
+pub const RHEL_ARM64: &str = "arm64-efi/snponly.efi";
+
 const BIOS: Standard = Standard {
     name: "undionly.kpxe",
     others: &[],
@@ -25,15 +28,15 @@ const BIOS: Standard = Standard {
 
 const X64: Standard = Standard {
     name: "snponly.efi",
-    others: &[],
+    others: &["ipxe-snponly-x86_64.efi"],
     about: "64-bit UEFI",
     is_common: true,
 };
 
 const ARM64: Standard = Standard {
     name: "ipxe-arm64.efi",
-    others: &["snponly-arm64.efi"],
-    about: "ARM64 UEFI; in the package ipxe since Debian 13",
+    others: &["snponly-arm64.efi", RHEL_ARM64],
+    about: "ARM64 UEFI; in the package ipxe since Debian 13, or in ipxe-bootimgs-aarch64",
     is_common: false,
 };
 
@@ -44,7 +47,15 @@ const IA32: Standard = Standard {
     is_common: false,
 };
 
-/// All of them.
+/// Not a default: sites choose it for firmware whose own network driver fails.
+const X64_WITH_DRIVERS: Standard = Standard {
+    name: "ipxe.efi",
+    others: &["ipxe-x86_64.efi"],
+    about: "64-bit UEFI, with the drivers of iPXE",
+    is_common: false,
+};
+
+/// The defaults of all platforms.
 pub const STANDARD: [Standard; 4] = [BIOS, X64, ARM64, IA32];
 
 /// The one for a platform.
@@ -61,6 +72,7 @@ pub fn standard(platform: Platform) -> Standard {
 pub fn names(name: &str) -> impl Iterator<Item = &str> {
     let standard = STANDARD
         .into_iter()
+        .chain([X64_WITH_DRIVERS])
         .find(|it| it.name == name || it.others.contains(&name));
     let all = standard.map(|it| std::iter::once(it.name).chain(it.others.iter().copied()));
     let others = all.into_iter().flatten().filter(move |it| *it != name);
@@ -74,13 +86,13 @@ mod tests {
     #[test]
     fn a_loader_is_found_by_each_of_its_names() {
         let all = |name| names(name).collect::<Vec<_>>();
-        assert_eq!(all("snponly.efi"), ["snponly.efi"]);
+        assert_eq!(all("undionly.kpxe"), ["undionly.kpxe"]);
         assert_eq!(all("grubx64.efi"), ["grubx64.efi"]);
         for (name, other) in [
             ("ipxe-arm64.efi", "snponly-arm64.efi"),
             ("snponly-arm64.efi", "ipxe-arm64.efi"),
         ] {
-            assert_eq!(all(name), [name, other]);
+            assert_eq!(all(name), [name, other, "arm64-efi/snponly.efi"]);
         }
     }
 }

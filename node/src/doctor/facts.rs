@@ -246,6 +246,8 @@ pub struct Host {
     pub sizes: BTreeMap<String, u64>,
     /// Its disk.
     pub disk: Option<Disk>,
+    /// Its kind of Linux.
+    pub os_family: muster_config::OsFamily,
     /// Where loaders are.
     pub loader_dir: PathBuf,
     /// Loaders that firmware is sent to and that are not there.

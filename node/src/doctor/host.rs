@@ -12,7 +12,7 @@ use nix::unistd::{AccessFlags, access};
 use super::facts::{Disk, Host};
 use super::ports::{self, Wanted};
 use crate::boot::loaders::{STANDARD, names};
-use muster_config::ServeOptions;
+use muster_config::{OsFamily, ServeOptions};
 
 /// How many files are counted for the size of a directory; the rest counts as nothing.
 const FILES_COUNTED: usize = 100_000;
@@ -24,9 +24,11 @@ pub fn look(
     running: bool,
     chosen: &BTreeSet<String>,
 ) -> Host {
+    let loader_dir = options.effective_loader_dir();
     let mut host = Host {
         data_dir: data_dir.to_owned(),
-        loader_dir: options.loader_dir.clone(),
+        loader_dir: loader_dir.clone(),
+        os_family: OsFamily::of_host(),
         ports: ports::look(&wanted(options)),
         open_files: getrlimit(Resource::RLIMIT_NOFILE)
             .ok()
@@ -35,7 +37,7 @@ pub fn look(
         ..Host::default()
     };
     look_at_data(data_dir, &mut host);
-    look_at_loaders(&options.loader_dir, chosen, &mut host);
+    look_at_loaders(&loader_dir, chosen, &mut host);
     host
 }
 

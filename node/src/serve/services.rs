@@ -57,7 +57,7 @@ pub fn dhcp(
         proxy_port: options.proxy_dhcp_port,
         boot_port: options.boot_port,
         tftp_port: options.tftp_port,
-        loader_dir: options.loader_dir.clone(),
+        loader_dir: options.effective_loader_dir(),
         advertise: settings.advertise,
         recorder,
         service_addresses: ServiceAddresses::default(),
@@ -103,7 +103,7 @@ pub fn start(
         isos: isos.clone(),
         boot_port: options.boot_port,
         advertise: settings.advertise,
-        loader_dir: options.loader_dir.clone(),
+        loader_dir: options.effective_loader_dir(),
         recorder: recorder.clone(),
     };
     let (own, token) = (cluster.clone(), stop.clone());
@@ -118,7 +118,7 @@ pub fn start(
         tftp_port: options.tftp_port,
         boot_port: options.boot_port,
         advertise: settings.advertise,
-        loader_dir: options.loader_dir.clone(),
+        loader_dir: options.effective_loader_dir(),
         recorder,
         service_addresses: service_addresses.clone(),
     };

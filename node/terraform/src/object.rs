@@ -112,7 +112,7 @@ impl Objects {
             config,
         } = change;
         if planned.is_null() {
-            return self.delete(client, key_of(&prior.state)).await;
+            return self.delete(client, &prior.state).await;
         }
         let fields = self.changed(&prior.state, planned);
         let answer = match prior.state.is_null() {
@@ -131,14 +131,21 @@ impl Objects {
         })
     }
 
-    /// The answer to a deletion is empty, so a dry run says whom it hurts.
-    async fn delete(&self, client: &Client, key: &str) -> Result<Applied, String> {
-        let call = Call::to(&DELETE_OBJECT, &[self.kind.plural(), key]);
-        let tried = client.ask(call.clone().rehearsed()).await;
+    /// Whom the deletion of the object would hurt, by a dry run. If that fails, the deletion itself says why.
+    pub async fn deletion_warnings(&self, client: &Client, state: &Value) -> Vec<String> {
+        let call = Call::to(&DELETE_OBJECT, &[self.kind.plural(), key_of(state)]);
+        let tried = client.ask(call.rehearsed()).await;
+        tried.map(|report| report.hurts).unwrap_or_default()
+    }
+
+    async fn delete(&self, client: &Client, state: &Value) -> Result<Applied, String> {
+        // The machine may have come into use since the plan, and the answer to a deletion is empty.
+        let warnings = self.deletion_warnings(client, state).await;
+        let call = Call::to(&DELETE_OBJECT, &[self.kind.plural(), key_of(state)]);
         match client.json(call).await {
             Err(error) if !has_code(&error, "not_found") => Err(told(error)),
             _ => Ok(Applied {
-                warnings: tried.map(|report| report.hurts).unwrap_or_default(),
+                warnings,
                 ..Applied::to(Kept::of(Value::Null))
             }),
         }

@@ -222,8 +222,15 @@ impl Provider {
             name => self.objects(name)?.plan(client, &prior, &config).await,
         };
         let destroys = config.is_null() || !plan.replaced_by.is_empty();
-        if let Some(client) = client.filter(|_| destroys && request.type_name == INSTANCE) {
-            plan.warnings = instance::release_warnings(client, &prior.state).await;
+        if let Some(client) = client.filter(|_| destroys && !prior.state.is_null()) {
+            plan.warnings = match request.type_name.as_str() {
+                INSTANCE => instance::release_warnings(client, &prior.state).await,
+                name => {
+                    self.objects(name)?
+                        .deletion_warnings(client, &prior.state)
+                        .await
+                }
+            };
         }
         Ok(plan)
     }

@@ -293,6 +293,7 @@ async fn site_with_large_file(maker: &str) -> Site {
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn a_file_of_5_gib_has_the_right_digest() {
     let site = site_with_large_file(XORRISO).await;
     let mut connection = Connection::open(site.address).await;
@@ -308,6 +309,7 @@ async fn a_file_of_5_gib_has_the_right_digest() {
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn udf_has_the_size_of_a_file_of_5_gib_where_iso_9660_is_wrong() {
     let site = site_with_large_file(WITH_UDF).await;
     let end = site

@@ -124,6 +124,24 @@ async fn a_loader_is_found_by_its_other_name() {
     assert_eq!(site.get("/snponly-i386.efi").await.status, 404);
 }
 
+#[tokio::test]
+async fn the_files_of_rhel_are_served_by_the_usual_names() {
+    let site = Site::new().await;
+    let server = serve(&site).await;
+    std::fs::create_dir(site.loaders().join("arm64-efi")).unwrap();
+    for (file, name) in [
+        ("ipxe-snponly-x86_64.efi", "snponly.efi"),
+        ("ipxe-x86_64.efi", "ipxe.efi"),
+        ("arm64-efi/snponly.efi", "ipxe-arm64.efi"),
+    ] {
+        let _ = std::fs::remove_file(site.loaders().join(name));
+        std::fs::write(site.loaders().join(file), file).unwrap();
+        assert_eq!(site.get(&format!("/{name}")).await.ok_text(), file);
+        let read = Client::new(server).await.read(name, "", |_| false).await;
+        assert_eq!(read, Ok(file.as_bytes().to_vec()), "{name}");
+    }
+}
+
 /// iPXE that is told to load one with fewer drivers would take another for itself, for ever.
 #[tokio::test]
 async fn ipxe_is_given_no_other_build_than_it_asks_for() {

@@ -160,6 +160,7 @@ async fn written(mut command: process::Command) -> String {
 
 /// cloud-init and Ignition themselves; `chaos-tests/scripts/metadata-readers.sh` unpacks them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the lab"]
 async fn those_who_read_it_understand_it() {
     let readers = tokio::task::spawn_blocking(readers).await.unwrap();
     let site = site().await;

@@ -64,6 +64,7 @@ fn choose(site: &Site, disks: &str, wanted: &str) -> Result<String, String> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_disk_is_taken_only_if_there_is_no_doubt() {
     let site = Site::start();
     for (disks, wanted, expected) in [

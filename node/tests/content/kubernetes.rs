@@ -110,6 +110,7 @@ fn script(site: &Site, task: &Task, machines: &[Value]) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn shellcheck_accepts_all_tasks() {
     let site = site_with_files();
     let dir = TempDir::new().unwrap();
@@ -137,6 +138,7 @@ fn shellcheck_accepts_all_tasks() {
 
 /// A script gets the secrets that it names, also by a template.
 #[test]
+#[ignore = "needs the lab"]
 fn only_a_joining_control_plane_names_the_key_of_the_certificates() {
     let content = kubernetes();
     let scripts = content.tasks.iter().map(|it| (&it.name, &it.script));
@@ -177,6 +179,7 @@ fn all_new_but(number: u8, record: &str, answer: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_is_founded_only_without_a_record_and_with_all_answers() {
     let site = Site::start();
     let none = json!({});

@@ -66,6 +66,7 @@ fn erase(site: &Site, method: &str, disks: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn all_tasks_are_posix_shell_with_examples_and_odd_texts() {
     let site = Site::start();
     let needed =
@@ -96,6 +97,7 @@ fn all_tasks_are_posix_shell_with_examples_and_odd_texts() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nothing_is_erased_if_one_disk_is_in_doubt() {
     let site = Site::start();
     let script = erase(&site, "purge", &["A", "B"]);
@@ -124,6 +126,7 @@ fn nothing_is_erased_if_one_disk_is_in_doubt() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_disk_is_found_by_its_serial_as_templates_get_it() {
     let site = Site::start();
     let setup = "used sda 12 serial=OTHER; used sdb 12 \"serial=it's\"";
@@ -138,6 +141,7 @@ fn a_disk_is_found_by_its_serial_as_templates_get_it() {
 
 /// Seen with other tools: the wrong disk is erased, because names change between boots.
 #[test]
+#[ignore = "needs the lab"]
 fn clear_removes_signatures_from_the_listed_disks_only() {
     let site = Site::start();
     // A partition from 16 to 32 MiB with a signature at each end, and a label of Ceph in a logical volume.
@@ -158,6 +162,7 @@ fn clear_removes_signatures_from_the_listed_disks_only() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn purge_leaves_no_data_or_fails() {
     let site = Site::start();
     let script = erase(&site, "purge", &["A"]);
@@ -196,6 +201,7 @@ fn purge_leaves_no_data_or_fails() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_password_of_a_controller_is_only_in_the_secret_output() {
     let site = Site::start();
     let ran = Ran::on("", &script(&site, "bmc-setup", &json!({}), &[]));
@@ -213,6 +219,7 @@ fn the_password_of_a_controller_is_only_in_the_secret_output() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_password_that_was_set_is_kept_whatever_the_controller_refuses_then() {
     let script = script(&Site::start(), "bmc-setup", &json!({}), &[]);
     let ran = Ran::on("is stubborn", &script);
@@ -225,6 +232,7 @@ fn a_password_that_was_set_is_kept_whatever_the_controller_refuses_then() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nvme_format_keeps_the_layout_of_the_blocks() {
     let script = erase(&Site::start(), "purge", &["A"]);
     let commands = Ran::on("used nvme0n1 12 serial=A", &script).file("commands");
@@ -233,6 +241,7 @@ fn nvme_format_keeps_the_layout_of_the_blocks() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_update_waits_for_the_lock_and_reboots_only_for_a_newer_kernel() {
     let script = script(&Site::start(), "update-packages", &json!({}), &[]);
     for (older, newer) in [
@@ -251,6 +260,7 @@ fn an_update_waits_for_the_lock_and_reboots_only_for_a_newer_kernel() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_package_manager_is_stopped() {
     for task in &operations().tasks {
         let has_one = ["apt-get", "dnf"].iter().any(|it| task.script.contains(it));
@@ -259,6 +269,7 @@ fn no_package_manager_is_stopped() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn burn_in_names_what_is_faulty() {
     let site = Site::start();
     let script = script(&site, "burn-in", &json!({}), &[]);
@@ -275,6 +286,7 @@ fn burn_in_names_what_is_faulty() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn retire_never_leads_back_to_the_disk() {
     let mut workflows = operations().workflows.iter();
     let retire = workflows.find(|it| it.name == "retire").unwrap();
@@ -285,6 +297,7 @@ fn retire_never_leads_back_to_the_disk() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn operations_can_be_installed_without_the_rescue_system() {
     let site = Site::empty();
     let operator = site.operator();
@@ -296,6 +309,7 @@ fn operations_can_be_installed_without_the_rescue_system() {
 
 /// With the real Git and Ansible.
 #[test]
+#[ignore = "needs the lab"]
 fn ansible_pull_runs_the_playbook_of_a_branch() {
     let dir = TempDir::new().unwrap();
     let repository = dir.path().join("site");

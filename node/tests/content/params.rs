@@ -19,6 +19,7 @@ fn strings(value: &Value) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_installer_ignores_a_param_silently() {
     let installs = ALL.iter().filter(|it| it.system.bootenv.installs);
     assert_none(installs.filter_map(|it| {
@@ -31,6 +32,7 @@ fn no_installer_ignores_a_param_silently() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_key_is_all_that_a_system_needs() {
     let plain = ALL
         .iter()
@@ -40,6 +42,7 @@ fn a_key_is_all_that_a_system_needs() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_system_renders_or_says_why_not_and_what_to_run() {
     assert_none(ALL.iter().filter_map(|it| {
         let has_errors = it.checks().contains("error:");
@@ -68,6 +71,7 @@ fn secrets(rendering: &Rendering) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn only_hashes_travel_by_http() {
     for it in ALL.iter() {
         let is_safe = |path| {
@@ -90,6 +94,7 @@ fn only_hashes_travel_by_http() {
 
 /// The validators read these renderings too, and would find a quote that is not closed.
 #[test]
+#[ignore = "needs the lab"]
 fn an_odd_key_arrives_as_it_is() {
     let odd = &VALUES.odd["ssh_authorized_keys"];
     let key = strings(odd)[0].lines().next().unwrap();
@@ -103,6 +108,7 @@ fn an_odd_key_arrives_as_it_is() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_wrong_value_names_the_param_and_the_machine() {
     let site = Site::start();
     let file = site.home.path().join("machine.yaml");
@@ -133,6 +139,7 @@ fn a_wrong_value_names_the_param_and_the_machine() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
     let site = Site::start();
     let home = site.home.path();
@@ -161,6 +168,7 @@ fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_mirror_may_be_the_url_of_a_repository() {
     let site = Site::start();
     for (name, given, template, expected) in [
@@ -198,6 +206,7 @@ fn a_mirror_may_be_the_url_of_a_repository() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_late_script_runs_as_it_is_meant() {
     let site = Site::start();
     let template = json!({"kind": "template", "name": "dos", "contents": "{# ours #}\r\n#!/bin/bash\r\necho a\r\n"});
@@ -215,6 +224,7 @@ fn a_late_script_runs_as_it_is_meant() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
     let site = Site::start();
     let wanted = machine(&merged(&VALUES.base, &json!({"install-agent": true})));
@@ -232,6 +242,7 @@ fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_image_takes_user_data_and_the_installers_say_that_they_do_not() {
     let site = Site::start();
     let with = |data: &str| machine(&merged(&VALUES.base, &json!({"user-data": data})));

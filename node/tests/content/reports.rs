@@ -25,6 +25,7 @@ fn boot(site: &Site) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn secrets_and_reports_reach_the_node_that_lives() {
     let site = Site::start();
     let found = systems().find_map(|system| {

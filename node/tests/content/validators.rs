@@ -77,11 +77,13 @@ fn written(rendering: &Rendering, parent: &Path, number: usize) -> PathBuf {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_checkers_of_the_distributions_accept_all_renderings() {
     assert_none(VERDICTS.values().filter_map(|it| it.clone().err()));
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn all_scripts_are_posix_shell() {
     let mut scripts = BTreeMap::new();
     for it in ALL.iter().filter(|it| it.is_accepted()) {

@@ -15,6 +15,7 @@ fn ip(arguments: &str) {
 
 /// The node's address is on its loopback, and neither of its cards has one.
 #[test]
+#[ignore = "needs root"]
 fn an_address_on_the_loopback_is_served_by_the_cards_that_are_named() {
     unshare(CloneFlags::CLONE_NEWNET).expect("root, to make a network namespace");
     let own = Ipv4Addr::new(10, 255, 0, 11);

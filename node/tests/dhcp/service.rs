@@ -198,6 +198,7 @@ fn when_written(path: &Path) -> String {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn dhclient_gets_and_gives_back_a_lease() {
     let dir = tempfile::tempdir().unwrap();
     let (leases, pid) = (dir.path().join("leases"), dir.path().join("pid"));
@@ -255,6 +256,7 @@ fn dhclient_gets_and_gives_back_a_lease() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn broadcast_relay_and_renewal_reach_their_clients() {
     with_service(
         |_| {
@@ -302,6 +304,7 @@ fn broadcast_relay_and_renewal_reach_their_clients() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn an_interface_that_comes_back_is_served_again() {
     with_service(
         |rewire| {
@@ -318,6 +321,7 @@ fn an_interface_that_comes_back_is_served_again() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn the_architecture_of_a_machine_is_stored_even_without_a_lease() {
     let objects = serde_json::json!([
         {"subnet": {"name": "lab", "cidr": "10.77.0.0/24", "mode": "proxy"}},

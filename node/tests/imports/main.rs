@@ -29,16 +29,19 @@ use servers::{Lab, Server};
 const SEEDS: RangeInclusive<u64> = 1..=200;
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_difference_from_isc_dhcpd_is_reported() {
     judge(&servers::ISC);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_difference_from_kea_is_reported() {
     judge(&servers::KEA);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_difference_from_dnsmasq_is_reported() {
     judge(&servers::DNSMASQ);
 }

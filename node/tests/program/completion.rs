@@ -54,6 +54,7 @@ fn names_come_from_the_cluster() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn names_come_from_a_node_of_the_last_release() {
     let desk = Workstation::new();
     check_names(&desk, &desk.old_site("lab"));

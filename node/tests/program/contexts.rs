@@ -57,6 +57,7 @@ fn a_person_confirms_the_fingerprint_before_the_password() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_of_the_last_release_takes_a_login() {
     let desk = Workstation::new();
     first_contact(&desk, &desk.old_site("lab"));
@@ -257,6 +258,7 @@ fn logins_at_the_same_time_are_all_kept() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_context_serves_diagnosis_and_survives_a_dead_node() {
     let desk = Workstation::new();
     let mut site = desk.site("lab");

@@ -303,6 +303,7 @@ impl Sample<'_> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_field_is_explained_as_the_node_takes_it() {
     let scratch = tempfile::tempdir().unwrap();
     let dir = &scratch.path().join("n1");

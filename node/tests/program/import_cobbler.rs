@@ -152,6 +152,7 @@ fn run_cobbler(desk: &Workstation) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn twenty_systems_get_the_kickstarts_that_cobbler_renders() {
     let desk = Workstation::new();
     write(&desk, "root/var/lib/cobbler/templates/site.ks", KICKSTART);

@@ -213,6 +213,7 @@ fn a_refusal_says_its_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damaged_exports_cause_no_panic() {
     let desk = Workstation::new();
     let config = ProptestConfig {

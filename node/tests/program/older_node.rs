@@ -243,6 +243,7 @@ fn nothing_is_uploaded_before_an_upgrade_from_0_2_0_is_finalized() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn with_the_last_release_commands_end_as_with_this_version() {
     let (old, new) = (user(), user());
     let _sites = [old.old_site("a"), new.site("a")];

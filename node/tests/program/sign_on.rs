@@ -23,6 +23,7 @@ fn parameter(page: &str, name: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_session_begins_in_the_browser_and_ends_with_the_providers() {
     let company = Company::with_provider();
     let desk = &company.desk;
@@ -64,6 +65,7 @@ fn a_session_begins_in_the_browser_and_ends_with_the_providers() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_shell_without_a_browser_waits_for_another_device() {
     let mut company = Company::with_provider();
     let (terminal, page) = company.begin(&format!("{} --device", company.login()));
@@ -78,6 +80,7 @@ fn a_shell_without_a_browser_waits_for_another_device() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn sessions_and_local_users_outlast_the_provider_and_its_keys() {
     let mut company = Company::with_provider();
     company.sign_on(&company.login());
@@ -100,6 +103,7 @@ fn sessions_and_local_users_outlast_the_provider_and_its_keys() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn only_the_answer_to_this_login_counts() {
     let company = Company::with_provider();
     let (terminal, page) = company.begin(&company.login());
@@ -131,6 +135,7 @@ fn only_the_answer_to_this_login_counts() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn each_obstacle_to_a_sign_on_is_named() {
     let mut company = Company::new();
     let login = company.login();
@@ -170,6 +175,7 @@ fn each_obstacle_to_a_sign_on_is_named() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_login_at_a_name_trusts_the_companys_authority() {
     let company = Company::new();
     let desk = &company.desk;
@@ -212,6 +218,7 @@ fn a_login_at_a_name_trusts_the_companys_authority() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_redeems_the_code_of_a_web_page() {
     const BACK: &str = "http://localhost/back";
     let company = Company::with_provider();

@@ -86,11 +86,12 @@ pub struct Credentials {
     /// Absent in memory.
     files: Option<Files>,
     ca_pem: String,
-    own: Mutex<Credential>,
+    /// The present key and certificate.
+    pub own: Mutex<Credential>,
     /// The other addresses of this node when its certificate was last renewed.
     certified: Mutex<Vec<Ipv4Addr>>,
     /// What new connections show.
-    holder: Arc<CertificateHolder>,
+    pub holder: Arc<CertificateHolder>,
     key_hash: watch::Sender<Sha256>,
     api_tls: Arc<ServerConfig>,
 }
@@ -160,7 +161,8 @@ impl Credentials {
         }
     }
 
-    async fn renew_if_due(&self, now: Timestamp) -> Result<(), Error> {
+    /// Renews the certificate if it ends soon, or names other addresses than this node has.
+    pub async fn renew_if_due(&self, now: Timestamp) -> Result<(), Error> {
         let mut own = self.own.lock().await;
         let mut certified = self.certified.lock().await;
         let others = other_addresses(&self.node);
@@ -292,5 +294,23 @@ fn is_due(until: Option<Timestamp>, now: Timestamp) -> bool {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests;
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_is_renewed_at_two_thirds_of_its_life() {
+        let now = Timestamp(1_800_000_000_000);
+        for (left, due) in [
+            (Some(LIFE), false),
+            (Some(LIFE / 3), false),
+            (Some(LIFE / 3 - 1), true),
+            (Some(0), true),
+            (None, true),
+        ] {
+            let until = left.map(|left| Timestamp(now.0 + left));
+            assert_eq!(is_due(until, now), due, "{left:?}");
+        }
+        // It ended while the node was off.
+        assert!(is_due(Some(Timestamp(0)), now));
+    }
+}

@@ -118,8 +118,8 @@ impl HealthMonitor {
     /// What is wrong with this node, if anything.
     fn judge(&self, view: &View, tracker: &ProgressTracker) -> Option<Health> {
         let node = &self.node;
-        #[cfg(test)]
-        if crate::sim::broken(node.memory.host(), crate::sim::Mutant::HealthyWhileLive) {
+        #[cfg(feature = "test-support")]
+        if crate::test_support::Defect::HealthyWhileLive.is_in(node.memory.host()) {
             return None;
         }
         if let Some(fault) = node.fault() {

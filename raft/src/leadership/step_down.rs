@@ -25,8 +25,8 @@ const BETTER_CONNECTED: Duration = Duration::from_secs(6);
 /// Steps down whenever another node would lead better. Runs as long as the node.
 pub async fn step_down_when_stuck(leadership: Arc<Leadership>, paths: Arc<Paths>) {
     let node = &leadership.node;
-    #[cfg(test)]
-    if crate::sim::broken(node.memory.host(), crate::sim::Mutant::NeverStepDown) {
+    #[cfg(feature = "test-support")]
+    if crate::test_support::Defect::NeverStepDown.is_in(node.memory.host()) {
         return;
     }
     let mut ticks = interval(LOOK);

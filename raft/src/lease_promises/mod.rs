@@ -20,8 +20,8 @@ use muster_storage::{NodeId, State};
 use parking_lot::Mutex;
 
 use crate::node::Node;
-#[cfg(test)]
-use crate::sim::{Mutant, broken};
+#[cfg(feature = "test-support")]
+use crate::test_support::Defect;
 use record::{Moment, Promises};
 
 /// For how long peers are told the same, in milliseconds: the leader looks each second.
@@ -65,8 +65,8 @@ impl LeasePromises {
     fn vouch(&self, state: &State) -> Arc<Vouch> {
         let memory = &self.node.memory;
         let applied = self.node.progress.borrow().revision;
-        #[cfg(test)]
-        if broken(memory.host(), Mutant::ForgetPromises) {
+        #[cfg(feature = "test-support")]
+        if Defect::ForgetPromises.is_in(memory.host()) {
             return Arc::new(Vouch::all_until(applied));
         }
         let boot = memory.host().boot();

@@ -15,6 +15,8 @@ pub use announce::announce;
 pub use moved_peers::{learn_addresses, search_moved_peers};
 pub use replace::{not_joined, removed};
 pub use voters::follow_state;
+#[cfg(feature = "test-support")]
+pub use voters::members;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -59,7 +59,7 @@ fn next_step(
 }
 
 /// The members by the state, with their addresses.
-fn members(node: &Node) -> BTreeMap<u64, Address> {
+pub fn members(node: &Node) -> BTreeMap<u64, Address> {
     node.memory.read(|state| {
         state
             .members()

@@ -201,33 +201,3 @@ impl Node {
         self.engine.0.close();
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use crate::Cluster;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_raft_that_hangs_does_not_answer_and_one_that_was_stopped_does() {
-        const LONG: Duration = Duration::from_secs(60);
-        let cluster = Cluster::solo().await;
-        assert!(cluster.answers(LONG).await);
-
-        let (go_on, held) = std::sync::mpsc::channel::<()>();
-        let raft = cluster.parts.node.raft.clone();
-        let hung = tokio::spawn(async move {
-            raft.with_raft_state(move |_| {
-                let _ = held.recv();
-            })
-            .await
-        });
-        while cluster.answers(Duration::from_millis(100)).await {}
-        drop(go_on);
-        hung.await.unwrap().unwrap();
-        assert!(cluster.answers(LONG).await);
-
-        cluster.stop().await;
-        assert!(cluster.answers(LONG).await);
-    }
-}

@@ -126,7 +126,8 @@ impl Gate {
         }
     }
 
-    pub(crate) fn leave<T>(&self, result: &io::Result<T>) {
+    /// Notes how a dial has ended.
+    pub fn leave<T>(&self, result: &io::Result<T>) {
         let failure = result.as_ref().err().map(DialFailure::of);
         *self.failed.lock() = failure.map(|failure| (Instant::now(), failure));
     }

@@ -24,10 +24,10 @@ use crate::wire::proto::peer_client::PeerClient as GeneratedClient;
 pub type PeerClient = GeneratedClient<InterceptedService<Wire, Route>>;
 
 /// What carries the calls.
-#[cfg(not(test))]
+#[cfg(not(feature = "test-support"))]
 pub type Wire = tonic::transport::Channel;
-#[cfg(test)]
-pub type Wire = crate::sim::Wire;
+#[cfg(feature = "test-support")]
+pub type Wire = crate::test_support::Wire;
 
 /// From which node to which, in which cluster.
 #[derive(Clone)]
@@ -188,8 +188,8 @@ impl Links {
                 #[allow(clippy::useless_conversion)]
                 Ok(channel.into())
             }
-            #[cfg(test)]
-            Host::Simulated(host) => Ok(host.wire(peer, gate)),
+            #[cfg(feature = "test-support")]
+            Host::Simulated(host) => Ok(Wire::Simulated(host.link_to(peer, gate))),
         }
     }
 

@@ -8,7 +8,7 @@ mod moved;
 mod network;
 
 pub use breakable::Breakable;
-#[cfg(test)]
+#[cfg(feature = "test-support")]
 pub use dial::Gate;
 pub use dial::{DialFailure, Target, join_channel};
 pub use link::{Link, Links, PeerClient, SideChannel};

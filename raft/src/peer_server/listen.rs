@@ -51,7 +51,7 @@ pub struct Origin {
     joins: Arc<Semaphore>,
 }
 
-#[cfg(test)]
+#[cfg(feature = "test-support")]
 impl Origin {
     /// A member's connection.
     pub fn member(certificate: PeerCertificate) -> Self {

@@ -3,11 +3,8 @@
 
 mod listen;
 mod service;
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests;
 
 pub use listen::serve;
-#[cfg(test)]
+#[cfg(feature = "test-support")]
 pub use listen::{Origin, members_server};
 pub use service::Service;

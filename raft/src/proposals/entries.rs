@@ -81,8 +81,8 @@ async fn write(node: &Node, mut tickets: Vec<Ticket>) {
             return settle(tickets, Vec::new());
         }
     };
-    #[cfg(test)]
-    if let Some(outcomes) = crate::sim::outcomes_before_commit(node, &bytes) {
+    #[cfg(feature = "test-support")]
+    if let Some(outcomes) = crate::test_support::outcomes_before_commit(node, &bytes) {
         return settle(tickets, outcomes.into_iter().map(Ok).collect());
     }
     // The news that leases are committed waits for the next entry.

@@ -13,6 +13,8 @@ mod propose;
 mod ticket;
 
 pub use author::Author;
+#[cfg(feature = "test-support")]
+pub use ticket::PROPOSAL_BYTES_MAX;
 
 use std::sync::Arc;
 use std::time::Duration;

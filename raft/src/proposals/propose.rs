@@ -133,29 +133,3 @@ fn too_large() -> Error {
         PROPOSAL_BYTES_MAX >> 20
     ))
 }
-
-#[cfg(test)]
-mod tests {
-    use muster_storage::{Actor, NodeId, RequestId};
-    use uuid::Uuid;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn what_is_too_large_for_the_peer_link_is_refused_before_it_is_written() {
-        let cluster = crate::Cluster::solo().await;
-        let proposal = Proposal {
-            request: RequestId(Uuid::nil()),
-            actor: Actor("x".repeat(PROPOSAL_BYTES_MAX)),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            remember: None,
-            command: Command::RemoveMember { node: NodeId(7) },
-        };
-        let before = cluster.read(muster_storage::State::revision);
-        let refused = cluster.propose(proposal).await;
-        assert!(matches!(refused, Err(Error::Refused(_))), "{refused:?}");
-        assert_eq!(cluster.read(muster_storage::State::revision), before);
-    }
-}

@@ -197,8 +197,8 @@ impl Rollback {
     }
 
     fn begin_recovery(&self) {
-        #[cfg(test)]
-        if crate::sim::broken(self.node.memory.host(), crate::sim::Mutant::IgnoreRollback) {
+        #[cfg(feature = "test-support")]
+        if crate::test_support::Defect::IgnoreRollback.is_in(self.node.memory.host()) {
             return;
         }
         let mut recovery = self.recovery.lock();

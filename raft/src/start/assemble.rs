@@ -45,6 +45,7 @@ use crate::types::Address;
 use crate::{Error, cluster_time, trim};
 
 /// What is needed to put a node together.
+#[allow(missing_docs, reason = "public only for tests")]
 pub struct Setup {
     pub options: Options,
     pub host: Host,
@@ -103,8 +104,8 @@ pub async fn assemble(
         .is_rolled_back()
         .map_err(Error::io("cannot read the log"))?;
     let resumes = log.last().is_some() || memory.reach() > 0;
-    #[cfg(test)]
-    let resumes = resumes && !crate::sim::broken(&host, crate::sim::Mutant::ForgetEarlierLives);
+    #[cfg(feature = "test-support")]
+    let resumes = resumes && !crate::test_support::Defect::ForgetEarlierLives.is_in(&host);
     check_cluster(&memory, &identity)?;
 
     let secrets = Secrets::new(Arc::clone(&memory), sealer);

@@ -22,6 +22,7 @@ use crate::types::Address;
 const FOUNDING: Duration = Duration::from_secs(30);
 
 /// A new cluster's secrets.
+#[allow(missing_docs, reason = "public only for tests")]
 pub struct NewCluster {
     pub authority: Authority,
     pub sealer: Sealer,

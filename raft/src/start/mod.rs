@@ -3,7 +3,7 @@
 mod assemble;
 mod found;
 mod join;
-#[cfg(any(test, feature = "test-support"))]
+#[cfg(feature = "test-support")]
 mod solo;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -17,15 +17,15 @@ use crate::identity::{Files, Identity};
 use crate::options::{Options, Start};
 use crate::tls::NodeKey;
 use crate::{Error, store};
-#[cfg(not(test))]
+#[cfg(not(feature = "test-support"))]
 use assemble::{Setup, assemble};
 use found::found;
 use join::{Admission, join};
 
 // The simulation puts nodes together of parts of its own.
-#[cfg(test)]
+#[cfg(feature = "test-support")]
 pub use assemble::{Setup, assemble, meet_peers};
-#[cfg(test)]
+#[cfg(feature = "test-support")]
 pub use found::{NewCluster, founding, propose_founding};
 
 impl Cluster {

@@ -41,6 +41,14 @@ impl Cluster {
         solo(Some(dir.to_owned())).await
     }
 
+    /// Like [`Cluster::solo`], on these stores.
+    ///
+    /// # Panics
+    /// When it cannot be made, which in a test is a failure.
+    pub async fn solo_on(engine: Engine) -> Self {
+        solo_on(engine, None, CURRENT).await
+    }
+
     /// Makes a write on this node alone, behind the cluster's back, for tests.
     pub fn diverge(&self, proposal: muster_storage::Proposal) {
         self.parts.node.memory.tamper(proposal);
@@ -101,7 +109,3 @@ async fn solo_on(engine: Engine, blobs_dir: Option<PathBuf>, schema: u16) -> Clu
     cluster.applied(revision).await;
     cluster
 }
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests;

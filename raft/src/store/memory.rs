@@ -66,7 +66,7 @@ impl Memory {
     }
 
     /// Applies a proposal to this node's state alone, as a fault of memory or program would.
-    #[cfg(any(test, feature = "test-support"))]
+    #[cfg(feature = "test-support")]
     pub fn tamper(&self, proposal: muster_storage::Proposal) {
         let mut state = self.state.write();
         let (at, revision) = (state.time(), state.revision());

@@ -12,9 +12,6 @@ mod shared;
 mod snapshot;
 mod state_machine;
 mod sync;
-#[cfg(test)]
-#[allow(clippy::expect_used)]
-mod tests;
 
 pub use check::{Damage, damages};
 pub use end::{check_end, forget_end, note_end};
@@ -24,7 +21,7 @@ pub use memory::{Memory, Progress};
 pub use open::{OpenStores, join_anew, load, open};
 pub use snapshot::{Receiver, Snapshot};
 pub use state_machine::StateMachine;
-#[cfg(test)]
+#[cfg(feature = "test-support")]
 pub use sync::{SyncWorker, Waiter};
 
 use std::sync::Arc;

@@ -65,7 +65,7 @@ impl Syncer {
                 let thread = std::thread::Builder::new().name("muster-log-sync".into());
                 thread.spawn(move || worker.run(waiters))?;
             }
-            #[cfg(test)]
+            #[cfg(feature = "test-support")]
             Host::Simulated(host) => host.spawn_syncer(worker, waiters),
         }
         Ok(Self { queue })

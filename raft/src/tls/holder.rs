@@ -16,6 +16,7 @@ use super::{Certificate, KeySuccession, NodeKey, crypto, parse_pem};
 use crate::Error;
 
 /// What a node identifies itself with.
+#[allow(missing_docs, reason = "public only for tests")]
 pub struct Credential {
     pub key: NodeKey,
     pub certificate: Certificate,

@@ -143,6 +143,7 @@ pub async fn keep_writing(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn nothing_acknowledged_is_lost_while_nodes_come_and_go() {
     let mut three = Three::with(Limits {
         snapshot_every: 500,

@@ -6,6 +6,7 @@ use std::ops::{Bound, Range, RangeInclusive};
 use std::path::Path;
 
 use parking_lot::{Mutex, MutexGuard};
+use serde_bytes::{ByteBuf, Bytes};
 
 use super::{Log, Pair, Rows};
 use muster_model::state::RowWrite;
@@ -98,7 +99,9 @@ pub struct MemoryRows {
     inner: Mutex<RowContents>,
 }
 
-type RowContents = (BTreeMap<Vec<u8>, Vec<u8>>, BTreeMap<String, Vec<u8>>);
+type RowMap = BTreeMap<Vec<u8>, Vec<u8>>;
+type NoteMap = BTreeMap<String, Vec<u8>>;
+type RowContents = (RowMap, NoteMap);
 
 const FILE: &str = "rows.msgpack";
 
@@ -107,10 +110,26 @@ impl MemoryRows {
         self.inner.lock()
     }
 
-    fn read_file(dir: &Path) -> io::Result<RowContents> {
-        let bytes = std::fs::read(dir.join(FILE))?;
-        rmp_serde::from_slice(&bytes)
-            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    /// Writes a checkpoint. Bytes go as byte strings, which is many times as fast as lists of numbers.
+    pub fn write_checkpoint(dir: &Path, rows: &RowMap, notes: &NoteMap) -> io::Result<()> {
+        let rows = Vec::from_iter(
+            rows.iter()
+                .map(|(key, value)| (Bytes::new(key), Bytes::new(value))),
+        );
+        let encoded = rmp_serde::to_vec(&(rows, notes)).map_err(io::Error::other)?;
+        std::fs::create_dir(dir)?;
+        std::fs::write(dir.join(FILE), encoded)
+    }
+
+    /// Reads the rows and the notes of a checkpoint.
+    pub fn read_checkpoint(dir: &Path) -> io::Result<(RowMap, NoteMap)> {
+        let encoded = std::fs::read(dir.join(FILE))?;
+        let (rows, notes): (Vec<(ByteBuf, ByteBuf)>, NoteMap) = rmp_serde::from_slice(&encoded)
+            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+        let rows = rows
+            .into_iter()
+            .map(|(key, value)| (key.into_vec(), value.into_vec()));
+        Ok((rows.collect(), notes))
     }
 }
 
@@ -151,19 +170,18 @@ impl Rows for MemoryRows {
     fn close(&self) {}
 
     fn checkpoint(&self, dir: &Path) -> io::Result<()> {
-        std::fs::create_dir(dir)?;
-        let bytes = rmp_serde::to_vec(&*self.lock()).map_err(io::Error::other)?;
-        std::fs::write(dir.join(FILE), bytes)
+        let (rows, notes) = &*self.lock();
+        Self::write_checkpoint(dir, rows, notes)
     }
 
     fn open_checkpoint(&self, dir: &Path) -> io::Result<Box<dyn Rows>> {
         Ok(Box::new(Self {
-            inner: Mutex::new(Self::read_file(dir)?),
+            inner: Mutex::new(Self::read_checkpoint(dir)?),
         }))
     }
 
     fn replace(&self, dir: &Path) -> io::Result<()> {
-        *self.lock() = Self::read_file(dir)?;
+        *self.lock() = Self::read_checkpoint(dir)?;
         std::fs::remove_dir_all(dir)
     }
 

@@ -39,6 +39,15 @@ const FLUSH_EVERY: Duration = Duration::from_millis(20);
 /// release must still open these files after a downgrade, and in the snapshots that it is sent.
 const TABLE_FORMAT: i32 = 7;
 
+/// `make` may have pointed cargo at a RocksDB without optimisation, which is only for debug builds.
+#[cfg(not(debug_assertions))]
+const _: () = if let Some(dir) = option_env!("ROCKSDB_LIB_DIR") {
+    assert!(
+        !matches!(dir.as_bytes(), [.., b'-', b'O', b'0']),
+        "this RocksDB is not optimised; run `make build`, or set ROCKSDB_LIB_DIR=$(deploy/build/rocksdb.sh release)"
+    );
+};
+
 fn failed(error: rocksdb::Error) -> io::Error {
     let kind = match error.kind() {
         rocksdb::ErrorKind::Corruption => io::ErrorKind::InvalidData,

@@ -9,6 +9,7 @@ use super::receiver::{isolated, until};
 use super::{HOOK, create, machine, problem, subscribe};
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn no_single_event_holds_up_the_others() {
     let api = isolated().await.working();
     let mut receiver = subscribe(&api, "hook", json!({"events": ["machine", "template"]})).await;
@@ -48,6 +49,7 @@ async fn no_single_event_holds_up_the_others() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_receiver_that_refuses_everything_loses_nothing() {
     let api = isolated().await.working();
     let mut receiver = subscribe(&api, "hook", json!({})).await;
@@ -57,6 +59,7 @@ async fn a_receiver_that_refuses_everything_loses_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_receiver_may_ask_for_a_pause_or_for_the_end() {
     let api = isolated().await.working();
     let mut receiver = subscribe(&api, "hook", json!({})).await;
@@ -85,6 +88,7 @@ async fn a_receiver_may_ask_for_a_pause_or_for_the_end() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn chat_services_get_a_line_that_stays_text() {
     let api = isolated().await.working();
     let mut slack = subscribe(&api, "slack", json!({"format": "slack"})).await;
@@ -110,6 +114,7 @@ async fn chat_services_get_a_line_that_stays_text() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn only_who_may_change_a_url_sees_its_path() {
     let api = isolated().await.working();
     let mut other = subscribe(&api, "other", json!({"events": ["webhook"]})).await;

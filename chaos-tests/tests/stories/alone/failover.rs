@@ -23,6 +23,7 @@ pools: [10.77.16.0-10.77.31.255]
 ";
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_client_gives_up() -> Result<()> {
     serve_through(&[Outage::KillLeader, Outage::Split, Outage::CutFollower])
 }
@@ -57,6 +58,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn no_client_gives_up_in_any_outage() -> Result<()> {
         serve_through(clap::ValueEnum::value_variants())
     }

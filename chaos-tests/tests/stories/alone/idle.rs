@@ -23,6 +23,7 @@ fn in_one_window(node: &Node) -> Result<(u64, Duration)> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_idle_leader_with_a_dead_follower_rests() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -28,6 +28,7 @@ params: {ansible_connection: nothing, odd: {__ansible_vault: x, "{{ 6*7 }}": 1, 
 "#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn ansible_gets_groups_addresses_and_params_and_evaluates_none_of_them() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

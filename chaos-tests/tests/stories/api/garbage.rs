@@ -17,6 +17,7 @@ use crate::{MAC, TIMEOUT, curl, with_logs};
 const DATAGRAMS: u32 = 3000;
 
 #[test]
+#[ignore = "needs the lab"]
 fn garbage_harms_nobody() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -64,6 +64,7 @@ fn expect(host: &Host, server: Ipv4Addr, question: &str, expected: &str) -> Resu
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_living_node_answers_dig_once_the_site_has_a_zone() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -159,6 +159,7 @@ fn cut_off(cluster: &Cluster, alone: &Node) -> Result<Vec<network::Fault>> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn they_are_out_on_all_nodes_while_the_leader_dies() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -184,6 +185,7 @@ fn they_are_out_on_all_nodes_while_the_leader_dies() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_is_cut_off_only_reads_and_says_so() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -232,6 +234,7 @@ fn a_node_that_is_cut_off_only_reads_and_says_so() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_was_paused_does_not_trust_what_it_knew() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

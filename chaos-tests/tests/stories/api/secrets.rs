@@ -7,6 +7,7 @@ use muster_chaos::lab::cluster::Cluster;
 use crate::{TIMEOUT, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_secret_outlives_the_node_that_took_it() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -72,11 +72,13 @@ fn outlast(is_killed: bool) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_wait_and_a_watch_outlast_the_death_of_their_node() -> Result<()> {
     outlast(true)
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_wait_and_a_watch_leave_a_node_without_a_quorum() -> Result<()> {
     outlast(false)
 }

@@ -22,6 +22,7 @@ const SIZE: usize = 40_000_003;
 const SMALL: usize = 300_007;
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_node_serves_what_one_was_given() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -55,6 +56,7 @@ const DISK: u64 = 768 << 20;
 const LEFT: u64 = 150 << 20;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_disk_that_gets_full_takes_no_artifacts_and_its_node_goes_on() -> Result<()> {
     let lab = Lab::new()?;
     let disks = [
@@ -105,6 +107,7 @@ fn a_disk_that_gets_full_takes_no_artifacts_and_its_node_goes_on() -> Result<()>
 const UPLINK_MEGABITS: u32 = 60;
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_upload_goes_on_after_its_node_was_killed() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -167,6 +170,7 @@ fn remote_upload(
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn artifacts_are_placed_repaired_and_forgotten() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -60,6 +60,7 @@ fn command_line(cluster: &Cluster, card: &Host) -> Result<String> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn user_data_is_applied_by_the_cloud_init_of_two_debians() -> Result<()> {
     let readers = payload::readers()?;
     let cluster = Cluster::found(1)?;

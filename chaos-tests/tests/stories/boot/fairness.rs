@@ -33,6 +33,7 @@ const HTTP: http::Timeouts = http::Timeouts {
 };
 
 #[test]
+#[ignore = "needs the lab"]
 fn nobody_starves_while_many_fetch_at_once() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

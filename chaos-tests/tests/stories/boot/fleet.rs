@@ -11,6 +11,7 @@ use muster_chaos::lab::cluster::Cluster;
 use crate::with_logs;
 
 #[test]
+#[ignore = "needs the lab"]
 fn all_machines_come_up_while_the_leader_dies() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

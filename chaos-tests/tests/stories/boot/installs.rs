@@ -118,6 +118,7 @@ fn wait_install(node: &Node, member: &str, expected: &Value) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -178,6 +179,7 @@ fn an_install_goes_on_when_the_leader_is_killed() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_loop_of_installs_is_broken_on_whichever_node_it_turns() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

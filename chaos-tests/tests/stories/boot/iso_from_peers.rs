@@ -16,6 +16,7 @@ use crate::{TIMEOUT, curl, wait_alone, with_logs};
 const PACKAGES: usize = 1200;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_without_the_iso_serves_its_files() -> Result<()> {
     let lab = Lab::new()?;
     let disk = Disk::of_size(&lab, "n3", 768 << 20)?;

@@ -15,6 +15,7 @@ const NARROW: [&str; 2] = ["10.78.0.0/24", "10.78.0.1"];
 
 /// Blocks are larger than the link's MTU. The first is lost and the router says why; the retransmission is fragmented.
 #[test]
+#[ignore = "needs the lab"]
 fn a_loader_comes_through_a_narrow_link() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {

@@ -31,6 +31,7 @@ const STEPS: [(Kind, &[Target], u8, u64); 14] = [
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_minute_of_chaos_breaks_no_promise() -> Result<()> {
     let steps = STEPS.map(|(kind, who, way, seconds)| Step {
         rest: Duration::from_millis(500),

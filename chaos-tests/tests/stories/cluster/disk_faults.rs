@@ -22,21 +22,25 @@ const LEASES: usize = 100;
 const OBJECTS: usize = 2;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_disk_that_becomes_read_only() -> Result<()> {
     story(Disk::become_read_only)
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_disk_that_fails() -> Result<()> {
     story(Disk::fail)
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_follower_whose_disk_hangs() -> Result<()> {
     hanging(0)
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_leader_whose_disk_hangs() -> Result<()> {
     hanging(VICTIM)
 }
@@ -78,6 +82,7 @@ fn hanging(leader: usize) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_disk_that_is_full() -> Result<()> {
     let (disk, cluster) = site(2 * SIZE)?;
     with_logs(&cluster, || {
@@ -112,6 +117,7 @@ fn a_disk_that_is_full() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_log_that_was_cut_while_the_node_was_stopped() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {

@@ -27,6 +27,7 @@ const IS: &[u8] = b"green";
 const WRONG: usize = 2;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_with_altered_rows_is_out_until_it_has_joined_anew() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -14,6 +14,7 @@ use crate::{TIMEOUT, with_logs};
 const MAC: &str = "02:4d:55:53:54:52";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_drill_measures_a_failure_and_leaves_nothing_but_its_report() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

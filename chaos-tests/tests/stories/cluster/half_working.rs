@@ -14,6 +14,7 @@ use super::operator::{wait_all_healthy, wait_finding, wait_health, write_profile
 use crate::{TIMEOUT, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_leader_behind_a_small_mtu_steps_down_and_doctor_suggests_the_mtu() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -34,6 +35,7 @@ fn a_leader_behind_a_small_mtu_steps_down_and_doctor_suggests_the_mtu() -> Resul
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn with_the_peer_port_of_a_node_blocked_the_others_serve_and_name_the_port() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -57,6 +59,7 @@ fn with_the_peer_port_of_a_node_blocked_the_others_serve_and_name_the_port() -> 
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_leader_is_not_drained_while_its_followers_cannot_replicate_to_each_other() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -94,6 +97,7 @@ fn is_out_of_service(cluster: &Cluster, broken: &Node) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn doctor_names_a_cluster_that_was_founded_on_an_unmounted_volume() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

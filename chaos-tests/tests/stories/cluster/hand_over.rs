@@ -16,6 +16,7 @@ use crate::{TIMEOUT, with_logs};
 const WRITES: usize = 3;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_leader_that_is_stopped_hands_over() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

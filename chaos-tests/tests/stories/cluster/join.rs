@@ -11,6 +11,7 @@ use serde_json::Value;
 use crate::{MAC, TIMEOUT, curl, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_late_node_gets_everything_and_a_false_one_nothing() -> Result<()> {
     let mut cluster = Cluster::found(2)?;
     content::install(&cluster, &[("m1", MAC, "blue")])?;

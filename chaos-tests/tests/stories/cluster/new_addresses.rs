@@ -11,6 +11,7 @@ use super::operator::{wait_all_healthy, wait_finding, write_profile};
 use crate::{TIMEOUT, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_nodes_with_new_addresses_find_each_other() -> Result<()> {
     let mut cluster = Cluster::found(3)?;
     move_nodes(&mut cluster, &[0, 1])?;
@@ -18,6 +19,7 @@ fn two_nodes_with_new_addresses_find_each_other() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn three_nodes_with_new_addresses_find_each_other_with_join() -> Result<()> {
     let mut cluster = Cluster::found(3)?;
     move_nodes(&mut cluster, &[0, 1, 2])?;

@@ -26,6 +26,7 @@ const MOMENTS: [&str; 2] = [
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn another_node_completes_what_a_dead_leader_began() -> Result<()> {
     let mut cluster = Cluster::found(u8::try_from(VOTERS)?)?;
     cluster.apply(content::WIDE_SUBNET)?;

@@ -13,6 +13,7 @@ const LEASES: usize = 200;
 const OBJECTS: usize = 4;
 
 #[test]
+#[ignore = "needs the lab"]
 fn nothing_acknowledged_is_lost_by_sigkill_of_all() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

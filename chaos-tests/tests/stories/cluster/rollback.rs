@@ -18,6 +18,7 @@ use crate::{TIMEOUT, with_logs};
 const NEWER: [&str; 5] = ["newer-1", "newer-2", "newer-3", "newer-4", "newer-5"];
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_follower_that_was_rolled_back_catches_up_by_itself() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -38,6 +39,7 @@ fn a_follower_that_was_rolled_back_catches_up_by_itself() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_was_rolled_back_makes_no_quorum() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -59,6 +61,7 @@ fn a_node_that_was_rolled_back_makes_no_quorum() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_nodes_that_were_rolled_back_get_the_writes_from_the_third() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -73,6 +76,7 @@ fn two_nodes_that_were_rolled_back_get_the_writes_from_the_third() -> Result<()>
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_only_node_with_the_newer_writes_stops_and_keeps_them() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

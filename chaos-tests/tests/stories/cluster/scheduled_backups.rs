@@ -16,6 +16,7 @@ const KEEP: usize = 2;
 const FOREIGN: [&str; 2] = ["muster-by-hand.tar", "notes.txt"];
 
 #[test]
+#[ignore = "needs the lab"]
 fn backups_go_on_without_the_leader_and_only_their_own_files_are_deleted() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -73,6 +74,7 @@ fn backups_go_on_without_the_leader_and_only_their_own_files_are_deleted() -> Re
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn doctor_names_a_lost_passphrase_file_before_the_next_backup_is_due() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {

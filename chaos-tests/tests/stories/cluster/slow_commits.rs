@@ -18,6 +18,7 @@ const SLOW: Duration = Duration::from_millis(1200);
 const APPLIED: &str = "muster_raft_proposals_applied_total";
 
 #[test]
+#[ignore = "needs the lab"]
 fn slow_commits_do_not_multiply_the_proposals() -> Result<()> {
     let lab = Lab::new()?;
     let disks = [Disk::for_node(&lab, "n2")?, Disk::for_node(&lab, "n3")?];

@@ -36,6 +36,7 @@ fn ask_until_declined(cluster: &Cluster, port: &Port, address: &str) -> Result<V
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_that_is_in_use_behind_a_relay_is_quarantined() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -64,6 +65,7 @@ fn an_address_that_is_in_use_behind_a_relay_is_quarantined() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -110,6 +112,7 @@ fn an_address_that_is_in_use_is_quarantined() -> Result<()> {
 
 /// Any node may offer the last free address, also outside its share. Each offer is probed.
 #[test]
+#[ignore = "needs the lab"]
 fn the_last_address_of_a_pool_is_probed() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -10,6 +10,7 @@ use serde_json::Value;
 use crate::{TIMEOUT, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_foreign_server_is_told_of() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

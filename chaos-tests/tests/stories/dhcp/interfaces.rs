@@ -27,6 +27,7 @@ lease_secs: 3600
 const ANSWER: Duration = Duration::from_secs(1);
 
 #[test]
+#[ignore = "needs the lab"]
 fn interfaces_are_followed() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {

@@ -12,6 +12,7 @@ use muster_chaos::lab::content;
 use crate::{TIMEOUT, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn between_offer_and_request() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

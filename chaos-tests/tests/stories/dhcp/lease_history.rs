@@ -11,6 +11,7 @@ use serde_json::Value;
 use crate::{TIMEOUT, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn any_node_tells_the_story_of_a_lease() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -18,6 +18,7 @@ lease_secs: 3600
 
 /// Clients get and renew addresses through a relay, every ACK is audited, and all are released.
 #[test]
+#[ignore = "needs the lab"]
 fn a_staging_network_is_loaded_and_audited() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -30,6 +30,7 @@ const STALE: &str =
 
 /// The clients have the time-outs of ROMs and do not restart. No client may give up.
 #[test]
+#[ignore = "needs the lab"]
 fn all_machines_are_served_after_a_power_cut() -> Result<()> {
     start_at_once(2_000)
 }
@@ -64,6 +65,7 @@ fn start_at_once(machines: u32) -> Result<()> {
 
 /// Nodes that were stopped for a while drop stale requests, and answer new ones.
 #[test]
+#[ignore = "needs the lab"]
 fn what_waited_for_too_long_is_not_answered() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -100,6 +102,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn ten_thousand_machines_are_served_after_a_power_cut() -> Result<()> {
         start_at_once(10_000)
     }

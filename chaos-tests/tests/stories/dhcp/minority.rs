@@ -23,6 +23,7 @@ const RACK: u8 = 24;
 const SILENCE: Duration = Duration::from_secs(2);
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_alone_confirms_and_serves_but_promises_nothing_new() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -63,6 +64,7 @@ fn a_node_alone_confirms_and_serves_but_promises_nothing_new() -> Result<()> {
 /// A client releases its address, and a node that missed that confirms it again. No other client gets the address while
 /// that lease lasts.
 #[test]
+#[ignore = "needs the lab"]
 fn what_a_node_alone_confirmed_after_its_release_is_not_given_to_others() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -18,6 +18,7 @@ use crate::{TIMEOUT, with_logs};
 const SILENCE: Duration = Duration::from_secs(2);
 
 #[test]
+#[ignore = "needs the lab"]
 fn three_nodes_speak_as_one_server() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -37,6 +37,7 @@ const LOST: &str = "muster_dhcp_rejected_total";
 
 /// The leader dies while the clients race.
 #[test]
+#[ignore = "needs the lab"]
 fn no_address_has_two_owners() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
@@ -58,6 +59,7 @@ fn no_address_has_two_owners() -> Result<()> {
 
 /// A thousand clients start at once, for a pool with ten addresses to spare.
 #[test]
+#[ignore = "needs the lab"]
 fn the_last_addresses_are_found() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

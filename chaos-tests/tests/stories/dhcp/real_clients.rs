@@ -23,11 +23,13 @@ lease_secs: 20
 ";
 
 #[test]
+#[ignore = "needs the lab"]
 fn udhcpc_obtains_renews_and_releases() -> Result<()> {
     through(Kind::Udhcpc, "02:6d:00:00:00:01", "domain")
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn dhclient_obtains_renews_and_releases() -> Result<()> {
     through(Kind::Dhclient, "02:6d:00:00:00:02", "new_domain_name")
 }

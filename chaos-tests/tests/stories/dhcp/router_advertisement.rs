@@ -14,6 +14,7 @@ use crate::{TIMEOUT, with_logs};
 const FOLLOWED: Duration = Duration::from_secs(10);
 
 #[test]
+#[ignore = "needs the lab"]
 fn solicitations_are_answered_where_the_subnet_says_so() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {

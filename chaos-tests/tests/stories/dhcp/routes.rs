@@ -85,6 +85,7 @@ fn served_by(relay: &Host, server: Ipv4Addr) -> Result<()> {
 
 /// The default route leads back to the clients, through another card than the one that relays send to.
 #[test]
+#[ignore = "needs the lab"]
 fn replies_take_the_way_that_the_routes_say() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
@@ -111,6 +112,7 @@ fn replies_take_the_way_that_the_routes_say() -> Result<()> {
 
 /// Where networks are routed to the hosts, cards have no address; the host's own is on its loopback.
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_on_the_loopback_is_served() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {

@@ -199,6 +199,7 @@ impl Site {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn one_rule_installs_an_unknown_machine() -> Result<()> {
     Site::run(SMALL, |site| {
         let controllers = Controllers::start(site.cluster.lab(), 1)?;
@@ -252,6 +253,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn through_ipmi_sim_whose_address_the_agent_finds() -> Result<()> {
         Site::run(SMALL, |site| {
             let emulator = Emulator::ipmi_sim(site.cluster.lab())?;
@@ -268,6 +270,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn through_sushy() -> Result<()> {
         Site::run(SMALL, |site| {
             let emulator = Emulator::sushy(site.cluster.lab())?;
@@ -277,6 +280,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn through_redfish_with_quirks_and_never_again_by_a_rule() -> Result<()> {
         Site::run(SMALL, |site| {
             let controllers = Controllers::start(site.cluster.lab(), 1)?;
@@ -299,6 +303,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn one_rule_installs_the_debian_image() -> Result<()> {
         Site::run(DEBIAN, |site| {
             let key = site.cluster.lab().dir().join("key.pub");

@@ -11,6 +11,7 @@ use muster_chaos::lab::machine::{Firmware, Machine};
 use crate::{BOOT, MAC, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_node_boots_a_machine_alone() -> Result<()> {
     boot_all(&[(Bios, &[0, 1, 2]), (Uefi, &[1])])
 }
@@ -56,6 +57,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn every_node_boots_uefi_alone() -> Result<()> {
         boot_all(&[(Uefi, &[0, 2]), (UefiHttp, &[0, 1, 2])])
     }

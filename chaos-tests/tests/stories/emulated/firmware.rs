@@ -51,6 +51,7 @@ mod long {
 
     /// UEFI never resumes a download by HTTP, and this machine has no other boot entry.
     #[test]
+    #[ignore = "needs the lab"]
     fn power_control_restarts_a_machine_that_has_lost_its_loader() -> Result<()> {
         let case = Case {
             mode: Mode::UefiHttp,

@@ -24,6 +24,7 @@ const HOSTNAME: (&str, &str) = ("etc/hostname", "{{ machine.name }}\n");
 
 /// By UEFI, which then boots the disk without the network: it would ask there by IPv6 too, for a minute.
 #[test]
+#[ignore = "needs the lab"]
 fn a_machine_is_installed_and_boots_its_disk() -> Result<()> {
     let cluster = prepare()?;
     with_logs(&cluster, || {
@@ -42,6 +43,7 @@ fn a_machine_is_installed_and_boots_its_disk() -> Result<()> {
 
 /// With several disks and none named, the install fails.
 #[test]
+#[ignore = "needs the lab"]
 fn no_disk_is_written_over_by_guess() -> Result<()> {
     let cluster = prepare()?;
     with_logs(&cluster, || {
@@ -70,6 +72,7 @@ fn no_disk_is_written_over_by_guess() -> Result<()> {
 
 /// The node that sends the image dies: another goes on where it was.
 #[test]
+#[ignore = "needs the lab"]
 fn the_node_that_sends_the_image_dies() -> Result<()> {
     let cluster = prepare()?;
     with_logs(&cluster, || {
@@ -176,6 +179,7 @@ mod long {
     /// The installer for real hardware, on a card and a disk such as servers have. Another card, from which the
     /// machine is said to have booted, is asked first, and is given no lease.
     #[test]
+    #[ignore = "needs the lab"]
     fn a_server_is_installed_and_boots_its_disk() -> Result<()> {
         let cluster = prepare()?;
         with_logs(&cluster, || {

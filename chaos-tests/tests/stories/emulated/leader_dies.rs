@@ -29,6 +29,7 @@ const LOADER: Transfer = Transfer {
 
 /// The middle of an HTTP transfer: iPXE turns to the next node by itself.
 #[test]
+#[ignore = "needs the lab"]
 fn while_it_sends_a_kernel() -> Result<()> {
     while_sending(Firmware::Bios, &KERNEL)
 }
@@ -36,6 +37,7 @@ fn while_it_sends_a_kernel() -> Result<()> {
 /// The middle of TFTP: firmware gives up this entry of its boot order, and its next one, HTTP, is
 /// answered by the others.
 #[test]
+#[ignore = "needs the lab"]
 fn while_it_sends_a_loader() -> Result<()> {
     while_sending(Firmware::Uefi, &LOADER)
 }
@@ -99,6 +101,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn while_it_sends_a_kernel_to_uefi() -> Result<()> {
         while_sending(Firmware::Uefi, &KERNEL)
     }

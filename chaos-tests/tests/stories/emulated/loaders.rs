@@ -58,6 +58,7 @@ fn boots(cluster: &Cluster, firmware: Firmware, by: &[&str]) -> Result<Duration>
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn pxelinux_boots_a_machine() -> Result<()> {
     let cluster = prepare("loaders: {ipxe-bios: bios/pxelinux.0}")?;
     let by = ["PXELINUX", "muster: m1 boots lab/vmlinuz"];
@@ -99,6 +100,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn pxelinux_boots_the_local_disk() -> Result<()> {
         let cluster = prepare("loaders: {ipxe-bios: bios/pxelinux.0}")?;
         with_logs(&cluster, || {
@@ -111,6 +113,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn grub_boots_a_machine_and_its_disk() -> Result<()> {
         let cluster = prepare("")?;
         upload_grub(&cluster)?;
@@ -139,6 +142,7 @@ mod long {
 
     /// UEFI HTTP Boot is told that there is no loader, and goes on to the disk without one.
     #[test]
+    #[ignore = "needs the lab"]
     fn uefi_http_finds_the_disk_by_finding_nothing() -> Result<()> {
         let cluster = prepare("")?;
         with_logs(&cluster, || {
@@ -151,6 +155,7 @@ mod long {
 
     /// The iPXE of the ROM loads another, once; advertisements spare both of them a wait for IPv6.
     #[test]
+    #[ignore = "needs the lab"]
     fn a_rom_loads_another_ipxe_and_waits_for_no_router() -> Result<()> {
         let loaders = "loaders: {ipxe-bios: undionly.kpxe}";
         let cluster = prepare(loaders)?;
@@ -174,6 +179,7 @@ mod long {
     const HANDED: &str = "\"u.a=b c\" u.d=${e u.f={g} u.k=$l&m;n (o) `p` u.q=r <s> * lab.report=";
 
     #[test]
+    #[ignore = "needs the lab"]
     fn the_kernel_gets_one_line_by_every_loader() -> Result<()> {
         let cluster = prepare("")?;
         upload_grub(&cluster)?;

@@ -8,6 +8,7 @@ use muster_chaos::lab::{content, machine_disk};
 use crate::{BOOT, MAC, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn bios_and_uefi_boot_the_local_disk() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {

@@ -6,6 +6,7 @@ use crate::run_script;
 use crate::upgrade::Binaries;
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_package_is_installed_upgraded_and_removed() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
     run_script("test-package.sh", &[old, new])

@@ -8,6 +8,7 @@ use muster_chaos::lab::machine::{Firmware, Machine};
 use crate::{BOOT, MAC, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_unknown_machine_waits_until_it_is_created() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

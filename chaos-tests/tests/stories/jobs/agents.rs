@@ -9,6 +9,7 @@ use super::{Site, count, has, wait_for_line};
 use crate::{TIMEOUT, curl};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_job_goes_on_while_all_nodes_restart() -> Result<()> {
     Site::run(3, 1, |site, machines| {
         let (cluster, machine) = (&site.cluster, &machines[0]);
@@ -52,6 +53,7 @@ fn a_job_goes_on_while_all_nodes_restart() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_copy_of_a_disk_is_refused_and_disturbs_no_script() -> Result<()> {
     Site::run(1, 2, |site, machines| {
         const SETTINGS: &str = "/var/lib/muster-agent/settings.json";
@@ -80,6 +82,7 @@ fn a_copy_of_a_disk_is_refused_and_disturbs_no_script() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_command_for_one_machine_does_not_work_on_another() -> Result<()> {
     Site::run(1, 2, |site, machines| {
         let command = site.cluster.enrollment("m1")?;
@@ -97,6 +100,7 @@ fn the_command_for_one_machine_does_not_work_on_another() -> Result<()> {
 /// The messages are those of 0.4.0, the first version with jobs. They must not change: nodes accept older agents, and
 /// ignore what newer ones add.
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_serves_the_agents_of_other_versions() -> Result<()> {
     Site::run(1, 0, |site, _| {
         const ID: &str = "000102030405060708090a0b0c0d0e0f";

@@ -17,6 +17,7 @@ const EVENTS: &str = "/root/k8s/events";
 const ADMIN: &str = "/root/k8s/admin";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_is_created_upgraded_and_repaired() -> Result<()> {
     Site::run(1, 3, |site, machines| {
         prepare(site)?;

@@ -8,6 +8,7 @@ use super::{Site, has};
 use crate::BOOT;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_command_runs_on_a_rack_whose_agents_live() -> Result<()> {
     Site::run(3, 2, |site, machines| {
         // An agent calls only one of the nodes.

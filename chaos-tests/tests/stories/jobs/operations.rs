@@ -24,6 +24,7 @@ const HOOK: &str =
     "kind: task\nname: version\nscript: dpkg-query -W sample; test ! -e /run/reboot-required\n";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_rolling_update_runs_its_hooks_around_the_update_and_its_reboot() -> Result<()> {
     Site::run(1, 1, |site, machines| {
         site.cluster.apply(HOOK)?;

@@ -29,6 +29,7 @@ steps: [{task: invite, one: true}, {task: join}, {reboot: true}, {task: check}]
 "#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn machines_reboot_one_at_a_time_and_a_failure_holds_up_the_rest() -> Result<()> {
     Site::run(1, 2, |site, machines| {
         site.cluster.apply(UPDATE)?;
@@ -56,6 +57,7 @@ fn machines_reboot_one_at_a_time_and_a_failure_holds_up_the_rest() -> Result<()>
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn during_a_split_no_more_machines_are_busy_than_the_limit() -> Result<()> {
     Site::run(3, 2, |site, machines| {
         let (cluster, job) = (&site.cluster, site.order("gated m1 m2 --at-once 1")?);

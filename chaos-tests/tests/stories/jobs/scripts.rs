@@ -73,6 +73,7 @@ script: |
 "#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn scripts_run_as_they_are_documented() -> Result<()> {
     Site::run(1, 1, |site, machines| {
         site.cluster.apply(TASKS)?;
@@ -97,6 +98,7 @@ fn scripts_run_as_they_are_documented() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cancel_reaches_all_descendants_and_leaves_them_time() -> Result<()> {
     Site::run(1, 1, |site, machines| {
         site.cluster.apply(TASKS)?;
@@ -118,6 +120,7 @@ fn a_cancel_reaches_all_descendants_and_leaves_them_time() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_job_names_a_full_disk_and_a_refused_reboot() -> Result<()> {
     Site::run(1, 1, |site, machines| {
         site.cluster.apply(TASKS)?;
@@ -145,6 +148,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn a_gigabyte_of_output_is_cut() -> Result<()> {
         Site::run(1, 1, |site, _| {
             site.cluster

@@ -37,6 +37,7 @@ const CHAPTERS: &[(&str, Chapter)] = chapters![
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_is_created_changed_repaired_and_upgraded() -> Result<()> {
     let site = Site::prepare()?;
     for (name, chapter) in CHAPTERS {

@@ -27,6 +27,7 @@ const SITE: &str = "\
 const AT_ONCE: u32 = 50;
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_record_stays_whole_and_says_who_removed_the_node() -> Result<()> {
     // Small limits make small files.
     let limits =
@@ -267,6 +268,7 @@ fn check_remover(node: &Node) -> Result<()> {
 
 /// Too short to compare memory, which the long variant does.
 #[test]
+#[ignore = "needs the lab"]
 fn a_record_of_thousands_of_entries_is_sealed_and_verified() -> Result<()> {
     memory_growth(1, 12).map(drop)
 }
@@ -318,12 +320,14 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn the_record_stays_whole_with_100_000_leases() -> Result<()> {
         stays_whole(100_000, 21, None)
     }
 
     /// Needs a release build to end within minutes.
     #[test]
+    #[ignore = "needs the lab"]
     fn a_long_record_takes_little_memory() -> Result<()> {
         let grown = memory_growth(5000, 5000)?;
         ensure!(grown < 20.0, "memory grew by {grown:.1} MB");

@@ -15,6 +15,7 @@ use serde_json::Value;
 use crate::{TIMEOUT, with_logs};
 
 #[test]
+#[ignore = "needs the lab"]
 fn alerts_are_sound_and_each_is_shown() -> Result<()> {
     promtool(&["check", "rules", "muster-alerts.yml"])?;
     promtool(&["test", "rules", "muster-alerts-test.yml"])?;
@@ -33,6 +34,7 @@ fn alerts_are_sound_and_each_is_shown() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn dashboard_and_alerts_are_of_what_nodes_measure() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

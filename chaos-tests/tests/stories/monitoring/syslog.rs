@@ -118,6 +118,7 @@ fn wait_logged(dir: &Path, events: &[Value]) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn receivers_miss_nothing_when_the_leader_dies() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -25,6 +25,7 @@ const STEPS: [(&str, &str); 7] = [
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_boot_through_three_nodes_is_one_trace() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {

@@ -80,6 +80,7 @@ fn has_done(controllers: &Controllers, number: usize, expected: &[&str]) -> Resu
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_order_before_the_first_poll_does_not_switch_another_machine() -> Result<()> {
     with_controllers(1, 1, |cluster, controllers| {
         let serial = controllers.get(0).serial.clone();

@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::{bmc_set, fails_with, has_done, machines, with_controllers};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_password_is_sent_only_to_an_accepted_certificate() -> Result<()> {
     with_controllers(1, 2, |cluster, controllers| {
         cluster.apply("kind: machine\nname: m1\nmacs: ['52:54:00:00:00:01']\n")?;
@@ -54,6 +55,7 @@ fn a_password_is_sent_only_to_an_accepted_certificate() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_row_with_only_a_controller_gets_its_macs_from_there() -> Result<()> {
     with_controllers(1, 3, |cluster, controllers| {
         let sheet = cluster.lab().dir().join("rack.csv");

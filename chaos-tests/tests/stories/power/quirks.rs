@@ -16,6 +16,7 @@ const MAKES: [Make; 6] = [
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn each_make_boots_its_machine_from_the_network() -> Result<()> {
     with_controllers(1, MAKES.len(), |cluster, controllers| {
         for (number, make) in MAKES.into_iter().enumerate() {
@@ -41,6 +42,7 @@ fn each_make_boots_its_machine_from_the_network() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn power_is_touched_only_when_it_is_asked_for() -> Result<()> {
     with_controllers(1, 1, |cluster, controllers| {
         cluster.apply(&controllers.machines())?;
@@ -73,6 +75,7 @@ fn power_is_touched_only_when_it_is_asked_for() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn only_the_state_afterwards_counts() -> Result<()> {
     with_controllers(1, 4, |cluster, controllers| {
         let cases = [
@@ -98,6 +101,7 @@ fn only_the_state_afterwards_counts() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_machine_that_has_got_the_address_is_not_switched_off() -> Result<()> {
     with_controllers(1, 1, |cluster, controllers| {
         cluster.apply(&controllers.machines())?;

@@ -38,6 +38,7 @@ cases! {
 
 mod long {
     #[test]
+    #[ignore = "needs the lab"]
     fn ten_thousand_machines_come_into_service_while_nodes_restart() -> anyhow::Result<()> {
         match std::env::var("MUSTER_SITE_MACHINES") {
             Ok(count) => super::site(count.parse()?),

@@ -36,6 +36,7 @@ fn create_instance(site: &Site, apply: &str) -> Result<String> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn objects_are_imported_and_changes_by_others_show() -> Result<()> {
     Site::run(1, |site| {
         let desk = &site.desk;
@@ -82,6 +83,7 @@ fn objects_are_imported_and_changes_by_others_show() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_machine_with_a_reservation_gets_another_name() -> Result<()> {
     Site::run(1, |site| {
         site.desk.init(RENAMED)?;
@@ -94,6 +96,7 @@ fn a_machine_with_a_reservation_gets_another_name() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_instance_is_installed_again_only_if_the_plan_says_so() -> Result<()> {
     Site::run(2, |site| {
         let desk = &site.desk;
@@ -125,6 +128,7 @@ fn an_instance_is_installed_again_only_if_the_plan_says_so() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_locked_instance_is_not_destroyed() -> Result<()> {
     Site::run(1, |site| {
         let desk = &site.desk;
@@ -140,6 +144,7 @@ fn a_locked_instance_is_not_destroyed() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_log_has_the_user_data_or_the_token() -> Result<()> {
     Site::run(1, |site| {
         let desk = &site.desk;

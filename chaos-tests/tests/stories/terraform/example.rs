@@ -29,6 +29,7 @@ fn prepare(site: &Site) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_configuration_of_the_manual_is_applied_and_destroyed() -> Result<()> {
     Site::run(10, |site| {
         let desk = &site.desk;
@@ -50,6 +51,7 @@ fn the_configuration_of_the_manual_is_applied_and_destroyed() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_commands_of_the_manual_claim_and_release() -> Result<()> {
     Site::run(10, |site| {
         prepare(site)?;

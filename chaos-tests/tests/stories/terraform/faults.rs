@@ -24,6 +24,7 @@ fn claimed(site: &Site) -> usize {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn fifty_instances_come_at_once_while_the_leader_is_killed() -> Result<()> {
     const COUNT: usize = 50;
     // A claim that is made twice would find a machine.
@@ -56,6 +57,7 @@ fn fifty_instances_come_at_once_while_the_leader_is_killed() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_apply_that_is_killed_and_run_again_leaks_no_machine() -> Result<()> {
     Site::run(8, |site| {
         let desk = &site.desk;

@@ -29,6 +29,7 @@ fn forget_claim_id(site: &Site) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_test_another_workspace_and_create_before_destroy_leave_the_machine_alone() -> Result<()> {
     Site::run(2, |site| {
         let desk = &site.desk;
@@ -52,6 +53,7 @@ fn a_test_another_workspace_and_create_before_destroy_leave_the_machine_alone() 
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_old_state_does_not_release_a_later_claim_of_its_holder() -> Result<()> {
     Site::run(1, |site| {
         let desk = &site.desk;
@@ -71,6 +73,7 @@ fn an_old_state_does_not_release_a_later_claim_of_its_holder() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_state_of_the_last_release_has_an_empty_plan_and_can_be_destroyed() -> Result<()> {
     Site::run(1, |site| {
         let desk = &site.desk;
@@ -95,6 +98,7 @@ fn a_state_of_the_last_release_has_an_empty_plan_and_can_be_destroyed() -> Resul
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn harmless_changes_replace_nothing_and_typos_erase_nothing() -> Result<()> {
     Site::run(1, |site| {
         let desk = &site.desk;
@@ -132,6 +136,7 @@ fn harmless_changes_replace_nothing_and_typos_erase_nothing() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_machine_keeps_the_params_of_others_and_the_bootenv_of_its_release() -> Result<()> {
     Site::run(1, |site| {
         let desk = &site.desk;

@@ -50,6 +50,7 @@ fn leader_first(order: [usize; 3]) -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_is_upgraded_while_it_serves() -> Result<()> {
     leader_first([1, 0, 2])
 }
@@ -78,6 +79,7 @@ mod long {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_address_goes_from_version_to_version() -> Result<()> {
     /// The node that is not upgraded. It has the highest id, so it takes the address from those that drain.
     const OLD: usize = 2;
@@ -113,6 +115,7 @@ fn a_service_address_goes_from_version_to_version() -> Result<()> {
 
 /// The log of a restored cluster begins after the backup, so a joining node gets a snapshot.
 #[test]
+#[ignore = "needs the lab"]
 fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
     let dir = tempfile::tempdir().context("making a directory")?;

@@ -78,6 +78,7 @@ const CALLS: &[(&str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn either_version_calls_nodes_of_the_other() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
     for (server, caller) in [(&old, &new), (&new, &old)] {
@@ -89,6 +90,7 @@ fn either_version_calls_nodes_of_the_other() -> Result<()> {
 
 /// Each write is asked for on a node of one version, and made by a leader of the other.
 #[test]
+#[ignore = "needs the lab"]
 fn both_versions_work_in_one_cluster() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
     let mut cluster = Cluster::found_with(2, &old)?;

@@ -1,20 +1,22 @@
-//! `muster media import`: makes a medium of an ISO or a folder on this host.
+//! `muster media import`: makes a medium of an ISO, a folder or a tar archive on this host.
 
 use std::path::PathBuf;
 
 use clap::Args;
 use muster_model::{Arch, BootFiles, Medium, Sha256};
+use tempfile::TempDir;
 
 use super::rules::Systems;
 use super::source::Source;
 use super::store::{Destination, StoreOptions};
-use super::{recognise, unreadable};
+use super::{archive, recognise, unreadable};
+use crate::resource::upload;
 use crate::{Context, Error};
 
 /// What `import` takes.
 #[derive(Debug, Args)]
 pub struct ImportOptions {
-    /// The ISO, or a folder.
+    /// The ISO, a folder, or a tar archive such as the discovery system of a release.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Take it for this system, whatever it looks like.
@@ -23,7 +25,7 @@ pub struct ImportOptions {
     /// Its architecture, x86_64 or arm64 [default: what it looks like].
     #[arg(long)]
     arch: Option<Arch>,
-    /// Import the ISO only if it has this SHA-256.
+    /// Import the ISO or the archive only if it has this SHA-256.
     #[arg(long, value_name = "HEX")]
     sha256: Option<Sha256>,
     /// Boot this file of the medium. Then --as can name a system of your own.
@@ -37,10 +39,14 @@ pub struct ImportOptions {
 }
 
 pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error> {
-    let mut source = super::open(&options.file)?;
-    if options.sha256.is_some() && source.iso.is_none() {
+    let unpacked = options.unpack()?;
+    let mut source = match &unpacked {
+        Some(folder) => super::open(folder.path())?,
+        None => super::open(&options.file)?,
+    };
+    if options.sha256.is_some() && options.file.is_dir() {
         return Err(Error::Usage(
-            "--sha256 works only for an ISO; leave it out".to_owned(),
+            "--sha256 works only for an ISO or an archive; leave it out".to_owned(),
         ));
     }
     let systems = super::systems(context).await?;
@@ -51,12 +57,23 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
             medium.arch
         )));
     }
-    let name = recognise::name(&medium, &options.stem(&source)?);
+    let name = recognise::name(&medium, &options.stem()?);
     let destination = Destination::open(context, &systems, &options.store, name).await?;
     destination.store(medium, source, options.sha256).await
 }
 
 impl ImportOptions {
+    /// The files of the archive, if the file is one.
+    fn unpack(&self) -> Result<Option<TempDir>, Error> {
+        if !archive::is_archive(&self.file) {
+            return Ok(None);
+        }
+        if let Some(sha256) = self.sha256 {
+            upload::verify(&self.file, &self.file.display().to_string(), sha256)?;
+        }
+        archive::unpack(&self.file).map(Some)
+    }
+
     fn describe(&self, source: &mut Source, systems: &Systems) -> Result<Medium, Error> {
         let mut unknown = recognise::unknown(source);
         unknown.arch = self.arch.unwrap_or(unknown.arch);
@@ -112,14 +129,17 @@ impl ImportOptions {
         }
     }
 
-    /// The name of the ISO without its ending, or of the folder.
-    fn stem(&self, source: &Source) -> Result<String, Error> {
+    /// The name of the folder, or of the file without its ending.
+    fn stem(&self) -> Result<String, Error> {
         let whole = self.file.canonicalize().map_err(unreadable(&self.file))?;
-        let name = if source.iso.is_some() {
-            self.file.file_stem()
-        } else {
-            whole.file_name()
-        };
-        Ok(name.unwrap_or_default().to_string_lossy().into_owned())
+        if whole.is_dir() {
+            return Ok(whole
+                .file_name()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned());
+        }
+        let stem = self.file.file_stem().unwrap_or_default().to_string_lossy();
+        Ok(stem.strip_suffix(".tar").unwrap_or(&stem).to_owned())
     }
 }

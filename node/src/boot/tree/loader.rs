@@ -130,9 +130,10 @@ impl Tree {
         // If iPXE chains a build with fewer drivers and gets a different one, that one does not recognise itself, and
         // chains again in a loop.
         let is_ipxe = client.visit.protocol == Protocol::Http && !client.uefi_http;
-        let has_more_drivers = |other: &&str| *other != name && other.starts_with("ipxe");
+        let has_more_drivers =
+            |other: &&str| name.contains("snponly") && !other.contains("snponly");
         for name in loaders::names(name).filter(|other| !(is_ipxe && has_more_drivers(other))) {
-            let found = match name.contains('/') {
+            let found = match name.contains('/') && name != loaders::RHEL_ARM64 {
                 true => Ok(None),
                 false => self.loader_file(name).await,
             };
@@ -186,7 +187,9 @@ impl Tree {
             Ok(_) => return Ok(None),
             Err(error) => {
                 return match error.kind() {
-                    io::ErrorKind::NotFound | io::ErrorKind::InvalidFilename => Ok(None),
+                    io::ErrorKind::NotFound
+                    | io::ErrorKind::NotADirectory
+                    | io::ErrorKind::InvalidFilename => Ok(None),
                     _ => Err(error),
                 };
             }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use parking_lot::RwLock;
 
 use super::Service;
+use crate::boot::loaders::RHEL_ARM64;
 
 /// How often the directory is read.
 const EVERY: Duration = Duration::from_secs(5);
@@ -28,7 +29,10 @@ impl Loaders {
     /// Reads the directory, and returns the names. If it cannot be read, it counts as empty.
     pub fn look(&self, dir: &Path) -> Vec<String> {
         let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-        let names: HashSet<OsString> = entries.map(|entry| entry.file_name()).collect();
+        let mut names: HashSet<OsString> = entries.map(|entry| entry.file_name()).collect();
+        if dir.join(RHEL_ARM64).is_file() {
+            names.insert(RHEL_ARM64.into());
+        }
         let texts = names
             .iter()
             .filter_map(|it| it.to_str())

@@ -12,8 +12,7 @@ pub fn findings(host: &Host) -> Vec<Finding> {
             "loaders",
             problem,
             "firmware cannot get iPXE from this node, unless another node or an artifact has it",
-            "run `apt install ipxe`, or set another directory (--loader-dir); you can ignore this if all \
-             machines use loaders that are artifacts",
+            how_to_get_loaders(host),
         )
     });
     unreadable.chain(missing(host)).collect()
@@ -33,12 +32,11 @@ fn missing(host: &Host) -> Option<Finding> {
         true => (
             Severity::Note,
             "ignore this, unless you have such machines; for them, put a file of that name into the \
-             directory, or upload one and name it in `loaders` of their subnet",
+             directory, or upload one and name it in `loaders` of their subnet".to_owned(),
         ),
         false => (
             Severity::Warning,
-            "run `apt install ipxe`, or set another directory (--loader-dir); you can ignore this if all \
-             machines use loaders that are artifacts",
+            how_to_get_loaders(host),
         ),
     };
     (!missing.is_empty()).then(|| {
@@ -54,4 +52,12 @@ fn missing(host: &Host) -> Option<Finding> {
             next,
         )
     })
+}
+
+fn how_to_get_loaders(host: &Host) -> String {
+    format!(
+        "{}, or set another directory (--loader-dir); you can ignore this if all machines use loaders that are \
+         artifacts",
+        host.os_family.how_to_install_ipxe()
+    )
 }

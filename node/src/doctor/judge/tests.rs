@@ -554,3 +554,31 @@ fn controllers_with_the_same_problem_have_one_cause() {
         ["no answer from the controllers of 40 machines"]
     );
 }
+
+#[test]
+fn the_advice_for_missing_loaders_fits_the_os() {
+    for (os_release, advice) in [
+        ("NAME=Debian\nID=debian\n", "apt install ipxe"),
+        (
+            "ID=linuxmint\nID_LIKE=\"ubuntu debian\"\n",
+            "apt install ipxe",
+        ),
+        (
+            "ID=\"rocky\"\nID_LIKE=\"rhel centos fedora\"\n",
+            "dnf install ipxe-bootimgs-x86",
+        ),
+        (
+            "VERSION_ID=42\nID=fedora\n",
+            "dnf install ipxe-bootimgs-x86",
+        ),
+        ("ID=arch\n", "the package manager of this host"),
+    ] {
+        let host = Host {
+            os_family: muster_config::OsFamily::from_os_release(os_release),
+            loaders_missing: vec!["snponly.efi".to_owned()],
+            ..Host::default()
+        };
+        let findings = format!("{:?}", super::loaders::findings(&host));
+        assert!(findings.contains(advice), "{os_release}: {findings}");
+    }
+}

@@ -26,6 +26,9 @@ pub const START: Timestamp = Timestamp(1_800_000_000_000);
 pub const MAC: [u8; 6] = [0x52, 0x54, 0, 0, 0, 0x50];
 pub const OTHER: [u8; 6] = [0x52, 0x54, 0, 0, 0, 0x51];
 
+/// The nodes run Debian, so none has these.
+const RHEL_LOADERS: [&str; 2] = ["ipxe-snponly-x86_64.efi", "arm64-efi/snponly.efi"];
+
 pub fn ip(text: &str) -> Ipv4Addr {
     text.parse().unwrap()
 }
@@ -239,14 +242,17 @@ impl World {
             identifier: self.identifier,
             address: NODE,
             service_address: self.service_address.as_ref().map(|it| it.0),
-            holder_lacks: &|name| self.service_address.iter().any(|it| it.1.contains(&name)),
+            holder_lacks: &|name| {
+                RHEL_LOADERS.contains(&name)
+                    || self.service_address.iter().any(|it| it.1.contains(&name))
+            },
             boot_port: 8091,
             quorum: self.quorum,
             caught_up: self.caught_up,
             confirmed,
             live: &|node| Some(node) != self.dead,
             holds: &|node, _| self.holders.contains(&node),
-            lacks: &|name| self.lacking.contains(&name),
+            lacks: &|name| self.lacking.contains(&name) || RHEL_LOADERS.contains(&name),
             claim: &|address| match self.claimed.contains(&address) {
                 true => Claim::Offered,
                 false => self.claim,

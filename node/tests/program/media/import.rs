@@ -25,6 +25,7 @@ const KNOWN: &[(&str, &str, &str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_iso_of_each_system_is_recognised_and_served_from_within() {
     let lab = Lab::new();
     for (volume, files, name, version) in KNOWN {
@@ -174,6 +175,36 @@ fn a_folder_of_an_own_system_stays_while_it_is_needed() {
     lab.done("media remove own");
     assert_eq!(lab.artifacts(), 1, "the user's own artifact stays");
     lab.check("media remove own", 3, "own");
+}
+
+#[test]
+fn the_archive_of_a_release_is_recognised_and_checked() {
+    let lab = Lab::new();
+    for file in [
+        "vmlinuz",
+        "initrd.img",
+        "shim.efi",
+        "grub.efi",
+        "root.squashfs",
+    ] {
+        lab.write(&format!("built/{file}"), file);
+    }
+    lab.write("built/about.txt", "version: Debian 12 of 2026-12-31\n");
+    lab.shell("tar -C built -czf download . && head -c -6 download >cut.tar.gz");
+    lab.check("media import cut.tar.gz", 1, "cannot unpack cut.tar.gz");
+    let wrong = format!("media import download --sha256 {}", "0".repeat(64));
+    lab.check(&wrong, 1, "nothing was uploaded");
+    lab.shell("ln -s ../password built/link && tar -C built -cf linked.tar .");
+    lab.check("media import linked.tar", 1, "link` is not a regular file");
+    assert_eq!(lab.artifacts(), 0);
+
+    let medium = lab.json(&format!(
+        "media import download --sha256 {}",
+        lab.digest("download")
+    ));
+    assert_eq!(medium["name"], "rescue");
+    assert_eq!(medium["version"], "Debian 12 of 2026-12-31");
+    assert_eq!(lab.served("rescue/root.squashfs"), "root.squashfs");
 }
 
 const API: &str = "curl -sS --unix-socket a/muster.sock -H 'Tus-Resumable: 1.0.0' http://localhost";

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use muster_storage::command::{Bind, DhcpClient, PutMode};
-use muster_storage::model::Object;
+use muster_storage::model::{Mac, Object};
 use muster_storage::{
     Actor, Command, Entry, NodeId, Proposal, RequestId, Revision, State, Timestamp,
 };
@@ -12,7 +12,6 @@ use uuid::Uuid;
 
 use super::{Moment, PROMISED_MAX, Promises};
 use crate::lease_promises::{Hold, Vouch};
-use crate::sim::dhcp_client;
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 10);
 /// Promised seconds.
@@ -309,4 +308,19 @@ fn more_promises_than_can_be_named_end_what_is_vouched_for() {
         ..Default::default()
     });
     assert_eq!(told, vouch, "peers read what was told");
+}
+
+fn dhcp_client(host: u64) -> DhcpClient {
+    let [.., a, b] = host.to_be_bytes();
+    DhcpClient {
+        mac: Some(Mac([0x52, 0x54, 0, 0, a, b])),
+        client_id: None,
+        boots: false,
+        link: vec![Ipv4Addr::new(192, 0, 2, 1)],
+        requested: None,
+        lease_secs: None,
+        hostname: None,
+        relay: None,
+        traits: Default::default(),
+    }
 }

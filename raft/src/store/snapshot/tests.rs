@@ -2,13 +2,30 @@
 
 use std::fs::OpenOptions;
 
+use muster_storage::command::PutMode;
 use muster_storage::engine::{Engine, RocksRows};
+use muster_storage::model::Object;
 use muster_storage::state::RowWrite;
-use muster_storage::{Entry, Revision, Timestamp};
+use muster_storage::{Actor, Command, Entry, Proposal, RequestId, Revision, Timestamp};
 use tempfile::TempDir;
 
 use super::*;
-use crate::common::put;
+
+fn put(name: &str) -> Proposal {
+    let profile = serde_json::from_value(serde_json::json!({ "name": name })).unwrap();
+    Proposal {
+        request: RequestId(uuid::Uuid::new_v4()),
+        actor: Actor("test".into()),
+        origin: None,
+        if_match: None,
+        overridden: Vec::new(),
+        remember: None,
+        command: Command::Put {
+            object: Object::Profile(profile),
+            mode: PutMode::Apply,
+        },
+    }
+}
 
 /// Rows of a state in which some profiles were put, as a node writes them.
 fn write_rows(rows: &dyn Rows, names: &[&str]) {

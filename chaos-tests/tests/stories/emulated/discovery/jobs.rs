@@ -95,6 +95,7 @@ steps:
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn a_used_machine_is_erased_installed_and_rebooted() -> Result<()> {
         Site::run(DEBIAN, |site| {
             site.add_operations("clear")?;
@@ -119,6 +120,7 @@ steps:
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn a_machine_is_commissioned_and_purged() -> Result<()> {
         Site::run(
             Image {

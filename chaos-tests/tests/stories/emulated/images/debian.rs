@@ -49,6 +49,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn the_common_params_set_up_the_image() -> Result<()> {
         Site::run(|site| {
             let archive = Mirror::serve(site.cluster.lab())?;
@@ -96,6 +97,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn with_only_a_key_root_is_reached_at_the_leased_address() -> Result<()> {
         Site::run(|site| {
             site.add("image")?;

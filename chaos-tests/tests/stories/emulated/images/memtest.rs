@@ -8,6 +8,7 @@ use super::Site;
 use crate::{BOOT, MAC};
 
 #[test]
+#[ignore = "needs the lab"]
 fn memtest_comes_up_by_bios() -> Result<()> {
     comes_up(Firmware::Bios, proof::Firmware::Bios)
 }
@@ -29,6 +30,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn memtest_comes_up_by_uefi() -> Result<()> {
         comes_up(Firmware::Uefi, proof::Firmware::Uefi)
     }

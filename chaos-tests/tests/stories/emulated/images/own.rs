@@ -13,6 +13,7 @@ printf 'label: gpt\nraw15: start=2048,size=2048,type=U\nraw1: start=4096,size=81
 qemu-img convert -f raw -O qcow2 raw cloud.img";
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_is_no_whole_image_is_refused_before_anything_is_built() -> Result<()> {
     Site::run(|site| {
         site.shell(IMAGE)?;
@@ -51,6 +52,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn any_image_gets_its_params_on_a_further_partition() -> Result<()> {
         Site::run(|site| {
             add(site)?;
@@ -83,6 +85,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn the_report_says_why_no_disk_fits() -> Result<()> {
         Site::run(|site| {
             add(site)?;

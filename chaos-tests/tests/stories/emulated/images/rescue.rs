@@ -18,6 +18,7 @@ smartctl --health /dev/disk/by-id/nvme-*_lvm
 sync";
 
 #[test]
+#[ignore = "needs the lab"]
 fn it_comes_up_by_bios() -> Result<()> {
     Site::run(|site| {
         site.add("rescue")?;
@@ -43,6 +44,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs the lab"]
     fn its_tools_work_and_it_leaves_disks_alone_while_a_node_dies() -> Result<()> {
         Site::run(|site| {
             site.add("rescue")?;
@@ -87,6 +89,7 @@ mod long {
     }
 
     #[test]
+    #[ignore = "needs the lab"]
     fn it_comes_up_under_secure_boot() -> Result<()> {
         Site::run(|site| {
             site.add("rescue")?;

@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Compiles the demo and runs it: `make demo`. What virtual machines need is downloaded meanwhile. If that fails, the
+# machines are simulated, unless $FORM asks for virtual ones.
+#
+#   demo.sh PROGRAM BUILD_COMMAND…
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+PATH=$PATH:/usr/sbin:/sbin
+program=$1
+shift
+
+form=$(chaos-tests/scripts/demo-form.sh "${FORM:-}" 2>/dev/null)
+download=
+if [ "$form" = emulated ]; then
+    { deploy/build/setup.sh demo && chaos-tests/scripts/boot-payload.sh; } &
+    download=$!
+fi
+
+built=0
+deploy/build/timed.sh compile "$@" || built=$?
+if [ -n "$download" ] && ! wait "$download"; then
+    [ -z "${FORM:-}" ] || exit 1
+    echo "demo: the machines will be simulated, because QEMU or Debian's kernel could not be downloaded" >&2
+    form=simulated
+fi
+[ $built -eq 0 ] || exit $built
+exec "$program" "$form" ${KEEP:+--keep}

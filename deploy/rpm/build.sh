@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Makes the RPM from the Debian package, so that both have the same files and scripts.
+#
+#   build.sh DEB DIR   writes muster-VERSION-RELEASE.ARCHITECTURE.rpm to DIR and prints its path
+set -euo pipefail
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+deb=$1
+mkdir -p "$2"
+dir=$(realpath "$2")
+work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
+trap 'rm -rf "$work"' EXIT
+
+version=$(dpkg-deb --field "$deb" Version)
+dpkg-deb --extract "$deb" "$work/files"
+share=$work/files/usr/share
+mv "$share/zsh/vendor-completions" "$share/zsh/site-functions"
+rm -r "$share/doc"
+install -D -m 644 -t "$share/licenses/muster" "$here/../../LICENSE"
+
+# scriptlet NAME DEBIAN_SCRIPT PROLOGUE: rpm tells a script how many versions will be installed. The prologue turns that
+# number into the arguments that dpkg would give.
+scriptlet() {
+    { echo "$3"; tail -n +2 "$here/../deb/$2"; } | sed 's/%/%%/g' >"$work/scripts/$1"
+}
+
+mkdir "$work/scripts"
+# On an upgrade, rpm runs the old version's %preun last. So the node is drained in the new version's %pre.
+scriptlet pre prerm '[ "$1" -gt 1 ] || exit 0; set -- upgrade'
+scriptlet post postinst 'if [ "$1" -gt 1 ]; then set -- configure earlier; else set -- configure ""; fi'
+scriptlet preun prerm '[ "$1" -eq 0 ] || exit 0; set -- remove'
+scriptlet postun postrm '[ "$1" -eq 0 ] || exit 0; set -- remove'
+
+rpmbuild --quiet -bb "$here/muster.spec" --define "_topdir $work/top" --define "_dbpath $work/db" \
+    --define "muster_version ${version%-*}" --define "muster_release ${version##*-}" \
+    --define "muster_files $work/files" --define "muster_scripts $work/scripts" \
+    --define "_binary_payload ${RPM_PAYLOAD:-w6.xzdio}" --define "_buildhost localhost" >&2
+package=$(find "$work/top/RPMS" -name '*.rpm')
+install -m 644 -t "$dir" "$package"
+echo "$dir/${package##*/}"

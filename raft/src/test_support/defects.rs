@@ -1,0 +1,59 @@
+//! Bugs that the simulation switches on in a node, to prove that its checks find them.
+
+use bytes::Bytes;
+use muster_storage::{Outcome, Revision, State, schema};
+
+use crate::host::Host;
+use crate::node::Node;
+use crate::types::EntryBytes;
+
+/// A deliberate bug in this crate. Only a node on a simulated host can have one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Defect {
+    /// A node that was rolled back votes as if nothing had happened.
+    IgnoreRollback,
+    /// A leader that cannot commit, or that peers cannot reach, stays.
+    NeverStepDown,
+    /// A node calls itself healthy as long as it runs.
+    HealthyWhileLive,
+    /// The leader answers with what an entry will do, before it is committed.
+    AckBeforeCommit,
+    /// A node vouches for what it has applied, whatever it has promised.
+    ForgetPromises,
+    /// A node that starts again takes it that it had promised nothing.
+    ForgetEarlierLives,
+    /// A leader writes its wall clock into entries.
+    TrustWallClock,
+    /// A node gives out a script again by what it has applied, without asking a quorum.
+    ScriptFromOldState,
+}
+
+impl Defect {
+    /// Whether the node on this host has the bug.
+    pub(crate) fn is_in(self, host: &Host) -> bool {
+        match host {
+            Host::Simulated(host) => host.defect() == Some(self),
+            Host::Real => false,
+        }
+    }
+}
+
+/// With [`Defect::TrustWallClock`]: the time for an entry.
+pub fn trusted_wall(node: &Node) -> Option<u64> {
+    let host = node.memory.host();
+    Defect::TrustWallClock.is_in(host).then(|| host.wall())
+}
+
+/// With [`Defect::AckBeforeCommit`]: what an entry would do if it were committed next. It is still proposed.
+pub fn outcomes_before_commit(node: &Node, entry: &Bytes) -> Option<Vec<Outcome>> {
+    if !Defect::AckBeforeCommit.is_in(node.memory.host()) {
+        return None;
+    }
+    let decoded = schema::decode_entry(entry).ok()?;
+    let next = node.exact_view().last_log.saturating_add(1);
+    let mut state = node.memory.read(State::clone);
+    let outcomes = state.apply(Revision::new(next, 0), &decoded);
+    let (raft, bytes) = (node.raft.clone(), EntryBytes(entry.clone()));
+    tokio::spawn(async move { raft.client_write(bytes).await });
+    Some(outcomes.into_iter().map(|(outcome, _)| outcome).collect())
+}
