@@ -24,7 +24,7 @@ suites := python3 -B $(scripts)/suites
 
 .PHONY: build build-chaos build-bench deb rpm release agent console console-pictures demo demo-release demo-stop \
 	check test test-slow test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
-	test-long test-content test-api test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
+	test-long test-content test-api test-media test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
 	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-licences lint-advisories lint-workflows fmt clean \
 	root host demo-host rocksdb setup previous payload kubernetes-lab terraform-lab compile-tests package-lab
 
@@ -81,7 +81,8 @@ rpm: deb
 	deploy/rpm/build.sh target/package/*.deb target/package
 
 # What is published of a release, at target/release-artifacts: packages, programs, media, SBOM, licences, checksums.
-release: root no-suite-due setup
+release: root host no-suite-due
+	@deploy/build/setup.sh
 	$(MAKE) build
 	$(call build_program,release,muster-client)
 	rm -rf target/release-artifacts
@@ -184,6 +185,11 @@ test-package: setup previous agent
 	$(build_checked)
 	$(scripts)/test-package.sh "$$(deploy/build/previous.sh --kept)" $(checked)
 
+# The media of a release: built, packed, and imported into a node.
+test-media: root setup agent
+	$(build_checked)
+	$(scripts)/test-media.sh $(checked) target/bin/muster-agent
+
 stories = $(build_checked) && $(run_tests) --test stories
 
 # From the last released version to this one and half way back, in every order of three nodes, while machines boot and
@@ -255,8 +261,15 @@ NODES ?= 3
 chaos: setup build-chaos
 	MUSTER_BIN=$(released) target/bin/muster-chaos chaos --minutes $(MINUTES) --nodes $(NODES) --seed $(or $(SEED),1) $(CHAOS)
 
-lint: rocksdb console
+# The console's linters take a minute, so they run only after a change of what they read.
+console_linted := $(console)/node_modules/.linted
+$(console_linted): $(console)/node_modules/.package-lock.json docs/reference/openapi.json $(wildcard $(console)/.prettier*) \
+		$(filter-out %/dist %/node_modules %/pictures,$(wildcard $(console)/*)) \
+		$(shell find $(addprefix $(console)/,src tests browser) ! -name schema.d.ts)
 	$(npm) run lint
+	touch $@
+
+lint: rocksdb console $(console_linted)
 	$(console)/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 \
 		api/src/rest/page/*.js
 	@deploy/build/setup.sh api

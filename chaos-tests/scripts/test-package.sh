@@ -40,9 +40,9 @@ outside_alone() {
 outside_rpm() {
     prepare
     local release deb
+    deb=$(MUSTER_AGENT=$2 "$here/../../deploy/deb/build.sh" "$1" "$work/new" --fast)
     for release in 1 2; do
-        deb=$(MUSTER_AGENT=$2 "$here/../../deploy/deb/build.sh" "$1" "$work/new" --fast --deb-revision $release)
-        RPM_PAYLOAD=w1.gzdio "$here/../../deploy/rpm/build.sh" "$deb" "$work/rpm-$release" >/dev/null
+        RPM_RELEASE=$release RPM_PAYLOAD=w1.gzdio "$here/../../deploy/rpm/build.sh" "$deb" "$work/rpm-$release" >/dev/null
     done
     isolated --inside-rpm "$work"
 }
@@ -213,8 +213,8 @@ inside_alone() {
 start_with_rpm() {
     local root=$work/$1/root libraries
     unpack "$1" new
-    mapfile -t libraries < <(ldd /usr/bin/rpm | grep -o '/[^ ]*')
-    cp --parents --recursive --dereference --update -t "$root" /usr/bin/rpm /usr/lib/rpm "${libraries[@]}"
+    mapfile -t libraries < <(ldd /usr/bin/rpm | awk '$2 == "=>" { print $3 }')
+    cp --parents --recursive --dereference --no-clobber -t "$root" /usr/bin/rpm /usr/lib/rpm "${libraries[@]}"
     cp "$work"/rpm-1/*.rpm "$root/root/1.rpm"
     cp "$work"/rpm-2/*.rpm "$root/root/2.rpm"
     start "$1" "$2"

@@ -60,6 +60,15 @@
     - name: Configure new hosts
       when: not is_member
       block:
+        # A new host may have no package lists yet.
+        - name: Refresh the package lists
+          ansible.builtin.apt:
+            update_cache: true
+            update_cache_retries: 1
+          when: not is_rpm
+          # A site without a mirror may have the packages in apt's cache. If not, the next steps fail.
+          failed_when: false
+
         - name: Install the .deb
           ansible.builtin.apt:
             deb: "{{ package_copy }}"

@@ -13,7 +13,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 version=$(sed -n '/^name = "librocksdb-sys"$/{n;s/^version = "\(.*\)"$/\1/p}' Cargo.lock)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster/rocksdb
 config=.cargo/config.toml
-cxx=${CXX:-g++}
+cxx=${CXX:-c++}
 flags=(
     -std=c++20 -fPIC -ffunction-sections -fdata-sections -w -include cstdint
     -DNDEBUG -DLZ4 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION -DOS_LINUX
@@ -24,7 +24,9 @@ made_by=$({ "$cxx" --version; echo "${flags[@]}"; } 2>&1 | sha256sum | cut -c1-1
 conda_dir=$cache/$version-conda
 # storage/src/engine/rocks.rs keeps a directory that ends with -O0 out of release builds.
 quick_dir=$cache/$version-$made_by-O0
-release_dir=$cache/$version-$made_by-O2
+static_runtime=$("$cxx" -print-file-name=libstdc++.a)
+runtime_sum=$(cat "$static_runtime" deploy/build/arc4random.c 2>/dev/null | sha256sum | cut -c1-6 || true)
+release_dir=$cache/$version-$made_by-$runtime_sum-O2
 
 say() { echo "rocksdb: $*" >&2; }
 is_built() { [ -e "$1/librocksdb.a" ]; }
@@ -74,15 +76,13 @@ make_quick() {
 
 # The linker looks into the directory of RocksDB first. If it finds only a static libstdc++ there, it takes that one.
 make_release() {
-    local runtime
     say "compiling $version with optimisation, once: 9 minutes on two cores"
     compile -O2
-    runtime=$("$cxx" -print-file-name=libstdc++.a)
-    if [ ! -e "$runtime" ]; then
+    if [ ! -e "$static_runtime" ]; then
         say "this host has no static libstdc++ (libstdc++-static), so the binary will need the shared one"
         return
     fi
-    cp "$runtime" "$work/result"
+    cp "$static_runtime" "$work/result"
     cc -O2 -fPIC -c deploy/build/arc4random.c -o "$work/arc4random.o"
     ar rs "$work/result/libstdc++.a" "$work/arc4random.o"
 }

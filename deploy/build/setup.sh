@@ -132,13 +132,24 @@ declare -A signs=(
 
 has_apt() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
 
-# bindgen loads the library from one of these places.
+# bindgen loads the library from one of these places. It also needs clang's own headers, which may be packaged apart.
 has_libclang() {
     local directory
+    compgen -G '/usr/lib*/clang/*/include/stdbool.h' >/dev/null || [ -n "${LIBCLANG_PATH:-}" ] || return 1
     for directory in ${LIBCLANG_PATH:+"$LIBCLANG_PATH"} /usr/lib64 /usr/lib /usr/local/lib /usr/lib*/llvm*/lib*; do
         ! compgen -G "$directory/libclang.so*" >/dev/null || return 0
     done
     return 1
+}
+
+# RHEL 9 and Ubuntu 22.04 install an older one by default.
+check_node() {
+    local needed=18.18 found
+    found=$(node --version 2>/dev/null) || return 0
+    ! printf '%s\n' $needed "${found#v}" | sort --version-sort --check=quiet || return 0
+    echo "setup: Node.js $found is too old for the console; install $needed or later" >&2
+    ! command -v dnf >/dev/null || echo "setup: on RHEL 9, run: sudo dnf module switch-to nodejs:20" >&2
+    exit 1
 }
 
 installed() {
@@ -150,6 +161,7 @@ installed() {
     has_apt && [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
 }
 
+check_node
 missing=()
 for package in "${wanted[@]}"; do
     installed "$package" || missing+=("$package")
@@ -202,4 +214,5 @@ if command -v systemctl >/dev/null; then
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi
+check_node
 echo "setup: done"

@@ -2,6 +2,8 @@
 # Makes the RPM from the Debian package, so that both have the same files and scripts.
 #
 #   build.sh DEB DIR   writes muster-VERSION-RELEASE.ARCHITECTURE.rpm to DIR and prints its path
+#
+# RPM_RELEASE and RPM_PAYLOAD set the release and the compression.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 deb=$1
@@ -31,7 +33,7 @@ scriptlet preun prerm '[ "$1" -eq 0 ] || exit 0; set -- remove'
 scriptlet postun postrm '[ "$1" -eq 0 ] || exit 0; set -- remove'
 
 rpmbuild --quiet -bb "$here/muster.spec" --define "_topdir $work/top" --define "_dbpath $work/db" \
-    --define "muster_version ${version%-*}" --define "muster_release ${version##*-}" \
+    --define "muster_version ${version%-*}" --define "muster_release ${RPM_RELEASE:-${version##*-}}" \
     --define "muster_files $work/files" --define "muster_scripts $work/scripts" \
     --define "_binary_payload ${RPM_PAYLOAD:-w6.xzdio}" --define "_buildhost localhost" >&2
 package=$(find "$work/top/RPMS" -name '*.rpm')

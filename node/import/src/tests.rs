@@ -298,6 +298,7 @@ proptest! {
     #![proptest_config(Config { cases: 150, rng_seed: RngSeed::Fixed(37), failure_persistence: None, ..Config::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn a_damaged_file_is_imported_or_refused_with_its_place(site in 0..3_usize, changes in prop::collection::vec(any::<(usize, usize)>(), 1..5)) {
         let (source, text) = SITES[site];
         let mut words = Vec::from_iter(text.split(' ').filter(|it| !it.is_empty()));
@@ -311,6 +312,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn so_is_a_file_with_wrong_characters(site in 0..3_usize, changes in prop::collection::vec((any::<usize>(), 0..4_usize, SCRAP), 1..5)) {
         let (source, text) = SITES[site];
         let mut text = Vec::from_iter(text.replace(" ,", ",").chars());

@@ -14,6 +14,10 @@ use crate::Error;
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 const TAR_MAGIC: &[u8] = b"ustar";
 const TAR_MAGIC_OFFSET: usize = 257;
+const TAR_BLOCK: usize = 512;
+
+/// The most that an archive may unpack to. A small file could otherwise fill the disk.
+const UNPACKED_GIB_MAX: u64 = 64;
 
 /// The contents of a file, without gzip if it has that.
 fn contents(file: &Path) -> io::Result<Box<dyn Read>> {
@@ -28,7 +32,7 @@ fn contents(file: &Path) -> io::Result<Box<dyn Read>> {
 
 /// Whether a file is a tar archive, with or without gzip. Its name does not count, because browsers change it.
 pub fn is_archive(file: &Path) -> bool {
-    let mut header = [0; 512];
+    let mut header = [0; TAR_BLOCK];
     let read = contents(file).and_then(|mut contents| contents.read_exact(&mut header));
     read.is_ok()
         && header
@@ -49,12 +53,19 @@ pub fn unpack(file: &Path) -> Result<TempDir, Error> {
 /// Takes only regular files, so that no link brings other files of this host into the medium.
 fn unpack_files(contents: impl Read, folder: &Path) -> io::Result<()> {
     let mut archive = tar::Archive::new(contents);
-    let mut files = 0;
+    let (mut files, mut bytes) = (0, 0_u64);
     for entry in archive.entries()? {
         let mut entry = entry?;
         let kind = entry.header().entry_type();
         if kind.is_dir() || kind.is_pax_global_extensions() {
             continue;
+        }
+        files += 1;
+        bytes = bytes.saturating_add(entry.size());
+        if files > FILES_MAX || bytes > UNPACKED_GIB_MAX << 30 {
+            return Err(io::Error::other(format!(
+                "it has more than {FILES_MAX} files or {UNPACKED_GIB_MAX} GiB; import an ISO instead"
+            )));
         }
         if !kind.is_file() || !entry.unpack_in(folder)? {
             return Err(io::Error::other(format!(
@@ -62,13 +73,11 @@ fn unpack_files(contents: impl Read, folder: &Path) -> io::Result<()> {
                 entry.path()?.display()
             )));
         }
-        files += 1;
-        if files > FILES_MAX {
-            return Err(io::Error::other(format!(
-                "it has more than {FILES_MAX} files; import an ISO instead"
-            )));
-        }
     }
-    // gzip compares its checksum at the end.
-    io::copy(&mut archive.into_inner(), &mut io::sink()).map(drop)
+    // A whole archive ends with two empty blocks, of which one is read by now. gzip compares its checksum at the end.
+    let rest = io::copy(&mut archive.into_inner(), &mut io::sink())?;
+    if rest < TAR_BLOCK as u64 {
+        return Err(io::Error::other("its end is missing; download it again"));
+    }
+    Ok(())
 }

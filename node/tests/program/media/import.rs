@@ -192,6 +192,8 @@ fn the_archive_of_a_release_is_recognised_and_checked() {
     lab.write("built/about.txt", "version: Debian 12 of 2026-12-31\n");
     lab.shell("tar -C built -czf download . && head -c -6 download >cut.tar.gz");
     lab.check("media import cut.tar.gz", 1, "cannot unpack cut.tar.gz");
+    lab.shell("tar -C built -cf - about.txt root.squashfs vmlinuz | head -c 2048 >cut.tar");
+    lab.check("media import cut.tar", 1, "its end is missing");
     let wrong = format!("media import download --sha256 {}", "0".repeat(64));
     lab.check(&wrong, 1, "nothing was uploaded");
     lab.shell("ln -s ../password built/link && tar -C built -cf linked.tar .");

@@ -294,6 +294,7 @@ fn record(version: &str, calls_of: &'static str, calls: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn everything_that_a_release_answered_is_answered() {
     let mut gone = Vec::new();
     for calls_of in releases("0.2.0") {

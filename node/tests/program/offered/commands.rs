@@ -21,6 +21,7 @@ const VALUES: &[&str] = &[
 ];
 
 #[test]
+#[ignore = "slow"]
 fn every_command_and_flag_is_there() {
     let now = Cli::command();
     let mut known = String::new();

@@ -154,6 +154,7 @@ fn is_suspension(difference: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_a_release_stored_is_opened_and_restored_whole() {
     for version in releases("0.1.0") {
         let record = kept(version, "stored.json");

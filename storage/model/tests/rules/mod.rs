@@ -174,6 +174,7 @@ fn up_to_schema_2_every_rule_is_that_of_0_2_0() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn up_to_schema_4_every_rule_is_that_of_0_3_0() {
     let mut told = String::new();
     for schema in [3, 4] {
