@@ -10,6 +10,8 @@ if [ ! -e "$keeper" ]; then
 fi
 exec 9<"$keeper"
 if flock --nonblock 9; then
+    # A keeper that was killed has left its files.
+    rm -r "${keeper%/*}"
     echo "No demo runs."
     exit
 fi

@@ -26,6 +26,8 @@ package=(
     rpm
 )
 simulated=(
+    util-linux      # unshare and flock
+    mount
     iproute2        # namespaces, bridge, taps
     curl            # an HTTP and TFTP client
 )
@@ -124,7 +126,7 @@ esac
 # A program that shows that a package is there, however it was installed. Other packages must come from Debian,
 # because the tests use their files at Debian's paths.
 declare -A signs=(
-    [g++]=c++ [xz-utils]=xz [python3]=python3 [rsync]=rsync [npm]=npm [rpm]=rpmbuild
+    [g++]=c++ [xz-utils]=xz [python3]=python3 [rsync]=rsync [npm]=npm [rpm]=rpmbuild [util-linux]=unshare [mount]=mount
     [qemu-system-x86]=qemu-system-x86_64 [iproute2]=ip [curl]=curl
     [nftables]=nft [wget]=wget [shellcheck]=shellcheck [jq]=jq [openssl]=openssl [zsh]=zsh [fish]=fish
     [xorriso]=xorriso [gpg]=gpg [gpgv]=gpgv [openssh-client]=ssh [tcpdump]=tcpdump [ansible-core]=ansible-playbook
@@ -174,7 +176,7 @@ if ! has_apt; then
         echo "  $package${signs[$package]:+, for the program ${signs[$package]}}" >&2
     done
     if command -v dnf >/dev/null; then
-        echo "setup: for the build and the demo, run: sudo dnf install gcc-c++ clang-devel npm iproute" >&2
+        echo "setup: for the build and the demo, run: sudo dnf install gcc-c++ clang-devel npm iproute util-linux /usr/bin/curl" >&2
     fi
     [[ ${1:-} =~ ^(build|simulated)$ ]] ||
         echo "setup: the build, the demo and \`cargo test\` work on any Linux; the other tests need Debian 12" >&2

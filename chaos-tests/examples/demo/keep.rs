@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::thread;
 use std::time::Duration;
@@ -180,13 +180,14 @@ fn say_how_to_reach(cluster: &Cluster, endpoints: &[String]) -> Result<()> {
     let founder = cluster.node(0).data_dir();
     let password =
         fs::read_to_string(founder.join("admin-password")).context("reading the password")?;
-    let (password, dir) = (password.trim(), cluster.lab().dir().display());
-    let state = state_dir().display().to_string();
+    let password = password.trim();
     fs::copy(founder.join("ca.pem"), place("ca.pem")).context("copying the authority")?;
+    let dir = shell_word(cluster.lab().dir());
+    let [ca, env, pid] = ["ca.pem", "env", "n2.pid"].map(|name| shell_word(&place(name)));
     write(
         "env",
         &format!(
-            "export PATH={dir}:$PATH MUSTER_ENDPOINT={} MUSTER_CA_FILE={state}/ca.pem MUSTER_PASSWORD={password}\n",
+            "export PATH={dir}:\"$PATH\" MUSTER_ENDPOINT={} MUSTER_CA_FILE={ca} MUSTER_PASSWORD={password}\n",
             endpoints.join(",")
         ),
     )?;
@@ -196,33 +197,39 @@ fn say_how_to_reach(cluster: &Cluster, endpoints: &[String]) -> Result<()> {
             "
 The three nodes go on running, with three more racks of simulated machines.
 
-The console, for user `admin` with password `{password}`:
+The console and the API, for user `admin` with password `{password}`:
 
-  {console}/        your browser warns unless it trusts {state}/ca.pem
+  {all}
+
+Your browser warns unless it trusts {ca}.
+It cannot reach the nodes' own network, so here the console does not move to another node by itself.
 
 In a shell of the user who has started the demo:
 
-  . {state}/env          from here on `muster` asks these nodes
+  . {env}    # from here on `muster` asks these nodes
   muster cluster status
   muster machines list
-  muster render m1 hello.cfg     what m1 has shown
-  kill -9 $(cat {state}/n1.pid)
-                                 ends a node: it is started again within {} s
-
-The API, for the same user:
-
-  {}
-  curl --cacert {state}/ca.pem --user admin:{password} \\
-      {}/api/v1/machines
+  muster render m1 hello.cfg    # the file that m1 gets
+  kill -9 $(cat {pid})    # ends a node; it is started again within {seconds} s
+  curl --cacert {ca} --user admin:{password} {first}/api/v1/machines
 
 Logs are in {dir}. `make demo-stop` ends everything and removes it.
 ",
-            LOOK.as_secs(),
-            endpoints.join("  "),
-            endpoints[0],
-            console = endpoints[0],
+            all = endpoints.join("  "),
+            first = endpoints[0],
+            seconds = LOOK.as_secs(),
         ),
     )
+}
+
+/// A path as a shell must be given it.
+fn shell_word(path: &Path) -> String {
+    let text = path.display().to_string();
+    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-".contains(letter);
+    match text.chars().all(is_plain) {
+        true => text,
+        false => format!("'{}'", text.replace('\'', r"'\''")),
+    }
 }
 
 /// Opens a loopback port, or another one if this one is in use.

@@ -27,7 +27,7 @@ fn as_nobody(home: &Path, script: &str) -> Result<String> {
 #[ignore = "needs the lab"]
 fn it_runs_without_root_and_leaves_the_console_running() -> Result<()> {
     // The checkout may be closed to other users.
-    let home = tempfile::tempdir()?;
+    let home = tempfile::TempDir::with_prefix("a user's home")?;
     let home = home.path();
     chown(home, Some(NOBODY), Some(NOBODY))?;
     fs::copy(node::binary()?, home.join("muster"))?;

@@ -90,6 +90,7 @@ async fn a_secret_needs_https_the_token_and_the_address() {
 }
 
 #[tokio::test]
+#[ignore = "needs wget"]
 async fn curl_and_wget_trust_a_node_at_its_second_address() {
     let (site, path) = site().await;
     let second = Ipv4Addr::new(127, 0, 0, 253);

@@ -37,6 +37,7 @@ fn stage() -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs xorriso or genisoimage"]
 async fn files_are_served_by_http_and_tftp() {
     let (site, image, sha256) = site().await;
     let server = tftp::serve(&site).await;
@@ -86,6 +87,7 @@ async fn files_are_served_by_http_and_tftp() {
 }
 
 #[tokio::test]
+#[ignore = "needs xorriso or genisoimage"]
 async fn ranges_and_tags_are_those_of_the_file() {
     let (site, ..) = site().await;
     let tag = site
@@ -111,6 +113,7 @@ async fn ranges_and_tags_are_those_of_the_file() {
 }
 
 #[tokio::test]
+#[ignore = "needs xorriso or genisoimage"]
 async fn a_missing_file_needs_no_quorum_but_a_missing_medium_does() {
     let (site, ..) = site().await;
     let pinned = ["dvd/kernel", "dvd.iso", "net/boot/linux"]
@@ -145,6 +148,7 @@ async fn a_missing_file_needs_no_quorum_but_a_missing_medium_does() {
 }
 
 #[tokio::test]
+#[ignore = "needs xorriso or genisoimage"]
 async fn folders_are_listed_and_names_stay_text() {
     let (site, ..) = site().await;
     let markup = "%3Cb%3E%26%22%23%3F";
@@ -176,6 +180,7 @@ async fn folders_are_listed_and_names_stay_text() {
 }
 
 #[tokio::test]
+#[ignore = "needs xorriso or genisoimage"]
 async fn loaders_may_be_below_media() {
     let (site, ..) = site().await;
     site.lab().await;
@@ -194,6 +199,7 @@ async fn loaders_may_be_below_media() {
 }
 
 #[tokio::test]
+#[ignore = "needs xorriso or genisoimage"]
 async fn nothing_of_a_damaged_iso_is_used_after_its_repair() {
     let (site, image, sha256) = site().await;
     let blobs = site.cluster.blobs();
@@ -224,6 +230,7 @@ async fn nothing_of_a_damaged_iso_is_used_after_its_repair() {
 }
 
 #[tokio::test]
+#[ignore = "needs xorriso or genisoimage"]
 async fn many_packages_are_one_step_of_an_install() {
     let (site, ..) = site().await;
     site.lab().await;

@@ -263,6 +263,7 @@ async fn port_that_is_taken_is_an_error() {
 
 /// The clients that people have; `deploy/build/setup.sh` installs them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs tftp and atftp"]
 async fn real_clients_read_files() {
     let site = Site::new().await;
     let server = serve(&site).await;

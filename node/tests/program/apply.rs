@@ -66,6 +66,7 @@ fn a_site_file_is_applied_beside_other_peoples_changes() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn what_another_file_has_set_is_removed_after_a_question_or_with_a_warning() {
     let user = Workstation::new();
     let _site = user.site("a");
@@ -108,6 +109,7 @@ fn what_another_file_has_set_is_removed_after_a_question_or_with_a_warning() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn a_deletion_that_hurts_says_so_and_asks_on_a_terminal() {
     let user = Workstation::new();
     let mut node = serve(&user.path("a"));

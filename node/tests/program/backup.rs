@@ -130,6 +130,7 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_recovery_by_root_leaves_all_files_to_their_owner() {
     const OWNER: u32 = 4711;
     let scratch = tempfile::tempdir().unwrap();

@@ -48,6 +48,7 @@ fn verifies(desk: &Workstation, name: &str, port: &str, ca: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn every_node_shows_the_certificate_without_a_restart_and_after_one() {
     let desk = Workstation::new();
     let site = desk.site("lab");
@@ -98,6 +99,7 @@ fn every_node_shows_the_certificate_without_a_restart_and_after_one() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn the_cluster_renews_the_certificate_of_the_site_with_that_of_the_node() {
     let desk = Workstation::new();
     let site = desk.site("lab");
@@ -120,6 +122,7 @@ fn the_cluster_renews_the_certificate_of_the_site_with_that_of_the_node() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn files_work_as_people_have_them_or_the_cause_is_named() {
     let desk = Workstation::new();
     let site = desk.site("lab");

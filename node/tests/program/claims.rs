@@ -78,6 +78,7 @@ fn metrics_count_the_machines_of_pools_and_claims() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn a_release_asks_on_a_terminal_and_a_claim_waits_for_it() {
     let (user, _site) = offered();
     user.done("machines claim --pool ci --holder db --count 3");

@@ -76,6 +76,7 @@ fn without_an_answer_it_is_quick_and_silent() {
 }
 
 #[test]
+#[ignore = "needs script, zsh and fish"]
 fn tab_completes_in_each_shell() {
     let desk = Workstation::new();
     let site = desk.site("lab");

@@ -181,6 +181,7 @@ fn a_dry_run_foresees_the_content_that_an_order_would_install() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn an_order_and_a_lock_are_sentences_on_a_terminal_and_records_elsewhere() {
     let (user, _site) = logged_in();
     for (line, sentence, field, undo) in [
@@ -249,6 +250,7 @@ fn an_upgrade_shows_what_machines_would_get_and_spares_running_installs() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn an_upgrade_does_not_replace_one_that_came_while_it_asked() {
     let (user, _site) = ready();
     next_version(&user);
@@ -415,6 +417,7 @@ fn an_export_brings_content_to_an_empty_cluster() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn params_are_set_as_people_type_them() {
     let (user, _site) = logged_in();
     let mut terminal = user.terminal("muster params set root-password-hash --ask");

@@ -51,6 +51,7 @@ fn first_contact(desk: &Workstation, site: &Site) {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn a_person_confirms_the_fingerprint_before_the_password() {
     let desk = Workstation::new();
     first_contact(&desk, &desk.site("lab"));
@@ -64,6 +65,7 @@ fn a_node_of_the_last_release_takes_a_login() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_script_has_to_name_the_authority() {
     let desk = Workstation::new();
     let site = desk.site("lab");
@@ -166,6 +168,7 @@ fn a_node_that_is_named_wins_over_the_current_context() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_changed_authority_is_refused() {
     let desk = Workstation::new();
     let mut command = serve(&desk.path("lab"));

@@ -118,6 +118,7 @@ fn a_stranger_gets_no_secure_param() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn a_terminal_is_asked_before_a_machine_is_switched_off() {
     let (desk, _site) = site();
     // Nobody listens on a port that was just free, so the state of the machine is not known.

@@ -6,6 +6,7 @@ use crate::process::said;
 use crate::process::workstation::{PASSWORD, Workstation};
 
 #[test]
+#[ignore = "needs jq"]
 fn the_examples_for_programs_print_what_the_page_says() {
     let page = include_str!("../../../docs/operate/api.md");
     let blocks = page.split("```bash\n").skip(1);

@@ -10,6 +10,7 @@ fn json(desk: &Workstation, line: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn a_mistake_is_found_and_undone() {
     let desk = Workstation::new();
     let site = desk.site("lab");

@@ -29,6 +29,7 @@ fn with_kubernetes() -> (Workstation, Site) {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn a_member_is_listed_as_in_use_and_installed_only_after_a_question_or_an_override() {
     let (user, _site) = with_kubernetes();
     user.done("params set kubernetes-member prod --machine m1");

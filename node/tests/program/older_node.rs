@@ -170,6 +170,7 @@ fn stand_in(node: &Path, socket: &Path) {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn with_0_2_0_new_commands_work_or_refuse() {
     let user = user();
     let site = user.site("a");
@@ -230,6 +231,7 @@ fn a_sign_on_calls_a_node_of_0_2_0_older() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn nothing_is_uploaded_before_an_upgrade_from_0_2_0_is_finalized() {
     let user = user();
     stored::unpack("0.2.0", &user.path(""));

@@ -106,6 +106,7 @@ fn to_enroll_a_machine_needs_no_right_on_artifacts() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn what_another_user_wrote_does_not_rewrite_the_question_before_an_erase() {
     let (user, _site) = site();
     let objects = r#"

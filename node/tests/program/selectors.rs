@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::site_files::{logged_in, machines};
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn many_machines_are_listed_and_changed() {
     let (user, _site) = logged_in();
     fs::write(user.path("site.yaml"), machines(1..=1100)).unwrap();
@@ -62,6 +63,7 @@ fn many_machines_are_listed_and_changed() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn tables_are_for_people() {
     let (user, _site) = logged_in();
     user.done("machines install a-1 --bootenv deb");

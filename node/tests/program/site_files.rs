@@ -36,6 +36,7 @@ pub fn machines(numbers: RangeInclusive<u16>) -> String {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn a_site_of_a_hundred_machines_follows_its_files() {
     let (user, _site) = logged_in();
     let write = |text: String| fs::write(user.path("site.yaml"), text).unwrap();
@@ -171,6 +172,7 @@ fn an_edit_removes_a_field_that_a_put_would_keep() {
 }
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn an_edit_keeps_what_was_typed_and_what_others_wrote() {
     let (user, _site) = logged_in();
     user.done("machines label a-1 rack=r1");

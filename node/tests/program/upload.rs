@@ -8,6 +8,7 @@ use crate::process::{Operator, said, serve, started};
 const SIZE: usize = 24 << 20;
 
 #[test]
+#[ignore = "needs script, for a terminal"]
 fn an_upload_shows_how_far_it_is_on_a_terminal_only() {
     let scratch = tempfile::tempdir().unwrap();
     let dir = scratch.path().join("n1");

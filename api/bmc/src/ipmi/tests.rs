@@ -140,6 +140,7 @@ fn start(mut controller: Controller) -> u16 {
 }
 
 #[test]
+#[ignore = "needs ipmitool"]
 fn ipmitool_agrees_with_the_controller_of_these_tests() {
     let call = format!(
         "-I lanplus -C 17 -H 127.0.0.1 -p {} -U root -P {PASSWORD} chassis power status",

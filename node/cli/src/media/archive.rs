@@ -1,8 +1,8 @@
 //! Unpacks a medium that comes as a tar archive, as those of a release do.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, BufReader, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use flate2::bufread::MultiGzDecoder;
 use tempfile::TempDir;
@@ -10,6 +10,7 @@ use tempfile::TempDir;
 use super::cache::Cache;
 use super::{FILES_MAX, unreadable, unwritable};
 use crate::Error;
+use crate::terminal::one_line;
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 const TAR_MAGIC: &[u8] = b"ustar";
@@ -40,24 +41,44 @@ pub fn is_archive(file: &Path) -> bool {
             .is_some_and(|rest| rest.starts_with(TAR_MAGIC))
 }
 
-/// Unpacks an archive into a temporary folder in the cache, where there is more room than in /tmp.
-pub fn unpack(file: &Path) -> Result<TempDir, Error> {
-    let cache = Cache::open()?;
-    let folder = tempfile::tempdir_in(cache.dir()).map_err(unwritable(cache.dir()))?;
-    let contents = contents(file).map_err(unreadable(file))?;
-    unpack_files(contents, folder.path())
-        .map_err(|error| Error::Failed(format!("cannot unpack {}: {error}", file.display())))?;
-    Ok(folder)
+/// The files of an archive. They are deleted when this is dropped.
+pub struct Unpacked(TempDir);
+
+impl Unpacked {
+    /// Unpacks an archive into the cache, where there is more room than in /tmp.
+    pub fn new(file: &Path) -> Result<Self, Error> {
+        let cache = Cache::open()?;
+        let folder = tempfile::tempdir_in(cache.dir()).map_err(unwritable(cache.dir()))?;
+        let contents = contents(file).map_err(unreadable(file))?;
+        unpack_files(contents, folder.path())
+            .map_err(|error| Error::Failed(format!("cannot unpack {}: {error}", file.display())))?;
+        Ok(Self(folder))
+    }
+
+    /// The top of the medium. Many archives have all their files in one folder, whose name does not matter.
+    pub fn top(&self) -> PathBuf {
+        let entries = fs::read_dir(self.0.path()).into_iter().flatten().flatten();
+        match Vec::from_iter(entries.map(|entry| entry.path())).as_slice() {
+            [only] if only.is_dir() => only.clone(),
+            _ => self.0.path().to_owned(),
+        }
+    }
 }
 
-/// Takes only regular files, so that no link brings other files of this host into the medium.
+/// Whether macOS has added this file beside the real ones.
+fn is_mac_metadata(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    name.starts_with("._") || name == ".DS_Store"
+}
+
+/// Leaves out symbolic links, so that none brings other files of this host into the medium.
 fn unpack_files(contents: impl Read, folder: &Path) -> io::Result<()> {
     let mut archive = tar::Archive::new(contents);
     let (mut files, mut bytes) = (0, 0_u64);
     for entry in archive.entries()? {
         let mut entry = entry?;
-        let kind = entry.header().entry_type();
-        if kind.is_dir() || kind.is_pax_global_extensions() {
+        let (kind, path) = (entry.header().entry_type(), entry.path()?.into_owned());
+        if kind.is_dir() || kind.is_pax_global_extensions() || is_mac_metadata(&path) {
             continue;
         }
         files += 1;
@@ -67,11 +88,19 @@ fn unpack_files(contents: impl Read, folder: &Path) -> io::Result<()> {
                 "it has more than {FILES_MAX} files or {UNPACKED_GIB_MAX} GiB; import an ISO instead"
             )));
         }
-        if !kind.is_file() || !entry.unpack_in(folder)? {
-            return Err(io::Error::other(format!(
-                "`{}` is not a regular file inside the archive; unpack the archive yourself, and import the folder",
-                entry.path()?.display()
-            )));
+        let name = one_line(&path.to_string_lossy());
+        let incomplete = |error: io::Error| {
+            let cause = error.get_ref().and_then(|outer| outer.source());
+            let cause = cause.map_or_else(|| error.to_string(), ToString::to_string);
+            io::Error::other(format!(
+                "`{name}`: {cause}; if the download was cut off, download it again"
+            ))
+        };
+        let is_file = kind.is_file() || kind.is_gnu_sparse() || kind.is_hard_link();
+        if !is_file || !entry.unpack_in(folder).map_err(incomplete)? {
+            super::warn(format!(
+                "left out `{name}`, which is not a regular file inside the archive"
+            ));
         }
     }
     // A whole archive ends with two empty blocks, of which one is read by now. gzip compares its checksum at the end.

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use clap::Args;
 use muster_model::{Arch, BootFiles, Medium, Sha256};
-use tempfile::TempDir;
 
 use super::rules::Systems;
 use super::source::Source;
@@ -16,7 +15,7 @@ use crate::{Context, Error};
 /// What `import` takes.
 #[derive(Debug, Args)]
 pub struct ImportOptions {
-    /// The ISO, a folder, or a tar archive such as the discovery system of a release.
+    /// The ISO, a folder, or a .tar or .tar.gz archive, such as the discovery system of a release.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// Take it for this system, whatever it looks like.
@@ -41,7 +40,7 @@ pub struct ImportOptions {
 pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error> {
     let unpacked = options.unpack()?;
     let mut source = match &unpacked {
-        Some(folder) => super::open(folder.path())?,
+        Some(files) => super::open(&files.top())?,
         None => super::open(&options.file)?,
     };
     if options.sha256.is_some() && options.file.is_dir() {
@@ -64,14 +63,14 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
 
 impl ImportOptions {
     /// The files of the archive, if the file is one.
-    fn unpack(&self) -> Result<Option<TempDir>, Error> {
+    fn unpack(&self) -> Result<Option<archive::Unpacked>, Error> {
         if !archive::is_archive(&self.file) {
             return Ok(None);
         }
         if let Some(sha256) = self.sha256 {
             upload::verify(&self.file, &self.file.display().to_string(), sha256)?;
         }
-        archive::unpack(&self.file).map(Some)
+        archive::Unpacked::new(&self.file).map(Some)
     }
 
     fn describe(&self, source: &mut Source, systems: &Systems) -> Result<Medium, Error> {

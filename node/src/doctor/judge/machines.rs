@@ -60,7 +60,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
             "discovery",
             finding,
             "unknown machines wait in their boot loader",
-            "run `muster media add discovery`",
+            "run `muster media add discovery` on Debian, or elsewhere `muster media import` with the archive of a release",
         )
         .because("there is no discovery system")
     });

@@ -49,6 +49,7 @@ fn archive(lab: &Lab) -> Mirror<'_> {
 }
 
 #[test]
+#[ignore = "needs gpg"]
 fn only_what_the_publisher_signed_is_uploaded() {
     let lab = Lab::new();
     let mirror = archive(&lab);
@@ -98,6 +99,7 @@ fn only_what_the_publisher_signed_is_uploaded() {
 }
 
 #[test]
+#[ignore = "needs gpg"]
 fn the_mirror_and_the_proxy_are_those_of_apt() {
     let lab = Lab::new();
     let mirror = archive(&lab);
@@ -142,6 +144,7 @@ fn the_mirror_and_the_proxy_are_those_of_apt() {
 }
 
 #[test]
+#[ignore = "needs gpg"]
 fn an_installer_that_is_older_than_its_mirror_is_noticed_before_a_machine_is() {
     let lab = Lab::new();
     let mirror = archive(&lab);
