@@ -48,7 +48,8 @@
             <Notice tone="good" text="It may go now. The other nodes keep the site running." />
           {/if}
           <p>
-            With the .deb or the RPM, run one of these on {next}. It drains the node, restarts it, and waits until it is ready.
+            With the .deb or the RPM, run one of these on {next}. It drains the node, restarts it, and waits until it is
+            ready.
           </p>
           <Command text="apt install ./muster_{to}_amd64.deb" />
           <Command text="dnf install ./muster-{to}-1.x86_64.rpm" />
