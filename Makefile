@@ -25,7 +25,7 @@ suites := python3 -B $(scripts)/suites
 .PHONY: build build-chaos build-bench deb rpm release agent console console-pictures demo demo-release demo-stop \
 	check test test-slow test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
 	test-long test-content test-api test-media test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
-	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-licences lint-advisories lint-workflows fmt clean \
+	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-console lint-licences lint-advisories lint-workflows fmt clean \
 	root host demo-host rocksdb setup previous payload kubernetes-lab terraform-lab compile-tests package-lab
 
 # Building
@@ -262,14 +262,12 @@ chaos: setup build-chaos
 	MUSTER_BIN=$(released) target/bin/muster-chaos chaos --minutes $(MINUTES) --nodes $(NODES) --seed $(or $(SEED),1) $(CHAOS)
 
 # The console's linters take a minute, so they run only after a change of what they read.
-console_linted := $(console)/node_modules/.linted
-$(console_linted): $(console)/node_modules/.package-lock.json docs/reference/openapi.json $(wildcard $(console)/.prettier*) \
-		$(filter-out %/dist %/node_modules %/pictures,$(wildcard $(console)/*)) \
-		$(shell find $(addprefix $(console)/,src tests browser) ! -name schema.d.ts)
-	$(npm) run lint
-	touch $@
+lint-console: console
+	@sum=$$(git ls-files -z --cached --others --exclude-standard $(console) docs/reference/openapi.json | \
+		xargs -0 sha256sum | sha256sum); linted=$(console)/node_modules/.linted; \
+		[ "$$sum" = "$$(cat $$linted 2>/dev/null)" ] || { $(npm) run lint && echo "$$sum" >$$linted; }
 
-lint: rocksdb console $(console_linted)
+lint: rocksdb lint-console
 	$(console)/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 \
 		api/src/rest/page/*.js
 	@deploy/build/setup.sh api
