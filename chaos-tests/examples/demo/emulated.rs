@@ -77,7 +77,7 @@ fn boot(story: &mut Story, cluster: &Cluster, plan: &Plan) -> Result<()> {
 
 fn power_on(story: &mut Story, cluster: &Cluster, plan: &Plan) -> Result<Machine> {
     let machine = Machine::boot(cluster.lab(), plan.firmware, plan.mac)?;
-    story.say(&format!("{} is switched on", plan.name));
+    story.say(&format!("{} is powered on", plan.name));
     Ok(machine)
 }
 

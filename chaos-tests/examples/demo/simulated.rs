@@ -43,7 +43,7 @@ fn upload_loaders(cluster: &Cluster) -> Result<()> {
 }
 
 fn lose_the_leader(story: &mut Story, cluster: &Cluster, rack: &Started<'_>) -> Result<()> {
-    story.say("the machines are switched on, one after the other");
+    story.say("the machines are powered on, one after the other");
     wait_until(
         "a quarter of the machines to have their boot script",
         PLAN.timeout,
