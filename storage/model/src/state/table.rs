@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use uuid::Uuid;
 
+use super::audit::journal::Journal;
 use super::budgets::{Budget, Spent};
 use super::claims::ClaimTables;
+use super::dhcp::address_pool::{Pools, Reservations};
 use super::discovery::DiscoveryTables;
-use super::host_names::HostNames;
+use super::dns::host_names::HostNames;
 use super::jobs::JobTables;
-use super::journal::Journal;
-use super::pool::{Pools, Reservations};
 use super::power::PowerTable;
 use super::remember::Memory;
 use super::row::{Digest, Row, RowKey, RowWrite};

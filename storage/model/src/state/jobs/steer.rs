@@ -9,7 +9,7 @@ use super::{lost_on_the_way, no_job};
 use crate::access::Rights;
 use crate::command::{Rejection, Steering};
 use crate::state::PAUSED;
-use crate::state::lost_rights::can_lose_rights;
+use crate::state::access::lost_rights::can_lose_rights;
 use crate::state::table::{Context, State};
 use crate::{Job, JobPhase, Run, RunPhase, StepOutcome, Work};
 

@@ -1,0 +1,278 @@
+//! What holds for users, roles, providers and webhooks, whoever writes them and however. Since schema 4.
+
+use crate::access::{ADMIN, SCHEMA};
+use crate::journal::{Proof, Receiver, Stream};
+use crate::schema;
+use crate::state::audit::journal::TAIL_OCTETS_MAX;
+use crate::state::budgets::{Budget, row_cost};
+use crate::state::row::{Row, RowKey};
+use crate::state::table::{Context, State};
+use crate::{
+    Command, Listed as _, Machine, Object, ObjectKind, Record, Rejection, Role, Session, Settings,
+    SiteDhcp, Token, User, Webhook,
+};
+
+impl State {
+    /// An object with the fields filled in that a write may leave out. So a program that knows no roles removes none.
+    pub fn completed(&self, object: &Object, actor: &str) -> Object {
+        let mut object = object.clone();
+        match &mut object {
+            Object::Machine(machine) if machine.uuid.is_nil() => {
+                machine.uuid = self
+                    .get::<Machine>(&machine.name)
+                    .map(|it| it.uuid)
+                    .unwrap_or_default();
+            }
+            _ if !self.has_roles() => {}
+            Object::User(user) => {
+                let known = self.user(&user.name);
+                let roles = known.map_or_else(
+                    || self.settings().default_roles.clone(),
+                    |it| it.roles.clone(),
+                );
+                // Programs that know no roles create no robots.
+                let roles = roles.filter(|_| known.is_some() || user.has_password());
+                user.disabled |= user.roles.is_none() && known.is_some_and(|it| it.disabled);
+                user.roles.get_or_insert(roles.unwrap_or_default());
+                user.identity = known.and_then(|it| it.identity.clone());
+            }
+            Object::Settings(settings) => {
+                let known = self.settings().clone();
+                // Whoever has read these settings and knows schema 4 sends `default_roles` back.
+                // The API puts back `dhcp` and `dns_forwarders` for everybody, so they do not tell.
+                let sent = Settings {
+                    dhcp: SiteDhcp::default(),
+                    dns_forwarders: Vec::new(),
+                    ..settings.clone()
+                };
+                if known.default_roles.is_some() && schema::needs(&sent) < SCHEMA {
+                    (settings.site_names, settings.balancers) = (known.site_names, known.balancers);
+                    (settings.journal, settings.syslog) = (known.journal, known.syslog);
+                }
+                settings.service_addresses = settings
+                    .service_addresses
+                    .take()
+                    .or(known.service_addresses);
+                settings.default_roles = settings.default_roles.take().or(known.default_roles);
+                settings.password_min_length =
+                    settings.password_min_length.or(known.password_min_length);
+            }
+            Object::Webhook(webhook) if webhook.owner.is_empty() => {
+                self.get::<Webhook>(&webhook.name)
+                    .map_or(actor, |it| &it.owner)
+                    .clone_into(&mut webhook.owner);
+            }
+            _ => {}
+        }
+        object
+    }
+
+    /// As [`State::completed`], for an object that was merged from the stored one. What it lacks was removed on purpose.
+    pub fn merged(&self, object: &Object, actor: &str) -> Object {
+        let mut object = object.clone();
+        match &mut object {
+            Object::User(user) if self.has_roles() && self.user(&user.name).is_some() => {
+                user.roles.get_or_insert_default();
+            }
+            Object::Settings(settings) => {
+                let known = self.settings().clone();
+                settings.default_roles = settings
+                    .default_roles
+                    .take()
+                    .or(known.default_roles.map(|_| Vec::new()));
+                let usual = known
+                    .password_min_length
+                    .map(|_| Settings::PASSWORD_MIN_LENGTH);
+                settings.password_min_length = settings.password_min_length.or(usual);
+            }
+            _ => {}
+        }
+        self.completed(&object, actor)
+    }
+
+    /// Stores the built-in roles that the schema has and the state lacks. They are no events, because nobody wrote them.
+    pub(in crate::state) fn store_built_in_roles(&mut self, context: Context<'_>) {
+        let all = Role::built_in()
+            .into_iter()
+            .chain((self.schema() >= 5).then(Role::job_operator));
+        for role in Vec::from_iter(all.filter(|it| self.get::<Role>(&it.name).is_none())) {
+            let key = RowKey::Object(ObjectKind::Role, role.name.clone());
+            let (revision, at) = (context.revision, context.at);
+            let record = Record {
+                revision,
+                created_at: at,
+                updated_at: at,
+                object: Object::Role(role),
+            };
+            self.put(key, Some(Row::Object(Box::new(record))));
+        }
+    }
+
+    /// Gives an upgraded cluster roles, so that everything still works that its users and programs did.
+    pub(in crate::state) fn introduce_roles(&mut self, context: Context<'_>) {
+        let roles = Some(vec![ADMIN.to_owned()]);
+        for user in self.all::<User>().cloned().collect::<Vec<_>>() {
+            self.write_object(
+                context,
+                Object::User(User {
+                    roles: roles.clone(),
+                    ..user
+                }),
+            );
+        }
+        let settings = Settings {
+            default_roles: roles,
+            password_min_length: Some(1),
+            ..self.settings().clone()
+        };
+        self.write_object(context, Object::Settings(settings));
+    }
+
+    /// Refuses a proposal whose user or token was taken back while it was on its way, or that cannot be recorded.
+    pub(in crate::state) fn check_author(
+        &self,
+        context: Context<'_>,
+        command: &Command,
+    ) -> Result<(), Rejection> {
+        // A node has left the quorum before its row is removed, so that step must not fail.
+        let origin = context
+            .origin
+            .filter(|_| !matches!(command, Command::RemoveMember { .. }));
+        let Some(origin) = origin.filter(|it| matches!(it.proof, Proof::Password | Proof::Token))
+        else {
+            return Ok(());
+        };
+        if self.user(&context.actor.0).is_none_or(|user| user.disabled)
+            || origin
+                .token
+                .as_ref()
+                .is_some_and(|id| self.token_with_id(id).is_none())
+        {
+            return Err(Rejection::Revoked);
+        }
+        let removes = matches!(
+            command,
+            Command::Delete { .. } | Command::RevokeToken { .. } | Command::RevokeTokens { .. }
+        );
+        if !removes && self.tail_octets(Stream::Audit) > TAIL_OCTETS_MAX {
+            let why =
+                "the audit record cannot be written to the disks of the nodes; run `muster doctor`";
+            return Err(Rejection::Conflict(why.into()));
+        }
+        Ok(())
+    }
+
+    /// Refuses a proposal that leaves nobody who can sign on as an administrator when the provider is away.
+    pub(in crate::state) fn check_administrator_stays(&self) -> Result<(), Rejection> {
+        let is_one = |user: &User| {
+            user.has_password()
+                && !user.disabled
+                && user.roles.iter().flatten().any(|it| it == ADMIN)
+        };
+        let changed = self.undo.iter().find_map(|(_, row)| match row {
+            Some(Row::Object(record)) => User::of(&record.object).filter(|it| is_one(it)),
+            _ => None,
+        });
+        match changed {
+            Some(User { name, .. }) if !self.all::<User>().any(is_one) => {
+                Err(Rejection::Conflict(format!(
+                    "user `{name}` is the last administrator with a password; first give another one the role `{ADMIN}`"
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Ends what depended on the old version of an object, which has just been written or deleted.
+    pub(in crate::state) fn follow_change(
+        &mut self,
+        context: Context<'_>,
+        old: Option<&Object>,
+        kind: ObjectKind,
+        key: &str,
+    ) -> Result<(), Rejection> {
+        match (kind, old) {
+            (ObjectKind::Machine, _) => {
+                let new = self.object(kind, key).cloned();
+                let new = new.as_ref().and_then(|it| Machine::of(&it.object));
+                let old = old.and_then(Machine::of);
+                self.follow_macs(context, old, new)?;
+                self.follow_bmc(context, old, new);
+                if let Some(new) = new {
+                    self.recognise_unerased(context, new);
+                }
+            }
+            (_, Some(Object::User(old))) => return self.follow_user(context, old),
+            (_, Some(Object::Provider(old))) if self.provider_of(&old.issuer).is_none() => {
+                self.end_sessions(&old.issuer, None, None);
+                self.put(RowKey::ProviderKeys(old.issuer.clone()), None);
+            }
+            // Its sessions rest on tokens and groups that no longer count.
+            (_, Some(Object::Provider(old)))
+                if self.provider_of(&old.issuer).is_some_and(|new| {
+                    (&new.client_id, &new.groups_claim) != (&old.client_id, &old.groups_claim)
+                }) =>
+            {
+                self.end_sessions(&old.issuer, None, None);
+            }
+            (_, Some(Object::Param(old)))
+                if self.has_roles() && old.secure && !self.is_secure(key) =>
+            {
+                if !self.journal.former_secrets.contains_key(key) {
+                    self.check_room(Budget::FormerSecrets, 0, row_cost(&key))?;
+                }
+                self.put(
+                    RowKey::FormerSecret(key.to_owned()),
+                    Some(Row::FormerSecret(key.to_owned(), context.revision)),
+                );
+            }
+            // A later role with this name must not widen them.
+            (ObjectKind::Role, _) if self.object(kind, key).is_none() => {
+                let naming = self
+                    .tokens()
+                    .filter(|it| it.roles.iter().flatten().any(|role| role == key));
+                for mut token in naming.cloned().collect::<Vec<_>>() {
+                    token
+                        .roles
+                        .get_or_insert_default()
+                        .retain(|role| role != key);
+                    self.put_token(token);
+                }
+            }
+            (ObjectKind::Webhook, _) => self.settle_receiver(
+                Receiver::Webhook(key.to_owned()),
+                self.object(kind, key).is_some(),
+            ),
+            (ObjectKind::Settings, _) => {
+                self.settle_receiver(Receiver::Syslog, self.settings().syslog.is_some())
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn follow_user(&mut self, context: Context<'_>, old: &User) -> Result<(), Rejection> {
+        let new = self.user(&old.name).cloned();
+        // The session that changes the password goes on.
+        let acting = context.origin.and_then(|it| it.token.as_ref());
+        let ends = |token: &Token| match &new {
+            Some(new) if !new.disabled => {
+                new.password_hash != old.password_hash
+                    && token.session == Some(Session::Password)
+                    && acting != Some(&token.id())
+            }
+            _ => true,
+        };
+        self.revoke(|_, token| token.user == old.name && ends(token));
+        if new.is_none() {
+            self.orphan_claims(context, &old.name);
+        }
+        let orphans = self
+            .all::<Webhook>()
+            .filter(|it| new.is_none() && it.owner == old.name);
+        for name in orphans.map(|it| it.name.clone()).collect::<Vec<_>>() {
+            self.remove_object(context, ObjectKind::Webhook, &name)?;
+        }
+        Ok(())
+    }
+}

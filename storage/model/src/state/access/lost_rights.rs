@@ -1,0 +1,236 @@
+//! What a right has started ends with it. Since schema 6.
+//!
+//! The proposal that takes a right away also pauses the jobs that rest on it, and ends the tokens for agents and nodes
+//! and the orders that have not begun. So no script starts in between. This makes the rights that are asked here a part
+//! of the rules: they change only with a schema.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
+
+use crate::access::{ADMIN, Rights, Scope, Target, Verb};
+use crate::state::row::{Row, RowKey};
+use crate::state::table::{Context, State};
+use crate::{Actor, InstallPhase, Job, Machine, Object, PowerPhase, Run, User};
+
+/// The first schema with these rules.
+const SCHEMA: u16 = 6;
+
+/// The names of users that no longer exist.
+type Deleted = BTreeSet<String>;
+
+/// What a proposal has changed of all that decides about rights.
+#[derive(Default)]
+struct Changed {
+    /// Whether it may have taken rights from a user. Only then all machines are looked at.
+    accounts: bool,
+    deleted: Deleted,
+    /// The machines that have other labels or another name.
+    relabelled: BTreeSet<Uuid>,
+    /// Whether it has switched the cluster to these rules.
+    schema: bool,
+}
+
+/// Nodes and rules, whose names look like `rule:NAME`, have no rights that could end. Root on the socket of a node has
+/// the name `admin`.
+pub(in crate::state) fn can_lose_rights(actor: &Actor) -> bool {
+    let name = actor.0.as_str();
+    name != ADMIN && (!name.contains(':') || name.starts_with(User::PERSON))
+}
+
+impl State {
+    /// Whether the schema of the cluster has these rules.
+    pub(in crate::state) fn ends_with_rights(&self) -> bool {
+        self.schema() >= SCHEMA
+    }
+
+    /// The user of a proposal, to be stored with what it starts.
+    pub(in crate::state) fn starter(&self, context: Context<'_>) -> Option<Actor> {
+        let is_user = self.ends_with_rights() && self.user(&context.actor.0).is_some();
+        is_user.then(|| context.actor.clone())
+    }
+
+    /// Whether a user lacks the rights for these machines of a job.
+    pub(in crate::state) fn may_not_run<'a>(
+        &self,
+        actor: &Actor,
+        job: &Job,
+        runs: impl Iterator<Item = &'a Run>,
+    ) -> bool {
+        let may = |rights: &Rights| rights.check_steps(self, job, runs).is_ok();
+        self.ends_with_rights() && self.has_lost(actor, &Deleted::new(), may)
+    }
+
+    /// Those of these machines on which a user may run scripts. Their labels may have changed since an order.
+    pub(in crate::state) fn runnable<'a>(
+        &self,
+        actor: &Actor,
+        machines: impl Iterator<Item = &'a Machine>,
+    ) -> Vec<&'a Machine> {
+        if !can_lose_rights(actor) || self.user(&actor.0).is_none() {
+            return machines.collect();
+        }
+        let rights = Rights::of_user(self, &actor.0);
+        let may = |machine: &&Machine| {
+            let target = Target::machine(machine);
+            rights.as_ref().is_some_and(|it| it.may(Verb::Run, &target))
+        };
+        machines.filter(may).collect()
+    }
+
+    /// Whether an actor is a user, or has just been one, and lacks a right.
+    fn has_lost(
+        &self,
+        actor: &Actor,
+        deleted: &Deleted,
+        may: impl FnOnce(&Rights) -> bool,
+    ) -> bool {
+        let name = &actor.0;
+        let is_user = self.user(name).is_some() || deleted.contains(name);
+        if !is_user || name == ADMIN {
+            return false;
+        }
+        !Rights::of_user(self, name).as_ref().is_some_and(may)
+    }
+
+    /// Ends what rests on the rights that the present proposal has taken away.
+    pub(in crate::state) fn follow_rights(&mut self, context: Context<'_>) {
+        if !self.ends_with_rights() {
+            return;
+        }
+        let changed = self.changed_rights();
+        if changed.schema {
+            self.hold_older_jobs(context);
+        }
+        let machines = match changed.accounts {
+            true => self.machines_by_uuid.keys().copied().collect(),
+            false => changed.relabelled,
+        };
+        // Jobs come first, so that the end of an order begins no other step.
+        self.hold_jobs(context, &machines, &changed.deleted);
+        for machine in machines {
+            self.end_orders(context, machine, &changed.deleted);
+        }
+        if changed.accounts {
+            self.end_join_tokens(&changed.deleted);
+        }
+    }
+
+    fn changed_rights(&self) -> Changed {
+        let mut changed = Changed::default();
+        for (_, before) in &self.undo {
+            match before {
+                Some(Row::Meta(old)) => changed.schema |= old.schema < SCHEMA,
+                Some(Row::Object(old)) => self.note_change(&old.object, &mut changed),
+                _ => {}
+            }
+        }
+        changed
+    }
+
+    fn note_change(&self, old: &Object, changed: &mut Changed) {
+        match old {
+            Object::Machine(old) => {
+                let new = self.machine_with_uuid(old.uuid);
+                if new.is_some_and(|it| it.labels != old.labels || it.name != old.name) {
+                    changed.relabelled.insert(old.uuid);
+                }
+            }
+            Object::User(old) => match self.user(&old.name) {
+                Some(new) => changed.accounts |= !self.keeps_rights(old, new),
+                None => {
+                    changed.accounts = true;
+                    changed.deleted.insert(old.name.clone());
+                }
+            },
+            Object::Role(_) | Object::Provider(_) => changed.accounts = true,
+            _ => {}
+        }
+    }
+
+    /// Whether a change of a user takes no role away, as with a new password, a sign-off or a further group.
+    fn keeps_rights(&self, old: &User, new: &User) -> bool {
+        let roles: BTreeSet<&String> = self.roles_of(new).collect();
+        !new.disabled && self.roles_of(old).all(|it| roles.contains(it))
+    }
+
+    /// Pauses the jobs whose users have lost their rights under an older schema.
+    fn hold_older_jobs(&mut self, context: Context<'_>) {
+        let deleted: Deleted = self
+            .all_jobs()
+            .map(|(job, _)| &job.ordered_by)
+            .filter(|it| can_lose_rights(it) && self.user(&it.0).is_none())
+            .map(|it| it.0.clone())
+            .collect();
+        let machines: BTreeSet<Uuid> = self.machines_by_uuid.keys().copied().collect();
+        self.hold_jobs(context, &machines, &deleted);
+    }
+
+    fn hold_jobs(&mut self, context: Context<'_>, machines: &BTreeSet<Uuid>, deleted: &Deleted) {
+        let mut by_job = BTreeMap::<u64, Vec<&Run>>::new();
+        for run in machines.iter().filter_map(|it| self.open_run(*it)) {
+            by_job.entry(run.job).or_default().push(run);
+        }
+        let mut lost = Vec::new();
+        for (id, runs) in by_job {
+            let (Some((job, _)), Some(first)) = (self.job(id), runs.first()) else {
+                continue;
+            };
+            let user = self.user_of_job(job);
+            let may = |rights: &Rights| rights.check_steps(self, job, runs.iter().copied()).is_ok();
+            if self.has_lost(user, deleted, may) {
+                let why = format!(
+                    "user `{}` no longer has the rights for it; somebody who has them can run `muster jobs resume {id}`",
+                    user.0
+                );
+                lost.push((id, first.machine, why));
+            }
+        }
+        for (job, machine, why) in lost {
+            self.hold_job(context, job, machine, why);
+        }
+    }
+
+    /// Ends the token for an agent, and the orders for which nothing was sent yet.
+    fn end_orders(&mut self, context: Context<'_>, machine: Uuid, deleted: &Deleted) {
+        let has_lost = |state: &Self, actor: &Actor, verb: Verb| {
+            let may = |rights: &Rights| {
+                let found = state.machine_with_uuid(machine);
+                found.is_some_and(|it| rights.may(verb, &Target::machine(it)))
+            };
+            state.has_lost(actor, deleted, may)
+        };
+        let why = |actor: &Actor| format!("user `{}` no longer has the right for it", actor.0);
+
+        let inviter = self
+            .agents_of(machine)
+            .and_then(|it| it.invited_by.as_ref());
+        if inviter.is_some_and(|it| has_lost(self, it, Verb::Run)) {
+            self.end_invitation(machine);
+        }
+        if let Some(install) = self.active_install(machine).cloned()
+            && install.phase == InstallPhase::Armed
+            && has_lost(self, &install.ordered_by, Verb::Install)
+        {
+            let said = why(&install.ordered_by);
+            self.end_install(context, install, InstallPhase::Cancelled, &said, None);
+        }
+        if let Some(order) = self.power(machine).and_then(|it| it.open_order()).cloned()
+            && order.phase == PowerPhase::Waiting
+            && has_lost(self, &order.ordered_by, Verb::Power)
+        {
+            self.cancel_power(context, machine, &why(&order.ordered_by));
+        }
+    }
+
+    fn end_join_tokens(&mut self, deleted: &Deleted) {
+        let may = |rights: &Rights| rights.may(Verb::Admin, &Target::all(Scope::Cluster));
+        let lost = self.join_tokens.values().filter(|token| {
+            let maker = token.made_by.as_ref();
+            maker.is_some_and(|it| self.has_lost(it, deleted, may))
+        });
+        for hash in Vec::from_iter(lost.map(|it| it.hash)) {
+            self.put(RowKey::JoinToken(hash), None);
+        }
+    }
+}

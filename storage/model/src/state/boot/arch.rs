@@ -1,0 +1,53 @@
+//! Decides which processor architecture a machine has.
+
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use super::timeline::empty;
+use crate::command::{Command, Effect};
+use crate::state::row::{Row, RowKey};
+use crate::state::table::State;
+use crate::{Arch, Machine};
+
+/// The param that says the architecture of a machine.
+const ARCHITECTURE: &str = "architecture";
+
+impl State {
+    /// The architecture of a machine: that of its param, or else what its firmware said last.
+    pub fn arch_of(&self, machine: Option<&Machine>) -> Option<Arch> {
+        self.arch_by_param(machine)
+            .or_else(|| self.seen_arch(machine?))
+    }
+
+    /// The architecture that the param `architecture` gives a machine, or an unknown one.
+    pub fn arch_by_param(&self, machine: Option<&Machine>) -> Option<Arch> {
+        let said = self.plain_param(machine, ARCHITECTURE)?;
+        said.as_str()?.parse().ok()
+    }
+
+    pub(in crate::state) fn seen_arch(&self, machine: &Machine) -> Option<Arch> {
+        self.timeline(machine.uuid)?.arch
+    }
+
+    /// The write that stores what the firmware of a machine says. None if that is known already, or if older nodes
+    /// could not read it.
+    pub fn arch_news(&self, machine: &Machine, arch: Arch) -> Option<Command> {
+        let is_new = self.schema() >= 3 && self.seen_arch(machine) != Some(arch);
+        let machine = machine.uuid;
+        is_new.then_some(Command::SawArch { machine, arch })
+    }
+
+    pub(in crate::state) fn saw_arch(&mut self, machine: Uuid, arch: Arch) -> Effect {
+        if self.machine_with_uuid(machine).is_some() {
+            let known = self.timeline(machine).cloned();
+            let mut timeline = known.unwrap_or_else(|| empty(machine));
+            timeline.arch = Some(arch);
+            self.put(
+                RowKey::Timeline(machine),
+                Some(Row::Timeline(Arc::new(timeline))),
+            );
+        }
+        Effect::Done
+    }
+}

@@ -1,0 +1,442 @@
+//! The rules for installing machines. A machine gets an install script only after a quorum has committed that an
+//! attempt is open (invariant 10).
+//!
+//! An attempt is used up when a node has sent its kernel, or when its script was not served for [`RESUME_MILLIS`]. The
+//! next script then begins the next attempt. Until then, the machine can read the script as often as it wants, from any
+//! node, within the same attempt. So retries of iPXE and a node that dies during a download cost no attempt.
+
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use crate::command::{Effect, Rejection, TokenUse};
+use crate::event::{Action, Subject};
+use crate::rules::{check_attempts, invalid, not_found};
+use crate::state::row::{Row, RowKey};
+use crate::state::table::{Context, State};
+use crate::{
+    Alert, Attempt, Ended, Install, InstallPhase, LOCAL, Lock, Machine, NodeId, Object, ObjectKind,
+    Served, Status, Step, Timestamp, Trouble, Verdict,
+};
+
+/// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
+/// the attempt counts as used up, because a node may have sent the kernel and died before it could report that.
+const RESUME_MILLIS: u64 = 10 * 60 * 1000;
+
+/// How far the clock of a node may be behind that of the leader.
+pub(in crate::state) const SKEW_SECS: u64 = 2;
+
+/// The longest reason of a lock, in bytes.
+const REASON_MAX: usize = 255;
+
+impl State {
+    /// The present or last install of a machine.
+    pub fn install(&self, machine: Uuid) -> Option<&Install> {
+        self.installs.get(&machine).map(Arc::as_ref)
+    }
+
+    /// The install of a machine, if it has not ended.
+    pub fn active_install(&self, machine: Uuid) -> Option<&Install> {
+        self.install(machine).filter(|install| install.is_active())
+    }
+
+    /// An install with an open attempt, if there is one. Its machine uses the files and tokens that it got.
+    pub fn open_install(&self) -> Option<&Install> {
+        let mut installs = self.installs.values().map(Arc::as_ref);
+        installs.find(|install| install.phase == InstallPhase::Open)
+    }
+
+    /// Whether the machine can use the token of this attempt now.
+    pub fn admits(&self, machine: Uuid, attempt: Attempt) -> bool {
+        self.install(machine)
+            .is_some_and(|install| install.admits(attempt))
+    }
+
+    /// The lock of a machine, if it is locked.
+    pub fn lock(&self, machine: Uuid) -> Option<&Lock> {
+        self.locks.get(&machine).map(Arc::as_ref)
+    }
+
+    /// Refuses a change if the machine is locked.
+    pub(in crate::state) fn check_unlocked(&self, machine: &Machine) -> Result<(), Rejection> {
+        match self.lock(machine.uuid) {
+            None => Ok(()),
+            Some(lock) => Err(Rejection::Locked {
+                machine: machine.name.clone(),
+                reason: lock.reason.clone(),
+            }),
+        }
+    }
+
+    /// The machine with this UUID. It is an error if there is none.
+    pub(in crate::state) fn named_machine(&self, machine: Uuid) -> Result<&Machine, Rejection> {
+        self.machine_with_uuid(machine)
+            .ok_or_else(|| not_found(ObjectKind::Machine, &machine.to_string()))
+    }
+
+    pub(in crate::state) fn order_install(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        bootenv: &str,
+        attempts: Option<u32>,
+    ) -> Result<Effect, Rejection> {
+        self.check_in_no_job(self.named_machine(uuid)?)?;
+        self.arm_install(context, uuid, bootenv, attempts)
+    }
+
+    /// Orders an install, also as a step of a job.
+    pub(in crate::state) fn arm_install(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        bootenv: &str,
+        attempts: Option<u32>,
+    ) -> Result<Effect, Rejection> {
+        let machine = self.named_machine(uuid)?;
+        self.check_unlocked(machine)?;
+        // A new order takes the place of one that a restore has suspended.
+        let is_in_the_way = |install: &Install| !(self.knows_uses() && install.is_suspended());
+        if self.active_install(uuid).is_some_and(is_in_the_way) {
+            return Err(Rejection::Conflict(format!(
+                "machine `{0}` is already being installed; to cancel this, run `muster machines cancel {0}`",
+                machine.name
+            )));
+        }
+        let known = self
+            .bootenv(bootenv)
+            .ok_or_else(|| not_found(ObjectKind::Bootenv, bootenv))?;
+        if !known.installs && known.system.is_some() {
+            let advice = format!(
+                "`{bootenv}` installs nothing; run `muster machines boot {} --bootenv {bootenv}`",
+                machine.name
+            );
+            return Err(invalid("bootenv", &advice));
+        }
+        if !known.installs {
+            return Err(invalid(
+                "bootenv",
+                &format!(
+                    "`{bootenv}` does not install machines; set `installs: true` in it, \
+                     or set it as the bootenv of the machine instead of ordering an install"
+                ),
+            ));
+        }
+        let attempts = attempts.unwrap_or_else(|| self.settings().install_attempts);
+        check_attempts("attempts", attempts)?;
+        let install = Install {
+            machine: uuid,
+            order: context.revision,
+            bootenv: bootenv.to_owned(),
+            medium: None,
+            attempts,
+            attempt: 0,
+            phase: InstallPhase::Armed,
+            started: false,
+            ordered_at: context.at,
+            ordered_by: context.actor.clone(),
+            served: None,
+            ended: None,
+        };
+        self.set_bootenv(context, uuid, bootenv);
+        self.write_install(context, Action::Created, install.clone());
+        Ok(Effect::Install(Box::new(install)))
+    }
+
+    pub(in crate::state) fn open_attempt(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        read: Attempt,
+        started: bool,
+        node: NodeId,
+    ) -> Result<Effect, Rejection> {
+        let name = &self.named_machine(uuid)?.name;
+        let mut install = self
+            .active_install(uuid)
+            .filter(|install| install.is(read) && install.started == started)
+            .ok_or_else(|| {
+                Rejection::Conflict(format!(
+                    "the install of machine `{name}` has changed in the meantime; read it again"
+                ))
+            })?
+            .clone();
+        let goes_on = install.served.as_ref().is_some_and(|served| {
+            !install.started && context.at.0 < served.at.0.saturating_add(RESUME_MILLIS)
+        });
+        if !goes_on && install.attempt >= install.attempts {
+            let why = format!(
+                "it came to boot once more after {} of {} attempts, and never said that it was \
+                 installed",
+                install.attempt, install.attempts
+            );
+            let install =
+                self.end_install(context, install, InstallPhase::Failed, &why, Some(node));
+            return Ok(Effect::Install(Box::new(install)));
+        }
+        let action = if goes_on {
+            None
+        } else {
+            install.attempt += 1;
+            install.started = false;
+            install.phase = InstallPhase::Open;
+            self.dismiss(uuid);
+            Some(Action::Updated)
+        };
+        install.medium = self
+            .next_medium(self.named_machine(uuid)?)
+            .or(install.medium);
+        let first = install.served.take().filter(|_| goes_on);
+        install.served = Some(Served {
+            first_at: first.map_or(context.at, |served| served.first_at),
+            at: context.at,
+            node,
+        });
+        let step = Step::Script {
+            boots: install.bootenv.clone(),
+            revision: context.revision,
+            attempt: Some(install.attempt),
+        };
+        match action {
+            Some(action) => self.write_install(context, action, install.clone()),
+            // The machine read the same script again. That needs no event.
+            None => self.put_install(install.clone()),
+        }
+        self.note(context, uuid, Some(node), step);
+        Ok(Effect::Install(Box::new(install)))
+    }
+
+    /// Notes that a node sent the kernel of the open attempt at the time `at`. If the report comes late and the
+    /// attempt was opened after `at`, it is about an earlier boot and is ignored.
+    pub(in crate::state) fn start_attempt(&mut self, machine: Uuid, at: Timestamp) {
+        let open = |install: &&Install| {
+            let first_at = install.served.as_ref().map(|served| served.first_at);
+            install.phase == InstallPhase::Open
+                && !install.started
+                && first_at.is_some_and(|first| at.plus_secs(SKEW_SECS) >= first)
+        };
+        if let Some(mut install) = self.install(machine).filter(open).cloned() {
+            install.started = true;
+            self.put_install(install);
+        }
+    }
+
+    pub(in crate::state) fn settle_install(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        verdict: Verdict,
+        node: Option<NodeId>,
+    ) -> Result<Effect, Rejection> {
+        let phase = match verdict.status {
+            Status::Done => InstallPhase::Installed,
+            Status::Failed => InstallPhase::Failed,
+        };
+        let token = match self.install(machine).cloned() {
+            Some(install) if install.admits(verdict.attempt) => {
+                let why = format!("the machine said so in attempt {}", install.attempt);
+                self.end_install(context, install, phase, &why, node);
+                TokenUse::Used
+            }
+            Some(install) if install.is(verdict.attempt) && install.phase == phase => {
+                TokenUse::Repeated
+            }
+            _ => TokenUse::Spent,
+        };
+        Ok(Effect::Reported(token))
+    }
+
+    pub(in crate::state) fn cancel_install(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+    ) -> Result<Effect, Rejection> {
+        let name = &self.named_machine(uuid)?.name;
+        let install = self.active_install(uuid).cloned().ok_or_else(|| {
+            Rejection::Conflict(format!("machine `{name}` is not being installed"))
+        })?;
+        let phase = InstallPhase::Cancelled;
+        let why = format!("{} cancelled it", context.actor.0);
+        let install = self.end_install(context, install, phase, &why, None);
+        Ok(Effect::Install(Box::new(install)))
+    }
+
+    /// Cancels the install of a machine if somebody gives the machine another bootenv.
+    pub(in crate::state) fn supersede_install(&mut self, context: Context<'_>, machine: &Machine) {
+        let other = |install: &&Install| install.bootenv != machine.bootenv;
+        if let Some(install) = self.active_install(machine.uuid).filter(other).cloned() {
+            let why = format!(
+                "{} gave the machine bootenv `{}`",
+                context.actor.0, machine.bootenv
+            );
+            self.conclude(context, install, InstallPhase::Cancelled, &why, None);
+        }
+    }
+
+    pub(in crate::state) fn lock_machine(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        reason: &str,
+    ) -> Result<Effect, Rejection> {
+        let machine = self.named_machine(uuid)?;
+        if reason.len() > REASON_MAX || reason.chars().any(char::is_control) {
+            return Err(invalid(
+                "reason",
+                &format!("can have at most {REASON_MAX} bytes, on one line"),
+            ));
+        }
+        if self.active_install(uuid).is_some() {
+            return Err(Rejection::Conflict(format!(
+                "machine `{0}` is being installed; wait until the install has ended, or \
+                 run `muster machines cancel {0}` first",
+                machine.name
+            )));
+        }
+        self.check_in_no_job(machine)?;
+        let known = self.lock(uuid);
+        if known.is_some_and(|lock| lock.reason == reason) {
+            return Ok(Effect::Done);
+        }
+        let action = match known {
+            Some(_) => Action::Updated,
+            None => Action::Created,
+        };
+        let lock = Lock {
+            machine: uuid,
+            reason: reason.to_owned(),
+            at: context.at,
+            by: context.actor.clone(),
+        };
+        self.put(RowKey::Lock(uuid), Some(Row::Lock(Arc::new(lock.clone()))));
+        self.changed(context, action, Subject::Lock(lock));
+        self.cancel_power(context, uuid, "the machine was locked");
+        Ok(Effect::Done)
+    }
+
+    /// Refuses a command if a machine was locked or unlocked since the client read it.
+    pub(in crate::state) fn expect_lock(
+        &self,
+        machine: Uuid,
+        lock: Option<&Lock>,
+    ) -> Result<Effect, Rejection> {
+        let name = &self.named_machine(machine)?.name;
+        match self.lock(machine) == lock {
+            true => Ok(Effect::Done),
+            false => Err(Rejection::Stale {
+                current: self.revision_of(ObjectKind::Machine, name),
+            }),
+        }
+    }
+
+    /// Unlocks a machine. If it is not locked, nothing changes.
+    pub(in crate::state) fn unlock_machine(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+    ) -> Result<Effect, Rejection> {
+        self.named_machine(uuid)?;
+        if let Some(lock) = self.lock(uuid).cloned() {
+            self.put(RowKey::Lock(uuid), None);
+            self.changed(context, Action::Deleted, Subject::Lock(lock));
+        }
+        Ok(Effect::Done)
+    }
+
+    /// Deletes the callback, the install and the timeline of a machine that is deleted.
+    pub(in crate::state) fn forget_boots(&mut self, machine: Uuid) {
+        let rows = [
+            (self.reports.contains_key(&machine), RowKey::Report(machine)),
+            (
+                self.installs.contains_key(&machine),
+                RowKey::Install(machine),
+            ),
+            (
+                self.timelines.contains_key(&machine),
+                RowKey::Timeline(machine),
+            ),
+        ];
+        for (_, key) in rows.into_iter().filter(|(there, _)| *there) {
+            self.put(key, None);
+        }
+    }
+
+    /// Ends an install. Its machine boots the disk from now on.
+    pub(in crate::state) fn end_install(
+        &mut self,
+        context: Context<'_>,
+        install: Install,
+        phase: InstallPhase,
+        why: &str,
+        node: Option<NodeId>,
+    ) -> Install {
+        self.set_bootenv(context, install.machine, LOCAL);
+        self.conclude(context, install, phase, why, node)
+    }
+
+    /// Ends an install and records that in the events and in the timeline. If it failed, this also raises an alert.
+    fn conclude(
+        &mut self,
+        context: Context<'_>,
+        install: Install,
+        phase: InstallPhase,
+        why: &str,
+        node: Option<NodeId>,
+    ) -> Install {
+        let install = Install {
+            phase,
+            ended: Some(Ended {
+                at: context.at,
+                why: why.to_owned(),
+            }),
+            ..install
+        };
+        self.write_install(context, Action::Updated, install.clone());
+        self.cancel_netboot(context, install.machine);
+        let why = why.to_owned();
+        let step = Step::Install { phase, why };
+        self.note(context, install.machine, node, step);
+        if phase == InstallPhase::Failed {
+            let alert = Alert {
+                node: node.unwrap_or_default(),
+                trouble: Trouble::InstallFailed {
+                    machine: install.machine,
+                    bootenv: install.bootenv.clone(),
+                    attempts: install.attempt,
+                    why: install.ended.clone().map_or_else(String::new, |it| it.why),
+                },
+            };
+            self.changed(context, Action::Created, Subject::Alert(alert));
+        }
+        self.follow_order(context, install.machine);
+        install
+    }
+
+    pub(in crate::state) fn set_bootenv(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        bootenv: &str,
+    ) {
+        let machine = self.machine_with_uuid(uuid);
+        if let Some(machine) = machine.filter(|machine| machine.bootenv != bootenv) {
+            let machine = Machine {
+                bootenv: bootenv.to_owned(),
+                ..machine.clone()
+            };
+            self.write_object(context, Object::Machine(machine));
+        }
+    }
+
+    fn write_install(&mut self, context: Context<'_>, action: Action, install: Install) {
+        self.put_install(install.clone());
+        self.changed(context, action, Subject::Install(install));
+    }
+
+    pub(in crate::state) fn put_install(&mut self, install: Install) {
+        self.put(
+            RowKey::Install(install.machine),
+            Some(Row::Install(Arc::new(install))),
+        );
+    }
+}

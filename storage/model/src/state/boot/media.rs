@@ -1,0 +1,197 @@
+//! Decides which medium a machine boots, and keeps the files of a medium together while machines need them.
+
+use serde_json::Value;
+
+use crate::command::Rejection;
+use crate::rules::invalid;
+use crate::state::DISCOVERY;
+use crate::state::table::State;
+use crate::{
+    Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium, ObjectKind, Subnet, Template,
+};
+
+/// The param that chooses among several media of a system.
+const INSTALL_MEDIUM: &str = "install-medium";
+
+impl State {
+    /// The medium from which a machine, or an unknown one, boots a system. It has boot files, and they all exist.
+    pub fn medium_for(&self, system: &str, machine: Option<&Machine>) -> Result<&Medium, String> {
+        let running = machine.and_then(|it| self.running_medium(it));
+        // Params do not take its medium from a running installer. Only the firmware can show that it is the wrong one.
+        let seen = machine.and_then(|it| self.seen_arch(it));
+        match self
+            .media_of(system)
+            .filter(|it| seen.is_none_or(|arch| arch == it.arch))
+            .find(|it| Some(it.name.as_str()) == running)
+        {
+            Some(medium) => Ok(medium),
+            None => self.medium_for_arch(system, machine, self.arch_of(machine)),
+        }
+    }
+
+    /// As [`State::medium_for`], if the caller knows the architecture. Without one, x86_64 is preferred.
+    pub fn medium_for_arch(
+        &self,
+        system: &str,
+        machine: Option<&Machine>,
+        arch: Option<Arch>,
+    ) -> Result<&Medium, String> {
+        let named = self
+            .plain_param(machine, INSTALL_MEDIUM)
+            .and_then(Value::as_str);
+        // A medium of another system is no mistake: the machine may boot the rescue system now.
+        let boots = |name| {
+            self.get::<Medium>(name)
+                .is_some_and(|it| it.system.is_some())
+        };
+        if let Some(name) = named.filter(|name| !boots(*name)) {
+            return Err(format!(
+                "param `{INSTALL_MEDIUM}` names medium `{name}`, which does not exist or has no system; see `muster media list`"
+            ));
+        }
+        let running = machine.and_then(|it| self.running_medium(it));
+        let fitting = self
+            .media_of(system)
+            .filter(|it| arch.is_none_or(|arch| arch == it.arch));
+        let medium = fitting.min_by_key(|it| {
+            let name = Some(it.name.as_str());
+            let is_default = it.name == Medium::default_name(system, it.arch);
+            (name != running, name != named, it.arch, !is_default)
+        });
+        let medium = medium.ok_or_else(|| no_medium(system, arch))?;
+        match medium.problems(self).first() {
+            Some(problem) => Err(format!(
+                "medium `{}`: {problem}; add or import it again",
+                medium.name
+            )),
+            None => Ok(medium),
+        }
+    }
+
+    /// The medium from which a machine, or an unknown one, boots this bootenv, if there is one.
+    pub fn medium_of(&self, bootenv: &str, machine: Option<&Machine>) -> Option<&Medium> {
+        let system = self.bootenv(bootenv)?.system.as_ref()?;
+        self.medium_for(system, machine).ok()
+    }
+
+    /// The medium for the boot script that a machine is about to get. It is another one than before only if the
+    /// machine has turned out to have another architecture.
+    pub(in crate::state) fn next_medium(&self, machine: &Machine) -> Option<String> {
+        let system = self.bootenv(&machine.bootenv)?.system.as_ref()?;
+        let medium = self.medium_for_arch(system, Some(machine), self.arch_of(Some(machine)));
+        Some(medium.ok()?.name.clone())
+    }
+
+    /// The media that can boot a system.
+    pub(crate) fn media_of(&self, system: &str) -> impl Iterator<Item = &Medium> {
+        let all = self.all::<Medium>();
+        all.filter(move |it| it.system.as_deref() == Some(system) && it.boot.is_some())
+    }
+
+    /// The medium from which the open install attempt of a machine has booted.
+    fn running_medium(&self, machine: &Machine) -> Option<&str> {
+        let install = self.install(machine.uuid)?;
+        install
+            .medium
+            .as_deref()
+            .filter(|_| install.phase == InstallPhase::Open)
+    }
+
+    /// Refuses other files for a medium while an installer runs from it: its next stage would be of another build.
+    pub(crate) fn check_medium_change(&self, medium: &Medium) -> Result<(), Rejection> {
+        let name = medium.name.as_str();
+        if self
+            .get::<Medium>(name)
+            .is_none_or(|known| known.is_same_build(medium))
+        {
+            return Ok(());
+        }
+        let mut running = self.being_installed();
+        match running.find(|machine| self.running_medium(machine) == Some(name)) {
+            Some(machine) => Err(crate::state::objects::content::install_runs(
+                "medium", name, machine,
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses other bytes for one file of a medium.
+    pub(crate) fn check_not_in_medium(&self, artifact: &Artifact) -> Result<(), Rejection> {
+        let mut media = self.all::<Medium>();
+        match media.find(|medium| medium.artifacts().any(|path| *path == artifact.path)) {
+            Some(Medium { name, .. }) => Err(invalid(
+                "path",
+                &format!(
+                    "artifact `{}` is part of medium `{name}`, whose files belong together; add or import the medium again",
+                    artifact.path
+                ),
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// What needs a medium, so that it cannot be removed. A bootenv of content does not count while nobody boots it.
+    pub(in crate::state) fn user_of_medium(&self, medium: &Medium) -> Option<String> {
+        let name = &medium.name;
+        let boots_it = |bootenv, machine| self.medium_of(bootenv, machine) == Some(medium);
+        if let Some(machine) = self
+            .all::<Machine>()
+            .find(|it| boots_it(&it.bootenv, Some(*it)))
+        {
+            return Some(format!("machine `{}`", machine.name));
+        }
+        if self.medium_of(&self.settings().unknown_bootenv, None) == Some(medium) {
+            return Some("the setting `unknown_bootenv`".to_owned());
+        }
+        let discovering = self.all::<Subnet>().find(|it| it.discovery);
+        if let Some(subnet) =
+            discovering.filter(|_| self.medium_of(DISCOVERY, None) == Some(medium))
+        {
+            return Some(format!("`discovery` of subnet `{}`", subnet.name));
+        }
+        let mut holders = self.holders(INSTALL_MEDIUM).map(|record| &record.object);
+        let value = Value::from(name.as_str());
+        if let Some(it) = holders
+            .find(|it| it.params().and_then(|it| it.plain.get(INSTALL_MEDIUM)) == Some(&value))
+        {
+            return Some(format!(
+                "param `{INSTALL_MEDIUM}` of {} `{}`",
+                it.kind(),
+                it.key()
+            ));
+        }
+        let is_last = |system: &String| self.media_of(system).eq([medium]);
+        let is_own = |it: &Bootenv| self.content_with(ObjectKind::Bootenv, &it.name).is_none();
+        let needs_it = |it: &&Bootenv| {
+            is_own(it) && it.system.as_ref().is_some_and(is_last) || has_url(&it.kernel_args, name)
+        };
+        if let Some(bootenv) = self.all::<Bootenv>().find(needs_it) {
+            return Some(format!("bootenv `{}`", bootenv.name));
+        }
+        let template = self
+            .all::<Template>()
+            .find(|it| has_url(&it.contents, name))?;
+        Some(format!("template `{}`", template.name))
+    }
+}
+
+/// Whether a text has a URL of this medium.
+fn has_url(text: &str, medium: &str) -> bool {
+    let in_name = |c: char| c.is_ascii_alphanumeric() || "._-+".contains(c);
+    let mut rests = text
+        .split("/media/")
+        .skip(1)
+        .filter_map(|rest| rest.strip_prefix(medium));
+    rests.any(|rest| !rest.trim_start_matches(".iso").starts_with(in_name))
+}
+
+/// Says that a system has no medium, and how to add one.
+pub fn no_medium(system: &str, arch: Option<Arch>) -> String {
+    let (of, flag) = match arch {
+        Some(arch) => (format!(" on {arch}"), format!(" --arch {arch}")),
+        None => Default::default(),
+    };
+    format!(
+        "there is no medium for `{system}`{of}; run `muster media add {system}{flag}` or `muster media import FILE.iso`"
+    )
+}

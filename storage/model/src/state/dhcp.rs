@@ -1,0 +1,10 @@
+//! DHCP: which address a client may have, and its lease.
+
+pub(super) mod address_pool;
+pub(super) mod bind;
+pub(super) mod class;
+pub(super) mod classified;
+pub(super) mod fixed;
+pub(super) mod lease_import;
+pub(super) mod offer;
+pub(super) mod service_addresses;

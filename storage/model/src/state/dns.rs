@@ -1,0 +1,6 @@
+//! DNS: the names that hosts have in zones.
+
+pub(super) mod host_names;
+pub(super) mod moves;
+pub(super) mod zone_names;
+pub(super) mod zones;

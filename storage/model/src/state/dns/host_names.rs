@@ -1,0 +1,102 @@
+//! Finds machines, reservations and leases by a host name. This is an index over the stored rows, and is not stored itself.
+
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+
+use crate::state::indexes::update;
+use crate::{Lease, LeaseState, Object, ObjectKind, is_host_name};
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::state) struct HostNames {
+    /// A name in lower case from right to left, and the kind and key of its object. A name with dots is also here by
+    /// its first part.
+    objects: BTreeSet<(String, ObjectKind, String)>,
+    /// Bound leases, by a hash of the first part of their host name. There can be a million.
+    leases: BTreeSet<(u32, Ipv4Addr)>,
+}
+
+impl HostNames {
+    pub fn index_object(&mut self, before: Option<&Object>, after: Option<&Object>) {
+        for (object, comes) in [(before, false), (after, true)] {
+            let Some((object, name)) = object.zip(object.and_then(name_of)) else {
+                continue;
+            };
+            let entries =
+                [name, first_label(name)].map(|it| (reversed(it), object.kind(), object.key()));
+            update(&mut self.objects, entries, comes);
+        }
+    }
+
+    pub fn index_lease(&mut self, before: Option<&Lease>, after: Option<&Lease>) {
+        let entry = |lease: &Lease| Some((hash(label_of(lease)?), lease.address));
+        let (before, after) = (before.and_then(entry), after.and_then(entry));
+        if before != after {
+            update(&mut self.leases, before, false);
+            update(&mut self.leases, after, true);
+        }
+    }
+
+    /// The objects that have this name, or a name that begins with this one part.
+    pub fn objects(&self, name: &str) -> impl Iterator<Item = (ObjectKind, &str)> + use<'_> {
+        let wanted = reversed(name);
+        let found = self
+            .from(wanted.clone())
+            .take_while(move |it| it.0 == wanted);
+        found.map(|(_, kind, key)| (*kind, key.as_str()))
+    }
+
+    /// Whether an object has a name below this one.
+    pub fn has_below(&self, name: &str) -> bool {
+        let start = reversed(name) + ".";
+        self.from(start.clone())
+            .next()
+            .is_some_and(|it| it.0.starts_with(&start))
+    }
+
+    fn from(&self, start: String) -> impl Iterator<Item = &(String, ObjectKind, String)> + use<'_> {
+        self.objects
+            .range((start, ObjectKind::ALL[0], String::new())..)
+    }
+
+    /// The leases that may have this name.
+    pub fn leases(&self, label: &str) -> impl Iterator<Item = Ipv4Addr> + use<'_> {
+        let hash = hash(label);
+        self.leases
+            .range((hash, Ipv4Addr::UNSPECIFIED)..=(hash, Ipv4Addr::BROADCAST))
+            .map(|it| it.1)
+    }
+}
+
+/// The host name that the site has given to a machine or a reservation.
+pub(in crate::state) fn name_of(object: &Object) -> Option<&str> {
+    match object {
+        Object::Machine(machine) => Some(machine.name.as_str()).filter(|it| is_host_name(it)),
+        Object::Reservation(reservation) => reservation.name.as_deref(),
+        _ => None,
+    }
+}
+
+/// The first part of the name that a client has chosen. It cannot choose a domain.
+pub(in crate::state) fn label_of(lease: &Lease) -> Option<&str> {
+    let name = lease
+        .hostname
+        .as_deref()
+        .filter(|_| lease.state == LeaseState::Bound)?;
+    Some(first_label(name))
+}
+
+pub(in crate::state) fn first_label(name: &str) -> &str {
+    name.split('.').next().unwrap_or(name)
+}
+
+fn reversed(name: &str) -> String {
+    Vec::from_iter(name.rsplit('.'))
+        .join(".")
+        .to_ascii_lowercase()
+}
+
+fn hash(label: &str) -> u32 {
+    label.bytes().fold(0, |hash: u32, byte| {
+        (hash ^ u32::from(byte.to_ascii_lowercase())).wrapping_mul(0x0100_0193)
+    })
+}

@@ -1,0 +1,92 @@
+//! Applies objects from files, and remembers which fields each file had.
+
+use std::sync::Arc;
+
+use crate::command::{Effect, PutMode, Rejection};
+use crate::rules::is_at;
+use crate::state::budgets::{Budget, row_cost};
+use crate::state::row::{Row, RowKey};
+use crate::state::table::{Context, State};
+use crate::{Applied, AppliedField, AppliedFields, Machine, Object, ObjectKind, Revision, SetName};
+
+impl State {
+    /// The fields that the last apply of a set wrote into an object. None if it was not applied since schema 3.
+    pub fn applied(&self, kind: ObjectKind, key: &str, set: &SetName) -> Option<&Arc<Applied>> {
+        self.applied.get(&kind)?.get(&set.row_key(key))
+    }
+
+    /// Writes an object that was merged from a file and from the stored object at
+    /// revision `read`. Remembers the fields of the file.
+    pub(in crate::state) fn apply_object(
+        &mut self,
+        context: Context<'_>,
+        object: &Object,
+        read: Revision,
+        applied: Applied,
+    ) -> Result<Effect, Rejection> {
+        let (kind, key) = (object.kind(), object.key());
+        let now = self.revision_of(kind, &key);
+        // An earlier command in the same proposal may have encrypted its secrets with a new key.
+        if now != context.revision {
+            is_at(now, read)?;
+        }
+        if let Object::Machine(machine) = object
+            && let Some(known) = self.machine(&machine.name)
+            && self.check_install_goes_on(known, &machine.bootenv).is_err()
+        {
+            // The install was ordered after the client read the machine. The revision
+            // shows that only if the order changed the bootenv.
+            return Err(Rejection::Stale { current: now });
+        }
+        let effect = self.put_object(
+            context,
+            &self.merged(object, &context.actor.0),
+            PutMode::Apply,
+        )?;
+        let known = self.applied(kind, &key, &applied.set);
+        if known.is_none_or(|it| **it != applied) {
+            let freed = known.map_or(0, row_cost);
+            self.check_room(Budget::Applied, freed, row_cost(&applied))?;
+            self.put_applied(applied);
+        }
+        Ok(effect)
+    }
+
+    fn put_applied(&mut self, applied: Applied) {
+        let key = RowKey::Applied(applied.kind, applied.set.row_key(&applied.key));
+        self.put(key, Some(Row::Applied(Arc::new(applied))));
+    }
+
+    /// Forgets the field names inside the values of a param that becomes secure, because they are secrets from now on.
+    pub(in crate::state) fn forget_inside(&mut self, param: &str) {
+        let named = |applied: &&Arc<Applied>| match applied.fields.get("params") {
+            Some(AppliedField::Fields(params)) => matches!(
+                params.get(param),
+                Some(AppliedField::Fields(inside)) if !inside.is_empty()
+            ),
+            _ => false,
+        };
+        let all = self.all_applied();
+        for applied in all.filter(named).cloned().collect::<Vec<_>>() {
+            let mut applied = Applied::clone(&applied);
+            if let Some(AppliedField::Fields(params)) = applied.fields.get_mut("params") {
+                let nothing = AppliedField::Fields(AppliedFields::new());
+                params.insert(param.to_owned(), nothing);
+            }
+            self.put_applied(applied);
+        }
+    }
+
+    /// Refuses an apply that would end an install by another bootenv. People apply a file many
+    /// times, usually to change something else in it.
+    pub fn check_install_goes_on(&self, machine: &Machine, bootenv: &str) -> Result<(), Rejection> {
+        match self.active_install(machine.uuid) {
+            Some(install) if install.bootenv != bootenv => Err(Rejection::Conflict(format!(
+                "machine `{0}` is being installed by bootenv `{1}`, and a change to bootenv `{bootenv}` \
+                 would end the install; wait until it has ended, or run `muster machines cancel {0}` first",
+                machine.name, install.bootenv
+            ))),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! Finds the value that a param has for a machine, and the object that it comes from.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use crate::command::Rejection;
+use crate::state::table::State;
+use crate::{Machine, Object, ObjectKind, Param, Params, Profile, Record, Sealed};
+
+/// The name of the profile that applies to all machines.
+pub const GLOBAL: &str = "global";
+
+/// The object that sets the value of a param: a machine, a profile, or the declaration of the param.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Owner<'a> {
+    /// Kind of the object.
+    pub kind: ObjectKind,
+    /// Its key.
+    pub key: &'a str,
+}
+
+impl<'a> Owner<'a> {
+    /// The claims of a holder. Pools have no params, so their kind stands for claims.
+    pub fn of_claim(holder: &'a str) -> Self {
+        Self {
+            kind: ObjectKind::MachinePool,
+            key: holder,
+        }
+    }
+
+    /// The name of the place where this object has the value of a param. A secret is encrypted for this place, and
+    /// cannot be decrypted at any other.
+    pub fn place(&self, param: &str) -> String {
+        match self.kind {
+            // So the password of its controller stays valid when it becomes a machine.
+            ObjectKind::Expected => format!("{} {} param {param}", ObjectKind::Machine, self.key),
+            _ => format!("{self} param {param}"),
+        }
+    }
+}
+
+impl fmt::Display for Owner<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.kind {
+            ObjectKind::MachinePool => write!(f, "claim {}", self.key),
+            kind => write!(f, "{kind} {}", self.key),
+        }
+    }
+}
+
+/// The value of a param, as it is stored.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Kept<'a> {
+    /// A value that is not secret.
+    Plain(&'a Value),
+    /// A secret value: its JSON text, encrypted.
+    Sealed(&'a Sealed),
+}
+
+impl<'a> Kept<'a> {
+    /// The value, unless it is a secret.
+    pub fn plain(self) -> Option<&'a Value> {
+        match self {
+            Self::Plain(value) => Some(value),
+            Self::Sealed(_) => None,
+        }
+    }
+}
+
+/// The value that a param has for a machine.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct ParamValue<'a> {
+    /// The value.
+    pub value: Kept<'a>,
+    /// The object that sets it.
+    pub from: Owner<'a>,
+}
+
+impl State {
+    /// All params of a machine, or of an unknown one. The first of these that has a value decides: its claim, the
+    /// machine, its profiles in order, the profile `global`, the default of the param.
+    pub fn params<'a>(&'a self, machine: Option<&'a Machine>) -> BTreeMap<&'a str, ParamValue<'a>> {
+        let mut params = resolve(machine, |name| self.profile(name), self.declared());
+        params.extend(self.params_of_claim(machine));
+        params
+    }
+
+    /// The params that a machine has from its claim.
+    pub fn params_of_claim<'a>(
+        &'a self,
+        machine: Option<&Machine>,
+    ) -> impl Iterator<Item = (&'a str, ParamValue<'a>)> + use<'a> {
+        let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
+        claim
+            .into_iter()
+            .flat_map(|claim| values(Owner::of_claim(&claim.holder), &claim.params, &claim.sealed))
+    }
+
+    /// The value of one param that is not secure, by the same rule.
+    pub fn plain_param<'a>(
+        &'a self,
+        machine: Option<&'a Machine>,
+        name: &str,
+    ) -> Option<&'a Value> {
+        let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
+        let claimed = claim.and_then(|claim| claim.params.get(name));
+        let own = claimed.or_else(|| machine?.params.get(name));
+        own.or_else(|| {
+            self.profiles_of(machine)
+                .find_map(|profile| profile.params.get(name))
+        })
+        .or_else(|| self.param(name)?.default.as_ref())
+    }
+
+    /// The declarations of all params.
+    pub fn declared(&self) -> impl Iterator<Item = &Param> {
+        self.all()
+    }
+
+    /// Whether the values of a param are secrets.
+    pub fn is_secure(&self, param: &str) -> bool {
+        self.param(param).is_some_and(|param| param.secure)
+    }
+
+    /// The machines and profiles that set this param.
+    pub fn holders<'a>(
+        &'a self,
+        param: &'a str,
+    ) -> impl Iterator<Item = &'a Arc<Record<Object>>> + use<'a> {
+        let records = self.objects.values().flat_map(BTreeMap::values);
+        records.filter(move |record| value_in(&record.object, param).is_some())
+    }
+
+    /// Refuses an object with a secret that is not encrypted. The API encrypts secrets before it proposes them, but the
+    /// param may have become secure only after that.
+    pub(in crate::state) fn check_sealed(&self, object: &Object) -> Result<(), Rejection> {
+        if let Some(Params { plain, sealed }) = object.params() {
+            return self.check_sealed_params(plain, sealed);
+        }
+        match object {
+            Object::Param(param) if param.secure && !self.is_secure(&param.name) => {
+                let plain = |record: &&Arc<Record<Object>>| {
+                    matches!(value_in(&record.object, &param.name), Some(Kept::Plain(_)))
+                };
+                let holder = self.holders(&param.name).find(plain);
+                let holder = holder.map(|it| format!("{} `{}`", it.object.kind(), it.object.key()));
+                match holder.or_else(|| self.claim_with(|it| it.params.contains_key(&param.name))) {
+                    Some(holder) => Err(Rejection::InUse {
+                        kind: ObjectKind::Param.to_string(),
+                        key: param.name.clone(),
+                        by: format!("{holder}, whose value is not encrypted yet"),
+                    }),
+                    None if param.default.is_some() => Err(unsealed(&param.name)),
+                    None => Ok(()),
+                }
+            }
+            Object::Param(param) if param.secure && param.default.is_some() => {
+                Err(unsealed(&param.name))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// As [`State::check_sealed`], for the params of an object or a claim.
+    pub(in crate::state) fn check_sealed_params(
+        &self,
+        plain: &BTreeMap<String, Value>,
+        sealed: &BTreeMap<String, Sealed>,
+    ) -> Result<(), Rejection> {
+        if let Some(name) = sealed.keys().find(|name| plain.contains_key(*name)) {
+            return Err(Rejection::Invalid {
+                field: format!("params.{name}"),
+                problem: "has two values, a plain one and an encrypted one".to_owned(),
+            });
+        }
+        match plain.keys().find(|name| self.is_secure(name)) {
+            Some(name) => Err(unsealed(name)),
+            None => Ok(()),
+        }
+    }
+}
+
+fn unsealed(name: &str) -> Rejection {
+    Rejection::Invalid {
+        field: format!("params.{name}"),
+        problem: "this param has just become secure; send the request again".to_owned(),
+    }
+}
+
+/// Like [`State::params`], but with the given profiles and declarations, which may not be stored yet.
+pub fn resolve<'a>(
+    machine: Option<&'a Machine>,
+    profile: impl Fn(&str) -> Option<&'a Profile>,
+    declared: impl Iterator<Item = &'a Param>,
+) -> BTreeMap<&'a str, ParamValue<'a>> {
+    let own = machine
+        .into_iter()
+        .flat_map(|machine| values(of_machine(machine), &machine.params, &machine.sealed));
+    let named = machine.into_iter().flat_map(|machine| &machine.profiles);
+    let profiles = named.map(String::as_str).chain([GLOBAL]);
+    let shared = profiles
+        .filter_map(profile)
+        .flat_map(|profile| values(of_profile(profile), &profile.params, &profile.sealed));
+    let all = own.chain(shared).chain(declared.filter_map(default_of));
+    let mut params = BTreeMap::new();
+    for (name, value) in all {
+        params.entry(name).or_insert(value);
+    }
+    params
+}
+
+/// The value that this machine or profile sets for a param.
+pub fn value_in<'a>(object: &'a Object, param: &str) -> Option<Kept<'a>> {
+    let Params { plain, sealed } = object.params()?;
+    let value = plain.get(param).map(Kept::Plain);
+    value.or_else(|| sealed.get(param).map(Kept::Sealed))
+}
+
+fn of_machine(machine: &Machine) -> Owner<'_> {
+    Owner {
+        kind: ObjectKind::Machine,
+        key: &machine.name,
+    }
+}
+
+fn of_profile(profile: &Profile) -> Owner<'_> {
+    Owner {
+        kind: ObjectKind::Profile,
+        key: &profile.name,
+    }
+}
+
+fn values<'a>(
+    from: Owner<'a>,
+    params: &'a BTreeMap<String, Value>,
+    sealed: &'a BTreeMap<String, Sealed>,
+) -> impl Iterator<Item = (&'a str, ParamValue<'a>)> {
+    let plain = params
+        .iter()
+        .map(|(name, value)| (name, Kept::Plain(value)));
+    let sealed = sealed
+        .iter()
+        .map(|(name, value)| (name, Kept::Sealed(value)));
+    plain
+        .chain(sealed)
+        .map(move |(name, value)| (name.as_str(), ParamValue { value, from }))
+}
+
+fn default_of(param: &Param) -> Option<(&str, ParamValue<'_>)> {
+    let value = match (&param.default, &param.default_sealed) {
+        (Some(value), _) => Kept::Plain(value),
+        (None, Some(sealed)) => Kept::Sealed(sealed),
+        (None, None) => return None,
+    };
+    let from = Owner {
+        kind: ObjectKind::Param,
+        key: &param.name,
+    };
+    Some((&param.name, ParamValue { value, from }))
+}
