@@ -1,18 +1,18 @@
 //! Who sends a request: found by HTTP Basic, a bearer token, or as root on the socket of the node.
 
 mod former_tokens;
-mod guessing;
 mod hashing;
-mod informed;
+mod login_throttle;
 mod passwords;
+mod revocation_freshness;
 mod socket;
 mod tokens;
 
 pub(crate) use former_tokens::former_token;
 pub use hashing::hash_password;
 pub(crate) use hashing::is_password;
-pub(crate) use informed::{catches_up, confirm, informed_for, is_informed};
 pub(crate) use passwords::check_password;
+pub(crate) use revocation_freshness::{catches_up, confirm, informed_for, is_informed};
 pub use socket::Peer;
 pub(crate) use tokens::{by_token, run, unknown_token};
 
@@ -26,9 +26,9 @@ use muster_types::{Code, Problem};
 /// What a node remembers of recent requests. A restart loses it, and lets nobody else in or out.
 #[derive(Default)]
 pub(crate) struct Memory {
-    confirmed: informed::Confirmed,
+    confirmed: revocation_freshness::Confirmed,
     former_tokens: former_tokens::FormerTokens,
-    guesses: guessing::Guesses,
+    guesses: login_throttle::LoginThrottle,
     verified: passwords::Verified,
     pub sign_ons: passwords::SignOns,
     pub logins: socket::Logins,

@@ -5,13 +5,13 @@
 
 mod backlog;
 mod body;
-mod courier;
 mod events;
 mod guard;
 mod progress;
 mod syslog;
 mod target;
 mod webhook;
+mod worker;
 
 pub(crate) use events::kinds as event_kinds;
 
@@ -27,7 +27,7 @@ use muster_types::Problem;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
-pub use courier::describe_metrics;
+pub use worker::describe_metrics;
 
 /// Between two looks at the state. An event waits at most so long.
 const TICK: Duration = Duration::from_millis(200);
@@ -46,7 +46,7 @@ pub async fn run(cluster: &Cluster) {
         let (now, receivers) = cluster.read(|state| (state.revision(), receivers(state)));
         for receiver in receivers {
             couriers.entry(receiver).or_insert_with_key(|receiver| {
-                let courier = courier::serve(cluster.clone(), receiver.clone(), changes.clone());
+                let courier = worker::serve(cluster.clone(), receiver.clone(), changes.clone());
                 AbortOnDropHandle::new(tokio::spawn(courier))
             });
         }

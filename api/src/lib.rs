@@ -89,7 +89,7 @@ impl App {
     /// Reads the state to check this many objects. For many it reads a copy without leases, so that writes go on.
     pub(crate) fn read_for<T>(&self, objects: usize, read: impl FnOnce(&State) -> T) -> T {
         match objects > Command::MANY_MAX {
-            true => read(self.cluster.read(State::rehearse).state()),
+            true => read(self.cluster.read(State::dry_run).state()),
             false => self.cluster.read(read),
         }
     }

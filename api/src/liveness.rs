@@ -36,14 +36,14 @@ pub struct Heard {
 
 /// What all nodes together have heard.
 #[derive(Debug)]
-pub struct Hearing {
+pub struct AgentLiveness {
     now: Timestamp,
     last_calls: BTreeMap<Uuid, Timestamp>,
     /// Whether it has the last call of every agent that lives.
     is_complete: bool,
 }
 
-impl Hearing {
+impl AgentLiveness {
     /// Asks all live nodes, about one machine or about all.
     pub async fn gather(cluster: &Cluster, machine: Option<Uuid>) -> Self {
         let mut asked = Vec::new();
@@ -107,7 +107,7 @@ async fn ask(cluster: &Cluster, node: NodeId, machine: Option<Uuid>) -> Option<H
 
 /// The warning of an order that has machines with silent agents.
 pub async fn warning(cluster: &Cluster, runs: &[Run]) -> Option<String> {
-    let hearing = Hearing::gather(cluster, None).await;
+    let hearing = AgentLiveness::gather(cluster, None).await;
     let silent = cluster.read(|state| {
         let busy = runs.iter().filter(|run| !run.groups.is_empty());
         let machines = busy.filter_map(|run| state.machine_with_uuid(run.machine));

@@ -23,8 +23,8 @@ use muster_render::template::{Compiled, Sources};
 use muster_storage::event::{Change, Subject};
 use muster_storage::model::Step;
 use muster_storage::model::{
-    Alert, Artifact, DiskChoice, Fact, Install, Lease, Lock, Member, NodeId, Object, ObjectKind,
-    Record, Sha256, Trouble,
+    Alert, AlertKind, Artifact, DiskChoice, Fact, Install, Lease, Lock, Member, NodeId, Object,
+    ObjectKind, Record, Sha256,
 };
 use muster_storage::{Revision, State, Timestamp};
 use muster_types::events::Event;
@@ -459,20 +459,20 @@ pub fn change(state: &State, change: &Change) -> Event {
 fn alert(state: &State, alert: &Alert) -> Value {
     let node = node_name(state, alert.node);
     match &alert.trouble {
-        Trouble::ForeignServer {
+        AlertKind::ForeignServer {
             subnet,
             server,
             client,
         } => json!({"node": node, "subnet": subnet, "server": server, "client": client}),
-        Trouble::AddressInUse {
+        AlertKind::AddressInUse {
             subnet,
             address,
             by,
         } => json!({"node": node, "subnet": subnet, "address": address, "by": by}),
-        Trouble::Minority { since, until } => {
+        AlertKind::Minority { since, until } => {
             json!({"node": node, "since": time(*since), "until": time(*until)})
         }
-        Trouble::InstallFailed {
+        AlertKind::InstallFailed {
             machine,
             bootenv,
             attempts,
@@ -482,7 +482,7 @@ fn alert(state: &State, alert: &Alert) -> Value {
             json!({"node": node, "machine": name, "uuid": machine, "bootenv": bootenv,
                 "attempts": attempts, "why": why})
         }
-        Trouble::BootStalled {
+        AlertKind::BootStalled {
             machine,
             bootenv,
             since,
@@ -491,25 +491,25 @@ fn alert(state: &State, alert: &Alert) -> Value {
             json!({"node": node, "machine": name, "uuid": machine, "bootenv": bootenv,
                 "since": time(*since)})
         }
-        Trouble::PowerFailed {
+        AlertKind::PowerFailed {
             machine,
             action,
             why,
         } => {
             json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine, "action": action, "why": why})
         }
-        Trouble::JobPaused { job, machine, why } => {
+        AlertKind::JobPaused { job, machine, why } => {
             json!({"node": node, "job": job, "machine": machine_name(state, *machine), "uuid": machine, "why": why})
         }
-        Trouble::WrongHost { machine, why } => {
+        AlertKind::WrongHost { machine, why } => {
             json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine, "why": why})
         }
-        Trouble::NodeCopied {
+        AlertKind::NodeCopied {
             member,
             address,
             copy,
         } => json!({"node": node, "member": member, "address": address, "copy": copy}),
-        Trouble::ArtifactDamaged { sha256, problem } => {
+        AlertKind::ArtifactDamaged { sha256, problem } => {
             json!({"node": node, "sha256": sha256, "paths": paths(state, *sha256), "problem": problem})
         }
     }

@@ -2,6 +2,7 @@
 //! depends on. What they may do is decided by the state (invariant 17).
 
 mod call;
+mod concurrency_limit;
 mod ending;
 mod enroll;
 mod files;
@@ -11,7 +12,6 @@ mod liveness;
 mod outputs;
 mod script;
 mod secrets;
-mod turns;
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -38,9 +38,9 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
+use concurrency_limit::ConcurrencyLimit;
 pub use live_logs::LiveLogs;
 pub use liveness::Calls;
-use turns::Turns;
 
 /// How long a write may take, and how long a body may take to arrive.
 const PATIENCE: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(60));
@@ -57,7 +57,7 @@ pub struct Agents {
     held: Arc<Mutex<HashMap<Uuid, Arc<Notify>>>>,
     /// Room for held calls. The stores and other connections need open files too.
     room: Arc<Semaphore>,
-    turns: Arc<Turns>,
+    turns: Arc<ConcurrencyLimit>,
     wrong_hosts: hosts::Alerted,
     files: files::Announced,
     /// The logs of the scripts that they are running.

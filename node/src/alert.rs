@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use muster_raft::{Cluster, Error};
 use muster_storage::Command;
-use muster_storage::model::{Alert, Trouble};
+use muster_storage::model::{Alert, AlertKind};
 
 /// How often the write is tried. After that, the alert is only in the log.
 const ATTEMPTS: u32 = 10;
@@ -13,7 +13,7 @@ const ATTEMPTS: u32 = 10;
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// Writes an event.
-pub async fn raise(cluster: Cluster, trouble: Trouble) {
+pub async fn raise(cluster: Cluster, trouble: AlertKind) {
     let label = trouble.label();
     let command = Command::Alert(Box::new(Alert {
         node: cluster.node_id(),

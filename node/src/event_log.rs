@@ -6,7 +6,7 @@ use std::sync::Arc;
 use metrics::{counter, describe_counter};
 use muster_raft::Cluster;
 use muster_storage::event::Subject;
-use muster_storage::model::{Alert, Install, InstallPhase, Lease, Trouble};
+use muster_storage::model::{Alert, AlertKind, Install, InstallPhase, Lease};
 use muster_storage::{Change, State};
 use tokio_util::sync::CancellationToken;
 
@@ -34,7 +34,7 @@ pub fn describe() {
     for outcome in OUTCOMES {
         counter!(INSTALLS, "outcome" => outcome.to_string()).increment(0);
     }
-    for trouble in Trouble::LABELS {
+    for trouble in AlertKind::LABELS {
         counter!(ALERTS, "trouble" => trouble).increment(0);
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use metrics::{describe_gauge, gauge};
 use muster_raft::Cluster;
 use muster_storage::Timestamp;
-use muster_storage::model::Trouble;
+use muster_storage::model::AlertKind;
 use tokio::sync::watch;
 
 use crate::alert;
@@ -61,7 +61,7 @@ impl Minority {
             self.0.send_replace(None);
             tokio::spawn(alert::raise(
                 cluster.clone(),
-                Trouble::Minority { since, until },
+                AlertKind::Minority { since, until },
             ));
         }
     }

@@ -4,11 +4,11 @@
 //! hold an address, [`keeper`] acts on that, [`link`] asks the network, [`rivals`] keeps its answers, and [`kernel`]
 //! changes the host.
 
+mod address_conflicts;
 mod choice;
 mod keeper;
 mod kernel;
 mod link;
-mod rivals;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};

@@ -27,13 +27,13 @@ use crate::drain::{Drain, Transfers};
 use crate::follow::Follow;
 use crate::fork::ForkGuard;
 use crate::health::HealthMonitor;
+use crate::heartbeat::Heartbeats;
 use crate::keyring::Keyring;
 use crate::leadership::Leadership;
 use crate::lease_promises::{LeasePromises, VouchedByAll};
 use crate::membership::{self, Membership};
 use crate::node::Node;
 use crate::proposals::{Author, Proposals};
-use crate::pulse::Pulse;
 use crate::questions::{Answerer, Questions};
 use crate::reads::Reads;
 use crate::rollback::Rollback;
@@ -58,7 +58,7 @@ pub struct Parts {
     pub promises: Arc<LeasePromises>,
     pub questions: Questions,
     pub copies: crate::copies::Copies,
-    pub pulse: Arc<Pulse>,
+    pub pulse: Arc<Heartbeats>,
     pub health: Arc<HealthMonitor>,
     pub rollback: Arc<Rollback>,
     pub fork_guard: Arc<ForkGuard>,

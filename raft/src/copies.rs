@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::model::{Alert, Trouble};
+use muster_storage::model::{Alert, AlertKind};
 use muster_storage::{Command, NodeId};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
@@ -91,7 +91,7 @@ impl Copies {
         let (address, copy) = (address.to_string(), copy.to_string());
         let alert = Command::Alert(Box::new(Alert {
             node: node.id,
-            trouble: Trouble::NodeCopied {
+            trouble: AlertKind::NodeCopied {
                 member,
                 address,
                 copy,

@@ -51,8 +51,8 @@ mod artifacts;
 mod copies;
 mod digests;
 mod fork;
+mod heartbeat;
 mod lease_promises;
-mod pulse;
 mod questions;
 mod requests;
 
@@ -62,8 +62,8 @@ mod recover;
 mod refound;
 
 // The parts put together.
+mod agent_actions;
 mod cluster;
-mod errands;
 mod peer_server;
 mod start;
 

@@ -12,8 +12,8 @@ use serde_json::{Map, Value};
 use serde_path_to_error::Track;
 use uuid::Uuid;
 
+use crate::coercion::fit_to;
 use crate::findings::LISTED_MAX;
-use crate::fit::fit_to;
 use crate::params::{self, Fitted};
 use crate::read::{Content, Node};
 use crate::{Empty, Finding, fit_object, refusal, required, rules, steps};

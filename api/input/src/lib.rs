@@ -2,10 +2,10 @@
 //!
 //! Nodes and the command line read with the same code, so both accept the same spellings and name the same mistakes.
 
+mod coercion;
 mod draft;
 pub mod file;
 mod findings;
-mod fit;
 mod kept;
 pub mod merge;
 pub mod options;
@@ -16,8 +16,8 @@ mod shape;
 mod steps;
 pub mod yaml;
 
+pub use coercion::{Empty, fit_object, required, shapes};
 pub use draft::{Draft, PASSWORD, PASSWORD_HASH, parse, read_as, secret_field};
 pub use findings::{Finding, Repeated, listed, outdated_advice, refusal, repeated};
-pub use fit::{Empty, fit_object, required, shapes};
 pub use kept::{keep_nothing, lacking, no_value};
 pub use shape::Form;

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::fit::typed;
+use crate::coercion::typed;
 use crate::params::{self, Fitted};
 use crate::read::{Content, Node};
 

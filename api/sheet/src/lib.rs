@@ -8,10 +8,10 @@ mod columns;
 mod controllers;
 mod grid;
 mod headers;
+mod leaked_passwords;
 mod networks;
 mod repeats;
 mod rows;
-mod slips;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

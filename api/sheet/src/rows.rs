@@ -7,7 +7,7 @@ use muster_model::{BmcAddress, Mac, real_serial};
 
 use crate::columns::Table;
 use crate::grid::{Cell, Form, Row};
-use crate::{Controller, Entry, Fault, Meaning, controllers, repeats, slips};
+use crate::{Controller, Entry, Fault, Meaning, controllers, leaked_passwords, repeats};
 
 /// What people write into a cell that has nothing.
 const NOTHING: [&str; 6] = ["", "-", "–", "—", "n/a", "n.a."];
@@ -180,7 +180,7 @@ fn line(table: &Table, row: &Row, faults: &mut Vec<Fault>) -> Line {
     if line.is_manual {
         line.entry.bmc = Controller::default();
     }
-    if let Some(problem) = slips::doubt(table, row, &line.entry) {
+    if let Some(problem) = leaked_passwords::doubt(table, row, &line.entry) {
         faults.push(Fault::at(row.number, problem));
         line.entry.bmc = Controller::default();
     }

@@ -13,7 +13,7 @@ pub use events::{
 
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
-use muster_storage::journal::Tenure;
+use muster_storage::journal::LeasePeriod;
 use muster_storage::model::{HIDDEN, Lease, Mac, Object, ObjectKind, Record};
 use muster_types::fields::{BOOTENV_BY_JOB, INSTALL, OWNED_BY};
 use muster_types::leases;
@@ -144,7 +144,7 @@ fn hides_machine(rights: &Rights, state: &State, lease: &Lease) -> bool {
 }
 
 /// As [`lease`], for a lease that has ended.
-pub fn tenure(rights: &Rights, state: &State, mut tenure: Tenure) -> Option<Tenure> {
+pub fn tenure(rights: &Rights, state: &State, mut tenure: LeasePeriod) -> Option<LeasePeriod> {
     tenure.machine.take_if(|name| {
         let labels = state.machine(name).map(|it| &it.labels);
         !rights.sees(&Target::named(Scope::MACHINES, name.as_str()).labelled(labels))

@@ -11,7 +11,7 @@ use ring::hmac;
 
 use super::Memory;
 use super::hashing::is_password;
-use super::informed::confirm;
+use super::revocation_freshness::confirm;
 use crate::App;
 
 /// How many verified credentials are remembered.

@@ -1,7 +1,7 @@
 //! The types of events, and which of them a webhook wants.
 
 use muster_storage::journal::{Body, Ending, Stream};
-use muster_storage::model::{ObjectKind, Trouble};
+use muster_storage::model::{AlertKind, ObjectKind};
 use muster_types::nearest::advice;
 
 /// The most items in `events`. Each entry of the journal is compared with them.
@@ -58,7 +58,7 @@ const OTHERS: &[(&str, &[&str])] = &[
     ("discovered", &["ignored", "deleted"]),
     (LEASE, &["released", "declined", "expired", "deleted"]),
     (REQUEST, &["refused", "failed"]),
-    (ALERT, &Trouble::LABELS),
+    (ALERT, &AlertKind::LABELS),
     (
         "audit",
         &["read", "verified", "started", "trimmed", "dropped"],
@@ -96,7 +96,7 @@ pub fn kinds() -> impl Iterator<Item = (&'static str, &'static [&'static str])> 
 /// The type of an entry: `KIND.ACTION`.
 pub fn type_of(body: &Body) -> String {
     match body {
-        Body::Tenure(tenure) => format!("{LEASE}.{}", tenure.ended),
+        Body::LeasePeriod(tenure) => format!("{LEASE}.{}", tenure.ended),
         Body::Act(act) => match act.outcome {
             Ending::Done => format!("{}.{}", act.kind, act.action),
             Ending::Refused => format!("{REQUEST}.refused"),

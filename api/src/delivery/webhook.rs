@@ -31,12 +31,12 @@ pub struct Undelivered {
     /// How long the receiver wants to be left alone.
     pub wait: Duration,
     /// What to try if the event itself may be the cause.
-    pub suspicion: Option<Suspicion>,
+    pub suspicion: Option<FailureThresholds>,
 }
 
 /// After how many such answers in a row an event is shortened, and after how many it may be passed over.
 #[derive(Clone, Copy)]
-pub struct Suspicion {
+pub struct FailureThresholds {
     pub shorten_after: u32,
     pub pass_after: u32,
 }
@@ -80,7 +80,7 @@ impl From<&Response> for Undelivered {
             wait,
             suspicion: after
                 .filter(|_| wait.is_zero())
-                .map(|(shorten_after, pass_after)| Suspicion {
+                .map(|(shorten_after, pass_after)| FailureThresholds {
                     shorten_after,
                     pass_after,
                 }),

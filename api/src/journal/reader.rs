@@ -43,7 +43,7 @@ impl Found {
     pub fn act(&self) -> Option<&Act> {
         match &self.entry.body {
             Body::Act(act) => Some(act),
-            Body::Tenure(_) => None,
+            Body::LeasePeriod(_) => None,
         }
     }
 }

@@ -3,7 +3,7 @@
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::Subject;
-use muster_storage::journal::{Act, Body, Ending, JournalEntry, Tenure};
+use muster_storage::journal::{Act, Body, Ending, JournalEntry, LeasePeriod};
 use muster_storage::model::{HIDDEN, Object};
 use muster_types::audit::{AuditEntry, FieldChange};
 use muster_types::bearer;
@@ -27,7 +27,7 @@ pub fn shown(rights: &Rights, state: &State, found: &Found) -> Option<AuditEntry
     let entry = &found.entry;
     let mut shown = match &entry.body {
         Body::Act(act) => shown_act(rights, state, entry, act)?,
-        Body::Tenure(tenure) => {
+        Body::LeasePeriod(tenure) => {
             let tenure = visible::tenure(rights, state, tenure.clone())?;
             AuditEntry {
                 action: tenure.ended.to_string(),
@@ -49,7 +49,7 @@ pub fn shown(rights: &Rights, state: &State, found: &Found) -> Option<AuditEntry
 }
 
 /// The time in which a client had an address.
-pub fn shown_tenure(tenure: &Tenure) -> PastLease {
+pub fn shown_tenure(tenure: &LeasePeriod) -> PastLease {
     PastLease {
         address: tenure.address.to_string(),
         subnet: tenure.subnet.clone(),

@@ -6,7 +6,7 @@ use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::journal::{Body, JournalEntry, JournalFile, Stream, TailEntry, digest};
 use muster_storage::journal_file::{self, OnDisk, describe};
-use muster_storage::model::{Alert, Sha256, Trouble};
+use muster_storage::model::{Alert, AlertKind, Sha256};
 use muster_types::Problem;
 use muster_types::audit::{Head, JournalStream, Verification};
 
@@ -106,7 +106,7 @@ async fn replace(
     tracing::error!(%sha256, error = problem, "replacing a file of the journal with the copy of another node");
     let alert = Alert {
         node: cluster.node_id(),
-        trouble: Trouble::ArtifactDamaged { sha256, problem },
+        trouble: AlertKind::ArtifactDamaged { sha256, problem },
     };
     if let Err(problem) = audit::propose(cluster, Command::Alert(Box::new(alert))).await {
         tracing::warn!(error = problem.detail, "cannot raise an alert");

@@ -11,7 +11,7 @@ use muster_types::Problem;
 use serde_json::Value;
 
 use super::content::{origins, unpacked};
-use super::{odd, size};
+use super::{ratcheting, size};
 use crate::param_schemas::Schemas;
 
 /// The first schema whose nodes all know the function `artifact`.
@@ -48,7 +48,7 @@ pub fn check_all(
     let declared: BTreeMap<String, Param> = names
         .filter_map(|name| Some((name.clone(), state.param(name)?.clone())))
         .collect();
-    let mut found = odd::check(state, objects);
+    let mut found = ratcheting::check(state, objects);
     found.extend(size::check(state, objects));
     if state.schema() < ARTIFACT_SCHEMA {
         found.extend(each(objects, refuse_artifact_calls));

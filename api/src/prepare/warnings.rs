@@ -11,7 +11,7 @@ use muster_types::fields;
 
 use super::param_typos::ParamTypos;
 use super::size::too_large;
-use super::{changed_rules, dhcp, install_params, odd, records, steps};
+use super::{changed_rules, dhcp, install_params, ratcheting, records, steps};
 use crate::access::visible;
 
 /// How many warnings one answer includes.
@@ -43,7 +43,7 @@ type Rule = fn(&State, &Object) -> Vec<String>;
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
 /// finds.
 const RULES: &[Rule] = &[
-    odd::warnings,
+    ratcheting::warnings,
     install_params::warnings,
     dhcp::warnings,
     steps::warnings,

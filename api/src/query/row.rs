@@ -18,7 +18,7 @@ use serde_json::{Map, Value};
 use super::condition::Condition;
 use super::field::Field;
 use crate::access::visible;
-use crate::liveness::Hearing;
+use crate::liveness::AgentLiveness;
 use crate::view::{self, Checks};
 
 /// One entry of a list.
@@ -110,7 +110,7 @@ pub struct Reader {
     /// The fields to take from the state.
     joined: BTreeSet<String>,
     /// What the nodes have heard of agents, once they were asked.
-    hearing: Option<Hearing>,
+    hearing: Option<AgentLiveness>,
 }
 
 impl Reader {
@@ -150,7 +150,7 @@ impl Reader {
             },
             _ => None,
         };
-        self.hearing = Some(Hearing::gather(cluster, machine).await);
+        self.hearing = Some(AgentLiveness::gather(cluster, machine).await);
     }
 
     pub(super) fn needs_state(&self) -> bool {

@@ -20,10 +20,10 @@ use muster_types::{Code, Problem};
 
 use super::lookup;
 use super::request::body::Document;
-use super::write::{Caller, On, write};
+use super::write::{AuthenticatedCaller, Caller, write};
 use crate::query::{self, Condition, Item, Order, Reader, Scan};
 use crate::rest::handlers::Handlers;
-use crate::rest::request::extract::{Forced, Of};
+use crate::rest::request::extract::{Forced, ResourcePath};
 use crate::{App, Shared, audit, prepare};
 use action::{Action, Change, Plan};
 
@@ -43,8 +43,8 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn change<C: Change>(
     State(app): State<Shared>,
-    On(caller): On,
-    Of(resource): Of,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    ResourcePath(resource): ResourcePath,
     Forced(force): Forced,
     Document { node: mut body, .. }: Document<Bulk<C>>,
 ) -> Result<Json<BulkResult>, Problem> {

@@ -22,7 +22,7 @@ use uuid::Uuid;
 use super::handlers::Handlers;
 use super::request::body::Document;
 use super::request::extract::Params;
-use super::write::{Caller, On, write};
+use super::write::{AuthenticatedCaller, Caller, write};
 use super::{DONE, lookup};
 use crate::access::{Access, visible};
 use crate::{App, Shared, view};
@@ -71,7 +71,7 @@ fn is_meant(ClaimsQuery { holder, pool }: &ClaimsQuery, pooled: &Pooled) -> bool
 
 async fn release(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Release>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
     let command = match caller.repeats(&app) {
@@ -127,7 +127,7 @@ fn release_command(app: &App, rights: &Rights, release: Release) -> Result<Comma
 
 async fn finish(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<FinishedClaim>,
 ) -> Result<StatusCode, Problem> {
     let FinishedClaim { pool, holder, id } = body.read()?;

@@ -24,7 +24,7 @@ use muster_types::{Code, Problem};
 use super::DONE;
 use super::request::body::Document;
 use super::request::extract::{Params, location};
-use super::write::{On, write};
+use super::write::{AuthenticatedCaller, write};
 use crate::access::{Access, visible};
 use crate::cluster_error::OrProblem as _;
 use crate::rest::handlers::Encoded;
@@ -67,7 +67,7 @@ async fn status(State(app): State<Shared>) -> Json<Cluster> {
 
 async fn new_join_token(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NewJoinToken>,
 ) -> Result<Encoded<JoinToken>, Problem> {
     let NewJoinToken { ttl_secs } = body.read()?;
@@ -89,7 +89,7 @@ async fn new_join_token(
 
 async fn revoke_join_tokens(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
 ) -> Result<StatusCode, Problem> {
     write(&app, caller, None, Command::RevokeJoinTokens).await?;
     Ok(DONE)
@@ -104,7 +104,7 @@ fn chosen(app: &App, body: Document<NodeChoice>) -> Result<Option<NodeId>, Probl
 /// Hands leadership to a node, or to any other node if none is named.
 async fn transfer(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
     let node = chosen(&app, body)?;
@@ -117,7 +117,7 @@ async fn transfer(
 /// Replaces a dead node with a node that has joined.
 async fn replace(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Replacement>,
 ) -> Result<StatusCode, Problem> {
     let Replacement { dead, new } = body.read()?;
@@ -136,7 +136,7 @@ async fn replace(
 /// Gives one node or all nodes a new key and certificate.
 async fn renew_certificates(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
     let node = chosen(&app, body)?;
@@ -154,7 +154,7 @@ async fn renew_certificates(
 /// Prepares a node to be stopped; this one if none is named. It is no longer ready, and hands over leadership.
 async fn drain(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
     let node = chosen(&app, body)?.unwrap_or(app.cluster.node_id());
@@ -168,7 +168,7 @@ async fn drain(
 /// Lets a node that is drained take work again; this one if none is named.
 async fn end_drain(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NodeChoice>,
 ) -> Result<StatusCode, Problem> {
     let node = chosen(&app, body)?.unwrap_or(app.cluster.node_id());
@@ -210,7 +210,7 @@ async fn upgrade(
 /// Switches to the newest schema that all nodes support. This cannot be undone.
 async fn finalize(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Nothing>,
 ) -> Result<Json<Finalized>, Problem> {
     let Nothing {} = body.read()?;
@@ -234,7 +234,7 @@ async fn finalize(
 
 async fn correct_time(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Nothing>,
 ) -> Result<Json<TimeCorrection>, Problem> {
     let Nothing {} = body.read()?;

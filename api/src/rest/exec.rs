@@ -10,7 +10,7 @@ use muster_types::jobs::{Job, NewJob};
 use super::handlers::Handlers;
 use super::jobs::order;
 use super::request::body::Document;
-use super::write::On;
+use super::write::AuthenticatedCaller;
 use crate::Shared;
 
 /// The name of the job and of its task.
@@ -28,7 +28,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn exec(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NewCommand>,
 ) -> Result<Json<Job>, Problem> {
     let asked: NewCommand = body.read()?;

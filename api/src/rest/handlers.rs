@@ -22,9 +22,9 @@ use muster_types::values::{Done, Raw};
 use serde::Serialize;
 
 use super::request::body::Document;
-use super::request::extract::{Forced, Key, Kind, Of, Params};
+use super::request::extract::{Forced, Key, Kind, Params, ResourcePath};
 use super::write::conditions::Conditions;
-use super::write::{On, dry_run};
+use super::write::{AuthenticatedCaller, dry_run};
 use crate::Shared;
 use crate::access::Access;
 
@@ -157,7 +157,7 @@ macro_rules! any_takes {
     ($($argument:ty),*) => { $(impl<B, Q> Takes<B, Q> for $argument {})* };
 }
 
-any_takes! { State<Shared>, Access, On, Key, Kind, Of, Forced, Conditions, HeaderMap, Parts, OriginalUri }
+any_takes! { State<Shared>, Access, AuthenticatedCaller, Key, Kind, ResourcePath, Forced, Conditions, HeaderMap, Parts, OriginalUri }
 
 /// A function whose arguments and result fit an endpoint.
 pub trait Fits<A, B, Q, Arguments> {}

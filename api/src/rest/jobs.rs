@@ -23,7 +23,7 @@ use muster_types::{Code, Problem};
 use super::handlers::Handlers;
 use super::request::body::Document;
 use super::request::extract::{Key, Params};
-use super::write::{On, write};
+use super::write::{AuthenticatedCaller, write};
 use super::{DONE, lookup};
 use crate::access::Access;
 use crate::{Shared, view};
@@ -168,7 +168,7 @@ async fn machines(
 
 async fn steer(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     body: Document<JobDecision>,
 ) -> Result<Json<Job>, Problem> {
@@ -197,7 +197,7 @@ async fn steer(
 
 async fn delete(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
 ) -> Result<StatusCode, Problem> {
     let job = key.parse::<u64>().map_err(|_| missing(&key))?;

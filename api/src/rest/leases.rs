@@ -17,7 +17,7 @@ use muster_types::values::to_json;
 use super::DONE;
 use super::request::extract::Key;
 use super::write::conditions::{Conditions, etag};
-use super::write::{On, write};
+use super::write::{AuthenticatedCaller, write};
 use crate::Shared;
 use crate::access::{Access, visible};
 use crate::rest::handlers::Encoded;
@@ -56,7 +56,7 @@ async fn get_one(
 
 async fn end(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {

@@ -25,7 +25,7 @@ use super::request::extract::{Key, created, location};
 use super::write::conditions::{Conditions, etag};
 use super::write::settle::{Settled, admitted, settle};
 use super::write::trial::{self, Report};
-use super::write::{ATTEMPTS, Caller, On, busy, permit, write};
+use super::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit, write};
 use crate::access::{Access, visible};
 use crate::prepare::{self, Warning, warnings_for};
 use crate::rest::handlers::Encoded;
@@ -119,7 +119,7 @@ async fn get_one(
 
 async fn create(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Kind(kind): Kind,
     Forced(force): Forced,
     Document { node: body, .. }: Document<ObjectBody>,
@@ -141,7 +141,7 @@ async fn create(
 
 async fn put(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Kind(kind): Kind,
     Key(key): Key,
     Forced(force): Forced,
@@ -249,7 +249,7 @@ pub async fn put_over<F: Future<Output = Result<Settled, Problem>>>(
 /// Answers DELETE of one object.
 async fn delete(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Kind(kind): Kind,
     Key(key): Key,
     Forced(force): Forced,

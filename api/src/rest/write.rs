@@ -210,9 +210,9 @@ pub fn busy() -> Problem {
 }
 
 /// The user of the request, as [`crate::auth`] found it, and its idempotency key.
-pub struct On(pub Caller);
+pub struct AuthenticatedCaller(pub Caller);
 
-impl<S: Send + Sync> FromRequestParts<S> for On {
+impl<S: Send + Sync> FromRequestParts<S> for AuthenticatedCaller {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {

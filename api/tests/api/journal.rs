@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use muster_api::journal::Reader;
 use muster_storage::journal::{
-    Act, Body, Ending, JournalEntry, JournalFile, Stream, Tenure, digest,
+    Act, Body, Ending, JournalEntry, JournalFile, LeasePeriod, Stream, digest,
 };
 use muster_storage::model::{ClientKey, LeaseState, Octets, Sha256};
 use muster_storage::{Actor, Command, Mac, Revision, State, Timestamp, journal_file};
@@ -234,7 +234,7 @@ fn a_year_of_leases_fits_into_a_gibibyte() {
         let random = digest(&number.to_be_bytes()).0;
         let at = Timestamp(1_800_000_000_000 + number * 4320 + u64::from(random[0]));
         let name = format!("rack{}-node{}", random[1], random[2]);
-        let tenure = Tenure {
+        let tenure = LeasePeriod {
             address: [10, 77, random[3], random[4]].into(),
             subnet: format!("hall-{}", random[3]),
             client: ClientKey::Id(Octets(random[5..22].to_vec())),
@@ -250,7 +250,7 @@ fn a_year_of_leases_fits_into_a_gibibyte() {
             previous: Octets(previous.0.to_vec()),
             at,
             revision: Revision(at.0 / 4),
-            body: Body::Tenure(tenure),
+            body: Body::LeasePeriod(tenure),
         };
         let stored = entry.encode().unwrap();
         previous = digest(&stored);

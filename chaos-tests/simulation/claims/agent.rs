@@ -5,8 +5,8 @@ use std::sync::Arc;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::command::{Admission, JobCommand, StepReport};
-use muster_storage::model::{AgentProcess, Sequel, Sha256};
-use muster_storage::state::Errand;
+use muster_storage::model::{AgentProcess, NextAction, Sha256};
+use muster_storage::state::AgentAction;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
@@ -54,7 +54,7 @@ async fn enroll(life: &Life, machine: Uuid) {
 async fn next_script(cluster: &Cluster, machine: Uuid) -> Option<StepReport> {
     let by = AgentProcess::default();
     let seen = cluster.read(|state| state.errand(machine, &by));
-    let Errand::Script(start) = cluster.errand(machine, &by, seen).await.ok()? else {
+    let AgentAction::Script(start) = cluster.errand(machine, &by, seen).await.ok()? else {
         return None;
     };
     let job = cluster.read(|state| state.script_for(machine, start).map(|(job, _)| job.id))?;
@@ -74,6 +74,6 @@ async fn erase(claims: &Claims, mut result: StepReport) {
     oracle.note(format!("the erase of {machine} is {ending}"));
     oracle.count(&format!("erases {ending}"), 1);
     claims.judge(|ledger| ledger.erase(machine, has_succeeded));
-    result.sequel = has_succeeded.then_some(Sequel::Next);
+    result.sequel = has_succeeded.then_some(NextAction::Next);
     report(&claims.world, machine, result).await;
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use muster_raft::Cluster;
 use muster_storage::command::{JobCommand, StepReport};
-use muster_storage::model::{AgentProcess, Run, RunPhase, Sequel};
-use muster_storage::state::Errand;
+use muster_storage::model::{AgentProcess, NextAction, Run, RunPhase};
+use muster_storage::state::AgentAction;
 use muster_storage::{Revision, State};
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
@@ -67,7 +67,7 @@ pub async fn serve(jobs: Arc<Jobs>, machine: Uuid) {
                     job: turn.job,
                     machine: turn.machine,
                     start,
-                    sequel: has_succeeded.then_some(Sequel::Next),
+                    sequel: has_succeeded.then_some(NextAction::Next),
                     // Whether its task has `reboots` or not.
                     reboot: has_succeeded && asks_for_reboot(world, turn),
                     ..StepReport::default()
@@ -132,17 +132,17 @@ fn own_script(state: &State, machine: Uuid) -> Option<(RunPhase, Work)> {
     is_own.then_some((run.phase, Work::Script(turn, start)))
 }
 
-fn work_in(state: &State, machine: Uuid, errand: &Errand) -> Option<Work> {
+fn work_in(state: &State, machine: Uuid, errand: &AgentAction) -> Option<Work> {
     match errand {
-        Errand::Script(start) => {
+        AgentAction::Script(start) => {
             let (turn, start) = turn_of(state.script_for(machine, *start)?.1);
             Some(Work::Script(turn, start))
         }
-        Errand::Reboot => {
+        AgentAction::Reboot => {
             let (turn, start) = turn_of(state.open_run(machine)?);
             Some(Work::Reboot(turn, start))
         }
-        Errand::Wait | Errand::Propose(_) => None,
+        AgentAction::Wait | AgentAction::Propose(_) => None,
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use muster_content::Catalog;
-use muster_model::state::Rehearsal;
+use muster_model::state::DryRunState;
 use muster_model::{Mac, Object, ObjectKind, Param, Settings, State, SubnetMode};
 use regex::Regex;
 use serde_json::Value;
@@ -19,7 +19,7 @@ pub static HASH: LazyLock<Option<Regex>> = LazyLock::new(|| {
 pub struct Site {
     /// The name of the source, as on the command line.
     source: String,
-    checked: Rehearsal,
+    checked: DryRunState,
     objects: Vec<Object>,
     /// The params that Muster's own content declares.
     declared: BTreeSet<String>,
@@ -39,7 +39,7 @@ impl Site {
             .flat_map(|it| &it.declares);
         Self {
             source,
-            checked: State::default().rehearse(),
+            checked: State::default().dry_run(),
             objects: Vec::new(),
             declared: declared.map(|it| it.name.clone()).collect(),
             secure: BTreeSet::new(),

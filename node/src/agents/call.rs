@@ -10,7 +10,7 @@ use muster_api::server::Linger;
 use muster_render::template::nodes_for;
 use muster_storage::command::JobCommand;
 use muster_storage::model::{self, AgentProcess, Environment, RunPhase};
-use muster_storage::state::Errand;
+use muster_storage::state::AgentAction;
 use muster_storage::{Revision, State};
 use muster_types::agent::{Answer, Call, HOLD_SECS, PIECE_MAX, Program, Progress, Ticket};
 use uuid::Uuid;
@@ -55,7 +55,7 @@ pub(super) async fn answer(
     agents.check_quorum()?;
     let was_expected = agents.turns.was_expected(claim.machine);
     let seen = cluster.read(|state| state.errand(claim.machine, &by));
-    let has_work = seen != Errand::Wait;
+    let has_work = seen != AgentAction::Wait;
     let turn = match (has_work, was_expected) {
         (false, _) => None,
         (true, false) => agents.turns.try_to_start(),
@@ -161,7 +161,7 @@ async fn find_work(
     agents: &Agents,
     claim: Claim,
     by: AgentProcess,
-    seen: Errand,
+    seen: AgentAction,
     peer: Option<IpAddr>,
 ) -> Result<Option<Answer>, Refusal> {
     let errand = in_time(agents.cluster.errand(claim.machine, &by, seen)).await?;
@@ -169,21 +169,23 @@ async fn find_work(
     agents.cluster.read(|state| claim.check(state))?;
     let mut answer = Answer::default();
     match errand {
-        Errand::Wait | Errand::Propose(_) => return Ok(None),
-        Errand::Reboot => {
+        AgentAction::Wait | AgentAction::Propose(_) => return Ok(None),
+        AgentAction::Reboot => {
             answer.reboot = true;
             answer.reboot_ticket = agents
                 .cluster
                 .read(|state| reboot_ticket(state, claim.machine));
         }
-        Errand::Script(start) => match script::render(agents, claim.machine, start, peer).await? {
-            Ok(script) => answer.script = Some(script),
-            Err(report) => drop(
-                agents
-                    .write(claim.machine, JobCommand::Report(report))
-                    .await?,
-            ),
-        },
+        AgentAction::Script(start) => {
+            match script::render(agents, claim.machine, start, peer).await? {
+                Ok(script) => answer.script = Some(script),
+                Err(report) => drop(
+                    agents
+                        .write(claim.machine, JobCommand::Report(report))
+                        .await?,
+                ),
+            }
+        }
     }
     Ok(Some(answer))
 }

@@ -9,7 +9,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_raft::{Cluster, Keyring};
 use muster_storage::command::{JobCommand, StepReport};
 use muster_storage::journal::digest;
-use muster_storage::model::{Environment, Log, ReturnedFile, Sequel};
+use muster_storage::model::{Environment, Log, NextAction, ReturnedFile};
 use muster_storage::{Revision, State};
 use muster_types::agent::{Answer, Ending, MESSAGE_MAX, Ticket};
 use muster_types::mask::Mask;
@@ -207,9 +207,9 @@ fn report_of(cluster: &Cluster, keyring: &Keyring, machine: Uuid, ending: &Endin
         return report;
     }
     report.sequel = Some(if ending.again {
-        Sequel::Again
+        NextAction::Again
     } else {
-        Sequel::Next
+        NextAction::Next
     });
     report.reboot = ending.reboot;
     match outputs::add(cluster, keyring, ending, &mut report) {

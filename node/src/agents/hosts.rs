@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use muster_storage::command::JobCommand;
-use muster_storage::model::{AgentHost, Trouble, real_serial, real_uuid};
+use muster_storage::model::{AgentHost, AlertKind, real_serial, real_uuid};
 use muster_storage::{Mac, State};
 use muster_types::agent::Host;
 use parking_lot::Mutex;
@@ -122,7 +122,7 @@ fn refuse(
         tracing::warn!(%machine, %address, error = %why, "an agent on the wrong host is refused");
         if agents.cluster.read(State::schema) >= BINDS {
             let why = format!("the agent at {address} was told: {why}");
-            let trouble = Trouble::WrongHost { machine, why };
+            let trouble = AlertKind::WrongHost { machine, why };
             tokio::spawn(crate::alert::raise(agents.cluster.clone(), trouble));
         }
     }

@@ -11,7 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use muster_raft::Cluster;
 use muster_render::machine_token;
 use muster_storage::command::DiscoveryCommand;
-use muster_storage::model::{Mac, Machine, Sighting, SubnetMode};
+use muster_storage::model::{DiscoveryReport, Mac, Machine, SubnetMode};
 use muster_storage::state::{BootClient, BootTarget, DISCOVERY, Judgement};
 use muster_storage::{Actor, Proposal, State, Timestamp, journal};
 use muster_types::agent::{REPORT_MAX, Reply, Report};
@@ -54,7 +54,7 @@ pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -
     let Ok(mac) = report.mac.parse::<Mac>() else {
         return refusal(StatusCode::BAD_REQUEST, "the report names no card");
     };
-    let sighting = Sighting {
+    let sighting = DiscoveryReport {
         mac,
         address,
         agent: journal::digest(report.secret.as_bytes()),
@@ -90,7 +90,7 @@ type Decision = (Reply, Option<(Actor, DiscoveryCommand)>);
 
 fn decide(
     state: &State,
-    sighting: Sighting,
+    sighting: DiscoveryReport,
     has_token: bool,
     now: Timestamp,
 ) -> Result<Decision, &'static str> {
@@ -155,7 +155,7 @@ fn wait(why: &str) -> Reply {
 fn of_known(
     state: &State,
     machine: &Machine,
-    sighting: Option<Sighting>,
+    sighting: Option<DiscoveryReport>,
     now: Timestamp,
 ) -> Decision {
     let stored = state.inventory(machine.uuid);
@@ -196,7 +196,7 @@ fn of_known(
     (reply, write)
 }
 
-fn of_unknown(state: &State, sighting: Sighting, now: Timestamp) -> Decision {
+fn of_unknown(state: &State, sighting: DiscoveryReport, now: Timestamp) -> Decision {
     let (mac, agent) = (sighting.mac, sighting.agent);
     let own = Actor(format!("discovered:{mac}"));
     let found = match state.discovered_as(&sighting) {

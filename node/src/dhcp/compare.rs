@@ -10,7 +10,7 @@ use dhcproto::v4::{MessageType, OptionCode};
 use muster_input::options;
 use muster_raft::Cluster;
 use muster_storage::model::{ClientKey, NodeId, Object, Subnet, SubnetMode};
-use muster_storage::state::{Claim, Classified, Grant, Rehearsal};
+use muster_storage::state::{Claim, Classified, DryRunState, Grant};
 use muster_storage::{State, Timestamp};
 use muster_types::dhcp::{ComparedClient, Difference, Exchange};
 
@@ -139,7 +139,7 @@ impl Case {
     }
 
     /// Copies what the rules need to know of the client and of its address.
-    pub fn copy_leases(&self, state: &State, copy: &mut Rehearsal) {
+    pub fn copy_leases(&self, state: &State, copy: &mut DryRunState) {
         let client = &self.request.client;
         let keys = client
             .mac
@@ -161,7 +161,7 @@ impl Case {
     }
 
     /// Switches the client's subnets on, if they are off.
-    fn switch_on(&self, copy: &mut Rehearsal) {
+    fn switch_on(&self, copy: &mut DryRunState) {
         let subnets = copy.state().subnets_of_link(&self.request.client.link);
         let mode = self.mode().unwrap_or(SubnetMode::Full);
         for subnet in Vec::from_iter(subnets.filter(|it| it.mode == SubnetMode::Off).cloned()) {
@@ -332,7 +332,7 @@ pub async fn compare(cluster: &Cluster, exchanges: &[Exchange]) -> Vec<ComparedC
         }
     }
     let (mut copy, boot_port) = cluster.read(|state| {
-        let mut copy = state.rehearse();
+        let mut copy = state.dry_run();
         cases
             .iter()
             .flatten()

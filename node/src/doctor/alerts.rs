@@ -2,7 +2,7 @@
 
 use muster_api::view;
 use muster_storage::event::Subject;
-use muster_storage::model::{LeaseState, Trouble};
+use muster_storage::model::{AlertKind, LeaseState};
 use muster_storage::{State, Timestamp};
 use serde_json::Value;
 
@@ -42,51 +42,51 @@ pub(super) fn last(state: &State, now: Timestamp, most: usize) -> Vec<Alert> {
 }
 
 /// What is still wrong, in a short line.
-fn present(state: &State, trouble: &Trouble, age_secs: u64) -> Option<String> {
+fn present(state: &State, trouble: &AlertKind, age_secs: u64) -> Option<String> {
     let lately = |line: String| (age_secs < PRESENT_SECS).then_some(line);
     match trouble {
-        Trouble::AddressInUse {
+        AlertKind::AddressInUse {
             subnet, address, ..
         } => {
             let lease = &state.lease(*address)?.object;
             let is_kept_back = lease.state == LeaseState::Declined && !lease.free;
             is_kept_back.then(|| format!("unknown devices use addresses of subnet `{subnet}`"))
         }
-        Trouble::ArtifactDamaged { .. } => {
+        AlertKind::ArtifactDamaged { .. } => {
             lately("files were damaged on the disk of a node".to_owned())
         }
-        Trouble::NodeCopied { member, .. } => {
+        AlertKind::NodeCopied { member, .. } => {
             lately(format!("a copy of node `{member}` was started"))
         }
-        Trouble::WrongHost { .. } => lately("an agent was started on the wrong host".to_owned()),
+        AlertKind::WrongHost { .. } => lately("an agent was started on the wrong host".to_owned()),
         // This alert is raised when the node has a quorum again.
-        Trouble::Minority { .. } => None,
+        AlertKind::Minority { .. } => None,
         // While these last, they have another finding, or show in the state of their machine.
-        Trouble::ForeignServer { .. }
-        | Trouble::InstallFailed { .. }
-        | Trouble::BootStalled { .. }
-        | Trouble::PowerFailed { .. }
-        | Trouble::JobPaused { .. } => None,
+        AlertKind::ForeignServer { .. }
+        | AlertKind::InstallFailed { .. }
+        | AlertKind::BootStalled { .. }
+        | AlertKind::PowerFailed { .. }
+        | AlertKind::JobPaused { .. } => None,
     }
 }
 
 /// The kind and the key of what an alert is about.
-fn object(state: &State, trouble: &Trouble) -> Option<(String, String)> {
+fn object(state: &State, trouble: &AlertKind) -> Option<(String, String)> {
     match trouble {
-        Trouble::ForeignServer { subnet, .. } | Trouble::AddressInUse { subnet, .. } => {
+        AlertKind::ForeignServer { subnet, .. } | AlertKind::AddressInUse { subnet, .. } => {
             Some(("subnet".to_owned(), subnet.clone()))
         }
-        Trouble::InstallFailed { machine, .. }
-        | Trouble::BootStalled { machine, .. }
-        | Trouble::PowerFailed { machine, .. }
-        | Trouble::WrongHost { machine, .. } => {
+        AlertKind::InstallFailed { machine, .. }
+        | AlertKind::BootStalled { machine, .. }
+        | AlertKind::PowerFailed { machine, .. }
+        | AlertKind::WrongHost { machine, .. } => {
             let machine = state.machine_with_uuid(*machine)?;
             Some(("machine".to_owned(), machine.name.clone()))
         }
-        Trouble::JobPaused { job, .. } => Some(("job".to_owned(), job.to_string())),
-        Trouble::Minority { .. } | Trouble::ArtifactDamaged { .. } | Trouble::NodeCopied { .. } => {
-            None
-        }
+        AlertKind::JobPaused { job, .. } => Some(("job".to_owned(), job.to_string())),
+        AlertKind::Minority { .. }
+        | AlertKind::ArtifactDamaged { .. }
+        | AlertKind::NodeCopied { .. } => None,
     }
 }
 

@@ -11,10 +11,10 @@ use muster_storage::Mac;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
+use super::address_conflicts::{ASK, AddressConflicts};
 use super::choice::{Claim, Lacks, Standing, should_hold};
 use super::kernel::{self, Place};
 use super::link::{self, Link};
-use super::rivals::{ASK, Rivals};
 use super::{FRESH, Service, ServiceAddresses};
 use crate::minority::Minority;
 
@@ -243,7 +243,7 @@ impl Keeper {
         let (address, now) = (self.network.addr(), Instant::now());
         let Some(link) = &mut self.link else { return };
         if !is_wanted {
-            link.rivals = Rivals::asking_from(now);
+            link.rivals = AddressConflicts::asking_from(now);
             self.wanted_since = None;
             return self.give_up("another node holds it").await;
         }
@@ -263,7 +263,7 @@ impl Keeper {
             let has_asked = self.wanted_since.get_or_insert(now).elapsed() >= ASK;
             if has_asked && !gives_way && link.rivals.stranger.is_none() {
                 let place = link.place;
-                link.rivals = Rivals::asking_from(now + CHECK);
+                link.rivals = AddressConflicts::asking_from(now + CHECK);
                 self.take(place).await;
             }
             return;

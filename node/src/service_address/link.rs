@@ -8,8 +8,8 @@ use ipnet::Ipv4Net;
 use muster_storage::{Mac, NodeId, State};
 use tokio::time::Instant;
 
+use super::address_conflicts::AddressConflicts;
 use super::kernel::Place;
-use super::rivals::Rivals;
 use crate::ethernet::arp::ArpSocket;
 
 /// After the first time without an answer, a node asks all its neighbours. After the second, it hears none.
@@ -19,7 +19,7 @@ const SILENCE: (Duration, Duration) = (Duration::from_millis(600), Duration::fro
 pub struct Link {
     pub place: Place,
     pub arp: ArpSocket,
-    pub rivals: Rivals,
+    pub rivals: AddressConflicts,
     /// The neighbour that has answered last.
     neighbour: Option<(Mac, Ipv4Addr, Instant)>,
 }
@@ -29,7 +29,7 @@ impl Link {
         Ok(Self {
             place,
             arp: ArpSocket::open(place.index)?,
-            rivals: Rivals::asking_from(Instant::now()),
+            rivals: AddressConflicts::asking_from(Instant::now()),
             neighbour: None,
         })
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use metrics::counter;
 use muster_raft::Cluster;
-use muster_storage::model::{Sha256, Trouble};
+use muster_storage::model::{AlertKind, Sha256};
 use rustix::fs::{Advice, fadvise};
 use sha2::Digest as _;
 use tokio::time::{Instant, sleep};
@@ -118,7 +118,7 @@ async fn put_aside(cluster: &Cluster, sha256: Sha256, problem: String) -> io::Re
     );
     tokio::spawn(alert::raise(
         cluster.clone(),
-        Trouble::ArtifactDamaged { sha256, problem },
+        AlertKind::ArtifactDamaged { sha256, problem },
     ));
     Ok(())
 }

@@ -3,14 +3,14 @@
 use crate::value::Value;
 
 /// A resource in the state.
-pub struct Kept {
+pub struct ResourceState {
     /// Its attributes. Null if it does not exist.
     pub state: Value,
     /// What only the provider reads.
     pub private: Vec<u8>,
 }
 
-impl Kept {
+impl ResourceState {
     /// A resource without private data.
     pub fn of(state: Value) -> Self {
         Self {
@@ -45,14 +45,14 @@ impl Plan {
 
 /// A plan that is to be carried out.
 pub struct Change {
-    pub prior: Kept,
+    pub prior: ResourceState,
     pub planned: Value,
     pub config: Value,
 }
 
 /// What has become of a resource.
 pub struct Applied {
-    pub kept: Kept,
+    pub kept: ResourceState,
     pub warnings: Vec<String>,
     /// Why it is not as planned. A new resource is tainted then, so that the next apply replaces it.
     pub error: Option<String>,
@@ -60,7 +60,7 @@ pub struct Applied {
 
 impl Applied {
     /// A success.
-    pub fn to(kept: Kept) -> Self {
+    pub fn to(kept: ResourceState) -> Self {
         Self {
             kept,
             warnings: Vec::new(),

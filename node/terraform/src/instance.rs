@@ -21,7 +21,7 @@ use muster_types::claims::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::change::{Applied, Change, Kept, Plan};
+use crate::change::{Applied, Change, Plan, ResourceState};
 use crate::site::{self, Failure, PATIENCE, PAUSE, has_code, lacks_field};
 use crate::value::Value;
 pub use checks::release_warnings;
@@ -59,7 +59,7 @@ impl Instances {
     pub async fn plan(
         &self,
         client: Option<&Client>,
-        prior: &Kept,
+        prior: &ResourceState,
         config: &Value,
     ) -> Result<Plan, String> {
         self.check_holder_is_unique(prior, config)?;
@@ -74,7 +74,7 @@ impl Instances {
         Ok(plan)
     }
 
-    fn check_holder_is_unique(&self, prior: &Kept, config: &Value) -> Result<(), String> {
+    fn check_holder_is_unique(&self, prior: &ResourceState, config: &Value) -> Result<(), String> {
         if let Some(pool) = config.get("pool").text()
             && let Some(holder) = config.get("holder").text()
             && !is_replacement(prior)
@@ -97,7 +97,7 @@ impl Instances {
         } else if change.planned.is_null() {
             self.destroy(client, &change.prior.state).await
         } else {
-            Ok(Applied::to(Kept::of(change.planned.clone())))
+            Ok(Applied::to(ResourceState::of(change.planned.clone())))
         }
     }
 
@@ -124,7 +124,7 @@ impl Instances {
             )),
         }
         Ok(Applied {
-            kept: Kept::of(plan::with_machine(planned, claim.id, &machine)),
+            kept: ResourceState::of(plan::with_machine(planned, claim.id, &machine)),
             warnings,
             error: ready.err(),
         })
@@ -195,7 +195,7 @@ impl Instances {
     async fn destroy(&self, client: &Client, instance: &Value) -> Result<Applied, String> {
         let (holder, uuid) = (text(instance, "holder"), text(instance, "uuid"));
         let deadline = Instant::now() + Wait::DELETE.of(instance)?;
-        let mut gone = Applied::to(Kept::of(Value::Null));
+        let mut gone = Applied::to(ResourceState::of(Value::Null));
         match claims::holding(client, instance).await? {
             Holding::Own(claim, _) => {
                 gone.warnings = self.release(client, &claim, uuid, deadline).await?
@@ -284,7 +284,7 @@ impl Instances {
 }
 
 /// Whether this is the second plan of an instance that is replaced: that of its successor.
-fn is_replacement(prior: &Kept) -> bool {
+fn is_replacement(prior: &ResourceState) -> bool {
     prior.state.is_null() && !prior.private.is_empty()
 }
 
@@ -352,7 +352,7 @@ mod tests {
     fn two_instances_cannot_have_one_holder() {
         let instances = Instances::new(CancellationToken::new());
         let config = Value::config(&attributes(), &json!({"pool": "lab", "holder": "web"}));
-        let mut prior = Kept::of(Value::Null);
+        let mut prior = ResourceState::of(Value::Null);
         assert!(instances.check_holder_is_unique(&prior, &config).is_ok());
         let refusal = instances
             .check_holder_is_unique(&prior, &config)

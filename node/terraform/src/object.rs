@@ -14,7 +14,7 @@ use muster_types::objects::{
 use muster_types::selector::quoted;
 use serde_json::{Map, Value as Json, json};
 
-use crate::change::{Applied, Change, Kept, Plan};
+use crate::change::{Applied, Change, Plan, ResourceState};
 use crate::site::{self, has_code, told};
 use crate::value::Value;
 pub use plan::Objects;
@@ -31,7 +31,11 @@ impl Objects {
     }
 
     /// The object as it is now.
-    pub async fn read(&self, client: &Client, kept: &Kept) -> Result<Kept, String> {
+    pub async fn read(
+        &self,
+        client: &Client,
+        kept: &ResourceState,
+    ) -> Result<ResourceState, String> {
         Ok(match self.get(client, key_of(&kept.state)).await? {
             Some(mut answer) => {
                 let is_other = kept.state.get("bootenv").json() != answer["bootenv"];
@@ -40,18 +44,18 @@ impl Objects {
                 }
                 self.refreshed(kept, answer)
             }
-            None => Kept::of(Value::Null),
+            None => ResourceState::of(Value::Null),
         })
     }
 
     /// An object that must exist.
-    pub async fn import(&self, client: &Client, key: &str) -> Result<Kept, String> {
+    pub async fn import(&self, client: &Client, key: &str) -> Result<ResourceState, String> {
         let missing = || {
             let (kind, all) = (self.kind, self.kind.plural());
             format!("{kind} `{key}` does not exist; `muster {all} list` shows those that do")
         };
         let answer = self.get(client, key).await?.ok_or_else(missing)?;
-        Ok(self.refreshed(&Kept::of(Value::Null), answer))
+        Ok(self.refreshed(&ResourceState::of(Value::Null), answer))
     }
 
     /// The data source. Its key stays as it was written.
@@ -68,7 +72,12 @@ impl Objects {
     }
 
     /// The plan. There is no client while the login is unknown.
-    pub async fn plan(&self, client: Option<&Client>, prior: &Kept, config: &Value) -> Plan {
+    pub async fn plan(
+        &self,
+        client: Option<&Client>,
+        prior: &ResourceState,
+        config: &Value,
+    ) -> Plan {
         let mut same = self.respelt(prior, config);
         for name in self.doubtful(prior, config) {
             let fields = Map::from_iter([(name.clone(), config.get(&name).json())]);
@@ -83,13 +92,18 @@ impl Objects {
     }
 
     /// Whether a dry run says that writing these fields would change nothing.
-    async fn has_already(&self, client: &Client, prior: &Kept, fields: Map<String, Json>) -> bool {
+    async fn has_already(
+        &self,
+        client: &Client,
+        prior: &ResourceState,
+        fields: Map<String, Json>,
+    ) -> bool {
         let tried = client.ask(self.patch(prior, fields).rehearsed()).await;
         tried.is_ok_and(|report| report.items.is_empty())
     }
 
     /// Replaces whole fields, but params one by one. It leaves the others as they are.
-    fn patch(&self, prior: &Kept, mut fields: Map<String, Json>) -> Call<Item, PatchBody> {
+    fn patch(&self, prior: &ResourceState, mut fields: Map<String, Json>) -> Call<Item, PatchBody> {
         let params = fields.remove(PARAMS);
         let mut operations = Vec::from_iter(
             fields
@@ -146,7 +160,7 @@ impl Objects {
             Err(error) if !has_code(&error, "not_found") => Err(told(error)),
             _ => Ok(Applied {
                 warnings,
-                ..Applied::to(Kept::of(Value::Null))
+                ..Applied::to(ResourceState::of(Value::Null))
             }),
         }
     }

@@ -5,7 +5,7 @@ use std::cell::OnceCell;
 use muster_client::Client;
 use tokio_util::sync::CancellationToken;
 
-use crate::change::{Applied, Change, Kept, Plan};
+use crate::change::{Applied, Change, Plan, ResourceState};
 use crate::instance::{self, Instances};
 use crate::object::Objects;
 use crate::protocol::{
@@ -133,8 +133,8 @@ impl Provider {
         }
     }
 
-    async fn refreshed(&self, request: &ReadRequest) -> Result<Kept, String> {
-        let kept = Kept {
+    async fn refreshed(&self, request: &ReadRequest) -> Result<ResourceState, String> {
+        let kept = ResourceState {
             state: Value::decode(request.state.as_ref())?,
             private: request.private.clone(),
         };
@@ -178,7 +178,7 @@ impl Provider {
         answer
     }
 
-    async fn imported(&self, request: &ImportRequest) -> Result<Kept, String> {
+    async fn imported(&self, request: &ImportRequest) -> Result<ResourceState, String> {
         match request.type_name.as_str() {
             INSTANCE => instance::import(self.client()?, &request.id).await,
             name => {
@@ -266,7 +266,7 @@ impl Provider {
 
 fn change(request: &ChangeRequest) -> Result<Change, String> {
     Ok(Change {
-        prior: Kept {
+        prior: ResourceState {
             state: Value::decode(request.prior.as_ref())?,
             private: request.private.clone(),
         },

@@ -96,16 +96,16 @@ impl Connected for PeerIo {
 /// Checks connections before their calls are read. Without a certificate, only a small request to
 /// join is allowed.
 #[derive(Clone)]
-struct Door {
+struct PeerAcceptor {
     members: PeerServer<Service>,
     joiners: PeerServer<Service>,
 }
 
-impl NamedService for Door {
+impl NamedService for PeerAcceptor {
     const NAME: &'static str = <PeerServer<Service> as NamedService>::NAME;
 }
 
-impl tower::Service<http::Request<Body>> for Door {
+impl tower::Service<http::Request<Body>> for PeerAcceptor {
     type Response = http::Response<Body>;
     type Error = Infallible;
     type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Infallible>> + Send>>;
@@ -241,7 +241,7 @@ pub async fn serve(
     stop: CancellationToken,
 ) {
     let (sender, connections) = mpsc::channel(HANDSHAKES_MAX);
-    let door = Door {
+    let door = PeerAcceptor {
         members: members_server(service.clone()),
         joiners: PeerServer::new(service.clone()).max_decoding_message_size(JOIN_BYTES),
     };

@@ -7,7 +7,7 @@ use muster_storage::{Command, Outcome, Proposal};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::ticket::{PROPOSAL_BYTES_MAX, Setback, Ticket, Why, octets};
+use super::ticket::{FailedProposal, PROPOSAL_BYTES_MAX, Ticket, Why, octets};
 use super::{DEADLINE, Proposals};
 use crate::Error;
 
@@ -89,9 +89,9 @@ impl Proposals {
     /// Waits for the answer to a ticket; nothing when that takes too long.
     async fn answer(
         &self,
-        mut reply: oneshot::Receiver<Result<Outcome, Setback>>,
+        mut reply: oneshot::Receiver<Result<Outcome, FailedProposal>>,
         deadline: Instant,
-    ) -> Option<Result<Outcome, Setback>> {
+    ) -> Option<Result<Outcome, FailedProposal>> {
         loop {
             let look = deadline.min(Instant::now() + LOOK);
             match tokio::time::timeout_at(look, &mut reply).await {

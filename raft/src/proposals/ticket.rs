@@ -27,7 +27,7 @@ pub enum Why {
 }
 
 /// A proposal that got no outcome, given back.
-pub struct Setback {
+pub struct FailedProposal {
     pub proposal: Proposal,
     pub why: Why,
 }
@@ -37,7 +37,7 @@ pub struct Ticket {
     pub proposal: Proposal,
     /// Octets of the proposal, encoded.
     pub bytes: usize,
-    pub reply: oneshot::Sender<Result<Outcome, Setback>>,
+    pub reply: oneshot::Sender<Result<Outcome, FailedProposal>>,
     since: Instant,
 }
 
@@ -45,7 +45,7 @@ impl Ticket {
     pub fn new(
         proposal: Proposal,
         bytes: usize,
-    ) -> (Self, oneshot::Receiver<Result<Outcome, Setback>>) {
+    ) -> (Self, oneshot::Receiver<Result<Outcome, FailedProposal>>) {
         let (reply, receiver) = oneshot::channel();
         let ticket = Self {
             proposal,
@@ -64,7 +64,7 @@ impl Ticket {
 
     pub fn give_back(self, why: Why) {
         // The caller may have given up.
-        let _ = self.reply.send(Err(Setback {
+        let _ = self.reply.send(Err(FailedProposal {
             proposal: self.proposal,
             why,
         }));

@@ -22,6 +22,7 @@ use crate::disk::Disk;
 use crate::drain::Drain;
 use crate::fork::ForkGuard;
 use crate::health::HealthMonitor;
+use crate::heartbeat::{Heartbeats, StatusSources};
 use crate::host::Host;
 use crate::identity::{Files, Identity};
 use crate::leadership::{
@@ -34,7 +35,6 @@ use crate::options::Options;
 use crate::peer::{Links, Network, Target};
 use crate::peer_server::{self, Service};
 use crate::proposals::Proposals;
-use crate::pulse::{Pulse, StatusSources};
 use crate::questions::Questions;
 use crate::reads::Reads;
 use crate::rollback::Rollback;
@@ -184,7 +184,7 @@ pub async fn assemble(
     let artifacts = Artifacts::new(&node, blobs, uploads);
     let promises = LeasePromises::new(&node, resumes);
     let fork_guard = ForkGuard::new(&node, &drain, applied);
-    let pulse = Pulse::new(StatusSources {
+    let pulse = Heartbeats::new(StatusSources {
         node: Arc::clone(&node),
         drain: Arc::clone(&drain),
         artifacts: Arc::clone(&artifacts),

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use muster_raft::{Cluster, Error, Start};
 use muster_storage::event::Subject;
-use muster_storage::model::Trouble;
+use muster_storage::model::AlertKind;
 use tempfile::TempDir;
 
 use crate::common::{Three, options, until, write};
@@ -29,7 +29,7 @@ async fn alerted(cluster: &Cluster, port: u16) -> String {
         cluster.read(|state| {
             for change in state.events_after(state.history_start()).unwrap() {
                 if let Subject::Alert(alert) = &change.subject
-                    && let Trouble::NodeCopied { address, copy, .. } = &alert.trouble
+                    && let AlertKind::NodeCopied { address, copy, .. } = &alert.trouble
                 {
                     assert_eq!(*address, format!("127.0.0.1:{port}"));
                     found = Some(copy.clone());

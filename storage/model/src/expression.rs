@@ -1,11 +1,11 @@
 //! The small languages in workflows: conditions, selectors and placeholders. Rules depend on them, so they change only
 //! with a schema. Since schema 6.
 
+mod lexer;
 mod placeholders;
 mod selector;
 mod value_pattern;
 mod when;
-mod words;
 
 pub use placeholders::{check_placeholders, fill_in};
 pub use selector::{LabelTest, LabelValue, Selector, SelectorSyntax, Term};

@@ -175,8 +175,8 @@ impl Act {
 
 /// The time in which one client had an address. It is written when it ends; renewals leave nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Tenure {
+#[serde(deny_unknown_fields, rename = "Tenure")]
+pub struct LeasePeriod {
     /// The address.
     pub address: Ipv4Addr,
     /// The name of the subnet.
@@ -204,7 +204,7 @@ pub enum Body {
     /// In all streams but that of leases.
     Act(Box<Act>),
     /// In the stream of leases.
-    Tenure(Tenure),
+    LeasePeriod(LeasePeriod),
 }
 
 /// One entry of a stream.

@@ -36,16 +36,16 @@ pub use kinds::{
     WorkflowStep, Zone, ZoneRecord, schema_of,
 };
 pub use records::{
-    AgentHost, AgentProcess, Agents, Alert, Applied, AppliedBootenv, AppliedField, AppliedFields,
-    Attempt, Batch, Block, BmcCause, BmcIdentity, BmcProblem, BootReport, BootStep, Choice,
-    ClaimCreation, ClientKey, Credential, Delegation, Discovered, Disk, DiskChoice, Ended,
-    FACTS_MAX, Fact, Failure, FormerMark, Hardware, HardwareChange, INSTALL_DISK, Identifier,
-    Install, InstallPhase, Inventory, Job, JobPhase, JobStatus, JobStep, JoinToken, Lease,
-    LeaseRule, LeaseState, Lock, Log, MachineClaim, Mark, Member, MemoryModule, NetworkCard,
-    Output, OutputValue, Part, PoolPhase, Pooled, Power, PowerAction, PowerOrder, PowerPhase,
-    PowerState, PowerStep, ProviderKeys, Reading, Record, ReturnedFile, Run, RunChange, RunPhase,
-    Sealed, SealedKey, Seen, Sequel, Served, Session, SetName, Sighting, Start, Status, Step,
-    StepOutcome, StepResult, Tally, Timeline, Token, Trouble, Turn, UnderWay, UnerasedMachine,
+    AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
+    AppliedFields, Attempt, Batch, Block, BmcCause, BmcIdentity, BmcProblem, BootReport, BootStep,
+    Choice, ClaimCreation, ClientKey, Credential, Delegation, Discovered, DiscoveryReport, Disk,
+    DiskChoice, Ended, FACTS_MAX, Fact, Failure, FormerMark, Hardware, HardwareChange,
+    INSTALL_DISK, Identifier, Install, InstallPhase, Inventory, Job, JobPhase, JobStatus, JobStep,
+    JoinToken, Lease, LeaseRule, LeaseState, Lock, Log, MachineClaim, Mark, Member, MemoryModule,
+    NetworkCard, NextAction, Output, OutputValue, Part, PoolPhase, Pooled, Power, PowerAction,
+    PowerOrder, PowerPhase, PowerState, PowerStep, ProviderKeys, Reading, Record, ReturnedFile,
+    Run, RunChange, RunPhase, Sealed, SealedKey, Seen, Served, Session, SetName, Start, Status,
+    Step, StepOutcome, StepResult, Tally, Timeline, Token, Turn, UnderWay, UnerasedMachine,
     Verdict, Work, printable, real_serial, real_uuid,
 };
 pub use rules::is_host_name;

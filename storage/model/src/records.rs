@@ -27,10 +27,10 @@ mod timeline;
 mod token;
 
 pub use agent::{AgentHost, AgentProcess, Agents, Credential};
-pub use alert::{Alert, Trouble};
+pub use alert::{Alert, AlertKind};
 pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
 pub use claim::{ClaimCreation, MachineClaim, PoolPhase, Pooled, UnerasedMachine};
-pub use discovery::{Discovered, FormerMark, HardwareChange, Inventory, Sighting, Tally};
+pub use discovery::{Discovered, DiscoveryReport, FormerMark, HardwareChange, Inventory, Tally};
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,
     real_serial, real_uuid,
@@ -39,9 +39,8 @@ pub use install::{
     Attempt, BootReport, Ended, Install, InstallPhase, Lock, Served, Status, Verdict,
 };
 pub use job::{
-    Block, Choice, Delegation, Failure, Job, JobPhase, JobStatus, JobStep, Log, Output,
-    OutputValue, ReturnedFile, Run, RunChange, RunPhase, Sequel, Start, StepOutcome, StepResult,
-    Work,
+    Block, Choice, Delegation, Failure, Job, JobPhase, JobStatus, JobStep, Log, NextAction, Output,
+    OutputValue, ReturnedFile, Run, RunChange, RunPhase, Start, StepOutcome, StepResult, Work,
 };
 pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
 pub use member::{Identifier, JoinToken, Member};

@@ -3,7 +3,7 @@
 use muster_storage::access::{JOBS, Rights, Scope, Target, Verb};
 use muster_storage::event::Subject;
 use muster_storage::journal::Act;
-use muster_storage::model::{Object, ObjectKind, Trouble};
+use muster_storage::model::{AlertKind, Object, ObjectKind};
 use muster_storage::{Change, Revision, State};
 use muster_types::events::Event;
 use muster_types::fields::{CLAIM, HARDWARE, INSTALL, LOCKED, POWER};
@@ -93,18 +93,20 @@ pub fn subject(
         Subject::Report(it) => part(it.machine, "report"),
         Subject::Step(it) => part(it.machine, TIMELINE),
         Subject::Alert(alert) => match &alert.trouble {
-            Trouble::InstallFailed { machine, .. } => part(*machine, INSTALL),
-            Trouble::PowerFailed { machine, .. } => part(*machine, POWER),
-            Trouble::JobPaused { machine, .. } | Trouble::WrongHost { machine, .. } => {
+            AlertKind::InstallFailed { machine, .. } => part(*machine, INSTALL),
+            AlertKind::PowerFailed { machine, .. } => part(*machine, POWER),
+            AlertKind::JobPaused { machine, .. } | AlertKind::WrongHost { machine, .. } => {
                 part(*machine, JOBS)
             }
-            Trouble::BootStalled { machine, .. } => part(*machine, TIMELINE),
+            AlertKind::BootStalled { machine, .. } => part(*machine, TIMELINE),
             // They name clients.
-            Trouble::ForeignServer { .. } | Trouble::AddressInUse { .. } => {
+            AlertKind::ForeignServer { .. } | AlertKind::AddressInUse { .. } => {
                 all(rights, ObjectKind::Subnet) && all(rights, Scope::Leases)
             }
-            Trouble::Minority { .. } | Trouble::NodeCopied { .. } => all(rights, Scope::Cluster),
-            Trouble::ArtifactDamaged { .. } => all(rights, ObjectKind::Artifact),
+            AlertKind::Minority { .. } | AlertKind::NodeCopied { .. } => {
+                all(rights, Scope::Cluster)
+            }
+            AlertKind::ArtifactDamaged { .. } => all(rights, ObjectKind::Artifact),
         },
     };
     is_visible.then_some(shown)
@@ -199,11 +201,11 @@ pub fn machine_of(subject: &Subject) -> Option<Uuid> {
         Subject::Run(it) => Some(it.machine),
         Subject::Hardware(machine) => Some(*machine),
         Subject::Alert(alert) => match alert.trouble {
-            Trouble::InstallFailed { machine, .. }
-            | Trouble::BootStalled { machine, .. }
-            | Trouble::JobPaused { machine, .. }
-            | Trouble::WrongHost { machine, .. }
-            | Trouble::PowerFailed { machine, .. } => Some(machine),
+            AlertKind::InstallFailed { machine, .. }
+            | AlertKind::BootStalled { machine, .. }
+            | AlertKind::JobPaused { machine, .. }
+            | AlertKind::WrongHost { machine, .. }
+            | AlertKind::PowerFailed { machine, .. } => Some(machine),
             _ => None,
         },
         Subject::Member(_) | Subject::Schema(_) | Subject::Discovered(_) | Subject::Job(_) => None,

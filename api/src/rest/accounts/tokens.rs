@@ -18,7 +18,7 @@ use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params, location};
-use crate::rest::write::{On, write};
+use crate::rest::write::{AuthenticatedCaller, write};
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared};
 
@@ -35,7 +35,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn create(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(user): Key,
     body: Document<NewToken>,
 ) -> Result<Encoded<api::Token>, Problem> {
@@ -165,7 +165,7 @@ async fn list(
 
 async fn revoke(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(id): Key,
 ) -> Result<StatusCode, Problem> {
     if !app.cluster.read(Remembered::has_roles) {
@@ -192,7 +192,7 @@ async fn revoke(
 
 async fn revoke_all(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(user): Key,
 ) -> Result<StatusCode, Problem> {
     let missing = |state: &Remembered| match state.user(&user) {

@@ -14,7 +14,7 @@ use crate::rest::request::body::Document;
 use crate::rest::request::extract::Key;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::passwords::check_length;
-use crate::rest::write::{ATTEMPTS, On, busy, write};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, busy, write};
 use crate::{Shared, auth};
 
 pub fn bind(handlers: &mut Handlers) {
@@ -23,7 +23,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn set_password(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(name): Key,
     conditions: Conditions,
     body: Document<NewPassword>,

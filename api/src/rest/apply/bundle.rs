@@ -39,7 +39,7 @@ use crate::rest::write::conditions::unchanged_since;
 use crate::rest::write::dry_run::readable;
 use crate::rest::write::settle::{admitted, check_file, settle_together};
 use crate::rest::write::trial::{self, Report};
-use crate::rest::write::{ATTEMPTS, Caller, On, busy, permit};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit};
 use crate::{App, Shared};
 
 use prune::Pruning;
@@ -68,7 +68,7 @@ struct Bundle<'a> {
 /// Writes an array of objects, each with its `kind`, in any order.
 async fn apply(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Set(set): Set,
     Params(options): Params<api::Pruning>,
     Forced(force): Forced,

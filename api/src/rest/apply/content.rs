@@ -19,7 +19,7 @@ use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::settle_together;
 use crate::rest::write::trial::{self, Cases, insight};
-use crate::rest::write::{On, permit, write};
+use crate::rest::write::{AuthenticatedCaller, permit, write};
 use crate::{App, Shared, prepare};
 
 pub fn bind(handlers: &mut Handlers) {
@@ -28,7 +28,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn install(
     extract::State(app): extract::State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
     body: Document<ContentOrder>,
 ) -> Result<Json<ContentResult>, Problem> {

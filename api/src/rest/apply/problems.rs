@@ -4,7 +4,7 @@ use muster_input::{Draft, Finding, listed};
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Mac, Object, ObjectKind, SetName};
-use muster_storage::state::Rehearsal;
+use muster_storage::state::DryRunState;
 use muster_storage::{Rejection, State};
 use muster_types::apply::Expectation;
 use muster_types::{Code, Problem};
@@ -133,7 +133,7 @@ fn all(
         objects.iter().map(|(_, object)| object),
         PutMode::Apply,
     )?;
-    let mut rehearsal = app.cluster.read(State::rehearse);
+    let mut rehearsal = app.cluster.read(State::dry_run);
     if prunes {
         // Nothing conflicts with an object that is deleted.
         let present = sent
@@ -205,7 +205,7 @@ fn parsed<'a>(
 fn against(
     app: &App,
     rights: &Rights,
-    mut rehearsal: Rehearsal,
+    mut rehearsal: DryRunState,
     mut objects: Vec<(&Sent, Object)>,
 ) -> Vec<Finding> {
     let digests = &Digests::new(app);

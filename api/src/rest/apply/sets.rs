@@ -21,7 +21,7 @@ use crate::rest::DONE;
 use crate::rest::handlers::Handlers;
 use crate::rest::handlers::Takes;
 use crate::rest::lookup::stored;
-use crate::rest::write::{On, write};
+use crate::rest::write::{AuthenticatedCaller, write};
 use crate::{App, Shared};
 
 /// The set in the path, or the default one.
@@ -116,7 +116,7 @@ async fn get(
 
 async fn forget(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Set(set): Set,
 ) -> Result<StatusCode, Problem> {
     let rights = caller.rights();

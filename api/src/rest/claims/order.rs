@@ -28,7 +28,7 @@ use crate::query::{Condition, Item, Order, Scan};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
-use crate::rest::write::{Caller, On, permit, rejected, trial, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, trial, write};
 use crate::{App, Shared};
 
 /// The most bytes in the params of a claim, with its keys and its user data. Clouds allow 16 to 256 KiB of user data.
@@ -48,7 +48,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn claim(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
     body: Document<NewClaim>,
 ) -> Result<Json<Claim>, Problem> {

@@ -17,7 +17,7 @@ use crate::access::{Access, visible};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Params;
-use crate::rest::write::{On, write};
+use crate::rest::write::{AuthenticatedCaller, write};
 use crate::{Shared, view};
 
 pub fn bind(handlers: &mut Handlers) {
@@ -29,7 +29,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn offer(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Offer>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
     let Offer { pool, machines } = body.read()?;
@@ -56,7 +56,7 @@ async fn offer(
 
 async fn withdraw(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Withdrawal>,
 ) -> Result<Json<PooledMachinePage>, Problem> {
     let Withdrawal { machines } = body.read()?;

@@ -14,7 +14,7 @@ use super::orders;
 use crate::cluster_error::OrProblem as _;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::without_wishes;
-use crate::rest::write::{ATTEMPTS, Caller, On, busy, write};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, write};
 use crate::{App, Shared, prepare};
 
 /// How many objects are encrypted again in one write.
@@ -31,7 +31,7 @@ pub fn bind(handlers: &mut Handlers) {
 /// and then does everything from the beginning.
 async fn rotate(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Body,
 ) -> Result<Json<Rotation>, Problem> {
     without_wishes(body).await?;

@@ -13,7 +13,7 @@ use crate::query::Item;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Key;
-use crate::rest::write::On;
+use crate::rest::write::AuthenticatedCaller;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared};
@@ -36,7 +36,7 @@ async fn get_one(
 
 async fn remove(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {

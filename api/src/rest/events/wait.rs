@@ -21,7 +21,7 @@ use crate::access::Access;
 use crate::query::{Condition, Reader};
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
-use crate::rest::request::extract::Of;
+use crate::rest::request::extract::ResourcePath;
 use crate::rest::request::extract::{Key, Params};
 use crate::{App, Shared};
 
@@ -51,7 +51,7 @@ pub fn bind(handlers: &mut Handlers) {
 async fn wait(
     State(app): State<Shared>,
     access: Access,
-    Of(resource): Of,
+    ResourcePath(resource): ResourcePath,
     Key(key): Key,
     Params(asked): Params<WaitQuery>,
 ) -> Result<Json<Awaited>, Problem> {

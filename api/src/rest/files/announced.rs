@@ -24,7 +24,7 @@ use crate::rest::accounts::tokens::token_of;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Key;
-use crate::rest::write::{Caller, On, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, write};
 use crate::{App, Shared, auth};
 
 pub fn bind(handlers: &mut Handlers) {
@@ -122,7 +122,7 @@ pub async fn keep_going<'a>(
 /// Announces files to upload. Refuses those that cannot be taken, before the first byte is sent.
 async fn announce(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Announcement>,
 ) -> Result<StatusCode, Problem> {
     let Announcement { files, everywhere } = body.parse()?;

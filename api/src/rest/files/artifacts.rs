@@ -20,7 +20,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::objects;
 use crate::rest::request::extract::{Key, Params, created};
 use crate::rest::write::conditions::Conditions;
-use crate::rest::write::{ATTEMPTS, Caller, On, busy, permit, write};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit, write};
 use crate::{App, Shared};
 
 /// How many uploads may run at the same time. More are refused, and can be tried again.
@@ -35,7 +35,7 @@ pub fn bind(handlers: &mut Handlers) {
 /// Takes a file. Answers once a quorum of nodes has the verified bytes and the record is committed.
 async fn upload(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(path): Key,
     Params(expected): Params<UploadQuery>,
     conditions: Conditions,

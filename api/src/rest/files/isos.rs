@@ -24,7 +24,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
 use crate::rest::write::rejected::of_content;
-use crate::rest::write::{Caller, On};
+use crate::rest::write::{AuthenticatedCaller, Caller};
 use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
@@ -33,7 +33,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn post(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<UploadedIso>,
 ) -> Result<Json<Recognised>, Problem> {
     let UploadedIso { artifact, system } = body.read()?;

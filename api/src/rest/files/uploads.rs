@@ -23,7 +23,7 @@ use super::incoming::{Sink, disk, pour, thread_failed};
 use crate::rest::DONE;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Key, text};
-use crate::rest::write::{Caller, On};
+use crate::rest::write::{AuthenticatedCaller, Caller};
 use crate::{App, Shared};
 
 const RESUMABLE: HeaderName = HeaderName::from_static("tus-resumable");
@@ -100,7 +100,7 @@ pub fn metadata(headers: &HeaderMap, name: &str) -> Result<String, Problem> {
 /// Begins an upload. With `resume` in its metadata, an interrupted upload of the same file and user is continued.
 async fn begin(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     check_version(&headers)?;
@@ -178,7 +178,7 @@ async fn take(
 /// How far an upload has got.
 async fn look(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(id): Key,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
@@ -193,7 +193,7 @@ async fn look(
 /// are available, the client can try again with an empty body.
 async fn append(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(id): Key,
     headers: HeaderMap,
     body: Body,
@@ -288,7 +288,7 @@ async fn forget(app: &App, id: Uuid) {
 /// Aborts an upload.
 async fn give_up(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(id): Key,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {

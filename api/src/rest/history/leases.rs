@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use axum::{Json, extract};
 use muster_raft::Cluster;
 use muster_storage::access::{ADMIN, Scope, Target};
-use muster_storage::journal::{Body, Stream, Tenure};
+use muster_storage::journal::{Body, LeasePeriod, Stream};
 use muster_storage::model::{LeaseState, ObjectKind};
 use muster_storage::{State, Timestamp};
 use muster_types::leases::{PastAddress, When};
@@ -68,7 +68,7 @@ async fn tenure_at(
     cluster: &Cluster,
     address: Ipv4Addr,
     time: Timestamp,
-) -> Result<(Option<Tenure>, Option<String>), Problem> {
+) -> Result<(Option<LeasePeriod>, Option<String>), Problem> {
     let present = cluster.read(|state| Some(state.tenure(&state.lease(address)?.object)));
     if let Some(present) = present.filter(|it| it.ended == LeaseState::Bound && it.from <= time) {
         return Ok((Some(present).filter(|it| time < it.to), None));
@@ -78,7 +78,7 @@ async fn tenure_at(
     let mut reader = reader.mentioning(&stored_form(address));
     let next = loop {
         match reader.next().await?.map(|it| it.entry.body) {
-            Some(Body::Tenure(it)) if it.address == address && time < it.to => break Some(it),
+            Some(Body::LeasePeriod(it)) if it.address == address && time < it.to => break Some(it),
             Some(_) => {}
             None => break None,
         }

@@ -26,12 +26,12 @@ use crate::rest::request::extract::Key;
 use crate::rest::request::extract::Kind;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::in_use::with_warnings;
-use crate::rest::write::{ATTEMPTS, On, busy};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, busy};
 use crate::{App, Shared};
 
 pub async fn revert(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Kind(kind): Kind,
     Key(key): Key,
     Forced(force): Forced,
@@ -91,7 +91,7 @@ pub async fn revert(
 
 pub async fn undelete(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Kind(kind): Kind,
     Key(key): Key,
     Forced(force): Forced,

@@ -15,11 +15,11 @@ use muster_types::{Code, Problem};
 
 use crate::Shared;
 use crate::access::Access;
-use crate::liveness::Hearing;
+use crate::liveness::AgentLiveness;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Key;
-use crate::rest::write::{On, write};
+use crate::rest::write::{AuthenticatedCaller, write};
 use crate::rest::{DONE, lookup};
 
 pub fn bind(handlers: &mut Handlers) {
@@ -41,7 +41,7 @@ async fn show(
         )?;
         Ok::<_, Problem>(machine.clone())
     })?;
-    let hearing = Hearing::gather(&app.cluster, Some(machine.uuid)).await;
+    let hearing = AgentLiveness::gather(&app.cluster, Some(machine.uuid)).await;
     Ok(Json(
         app.cluster.read(|state| hearing.agent(state, &machine)),
     ))
@@ -49,7 +49,7 @@ async fn show(
 
 async fn invite(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     body: Document<Nothing>,
 ) -> Result<Json<Invitation>, Problem> {
@@ -85,7 +85,7 @@ async fn invite(
 
 async fn dismiss(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
 ) -> Result<StatusCode, Problem> {
     let machine = app

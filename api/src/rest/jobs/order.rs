@@ -19,7 +19,7 @@ use crate::param_schemas::Declared;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
-use crate::rest::write::{Caller, On, permit, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, permit, write};
 use crate::{App, Shared, view};
 
 /// The most bytes in the params of an order.
@@ -31,7 +31,7 @@ pub fn bind(handlers: &mut Handlers) {
 
 async fn order(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<NewJob>,
 ) -> Result<Json<Job>, Problem> {
     place(app, caller, body.read()?, None).await.map(Json)

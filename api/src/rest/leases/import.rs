@@ -11,11 +11,11 @@ use muster_types::leases::{ImportedLease, LeaseImport, OldLeases};
 
 use crate::Shared;
 use crate::rest::request::body::Document;
-use crate::rest::write::{On, write};
+use crate::rest::write::{AuthenticatedCaller, write};
 
 pub(super) async fn take_over(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<OldLeases>,
 ) -> Result<Json<LeaseImport>, Problem> {
     // Even a dry run tells which addresses are taken.

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use muster_storage::Command;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::command::{DiscoveryCommand, PutMode};
-use muster_storage::model::{self, Mac, Machine, Object, ObjectKind, Sighting};
+use muster_storage::model::{self, DiscoveryReport, Mac, Machine, Object, ObjectKind};
 use muster_types::cluster::Nothing;
 use muster_types::discovery::{self as api, Acceptance, Accepted, Discovered, Inventory};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -19,7 +19,7 @@ use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params};
-use crate::rest::write::{Caller, On, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, write};
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared, view};
 
@@ -47,7 +47,7 @@ fn find<'a>(
     if let Some(found) = key.parse().ok().and_then(|mac| state.discovered(mac)) {
         return Ok(found);
     }
-    let is_it = |it: &Sighting| {
+    let is_it = |it: &DiscoveryReport| {
         it.hardware.serial.eq_ignore_ascii_case(key)
             || key.parse() == Ok(it.address)
             || state.plain_machine(it).name == key
@@ -127,7 +127,7 @@ async fn show(
 
 async fn accept(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     body: Document<Acceptance>,
 ) -> Result<Json<Accepted>, Problem> {
@@ -150,7 +150,7 @@ async fn accept(
 fn plan(
     rights: &Rights,
     state: &muster_storage::State,
-    sighting: &Sighting,
+    sighting: &DiscoveryReport,
     acceptance: Acceptance,
 ) -> Result<(Machine, Vec<Command>), Problem> {
     let (plain, mac) = (state.plain_machine(sighting), sighting.mac);
@@ -230,7 +230,7 @@ async fn change(
 
 async fn ignore(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     body: Document<Nothing>,
 ) -> Result<StatusCode, Problem> {
@@ -240,7 +240,7 @@ async fn ignore(
 
 async fn forget(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
 ) -> Result<StatusCode, Problem> {
     change(&app, caller, &key, |mac| DiscoveryCommand::Forget { mac }).await

@@ -29,7 +29,7 @@ use crate::rest::objects::patch::Patch;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::{admitted, settle};
-use crate::rest::write::{On, permit, rejected, trial, write};
+use crate::rest::write::{AuthenticatedCaller, permit, rejected, trial, write};
 use crate::{App, Shared, prepare};
 use wanted::{Wanted, Wish};
 
@@ -63,7 +63,7 @@ impl Step {
 
 async fn import(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Forced(force): Forced,
     body: Document<Import>,
 ) -> Result<Json<Imported>, Problem> {
@@ -277,7 +277,7 @@ fn draft(kind: ObjectKind, fields: Value) -> Result<Draft, Problem> {
 
 /// Finds all that the cluster would refuse. Returns the objects that are written.
 fn rehearse(app: &App, rights: &Rights, steps: &[Step], faults: &mut Vec<Fault>) -> Vec<Object> {
-    let mut copy = app.cluster.read(muster_storage::State::rehearse);
+    let mut copy = app.cluster.read(muster_storage::State::dry_run);
     let (mut objects, mut seen) = (Vec::new(), BTreeSet::new());
     for Step { item, commands } in steps {
         if item.result != RowResult::Skipped

@@ -22,7 +22,7 @@ use crate::rest::request::extract::Forced;
 use crate::rest::request::extract::{Key, location};
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::trial::{self};
-use crate::rest::write::{On, permit};
+use crate::rest::write::{AuthenticatedCaller, permit};
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared, view};
 
@@ -60,7 +60,7 @@ pub(super) fn object(
 
 async fn order(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     Forced(force): Forced,
     conditions: Conditions,
@@ -128,7 +128,7 @@ async fn show(
 
 async fn cancel(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
@@ -140,7 +140,7 @@ async fn cancel(
 
 async fn lock(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     conditions: Conditions,
     body: Document<NewLock>,
@@ -158,7 +158,7 @@ async fn lock(
 
 async fn unlock(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
@@ -171,7 +171,7 @@ async fn unlock(
 /// As a JSON merge patch (RFC 7396): null removes a label.
 async fn label(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     conditions: Conditions,
     body: Document<LabelChanges>,

@@ -22,7 +22,7 @@ use crate::rest::objects::patch::Patch;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Forced, Key, Params, location};
 use crate::rest::write::conditions::Conditions;
-use crate::rest::write::{On, permit, rejected, write};
+use crate::rest::write::{AuthenticatedCaller, permit, rejected, write};
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared, controllers, view};
 
@@ -86,7 +86,7 @@ async fn read_now(app: &App, machine: &Machine) -> Power {
 
 async fn order(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     conditions: Conditions,
     body: Document<NewPowerOrder>,
@@ -107,7 +107,7 @@ async fn order(
 
 async fn cancel(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
@@ -122,7 +122,7 @@ async fn cancel(
 /// Stores the controller even if it does not answer: it may not be cabled yet.
 async fn set_bmc(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     Forced(force): Forced,
     body: Document<NewBmc>,
@@ -228,7 +228,7 @@ async fn set_bmc(
 
 async fn resume(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     body: Document<Nothing>,
 ) -> Result<StatusCode, Problem> {
     body.read()?;

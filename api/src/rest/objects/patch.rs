@@ -25,7 +25,7 @@ use crate::rest::request::extract::Key;
 use crate::rest::request::extract::Kind;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::settle::{Settled, admitted, check_file, settle};
-use crate::rest::write::{On, unreadable};
+use crate::rest::write::{AuthenticatedCaller, unreadable};
 use crate::{App, Shared, prepare};
 
 /// The most operations in one patch.
@@ -41,7 +41,7 @@ pub enum Patch {
 #[allow(clippy::too_many_arguments)] // They are the parts of the request.
 pub async fn patch(
     State(app): State<Shared>,
-    On(caller): On,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
     Kind(kind): Kind,
     Key(key): Key,
     Forced(force): Forced,

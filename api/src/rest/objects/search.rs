@@ -17,8 +17,8 @@ use crate::query::{Condition, Field, Item, Order, Rank, Reader, Scan};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::handlers::Takes;
-use crate::rest::request::extract::Of;
 use crate::rest::request::extract::Params;
+use crate::rest::request::extract::ResourcePath;
 use crate::{App, Shared};
 
 /// Approximate limit for the size of a page, in bytes.
@@ -45,7 +45,7 @@ impl Takes<(), Paging> for Params<SearchQuery> {}
 async fn search<A>(
     State(app): State<Shared>,
     access: Access,
-    Of(resource): Of,
+    ResourcePath(resource): ResourcePath,
     Params(asked): Params<SearchQuery>,
 ) -> Result<Encoded<A>, Problem> {
     let page = page(app, access, resource, asked).await?;

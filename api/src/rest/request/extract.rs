@@ -35,9 +35,9 @@ impl<S: Send + Sync> FromRequestParts<S> for Forced {
 }
 
 /// The resource in the path.
-pub struct Of(pub Resource);
+pub struct ResourcePath(pub Resource);
 
-impl<S: Send + Sync> FromRequestParts<S> for Of {
+impl<S: Send + Sync> FromRequestParts<S> for ResourcePath {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
@@ -55,9 +55,9 @@ impl<S: Send + Sync> FromRequestParts<S> for Kind {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
-        match Of::from_request_parts(parts, state).await? {
-            Of(Resource::Objects(kind)) => Ok(Self(kind)),
-            Of(_) => Err(Problem::new(
+        match ResourcePath::from_request_parts(parts, state).await? {
+            ResourcePath(Resource::Objects(kind)) => Ok(Self(kind)),
+            ResourcePath(_) => Err(Problem::new(
                 Code::Internal,
                 "the route has no kind of object",
             )),

@@ -13,7 +13,7 @@ use muster_input::{PASSWORD, PASSWORD_HASH};
 use muster_storage::access::Rights;
 use muster_storage::event::{Action, Subject};
 use muster_storage::model::{Object, Token};
-use muster_storage::state::Rehearsal;
+use muster_storage::state::DryRunState;
 use muster_storage::{Change, Command, Outcome, Proposal, Revision, State};
 use muster_types::values::{Fields, to_json};
 use muster_types::writes::{self, Difference, Sides, Told, Trial};
@@ -34,7 +34,7 @@ pub struct DryRun(Arc<Mutex<Progress>>);
 #[derive(Debug, Default)]
 struct Progress {
     /// Made at the first write.
-    copy: Option<Rehearsal>,
+    copy: Option<DryRunState>,
     changes: BTreeMap<Revision, Vec<Arc<Change>>>,
     /// What changes without an event.
     unrecorded: Option<Difference>,
@@ -97,7 +97,7 @@ impl DryRun {
         progress.unrecorded = unrecorded(&proposal.command);
         let copy = progress
             .copy
-            .get_or_insert_with(|| app.cluster.read(State::rehearse));
+            .get_or_insert_with(|| app.cluster.read(State::dry_run));
         if let Command::EndLease { address } = proposal.command {
             app.cluster.read(|state| copy.copy_lease(state, address));
         }
@@ -120,7 +120,7 @@ impl DryRun {
 
     /// Begins again, as if all installs had ended.
     pub fn after_installs(&self, app: &App) {
-        let mut copy = app.cluster.read(State::rehearse);
+        let mut copy = app.cluster.read(State::dry_run);
         copy.forget_installs();
         self.0.lock().copy = Some(copy);
     }
@@ -161,7 +161,7 @@ impl DryRun {
     /// The warnings that these objects would have after the writes, and the objects as they would be shown.
     pub fn result(&self, rights: &Rights, objects: &[Object]) -> (Vec<Warning>, Vec<Value>) {
         let progress = self.0.lock();
-        let Some(state) = progress.copy.as_ref().map(Rehearsal::state) else {
+        let Some(state) = progress.copy.as_ref().map(DryRunState::state) else {
             return Default::default();
         };
         let shown = objects.iter().map(|object| {

@@ -18,7 +18,7 @@ pub fn problems(kind: ObjectKind, object: Value) -> Vec<Problem> {
         Err(problem) => vec![problem],
         Ok(Err(problems)) => problems,
         Ok(Ok(object)) => {
-            let refusals = State::default().rehearse().write(object).into_iter();
+            let refusals = State::default().dry_run().write(object).into_iter();
             refusals.map(Problem::from).collect()
         }
     };

@@ -13,7 +13,7 @@ use muster_types::objects::GET_OBJECT;
 use muster_types::writes::{ObjectKey, ProblemBody};
 use serde_json::Value;
 
-use super::hurts::{self, Said};
+use super::impact::{self, Said};
 use super::write::Mode;
 use super::{applied, diff, secrets};
 use crate::files::{self, FileArgument, Written};
@@ -219,7 +219,7 @@ impl ApplyOptions {
             return Ok(Said::default());
         }
         let dry_run = self.call(0, written).dry_run();
-        let Some(answer) = hurts::preview(context, dry_run).await? else {
+        let Some(answer) = impact::preview(context, dry_run).await? else {
             return Ok(Said::default());
         };
         let said = Said::now(answer.hurts);

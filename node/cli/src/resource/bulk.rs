@@ -14,7 +14,7 @@ use serde_json::json;
 use super::list::search;
 use super::select::Selector;
 use super::write::Mode;
-use super::{diff, hurts};
+use super::{diff, impact};
 use crate::output::with_header;
 use crate::requests::{Sent, items, pages, singular, tell, tell_of_trial};
 use crate::{Context, Error, confirm};
@@ -112,7 +112,7 @@ impl Many {
                 keys.len(),
                 confirm::some_of(&keys)
             );
-            if confirm::can_ask() && hurts::can_hurt(resource) {
+            if confirm::can_ask() && impact::can_hurt(resource) {
                 tell_beforehand(context, &call, &mut body, &keys).await?;
             }
             confirm::require("Continue?")?;
@@ -215,7 +215,7 @@ async fn tell_beforehand<T: Clone + Serialize>(
 ) -> Result<(), Error> {
     for piece in keys.chunks(PIECE_MAX) {
         body.select.keys = Some(piece.iter().cloned().collect());
-        let answer = hurts::preview(context, call.clone().body(body).dry_run()).await?;
+        let answer = impact::preview(context, call.clone().body(body).dry_run()).await?;
         for item in answer.iter().flat_map(|it| &it.items) {
             tell(&item.told);
         }

@@ -14,7 +14,7 @@ use muster_types::objects::{GET_OBJECT, ObjectBody, PATCH_OBJECT, PUT_OBJECT, Pa
 use serde_json::{Map, Value};
 
 use super::export::{document, writable};
-use super::hurts::Said;
+use super::impact::Said;
 use crate::requests::{forced, matching, tell_of_trial, told_in};
 use crate::{Context, Error, confirm, files};
 

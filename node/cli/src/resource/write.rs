@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use super::bulk::Many;
 use super::diff;
-use super::hurts::Said;
+use super::impact::Said;
 use crate::confirm;
 use crate::files::{self, Contents, FileArgument};
 use crate::requests::{

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use dhcproto::v4::MessageType;
 use muster_storage::command::Command;
-use muster_storage::model::{ConflictDetection, LeaseState, Trouble};
+use muster_storage::model::{AlertKind, ConflictDetection, LeaseState};
 use muster_storage::state::State;
 use muster_storage::{Mac, Rejection};
 use parking_lot::{Mutex, MutexGuard};
@@ -254,7 +254,7 @@ impl Service {
             }
         }
         if self.prober.allows_alert(address) {
-            let trouble = Trouble::AddressInUse {
+            let trouble = AlertKind::AddressInUse {
                 subnet,
                 address,
                 by,

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use dhcproto::v4::MessageType;
 use muster_storage::Command;
-use muster_storage::model::Trouble;
+use muster_storage::model::AlertKind;
 use muster_storage::state::State;
 
 use super::packet_view::{ClusterView, PacketView};
@@ -210,7 +210,7 @@ impl Service {
             "a client chose another DHCP server, which is not a node of this cluster; if that server belongs there, \
              add it to the subnet's foreign_servers"
         );
-        let trouble = Trouble::ForeignServer {
+        let trouble = AlertKind::ForeignServer {
             subnet: subnet.name.clone(),
             server,
             client,

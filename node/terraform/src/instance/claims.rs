@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::plan::{self, claim_id, text};
-use crate::change::Kept;
+use crate::change::ResourceState;
 use crate::site;
 use crate::value::Value;
 
@@ -48,8 +48,8 @@ pub async fn holding(client: &Client, instance: &Value) -> Result<Holding, Strin
 }
 
 /// The instance as it is now. Null if its claim has ended.
-pub async fn read(client: &Client, instance: &Value) -> Result<Kept, String> {
-    Ok(Kept::of(match holding(client, instance).await? {
+pub async fn read(client: &Client, instance: &Value) -> Result<ResourceState, String> {
+    Ok(ResourceState::of(match holding(client, instance).await? {
         Holding::Own(claim, machine) => {
             // Its create could not say so. A user who may only read cannot either, and the next read tries again.
             let _ = finish(client, &claim).await;
@@ -75,7 +75,7 @@ pub async fn finish(client: &Client, claim: &Claim) -> Result<(), Error> {
 }
 
 /// The instance of a holder.
-pub async fn import(client: &Client, holder: &str) -> Result<Kept, String> {
+pub async fn import(client: &Client, holder: &str) -> Result<ResourceState, String> {
     let claims: Vec<Claim> = items(site::read(client, &claims_of(holder)).await?)?;
     let [claim] = claims.as_slice() else {
         return Err(format!(
@@ -83,7 +83,10 @@ pub async fn import(client: &Client, holder: &str) -> Result<Kept, String> {
             claims.len()
         ));
     };
-    Ok(Kept::of(plan::imported(claim, only_machine(claim)?)))
+    Ok(ResourceState::of(plan::imported(
+        claim,
+        only_machine(claim)?,
+    )))
 }
 
 pub fn only_machine(claim: &Claim) -> Result<&ClaimedMachine, String> {

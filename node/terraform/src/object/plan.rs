@@ -11,7 +11,7 @@ use muster_types::fields::BOOTENV_BY_JOB;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
-use crate::change::{Kept, Plan};
+use crate::change::{Plan, ResourceState};
 use crate::schema::{Attribute, Role, Type};
 use crate::value::Value;
 
@@ -34,7 +34,7 @@ struct Memory {
 }
 
 impl Memory {
-    fn of(kept: &Kept) -> Self {
+    fn of(kept: &ResourceState) -> Self {
         let mut memory: Self = serde_json::from_slice(&kept.private).unwrap_or_default();
         if memory.params.is_none() && memory.set.contains(PARAMS) {
             memory.params = Some(param_names(&kept.state));
@@ -49,9 +49,9 @@ impl Memory {
         }
     }
 
-    fn beside(&self, state: Value) -> Kept {
+    fn beside(&self, state: Value) -> ResourceState {
         let private = serde_json::to_vec(self).unwrap_or_default();
-        Kept { state, private }
+        ResourceState { state, private }
     }
 }
 
@@ -110,7 +110,7 @@ impl Objects {
     }
 
     /// The state after a read. `kept` is null for an import.
-    pub fn refreshed(&self, kept: &Kept, answer: Json) -> Kept {
+    pub fn refreshed(&self, kept: &ResourceState, answer: Json) -> ResourceState {
         let mut answer = self.shown(answer);
         let mut memory = Memory::of(kept);
         memory.hide_foreign_params(&mut answer);
@@ -129,7 +129,7 @@ impl Objects {
     }
 
     /// The attributes whose values in the state and in the configuration differ only by their spelling.
-    pub fn respelt(&self, prior: &Kept, config: &Value) -> BTreeSet<String> {
+    pub fn respelt(&self, prior: &ResourceState, config: &Value) -> BTreeSet<String> {
         let memory = Memory::of(prior);
         let is_respelt = |name: &String| {
             let stored = |value: &Value| self.stored(&memory.shown, name, value);
@@ -142,7 +142,7 @@ impl Objects {
 
     /// The attributes of which only the cluster can say whether the configuration means the same, as after an import.
     /// They can have hidden secrets, or name a machine in another way.
-    pub fn doubtful(&self, prior: &Kept, config: &Value) -> Vec<String> {
+    pub fn doubtful(&self, prior: &ResourceState, config: &Value) -> Vec<String> {
         let memory = Memory::of(prior);
         let is_as_shown = |it: &&Attribute| {
             let shown = memory.shown.get(&it.name);
@@ -180,7 +180,7 @@ impl Objects {
     }
 
     /// The plan. The attributes in `same` keep their values.
-    pub fn planned(&self, prior: &Kept, config: &Value, same: &BTreeSet<String>) -> Plan {
+    pub fn planned(&self, prior: &ResourceState, config: &Value, same: &BTreeSet<String>) -> Plan {
         let memory = Memory::of(prior);
         let mut fixed = self.fixed();
         let state = Value::object(&self.attributes, |it| {
@@ -216,7 +216,13 @@ impl Objects {
     }
 
     /// The state after a write. It is as planned whatever the answer says; the next read finds what others have changed.
-    pub fn written(&self, prior: &Kept, planned: &Value, config: &Value, answer: Json) -> Kept {
+    pub fn written(
+        &self,
+        prior: &ResourceState,
+        planned: &Value,
+        config: &Value,
+        answer: Json,
+    ) -> ResourceState {
         let mut answer = self.shown(answer);
         let mut memory = Memory::of(prior);
         memory.params = (!config.get(PARAMS).is_null()).then(|| param_names(config));
@@ -250,7 +256,7 @@ fn param_names(value: &Value) -> BTreeSet<String> {
 }
 
 /// The params that the last write has set. Only these are deleted when the configuration no longer has them.
-pub fn own_params(kept: &Kept) -> BTreeSet<String> {
+pub fn own_params(kept: &ResourceState) -> BTreeSet<String> {
     Memory::of(kept).params.unwrap_or_default()
 }
 
@@ -296,17 +302,17 @@ mod tests {
         Value::config(&machines().attributes, &with(base, more))
     }
 
-    fn plan(prior: &Kept, config: &Value) -> Plan {
+    fn plan(prior: &ResourceState, config: &Value) -> Plan {
         machines().planned(prior, config, &machines().respelt(prior, config))
     }
 
-    fn created(config: &Value, answer: Json) -> Kept {
-        let nothing = Kept::of(Value::Null);
+    fn created(config: &Value, answer: Json) -> ResourceState {
+        let nothing = ResourceState::of(Value::Null);
         machines().written(&nothing, &plan(&nothing, config).state, config, answer)
     }
 
     /// What the next plan writes if the cluster shows this.
-    fn next_write(kept: &Kept, answer: Json, config: &Value) -> Json {
+    fn next_write(kept: &ResourceState, answer: Json, config: &Value) -> Json {
         let read = machines().refreshed(kept, answer);
         Json::Object(machines().changed(&read.state, &plan(&read, config).state))
     }
@@ -326,7 +332,7 @@ mod tests {
         let shown = answer(json!({"labels": {"rack": "r1"}}));
         let config = config(json!({"bootenv": "local", "options": {}}));
         assert_eq!(
-            next_write(&Kept::of(Value::Null), shown, &config),
+            next_write(&ResourceState::of(Value::Null), shown, &config),
             json!({})
         );
     }
@@ -334,7 +340,7 @@ mod tests {
     #[test]
     fn only_the_cluster_can_compare_an_imported_secret() {
         let shown = answer(json!({"params": {"key": "<secure>"}}));
-        let imported = machines().refreshed(&Kept::of(Value::Null), shown.clone());
+        let imported = machines().refreshed(&ResourceState::of(Value::Null), shown.clone());
         let other = config(json!({"params": {"key": "otters"}}));
         assert_eq!(machines().doubtful(&imported, &other), ["params"]);
         let kept = created(&config(json!({"params": {"key": "herons"}})), shown);

@@ -3,8 +3,8 @@
 mod accounts;
 mod claims;
 mod jobs;
-mod neighbours;
 mod objects;
+mod tenant_isolation;
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};

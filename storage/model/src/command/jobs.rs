@@ -7,8 +7,8 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::{
-    AgentHost, AgentProcess, Attempt, Bmc, Log, OutputValue, ReturnedFile, Revision, Sealed,
-    Sequel, Sha256, Task,
+    AgentHost, AgentProcess, Attempt, Bmc, Log, NextAction, OutputValue, ReturnedFile, Revision,
+    Sealed, Sha256, Task,
 };
 
 /// A write about a job or an agent.
@@ -160,7 +160,7 @@ pub struct StepReport {
     /// The start of the script.
     pub start: Revision,
     /// What it asks for, if it has succeeded. None if it has failed.
-    pub sequel: Option<Sequel>,
+    pub sequel: Option<NextAction>,
     /// Whether it asks for a reboot first.
     pub reboot: bool,
     /// What it has said, or why it has failed.

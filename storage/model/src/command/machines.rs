@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::{
-    Batch, BmcIdentity, Mac, NodeId, PowerAction, PowerPhase, PowerStep, Reading, Revision, Sha256,
-    Sighting,
+    Batch, BmcIdentity, DiscoveryReport, Mac, NodeId, PowerAction, PowerPhase, PowerStep, Reading,
+    Revision, Sha256,
 };
 
 /// A write about the power of machines.
@@ -76,13 +76,13 @@ pub struct Claimant {
 #[serde(rename_all = "snake_case")]
 pub enum DiscoveryCommand {
     /// Stores what a machine says that nobody knows.
-    Found(Sighting),
+    Found(DiscoveryReport),
     /// Stores what a known machine says.
     Inventory {
         /// The machine.
         machine: Uuid,
         /// What it says.
-        sighting: Sighting,
+        sighting: DiscoveryReport,
     },
     /// Lets the rules decide about a machine whose agent is waiting now.
     Judge {

@@ -1,6 +1,6 @@
 //! Fills in `$PARAM` and `{{ VARIABLE }}` in selectors and names. They are filled in at the order.
 
-use super::words::{Words, is_in_name};
+use super::lexer::{Lexer, is_in_name};
 use super::{Known, Lookup, Variable, as_text};
 
 /// The longest text with placeholders, in bytes, before and after they are filled in.
@@ -44,7 +44,7 @@ fn placeholder(text: &str) -> Result<Option<(Variable, &str)>, String> {
         return Ok(None);
     };
     let (inside, after) = open.split_once("}}").ok_or("a `{{` is not closed")?;
-    let mut words = Words::of(inside);
+    let mut words = Lexer::of(inside);
     let variable = words.variable("write params.NAME, machine.name or machine.labels.NAME")?;
     words.end()?;
     match variable {

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 
 use serde_json::Value;
 
-use super::words::Words;
+use super::lexer::Lexer;
 use super::{Known, Lookup, Variable, as_text};
 
 /// The longest condition, in bytes.
@@ -54,7 +54,7 @@ impl When {
         if text.len() > LENGTH_MAX {
             return Err(format!("a condition can have at most {LENGTH_MAX} bytes"));
         }
-        let mut words = Words::of(text);
+        let mut words = Lexer::of(text);
         let condition = read_any(&mut words, 0)?;
         words.end().map(|()| condition)
     }
@@ -158,7 +158,7 @@ impl Operand {
     }
 }
 
-fn read_any(words: &mut Words<'_>, depth: usize) -> Result<When, String> {
+fn read_any(words: &mut Lexer<'_>, depth: usize) -> Result<When, String> {
     let mut parts = vec![read_all(words, depth)?];
     while words.take("or") {
         parts.push(read_all(words, depth)?);
@@ -166,7 +166,7 @@ fn read_any(words: &mut Words<'_>, depth: usize) -> Result<When, String> {
     Ok(When::Any(parts))
 }
 
-fn read_all(words: &mut Words<'_>, depth: usize) -> Result<When, String> {
+fn read_all(words: &mut Lexer<'_>, depth: usize) -> Result<When, String> {
     let mut parts = vec![read_term(words, depth)?];
     while words.take("and") {
         parts.push(read_term(words, depth)?);
@@ -174,7 +174,7 @@ fn read_all(words: &mut Words<'_>, depth: usize) -> Result<When, String> {
     Ok(When::All(parts))
 }
 
-fn read_term(words: &mut Words<'_>, depth: usize) -> Result<When, String> {
+fn read_term(words: &mut Lexer<'_>, depth: usize) -> Result<When, String> {
     if depth >= DEPTH_MAX {
         return Err(format!(
             "a condition can be nested at most {DEPTH_MAX} deep"
@@ -190,7 +190,7 @@ fn read_term(words: &mut Words<'_>, depth: usize) -> Result<When, String> {
     read_comparison(words)
 }
 
-fn read_comparison(words: &mut Words<'_>) -> Result<When, String> {
+fn read_comparison(words: &mut Lexer<'_>) -> Result<When, String> {
     let left = read_operand(words)?;
     for (sign, is_negated) in [("==", false), ("!=", true)] {
         if words.take(sign) {
@@ -223,7 +223,7 @@ fn read_comparison(words: &mut Words<'_>) -> Result<When, String> {
     Ok(When::IsIn(left, read_operand(words)?).negated_if(is_negated))
 }
 
-fn read_operand(words: &mut Words<'_>) -> Result<Operand, String> {
+fn read_operand(words: &mut Lexer<'_>) -> Result<Operand, String> {
     if words.take("[") {
         let mut items = Vec::new();
         while let Some(item) = words.literal()? {

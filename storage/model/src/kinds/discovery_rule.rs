@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
-use crate::records::Sighting;
+use crate::records::DiscoveryReport;
 use crate::rules::{against_labels, check_name, invalid};
 use crate::state::State;
 
@@ -115,7 +115,7 @@ pub struct HardwareMatch {
 
 impl HardwareMatch {
     /// Whether it holds, apart from switch and port.
-    pub(crate) fn fits_hardware(&self, Sighting { hardware, .. }: &Sighting) -> bool {
+    pub(crate) fn fits_hardware(&self, DiscoveryReport { hardware, .. }: &DiscoveryReport) -> bool {
         let disks = hardware.disks.iter().filter(|it| !it.removable);
         let largest = disks.map(|it| it.size_mb / 1000).max().unwrap_or(0);
         let within = |value: u64, least: Option<u32>, most: Option<u32>| {
@@ -129,7 +129,7 @@ impl HardwareMatch {
     }
 
     /// Whether one card has the switch and the port.
-    pub(crate) fn fits_link(&self, Sighting { hardware, .. }: &Sighting) -> bool {
+    pub(crate) fn fits_link(&self, DiscoveryReport { hardware, .. }: &DiscoveryReport) -> bool {
         let mut cards = hardware.cards.iter();
         self.switch.is_none() && self.port.is_none()
             || cards.any(|it| fits(&self.switch, &it.switch) && fits(&self.port, &it.port))
@@ -188,7 +188,7 @@ impl DiscoveryRule {
     }
 
     /// A text with what a machine says in it. The error is a placeholder without a value.
-    pub(crate) fn filled(text: &str, sighting: &Sighting) -> Result<String, &'static str> {
+    pub(crate) fn filled(text: &str, sighting: &DiscoveryReport) -> Result<String, &'static str> {
         let link = sighting.link().cloned().unwrap_or_default();
         let mac = hex::encode(sighting.mac.0);
         let values = [&sighting.hardware.serial, &mac, &link.switch, &link.port];

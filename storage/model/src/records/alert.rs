@@ -15,13 +15,13 @@ pub struct Alert {
     /// The node that saw the problem.
     pub node: NodeId,
     /// The problem.
-    pub trouble: Trouble,
+    pub trouble: AlertKind,
 }
 
 /// The problem that an alert is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Trouble {
+#[serde(rename_all = "snake_case", rename = "Trouble")]
+pub enum AlertKind {
     /// A client accepted the offer of an unknown DHCP server: it is not a node, and the
     /// subnet does not list it in `foreign_servers`.
     ForeignServer {
@@ -113,8 +113,8 @@ pub enum Trouble {
     },
 }
 
-impl Trouble {
-    /// All words that [`Trouble::label`] returns.
+impl AlertKind {
+    /// All words that [`AlertKind::label`] returns.
     pub const LABELS: [&str; 10] = [
         "foreign_server",
         "address_in_use",

@@ -10,8 +10,8 @@ use crate::{Mac, Revision, Sha256, Timestamp};
 
 /// What the agent of a machine has said in one boot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Sighting {
+#[serde(deny_unknown_fields, rename = "Sighting")]
+pub struct DiscoveryReport {
     /// The card from which it booted. This is the only MAC that its address vouches for.
     pub mac: Mac,
     /// Its address.
@@ -27,7 +27,7 @@ pub struct Sighting {
 #[serde(deny_unknown_fields)]
 pub struct Discovered {
     /// What it said last. Its MAC is the key.
-    pub sighting: Sighting,
+    pub sighting: DiscoveryReport,
     /// When it was first seen.
     pub found_at: Timestamp,
     /// When it was last seen. While it waits, this moves once a day.
@@ -45,7 +45,7 @@ pub struct Inventory {
     /// The machine. This is the key.
     pub machine: Uuid,
     /// What it said last.
-    pub sighting: Sighting,
+    pub sighting: DiscoveryReport,
     /// When it said so.
     pub seen_at: Timestamp,
     /// The last changes, the oldest first.
@@ -113,12 +113,12 @@ impl Tally {
 
 impl Inventory {
     /// Whether a report has nothing new. Until switches have spoken, it keeps what they said in an earlier boot.
-    pub fn says(&self, sighting: &Sighting) -> bool {
+    pub fn says(&self, sighting: &DiscoveryReport) -> bool {
         self.sighting == self.with_links(sighting.clone())
     }
 
     /// A report with the links of cards that are still listening.
-    pub(crate) fn with_links(&self, mut sighting: Sighting) -> Sighting {
+    pub(crate) fn with_links(&self, mut sighting: DiscoveryReport) -> DiscoveryReport {
         let is_listening = sighting.hardware.awaits_lldp;
         for card in sighting
             .hardware
@@ -140,7 +140,7 @@ impl Inventory {
     }
 }
 
-impl Sighting {
+impl DiscoveryReport {
     /// The MAC that it booted from, and then the others.
     pub fn macs(&self) -> impl Iterator<Item = Mac> {
         std::iter::once(self.mac).chain(self.hardware.macs().filter(|it| *it != self.mac))

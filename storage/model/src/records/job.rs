@@ -3,7 +3,8 @@
 mod run;
 
 pub use run::{
-    Failure, Log, ReturnedFile, Run, RunChange, RunPhase, Sequel, Start, StepOutcome, StepResult,
+    Failure, Log, NextAction, ReturnedFile, Run, RunChange, RunPhase, Start, StepOutcome,
+    StepResult,
 };
 
 use std::collections::BTreeMap;

@@ -3,11 +3,11 @@
 //! A machine leaves the list when any write gives its MAC to a machine. Its hardware then belongs to that one.
 
 mod judge;
-mod likeness;
+mod machine_match;
 mod table;
 
 pub use judge::Judgement;
-pub use likeness::Likeness;
+pub use machine_match::MachineMatch;
 pub(super) use table::DiscoveryTables;
 
 use std::sync::Arc;
@@ -20,8 +20,8 @@ use super::table::{Context, State};
 use crate::command::{DiscoveryCommand, Effect, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Discovered, Expected, FormerMark, Hardware, HardwareChange, Inventory, Mac, Machine, Mark,
-    Sighting, Tally, Timestamp,
+    Discovered, DiscoveryReport, Expected, FormerMark, Hardware, HardwareChange, Inventory, Mac,
+    Machine, Mark, Tally, Timestamp,
 };
 
 /// The bootenv in which a machine says what it is made of, and waits.
@@ -67,7 +67,7 @@ impl State {
 
     /// The entry that a report is about. A machine that boots from another card is the same if each report has the
     /// other's card.
-    pub fn discovered_as(&self, sighting: &Sighting) -> Option<&Discovered> {
+    pub fn discovered_as(&self, sighting: &DiscoveryReport) -> Option<&Discovered> {
         self.discovered(sighting.mac)
             .filter(|it| sighting.macs().any(|mac| mac == it.sighting.mac))
     }
@@ -180,7 +180,7 @@ impl State {
     fn found_machine(
         &mut self,
         context: Context<'_>,
-        sighting: &Sighting,
+        sighting: &DiscoveryReport,
     ) -> Result<(), Rejection> {
         if self.machine_with_mac(sighting.mac).is_some() {
             return Err(Rejection::Conflict("a machine has this MAC".to_owned()));
@@ -255,7 +255,7 @@ impl State {
         &mut self,
         context: Context<'_>,
         machine: Uuid,
-        mut sighting: Sighting,
+        mut sighting: DiscoveryReport,
         seen_at: Timestamp,
     ) -> Result<(), Rejection> {
         let mut changes = Vec::new();

@@ -7,18 +7,18 @@
 mod agent;
 mod blocks;
 mod cleanup;
+mod control;
 mod delegates;
 mod enroll;
 mod flow;
 mod orders;
-mod places;
 mod plan;
 mod reports;
-mod steer;
+mod scheduler;
 mod table;
 mod variables;
 
-pub use agent::Errand;
+pub use agent::AgentAction;
 pub use plan::Plan;
 pub(super) use table::JobTables;
 
@@ -153,7 +153,7 @@ impl State {
     }
 
     /// Whether the schema of the cluster has the rules of [`PLACES`].
-    fn has_places(&self) -> bool {
+    fn has_slot_rules(&self) -> bool {
         self.schema() >= PLACES
     }
 
@@ -203,7 +203,7 @@ impl State {
             } => {
                 let agent = delegate.unwrap_or(*machine);
                 self.start_step(context, command, *machine, (agent, *by))?;
-                self.move_on(context, *job);
+                self.schedule_job(context, *job);
             }
             JobCommand::Appeared {
                 machine,
@@ -267,7 +267,7 @@ impl State {
             };
             self.put_run(run);
         }
-        self.move_on(context, id);
+        self.schedule_job(context, id);
         Ok(id)
     }
 

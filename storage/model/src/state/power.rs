@@ -19,8 +19,8 @@ use crate::command::{Claimant, Effect, PowerCommand, Rejection};
 use crate::event::{Action, Subject};
 use crate::rules::{check_name, invalid};
 use crate::{
-    Alert, Batch, BmcIdentity, Ended, Machine, NodeId, Power, PowerAction, PowerOrder, PowerPhase,
-    PowerStep, Reading, Trouble, Turn,
+    Alert, AlertKind, Batch, BmcIdentity, Ended, Machine, NodeId, Power, PowerAction, PowerOrder,
+    PowerPhase, PowerStep, Reading, Turn,
 };
 
 /// Why a cluster that was restored does not act.
@@ -286,7 +286,7 @@ impl State {
         self.write_power(context, power);
         match phase {
             PowerPhase::Failed | PowerPhase::Unknown => {
-                let trouble = Trouble::PowerFailed {
+                let trouble = AlertKind::PowerFailed {
                     machine,
                     action,
                     why,

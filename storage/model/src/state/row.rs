@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256 as Hasher};
 use uuid::Uuid;
 
-use super::remember::Remembered;
+use super::deduplication::Remembered;
 use super::table::{ClusterIdentity, Meta};
 use crate::command::RequestId;
 use crate::event::Change;

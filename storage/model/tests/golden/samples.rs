@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use muster_model::command::{Bind, DhcpClient, Founding, PutMode, Refounding, Traits};
 use muster_model::{
-    Alert, Artifact, ArtifactSettings, Attempt, Bootenv, Class, Command, Condition, InstallPhase,
-    JoinToken, Loader, Loaders, LocalBoot, Mac, Machine, Member, NodeId, Object, ObjectKind,
-    Octets, Param, Platform, Profile, RenderedFile, Reservation, Revision, Sealed, SealedKey, Seen,
-    Settings, Sha256, Status, Step, Subnet, Template, TextOctets, Timestamp, Token, Trouble,
-    Verdict,
+    Alert, AlertKind, Artifact, ArtifactSettings, Attempt, Bootenv, Class, Command, Condition,
+    InstallPhase, JoinToken, Loader, Loaders, LocalBoot, Mac, Machine, Member, NodeId, Object,
+    ObjectKind, Octets, Param, Platform, Profile, RenderedFile, Reservation, Revision, Sealed,
+    SealedKey, Seen, Settings, Sha256, Status, Step, Subnet, Template, TextOctets, Timestamp,
+    Token, Verdict,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -405,7 +405,7 @@ pub fn samples() -> Vec<(&'static str, Command)> {
             "alert",
             Command::Alert(Box::new(Alert {
                 node: NodeId(1),
-                trouble: Trouble::ForeignServer {
+                trouble: AlertKind::ForeignServer {
                     subnet: "lab".into(),
                     server: [10, 77, 0, 8].into(),
                     client: Some(MAC),
@@ -416,7 +416,7 @@ pub fn samples() -> Vec<(&'static str, Command)> {
             "alert",
             Command::Alert(Box::new(Alert {
                 node: NodeId(1),
-                trouble: Trouble::AddressInUse {
+                trouble: AlertKind::AddressInUse {
                     subnet: "lab".into(),
                     address: [10, 77, 0, 9].into(),
                     by: Some(MAC),
@@ -427,7 +427,7 @@ pub fn samples() -> Vec<(&'static str, Command)> {
             "alert",
             Command::Alert(Box::new(Alert {
                 node: NodeId(1),
-                trouble: Trouble::Minority {
+                trouble: AlertKind::Minority {
                     since: Timestamp(1_900_000_000_000),
                     until: Timestamp(1_900_000_060_000),
                 },
@@ -518,7 +518,7 @@ pub fn samples() -> Vec<(&'static str, Command)> {
             "alert",
             Command::Alert(Box::new(Alert {
                 node: NodeId(1),
-                trouble: Trouble::ArtifactDamaged {
+                trouble: AlertKind::ArtifactDamaged {
                     sha256: Sha256([7; 32]),
                     problem: "it cannot be read".into(),
                 },

@@ -11,8 +11,8 @@ use muster_model::{
     State, Timestamp,
 };
 use muster_model::{
-    Artifact, Attempt, Bootenv, FACTS_MAX, Install, InstallPhase, Machine, Object, ObjectKind,
-    Seen, Settings, Sha256, Status, Step, Timeline, Trouble, Verdict,
+    AlertKind, Artifact, Attempt, Bootenv, FACTS_MAX, Install, InstallPhase, Machine, Object,
+    ObjectKind, Seen, Settings, Sha256, Status, Step, Timeline, Verdict,
 };
 use uuid::Uuid;
 

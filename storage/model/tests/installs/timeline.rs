@@ -293,7 +293,7 @@ fn people_are_told_what_failed() {
             Subject::Alert(alert) => Some(alert.trouble.clone()),
             _ => None,
         });
-    let Some(Trouble::InstallFailed {
+    let Some(AlertKind::InstallFailed {
         bootenv,
         attempts,
         why,

@@ -2,7 +2,7 @@
 
 use muster_model::command::DiscoveryCommand;
 use muster_model::state::Budget;
-use muster_model::{Command, Disk, MemoryModule, NetworkCard, ObjectKind, Sighting, cost};
+use muster_model::{Command, DiscoveryReport, Disk, MemoryModule, NetworkCard, ObjectKind, cost};
 use serde_json::{Value, json};
 
 use super::{World, card, disk, mac, put, server_with};
@@ -13,7 +13,7 @@ pub fn small_maps(count: usize) -> Value {
 }
 
 /// A report with as many parts and as long texts as a node lets through.
-fn largest(number: u16) -> Sighting {
+fn largest(number: u16) -> DiscoveryReport {
     let text = || "x".repeat(96);
     server_with(number, |hardware| {
         let module = MemoryModule {

@@ -2,7 +2,7 @@
 
 use muster_model::command::{DiscoveryCommand, PowerCommand};
 use muster_model::state::{BootClient, BootTarget, DISCOVERED_MAX, DISCOVERED_PER_MINUTE};
-use muster_model::{Command, Hardware, ObjectKind, Sha256, Sighting};
+use muster_model::{Command, DiscoveryReport, Hardware, ObjectKind, Sha256};
 use serde_json::json;
 
 use super::{DAY, World, bmc, card, disk, mac, put, server, server_with};
@@ -166,7 +166,7 @@ fn a_machine_leaves_the_list_after_30_days_unseen_unless_it_is_ignored() {
 fn an_ignored_machine_boots_its_disk_from_any_card_and_no_rule_takes_it() {
     let mut world = World::new();
     let first = server_with(1, |it| it.cards.push(card(2)));
-    let second = Sighting {
+    let second = DiscoveryReport {
         mac: mac(2),
         ..first.clone()
     };

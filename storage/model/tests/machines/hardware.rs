@@ -1,14 +1,14 @@
 //! What machines say of their hardware, its history, and the disks that an install erases.
 
 use muster_model::command::DiscoveryCommand;
-use muster_model::{Disk, DiskChoice, Hardware, Sighting, real_serial, real_uuid};
+use muster_model::{DiscoveryReport, Disk, DiskChoice, Hardware, real_serial, real_uuid};
 use serde_json::{Value, json};
 
 use super::{DAY, World, disk, mac, server, server_with};
 
 impl World {
     /// The machine `m1` reports. Gives the history of its hardware.
-    fn history_after(&mut self, sighting: Sighting) -> Vec<String> {
+    fn history_after(&mut self, sighting: DiscoveryReport) -> Vec<String> {
         self.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
         let machine = self.uuid("m1");
         self.run(DiscoveryCommand::Inventory { machine, sighting });

@@ -3,7 +3,7 @@
 use muster_model::command::{DiscoveryCommand, PowerCommand};
 use muster_model::journal::JournalFile;
 use muster_model::journal::Stream::Audit;
-use muster_model::{Command, Disk, Hardware, Sighting};
+use muster_model::{Command, DiscoveryReport, Disk, Hardware};
 use serde_json::json;
 
 use super::{World, card, disk, mac, server, server_with};
@@ -103,7 +103,7 @@ fn a_new_mac_joins_a_known_machine_only_when_a_person_confirms_it() {
     world.put("rule", json!({"name": "all"}));
     world.boot(&server(1)).unwrap();
     world.waits(
-        &Sighting {
+        &DiscoveryReport {
             mac: mac(2),
             ..server_with(1, |it| it.cards = vec![card(2)])
         },

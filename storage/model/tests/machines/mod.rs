@@ -16,8 +16,8 @@ use muster_model::journal::JournalEntry;
 use muster_model::journal::Stream::Audit;
 use muster_model::state::Budget;
 use muster_model::{
-    Command, Disk, Effect, Hardware, Mac, NetworkCard, ObjectKind, Octets, Rejection, Revision,
-    Sha256, Sighting, State, Timestamp, schema,
+    Command, DiscoveryReport, Disk, Effect, Hardware, Mac, NetworkCard, ObjectKind, Octets,
+    Rejection, Revision, Sha256, State, Timestamp, schema,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -128,9 +128,9 @@ impl World {
     }
 
     /// An unknown machine reports, and the rules decide. Gives the name that it has got, or why it waits.
-    fn boot(&mut self, sighting: &Sighting) -> Result<String, String> {
+    fn boot(&mut self, sighting: &DiscoveryReport) -> Result<String, String> {
         self.run(DiscoveryCommand::Found(sighting.clone()));
-        let Sighting { mac, agent, .. } = *sighting;
+        let DiscoveryReport { mac, agent, .. } = *sighting;
         let judged = self.try_run(DiscoveryCommand::Judge { mac, agent });
         judged.map_err(|it| it.to_string())?;
         match self.state.discovered(mac) {
@@ -141,7 +141,7 @@ impl World {
 
     /// An unknown machine reports, and is left waiting with these words.
     #[track_caller]
-    fn waits(&mut self, sighting: &Sighting, words: &str) {
+    fn waits(&mut self, sighting: &DiscoveryReport, words: &str) {
         has(self.boot(sighting).expect_err("it waits"), words);
         assert!(self.state.machine_with_mac(sighting.mac).is_none());
     }
@@ -197,8 +197,8 @@ fn disk(name: &str, size_gb: u64, serial: &str) -> Disk {
 }
 
 /// A new server with one card, one blank disk, and the serial `TAG` and its number.
-fn server(number: u16) -> Sighting {
-    Sighting {
+fn server(number: u16) -> DiscoveryReport {
+    DiscoveryReport {
         mac: mac(number),
         address: [10, 0, 0, 100].into(),
         agent: Sha256([1; 32]),
@@ -215,7 +215,7 @@ fn server(number: u16) -> Sighting {
 }
 
 /// A server with another thing than new ones have.
-fn server_with(number: u16, change: impl FnOnce(&mut Hardware)) -> Sighting {
+fn server_with(number: u16, change: impl FnOnce(&mut Hardware)) -> DiscoveryReport {
     let mut sighting = server(number);
     change(&mut sighting.hardware);
     sighting

@@ -9,7 +9,7 @@ use muster_storage::access::Rights;
 use muster_storage::model::{
     Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet, Task,
 };
-use muster_storage::state::Rehearsal;
+use muster_storage::state::DryRunState;
 use muster_storage::{Command, Rejection, State};
 use muster_types::apply::{AppliedObject, Became};
 use muster_types::resource::Resource;
@@ -60,7 +60,7 @@ pub struct Pruning<'a> {
     caller: &'a Caller,
     set: &'a SetName,
     prepared: &'a mut Prepared,
-    copy: Rehearsal,
+    copy: DryRunState,
 }
 
 impl<'a> Pruning<'a> {
@@ -108,7 +108,7 @@ impl<'a> Pruning<'a> {
                 .values_mut()
                 .for_each(|reason| "it is in use".clone_into(reason));
         }
-        let copy = app.cluster.read(State::rehearse);
+        let copy = app.cluster.read(State::dry_run);
         let mut pruning = Self {
             app,
             caller,

@@ -3,7 +3,7 @@
 //! Several steps are first tried on a copy of the state, and delete last. So an apply that is interrupted has deleted
 //! nothing before all else was written, and the next one finds only the rest to do.
 
-use muster_storage::state::Rehearsal;
+use muster_storage::state::DryRunState;
 use muster_storage::{Command, Effect, Proposal, Rejection, RequestId, Revision, State};
 use muster_types::Problem;
 use uuid::Uuid;
@@ -75,7 +75,7 @@ fn deletions_last(
     caller: &Caller,
     commands: Vec<Command>,
 ) -> Result<Vec<Command>, Problem> {
-    let mut copy = app.cluster.read(State::rehearse);
+    let mut copy = app.cluster.read(State::dry_run);
     let (mut first, last): (Vec<_>, Vec<_>) = commands.into_iter().partition(|command| {
         let deletes = matches!(command, Command::Prune { .. } | Command::LeaveSet { .. });
         !deletes && try_out(app, caller, &mut copy, std::slice::from_ref(command)).is_ok()
@@ -90,7 +90,7 @@ fn deletions_last(
 pub fn try_out(
     app: &App,
     caller: &Caller,
-    copy: &mut Rehearsal,
+    copy: &mut DryRunState,
     commands: &[Command],
 ) -> Result<(), Rejection> {
     commands.chunks(Command::MANY_MAX).try_for_each(|commands| {

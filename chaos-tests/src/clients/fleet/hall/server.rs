@@ -54,8 +54,8 @@ impl<'a> Server<'a> {
     fn run(&self, segment: &Segment<'_>) {
         while self.is_on() {
             match self.boot(segment) {
-                Ok(Sequel::Stay) => return,
-                Ok(Sequel::Restart) => {}
+                Ok(NextAction::Stay) => return,
+                Ok(NextAction::Restart) => {}
                 Err(error) => {
                     self.note(&error);
                     // If it was switched meanwhile, the loop ends.
@@ -65,7 +65,7 @@ impl<'a> Server<'a> {
         }
     }
 
-    fn boot(&self, segment: &Segment<'_>) -> Result<Sequel> {
+    fn boot(&self, segment: &Segment<'_>) -> Result<NextAction> {
         let mac = ethernet::mac(&self.hall.controllers.get(self.number).mac)?;
         let machine = Machine {
             model: Model::BiosIpxe,
@@ -76,10 +76,10 @@ impl<'a> Server<'a> {
             end: Instant::now() + BOOT,
         };
         let Some(system) = machine.start(&mut Journal::new(&Arc::default()))? else {
-            return Ok(Sequel::Stay);
+            return Ok(NextAction::Stay);
         };
         systems::run(self, &system)?;
-        Ok(Sequel::Restart)
+        Ok(NextAction::Restart)
     }
 
     fn is_on(&self) -> bool {
@@ -108,7 +108,7 @@ impl<'a> Server<'a> {
 }
 
 /// What a server does after a boot.
-enum Sequel {
+enum NextAction {
     Stay,
     Restart,
 }

@@ -34,7 +34,7 @@ pub struct Run {
     /// The install or the power order of the step.
     pub order: Option<Revision>,
     /// Set while the reboot that a script has asked for is not over.
-    pub after_reboot: Option<Sequel>,
+    pub after_reboot: Option<NextAction>,
     /// How often the step has run again by itself.
     pub repeats: u32,
     /// How its attempts have ended, the oldest first.
@@ -126,8 +126,8 @@ pub struct Start {
 
 /// What comes after a script that has succeeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Sequel {
+#[serde(rename_all = "snake_case", rename = "Sequel")]
+pub enum NextAction {
     /// The next step.
     Next,
     /// The same script.
@@ -240,7 +240,7 @@ impl RunPhase {
     }
 
     /// Whether the machine counts against `at_once`.
-    pub fn has_place(self) -> bool {
+    pub fn has_slot(self) -> bool {
         self.is_open() && !matches!(self, Self::Later | Self::Queued)
     }
 

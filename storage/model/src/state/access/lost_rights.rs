@@ -187,7 +187,7 @@ impl State {
             }
         }
         for (job, machine, why) in lost {
-            self.hold_job(context, job, machine, why);
+            self.pause_until_resumed(context, job, machine, why);
         }
     }
 

@@ -9,12 +9,12 @@ use uuid::Uuid;
 use crate::access::Target;
 use crate::command::{DiscoveryCommand, JobCommand, PowerCommand, PutMode};
 use crate::event::{Action, Subject};
-use crate::journal::{Act, Body, Ending, Proof, Stream, Tenure};
+use crate::journal::{Act, Body, Ending, LeasePeriod, Proof, Stream};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Command, Effect, Install, InstallPhase, Job, JobPhase, Lease, LeaseState, Object, ObjectKind,
-    PoolPhase, Pooled, Record, Revision, RunPhase, Token, Trouble,
+    AlertKind, Command, Effect, Install, InstallPhase, Job, JobPhase, Lease, LeaseState, Object,
+    ObjectKind, PoolPhase, Pooled, Record, Revision, RunPhase, Token,
 };
 
 /// The first schema with the stream of machines, the params of orders, and an entry for each sign-on by a provider.
@@ -82,7 +82,7 @@ impl State {
         );
         self.append_acts(context, command, acts);
         for tenure in tenures {
-            self.append_entry(context, Stream::Leases, Body::Tenure(tenure));
+            self.append_entry(context, Stream::Leases, Body::LeasePeriod(tenure));
         }
     }
 
@@ -253,11 +253,11 @@ impl State {
                 })
             }
             Subject::Alert(alert) => match alert.trouble {
-                Trouble::InstallFailed { machine, .. }
-                | Trouble::BootStalled { machine, .. }
-                | Trouble::JobPaused { machine, .. }
-                | Trouble::WrongHost { machine, .. }
-                | Trouble::PowerFailed { machine, .. } => {
+                AlertKind::InstallFailed { machine, .. }
+                | AlertKind::BootStalled { machine, .. }
+                | AlertKind::JobPaused { machine, .. }
+                | AlertKind::WrongHost { machine, .. }
+                | AlertKind::PowerFailed { machine, .. } => {
                     self.act_on_machine(context, alert.trouble.label(), machine, subject.clone())
                 }
                 _ => Some(about(context, alert.trouble.label(), "", subject.clone())),
@@ -494,13 +494,13 @@ impl State {
     }
 
     /// The tenure of a lease that was bound before the proposal, if the proposal has ended it.
-    fn ended_tenure(&self, old: &Lease) -> Option<Tenure> {
+    fn ended_tenure(&self, old: &Lease) -> Option<LeasePeriod> {
         let new = self.lease(old.address).map(|record| &record.object);
         let goes_on = new.is_some_and(|new| {
             new.state == LeaseState::Bound
                 && (new.bound_at, &new.client) == (old.bound_at, &old.client)
         });
-        (old.state == LeaseState::Bound && !goes_on).then(|| Tenure {
+        (old.state == LeaseState::Bound && !goes_on).then(|| LeasePeriod {
             to: old.expires_at.min(self.time()),
             ended: new
                 .map(|it| it.state)
@@ -511,8 +511,8 @@ impl State {
     }
 
     /// A lease as a tenure that lasts until its committed end.
-    pub fn tenure(&self, lease: &Lease) -> Tenure {
-        Tenure {
+    pub fn tenure(&self, lease: &Lease) -> LeasePeriod {
+        LeasePeriod {
             address: lease.address,
             subnet: lease.subnet.clone(),
             client: lease.client.clone(),

@@ -15,8 +15,8 @@ use crate::rules::{check_attempts, invalid, not_found};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, Attempt, Ended, Install, InstallPhase, LOCAL, Lock, Machine, NodeId, Object, ObjectKind,
-    Served, Status, Step, Timestamp, Trouble, Verdict,
+    Alert, AlertKind, Attempt, Ended, Install, InstallPhase, LOCAL, Lock, Machine, NodeId, Object,
+    ObjectKind, Served, Status, Step, Timestamp, Verdict,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -399,7 +399,7 @@ impl State {
         if phase == InstallPhase::Failed {
             let alert = Alert {
                 node: node.unwrap_or_default(),
-                trouble: Trouble::InstallFailed {
+                trouble: AlertKind::InstallFailed {
                     machine: install.machine,
                     bootenv: install.bootenv.clone(),
                     attempts: install.attempt,

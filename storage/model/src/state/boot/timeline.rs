@@ -11,8 +11,8 @@ use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Step, Timeline, Timestamp,
-    Trouble, UnderWay,
+    Alert, AlertKind, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Step, Timeline,
+    Timestamp, UnderWay,
 };
 
 impl State {
@@ -74,7 +74,7 @@ impl State {
             return Ok(Effect::Done);
         }
         self.note(context, machine, None, Step::Stalled);
-        let trouble = Trouble::BootStalled {
+        let trouble = AlertKind::BootStalled {
             machine,
             bootenv: boot.bootenv,
             since: boot.progress_at,

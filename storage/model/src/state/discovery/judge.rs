@@ -10,8 +10,8 @@ use crate::event::Action;
 use crate::state::table::{Context, State};
 use crate::state::{Budget, MachineUse, PAUSED};
 use crate::{
-    Command, Discovered, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK, Kind as _, Mac,
-    Machine, Mark, Object, ObjectKind, Reservation, Revision, Sighting, Timestamp, Work,
+    Command, Discovered, DiscoveryReport, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK,
+    Kind as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Revision, Timestamp, Work,
 };
 
 /// The time that the limit of a rule is for, in seconds.
@@ -35,7 +35,7 @@ pub enum Judgement<'a> {
 
 impl State {
     /// The MACs that a discovered machine gets: those of its cards that belong to nobody else.
-    pub fn free_macs(&self, sighting: &Sighting, owner: Option<&str>) -> Vec<Mac> {
+    pub fn free_macs(&self, sighting: &DiscoveryReport, owner: Option<&str>) -> Vec<Mac> {
         let is_anothers = |mac: &Mac| {
             self.discovery.discovered.contains_key(mac)
                 || self
@@ -56,7 +56,7 @@ impl State {
 
     /// The machine that a discovered one becomes if nobody says more: the expected one, or one that is named after its
     /// serial or MAC.
-    pub fn plain_machine(&self, sighting: &Sighting) -> Machine {
+    pub fn plain_machine(&self, sighting: &DiscoveryReport) -> Machine {
         let expected = self
             .expected(&sighting.hardware.serial)
             .map(Expected::machine);
@@ -82,7 +82,7 @@ impl State {
     }
 
     /// The writes that make a discovered machine a known one. If it is the expected one, that entry goes.
-    pub fn acceptance(&self, sighting: &Sighting, machine: Machine) -> Vec<Command> {
+    pub fn acceptance(&self, sighting: &DiscoveryReport, machine: Machine) -> Vec<Command> {
         let expected = self
             .expected(&sighting.hardware.serial)
             .filter(|it| it.name == machine.name);
@@ -195,7 +195,7 @@ impl State {
     }
 
     /// The first rule that matches. A later one must not take a machine whose switch has not spoken yet.
-    fn rule_for(&self, sighting: &Sighting) -> Result<Option<&DiscoveryRule>, String> {
+    fn rule_for(&self, sighting: &DiscoveryReport) -> Result<Option<&DiscoveryRule>, String> {
         for rule in self
             .all::<DiscoveryRule>()
             .filter(|it| it.condition.fits_hardware(sighting))
@@ -217,7 +217,7 @@ impl State {
     fn apply_rule(
         &self,
         rule: &DiscoveryRule,
-        sighting: &Sighting,
+        sighting: &DiscoveryReport,
         machine: &mut Machine,
         is_expected: bool,
     ) -> Result<(), String> {
@@ -285,7 +285,7 @@ impl State {
         &self,
         machine: &Machine,
         bootenv: &str,
-        sighting: &'a Sighting,
+        sighting: &'a DiscoveryReport,
     ) -> DiskChoice<'a> {
         let plain = |name| self.plain_param(Some(machine), name);
         let has_own_layout = plain("install-layout-hook").is_some();

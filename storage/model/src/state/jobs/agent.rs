@@ -11,8 +11,8 @@ use super::plan::BOOT_SECS;
 use crate::command::{JobCommand, Rejection};
 use crate::state::table::{Context, State};
 use crate::{
-    AgentProcess, Environment, InstallPhase, Job, LOCAL, Revision, Run, RunPhase, Sequel, Start,
-    StepOutcome, Work,
+    AgentProcess, Environment, InstallPhase, Job, LOCAL, NextAction, Revision, Run, RunPhase,
+    Start, StepOutcome, Work,
 };
 
 /// How long after the time-out of a script its result may still be on its way, in seconds.
@@ -20,7 +20,7 @@ const GRACE_SECS: u64 = 120;
 
 /// What an agent with nothing to do is told.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Errand {
+pub enum AgentAction {
     /// Nothing.
     Wait,
     /// Nothing, until this is committed.
@@ -35,7 +35,7 @@ pub enum Errand {
 enum Sign {
     Nothing,
     Done(&'static str),
-    Rebooted(Sequel),
+    Rebooted(NextAction),
     Lost(&'static str),
     Failed(String),
 }
@@ -43,7 +43,7 @@ enum Sign {
 impl State {
     /// What an agent with nothing to do is told now. A step that has begun comes first, then that of its own machine,
     /// then those that it does for other machines. So it never has two starts.
-    pub fn errand(&self, machine: Uuid, by: &AgentProcess) -> Errand {
+    pub fn errand(&self, machine: Uuid, by: &AgentProcess) -> AgentAction {
         let own = self.open_run(machine).filter(|it| it.delegate.is_none());
         let for_others = |phase| {
             let machines = self.jobs.delegated(machine, phase).iter();
@@ -56,14 +56,14 @@ impl State {
         let runs = running.into_iter().chain(waiting.take_while(|_| !is_busy));
         let mut errands = runs.map(|run| self.errand_in(run, by));
         errands
-            .find(|it| *it != Errand::Wait)
-            .unwrap_or(Errand::Wait)
+            .find(|it| *it != AgentAction::Wait)
+            .unwrap_or(AgentAction::Wait)
     }
 
     /// What the agent that is to do the step of this machine is told.
-    fn errand_in(&self, run: &Run, by: &AgentProcess) -> Errand {
+    fn errand_in(&self, run: &Run, by: &AgentProcess) -> AgentAction {
         let Some((job, _)) = self.job(run.job) else {
-            return Errand::Wait;
+            return AgentAction::Wait;
         };
         // A machine that boots its disk has left the system in memory, and somebody else may have its token.
         let is_on_disk = self
@@ -71,11 +71,11 @@ impl State {
             .is_some_and(|it| it.bootenv == LOCAL);
         let leaves_memory = matches!(job.work(run.step), Some(Work::Boot(_) | Work::Install(_)));
         if by.environment == Environment::Memory && is_on_disk && !leaves_memory {
-            return Errand::Wait;
+            return AgentAction::Wait;
         }
         let (machine, delegate) = (run.machine, run.delegate);
         if !matches!(self.sign(job, run, by), Sign::Nothing) {
-            return Errand::Propose(Box::new(JobCommand::Appeared {
+            return AgentAction::Propose(Box::new(JobCommand::Appeared {
                 machine,
                 start: run.start.map(|it| it.id),
                 by: *by,
@@ -85,7 +85,7 @@ impl State {
         let is_script = job.running_script(run).is_some();
         match (run.phase, run.start) {
             (RunPhase::Ready, _) if self.may_start(job, run) => {
-                Errand::Propose(Box::new(JobCommand::Start {
+                AgentAction::Propose(Box::new(JobCommand::Start {
                     job: job.id,
                     machine,
                     step: run.step,
@@ -94,12 +94,12 @@ impl State {
                 }))
             }
             (RunPhase::Running, Some(start)) if is_script && start.by == *by => {
-                Errand::Script(start.id)
+                AgentAction::Script(start.id)
             }
             (RunPhase::Running, Some(start)) if !is_script && start.by.boot == by.boot => {
-                Errand::Reboot
+                AgentAction::Reboot
             }
-            _ => Errand::Wait,
+            _ => AgentAction::Wait,
         }
     }
 
@@ -209,7 +209,8 @@ impl State {
         machine: Uuid,
         (agent, by): (Uuid, AgentProcess),
     ) -> Result<(), Rejection> {
-        let is_due = matches!(self.errand(agent, &by), Errand::Propose(due) if *due == *command);
+        let is_due =
+            matches!(self.errand(agent, &by), AgentAction::Propose(due) if *due == *command);
         let Some((job, run)) = self.work_of(machine).filter(|_| is_due) else {
             return Err(Rejection::Conflict(
                 "the step does not wait for this agent".to_owned(),
@@ -272,7 +273,7 @@ impl State {
                     && run.repeats < Run::REPEATS_MAX =>
             {
                 run.note(context, StepOutcome::Interrupted, why, None);
-                self.follow_script(context, &job, run, Sequel::Again);
+                self.follow_script(context, &job, run, NextAction::Again);
             }
             Sign::Lost(why) => {
                 self.stop_run(context, &job, run, StepOutcome::Interrupted, why, None)
@@ -286,16 +287,16 @@ impl State {
         context: Context<'_>,
         job: &Job,
         run: Run,
-        sequel: Sequel,
+        sequel: NextAction,
     ) {
         let is_called_off = run
             .failure
             .as_ref()
             .is_some_and(|it| !it.cleanup.contains(&run.step));
         match sequel {
-            Sequel::Next => self.step_on(context, job, run),
-            Sequel::Again if is_called_off => self.step_on(context, job, run),
-            Sequel::Again => self.begin(
+            NextAction::Next => self.advance_run(context, job, run),
+            NextAction::Again if is_called_off => self.advance_run(context, job, run),
+            NextAction::Again => self.begin(
                 context,
                 job,
                 Run {

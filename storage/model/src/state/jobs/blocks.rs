@@ -33,7 +33,7 @@ impl State {
         if run.after_reboot.is_some() {
             let is_announced = job.task(run.step).is_some_and(|it| it.reboots);
             let mut rebooting = self.jobs.rebooting(job.id);
-            return self.has_places() && !is_announced && rebooting.any(|it| it != run.machine);
+            return self.has_slot_rules() && !is_announced && rebooting.any(|it| it != run.machine);
         }
         let mut choices = job
             .blocks_of(run.step)
@@ -112,7 +112,7 @@ impl State {
     }
 
     /// Lets another machine do the step for which the chosen one has not asked.
-    pub(super) fn pass_on(&mut self, context: Context<'_>, job: &Job, mut run: Run) {
+    pub(super) fn reassign_step(&mut self, context: Context<'_>, job: &Job, mut run: Run) {
         let silent = run.worker();
         self.change_status(job.id, |status| {
             status.silent.retain(|it| *it != silent);

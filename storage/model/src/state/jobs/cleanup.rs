@@ -18,7 +18,7 @@ impl State {
             self.give_up_choices(job.id, run.machine);
         }
         run.failure = Some(failure);
-        self.go_on(context, job, run, 0);
+        self.advance_run_from(context, job, run, 0);
     }
 
     pub(super) fn leave_at_once(

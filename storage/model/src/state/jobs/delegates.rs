@@ -79,7 +79,7 @@ impl State {
     fn rank(&self, run: &Run, candidate: Uuid) -> impl Ord + use<> {
         let was_silent = self.silent(run.job).iter().position(|it| *it == candidate);
         let own = self.open_run(candidate).filter(|it| it.delegate.is_none());
-        let has_own_step = own.is_some_and(|it| it.phase.has_place());
+        let has_own_step = own.is_some_and(|it| it.phase.has_slot());
         let steps =
             [RunPhase::Ready, RunPhase::Running].map(|it| self.jobs.delegated(candidate, it).len());
         (

@@ -96,7 +96,7 @@ impl State {
             order: None,
             since: context.at,
             // It has a place, also if it leaves this step out.
-            phase: if run.phase.has_place() {
+            phase: if run.phase.has_slot() {
                 run.phase
             } else {
                 RunPhase::Ready
@@ -110,7 +110,7 @@ impl State {
             return self.set_phase(context, run, RunPhase::Waiting, None);
         }
         let may_pass_on = match self.enter_blocks(context, job, &mut run) {
-            Ok(Entry::Skips { until }) => return self.go_on(context, job, run, until),
+            Ok(Entry::Skips { until }) => return self.advance_run_from(context, job, run, until),
             Ok(Entry::Begins { may_pass_on }) => may_pass_on,
             Err(why) => return self.fail_step(context, job, run, &why),
         };
@@ -154,7 +154,7 @@ impl State {
                     .is_some_and(|it| it.delegate.is_some() || matches!(it.work, Work::Approve(_)))
         };
         let mut newest_first = run.results.iter().rev();
-        let last = newest_first.find(|it| !self.has_places() || !says_nothing(it));
+        let last = newest_first.find(|it| !self.has_slot_rules() || !says_nothing(it));
         // A dead machine must not hold up the end of a job for long.
         let has_failed_script =
             |it: &StepResult| run.failure.is_some() && job.task(it.step).is_some();
@@ -164,13 +164,19 @@ impl State {
     }
 
     /// Takes a machine to its next step.
-    pub(super) fn step_on(&mut self, context: Context<'_>, job: &Job, run: Run) {
+    pub(super) fn advance_run(&mut self, context: Context<'_>, job: &Job, run: Run) {
         let from = run.step + 1;
-        self.go_on(context, job, run, from);
+        self.advance_run_from(context, job, run, from);
     }
 
     /// Takes a machine to the first of its steps from this one on. It keeps its place if that is in the same group.
-    pub(super) fn go_on(&mut self, context: Context<'_>, job: &Job, run: Run, from: usize) {
+    pub(super) fn advance_run_from(
+        &mut self,
+        context: Context<'_>,
+        job: &Job,
+        run: Run,
+        from: usize,
+    ) {
         let is_due = |step: &usize| {
             run.failure
                 .as_ref()
@@ -186,11 +192,11 @@ impl State {
             };
             return self.set_phase(context, run.at_step(job, step), phase, None);
         };
-        let has_place = run.phase.has_place();
+        let has_slot = run.phase.has_slot();
         let group = self.job(job.id).map(|(_, status)| status.group);
         let run = run.at_step(job, step);
         match job.group_of(step) == group {
-            true if has_place => self.begin(context, job, run),
+            true if has_slot => self.begin(context, job, run),
             true => self.set_phase(context, run, RunPhase::Queued, None),
             false => self.set_phase(context, run, RunPhase::Later, None),
         }
@@ -205,7 +211,7 @@ impl State {
         message: &str,
     ) {
         run.note(context, StepOutcome::Done, message, None);
-        self.step_on(context, job, run);
+        self.advance_run(context, job, run);
     }
 
     /// Ends the present step of a machine, which no script has begun, as failed.
@@ -244,7 +250,7 @@ impl State {
             _ if run.failure.is_some() => {
                 let said = run.what_ended(job, "failed");
                 self.tell_failed_cleanup(context, job.id, run.machine, &said);
-                return self.step_on(context, job, run);
+                return self.advance_run(context, job, run);
             }
             _ if u32::try_from(dropped).is_ok_and(|it| it < job.tolerate) => {
                 return self.leave(context, job, run, RunPhase::Dropped);
@@ -257,7 +263,7 @@ impl State {
             RunPhase::Failed => self.leave(context, job, run, phase),
             _ => self.set_phase(context, run, phase, None),
         }
-        self.halt_job(context, job.id, machine, said);
+        self.pause_after_failure(context, job.id, machine, said);
     }
 
     /// Ends the step of a machine that has been silent for too long, or lets another machine do it.
@@ -270,12 +276,12 @@ impl State {
         let could_pass_on = run.deadline <= Some(run.since.plus_secs(PASS_ON_SECS.into()));
         if awaits_agent && self.was_busy(&run) {
             self.begin(context, &job, run);
-        } else if awaits_agent && could_pass_on && self.has_places() {
-            self.pass_on(context, &job, run);
+        } else if awaits_agent && could_pass_on && self.has_slot_rules() {
+            self.reassign_step(context, &job, run);
         } else {
             self.give_up(context, &job, run);
         }
-        self.move_on(context, job.id);
+        self.schedule_job(context, job.id);
     }
 
     fn give_up(&mut self, context: Context<'_>, job: &Job, run: Run) {

@@ -62,7 +62,7 @@ impl State {
                 job.power.then_some(PowerAction::Netboot)
             }
             Some(Work::Boot(bootenv)) => {
-                if self.has_places() && run.former_bootenv.is_none() {
+                if self.has_slot_rules() && run.former_bootenv.is_none() {
                     let machine = self.machine_with_uuid(run.machine);
                     run.former_bootenv = machine.map(|it| it.bootenv.clone());
                 }

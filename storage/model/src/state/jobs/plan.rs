@@ -3,7 +3,7 @@
 //! `steps` lays out the steps and their groups, `machines` says who does which, and `obstacles` why one cannot.
 
 mod machines;
-mod obstacles;
+mod preflight;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};

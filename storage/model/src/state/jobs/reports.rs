@@ -11,7 +11,7 @@ use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Job, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase, Sequel, StepOutcome,
+    Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase, StepOutcome,
     StepResult,
 };
 
@@ -46,7 +46,7 @@ impl State {
         else {
             return;
         };
-        let is_refused_reboot = self.has_places()
+        let is_refused_reboot = self.has_slot_rules()
             && run.phase == RunPhase::Running
             && run.start.is_some_and(|it| it.id == report.start)
             && job.running_script(&run).is_none();
@@ -105,9 +105,9 @@ impl State {
         job: &Job,
         run: &Run,
         report: &StepReport,
-    ) -> Result<Sequel, String> {
+    ) -> Result<NextAction, String> {
         let sequel = report.sequel.ok_or_else(|| report.message.clone())?;
-        if sequel == Sequel::Again && run.repeats >= Run::REPEATS_MAX {
+        if sequel == NextAction::Again && run.repeats >= Run::REPEATS_MAX {
             let most = Run::REPEATS_MAX;
             return Err(format!(
                 "the script has asked to run again more than {most} times"
@@ -128,7 +128,7 @@ impl State {
         run: &Run,
         report: &StepReport,
     ) -> Result<(), Rejection> {
-        let outputs = outputs_in(report, self.has_places().then_some(run.step));
+        let outputs = outputs_in(report, self.has_slot_rules().then_some(run.step));
         let known = outputs.iter().filter_map(|it| {
             let key = (it.job, it.machine, it.name.clone());
             self.jobs.outputs.get(&key)

@@ -153,7 +153,7 @@ impl JobTables {
     }
 
     fn count_waits(&mut self, run: &Run, comes: bool) {
-        let wants_reboot = run.after_reboot.is_some() && run.phase.has_place();
+        let wants_reboot = run.after_reboot.is_some() && run.phase.has_slot();
         if run.phase == RunPhase::Waiting {
             let named = (run.name.clone(), run.machine);
             update_in(

@@ -2,7 +2,7 @@
 
 use muster_model::Command;
 use muster_model::command::Steering::Cancel;
-use muster_model::state::Errand;
+use muster_model::state::AgentAction;
 use serde_json::{Value, json};
 
 use super::{FIRST, RESTARTED, World, site};
@@ -58,7 +58,7 @@ fn a_machine_is_its_own_delegate_only_if_there_is_no_other() {
 fn a_silent_delegate_is_passed_over_and_gets_no_start_afterwards() {
     let mut world = rack(json!("role=boss"));
     world.order_for("m3");
-    let Errand::Propose(late) = world.state.errand(world.uuid("m1"), &FIRST) else {
+    let AgentAction::Propose(late) = world.state.errand(world.uuid("m1"), &FIRST) else {
         panic!("m1 is chosen");
     };
     world.tidy_after(30);
@@ -84,7 +84,7 @@ fn a_delegate_has_one_start_at_a_time_and_is_not_silent_while_it_works() {
     world.order_for("m3");
     world.order_for("m4");
     let report = world.script("m1", FIRST);
-    assert_eq!(world.call("m1", FIRST), Errand::Script(report.start));
+    assert_eq!(world.call("m1", FIRST), AgentAction::Script(report.start));
     world.tidy_after(1000);
     world.pass(1);
     world.send(report);
@@ -99,7 +99,7 @@ fn a_script_that_its_delegate_has_lost_does_not_run_again() {
     let mut world = rack(json!("role=boss"));
     world.order_for("m3");
     let report = world.script("m1", FIRST);
-    assert_eq!(world.call("m1", RESTARTED), Errand::Wait);
+    assert_eq!(world.call("m1", RESTARTED), AgentAction::Wait);
     assert_eq!(world.play("m2"), "");
     world.shows("paused: interrupted");
     world.steer(Cancel, &[]);

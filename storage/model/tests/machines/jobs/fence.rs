@@ -1,8 +1,8 @@
 //! No script runs twice unless a person has seen why (invariant 17).
 
 use muster_model::command::{Steering, StepReport};
-use muster_model::state::Errand;
-use muster_model::{Sequel, StepOutcome};
+use muster_model::state::AgentAction;
+use muster_model::{NextAction, StepOutcome};
 use serde_json::json;
 
 use super::{FIRST, LOG, REBOOTED, RESTARTED, failure, process, site};
@@ -12,16 +12,16 @@ use super::{FIRST, LOG, REBOOTED, RESTARTED, failure, process, site};
 fn a_script_goes_only_to_the_process_whose_start_was_committed() {
     let mut world = site(1);
     world.order("once");
-    let Errand::Propose(twin) = world.state.errand(world.uuid("m1"), &RESTARTED) else {
+    let AgentAction::Propose(twin) = world.state.errand(world.uuid("m1"), &RESTARTED) else {
         panic!("a script needs a commit first");
     };
     let report = world.script("m1", FIRST);
     world.refuses(*twin, "does not wait for this agent");
     world.reload();
-    assert_eq!(world.call("m1", FIRST), Errand::Script(report.start));
+    assert_eq!(world.call("m1", FIRST), AgentAction::Script(report.start));
     world.send(report);
     world.shows("done: done");
-    assert_eq!(world.call("m1", FIRST), Errand::Wait);
+    assert_eq!(world.call("m1", FIRST), AgentAction::Wait);
 }
 
 /// Seen with other tools: a step runs again after a reboot, or is shown as running for ever.
@@ -31,10 +31,10 @@ fn another_process_or_boot_interrupts_a_script_until_a_person_retries() {
         let mut world = site(1);
         world.order("once");
         let first = world.script("m1", FIRST);
-        assert_eq!(world.call("m1", other), Errand::Wait, "{why}");
+        assert_eq!(world.call("m1", other), AgentAction::Wait, "{why}");
         assert!(world.has_alerted() && world.run_of("m1").message().contains(why));
         world.shows("paused: interrupted");
-        assert_eq!(world.call("m1", FIRST), Errand::Wait, "{why}");
+        assert_eq!(world.call("m1", FIRST), AgentAction::Wait, "{why}");
 
         world.steer(Steering::Retry, &[]);
         assert_ne!(world.script("m1", other).start, first.start);
@@ -53,7 +53,7 @@ fn a_repeatable_script_runs_again_by_itself_five_times() {
     for number in 1..=6 {
         world.script("m1", process(number, number));
     }
-    assert_eq!(world.call("m1", process(7, 7)), Errand::Wait);
+    assert_eq!(world.call("m1", process(7, 7)), AgentAction::Wait);
     world.shows("paused: interrupted");
 }
 
@@ -62,12 +62,12 @@ fn a_call_from_before_a_start_does_not_interrupt_it() {
     let mut world = site(1);
     world.order("often");
     world.script("m1", FIRST);
-    let Errand::Propose(late) = world.state.errand(world.uuid("m1"), &RESTARTED) else {
+    let AgentAction::Propose(late) = world.state.errand(world.uuid("m1"), &RESTARTED) else {
         panic!("the script is lost");
     };
     let start = world.script("m1", REBOOTED).start;
     world.run(*late);
-    assert_eq!(world.call("m1", REBOOTED), Errand::Script(start));
+    assert_eq!(world.call("m1", REBOOTED), AgentAction::Script(start));
 }
 
 /// Seen with other tools: a step is shown as failed and without a log, though it ran.
@@ -113,11 +113,11 @@ fn a_reboot_comes_after_the_result_and_is_over_with_another_boot_id() {
         (REBOOTED, 1),
         (process(2, 4), 1),
     ] {
-        assert_eq!(world.call("m1", by), Errand::Reboot, "{by:?}");
+        assert_eq!(world.call("m1", by), AgentAction::Reboot, "{by:?}");
         assert_eq!(world.run_of("m1").step, step, "{by:?}");
         world.reload();
     }
-    assert_eq!(world.call("m1", process(3, 5)), Errand::Wait);
+    assert_eq!(world.call("m1", process(3, 5)), AgentAction::Wait);
     world.shows("done: done");
 }
 
@@ -131,12 +131,12 @@ fn a_script_can_ask_to_run_again_five_times() {
             let by = process(number, number);
             let report = world.script("m1", by);
             world.send(StepReport {
-                sequel: Some(Sequel::Again),
+                sequel: Some(NextAction::Again),
                 reboot,
                 ..report
             });
             if reboot && number < 6 {
-                assert_eq!(world.call("m1", by), Errand::Reboot);
+                assert_eq!(world.call("m1", by), AgentAction::Reboot);
             }
         }
         world.shows("paused: failed");

@@ -6,7 +6,7 @@ mod oracle;
 use muster_model::command::{
     ClaimCommand, JobCommand, PowerCommand, PutMode, Steering, StepReport,
 };
-use muster_model::state::{BootClient, BootTarget, Errand, MachineUse, Row};
+use muster_model::state::{AgentAction, BootClient, BootTarget, MachineUse, Row};
 use muster_model::{
     Actor, Command, Effect, Install, Machine, NodeId, Object, ObjectKind, Revision, SetName, State,
     Status,
@@ -382,7 +382,7 @@ impl History {
     /// The agent of the machine calls, and runs the script that it gets. One in three fails before it has done anything.
     fn run_script(&mut self, number: usize, machine: Uuid) -> Result<(), String> {
         let name = name_of(number);
-        if !matches!(self.world.call(&name, FIRST), Errand::Script(_)) {
+        if !matches!(self.world.call(&name, FIRST), AgentAction::Script(_)) {
             return Ok(());
         }
         let mut report: StepReport = self.world.script(&name, FIRST);

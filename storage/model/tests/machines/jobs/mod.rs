@@ -11,20 +11,20 @@ mod holders;
 mod kept;
 mod orders;
 mod outputs;
-mod places;
 mod random;
 mod rights;
 mod rolling;
+mod scheduler;
 mod steps;
 mod time;
 mod uses;
 
 use muster_model::command::{Admission, JobCommand, JobOrder, Steering, StepReport};
 use muster_model::event::Subject;
-use muster_model::state::Errand;
+use muster_model::state::AgentAction;
 use muster_model::{
-    AgentProcess, Attempt, Command, Environment, Log, Machine, NodeId, OutputValue, Run, Seen,
-    Sequel, Sha256, Status, Step, Verdict,
+    AgentProcess, Attempt, Command, Environment, Log, Machine, NextAction, NodeId, OutputValue,
+    Run, Seen, Sha256, Status, Step, Verdict,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -159,10 +159,10 @@ impl World {
 
     /// An agent with nothing to do calls a node, which commits all that follows from the call.
     #[track_caller]
-    fn call(&mut self, machine: &str, by: AgentProcess) -> Errand {
+    fn call(&mut self, machine: &str, by: AgentProcess) -> AgentAction {
         for _ in 0..4 {
             match self.state.errand(self.uuid(machine), &by) {
-                Errand::Propose(command) => self.run(*command),
+                AgentAction::Propose(command) => self.run(*command),
                 answer => return answer,
             }
         }
@@ -173,13 +173,13 @@ impl World {
     #[track_caller]
     fn script(&mut self, machine: &str, by: AgentProcess) -> StepReport {
         match self.call(machine, by) {
-            Errand::Script(start) => {
+            AgentAction::Script(start) => {
                 let (job, run) = self.state.script_for(self.uuid(machine), start).unwrap();
                 StepReport {
                     job: job.id,
                     machine: run.machine,
                     start,
-                    sequel: Some(Sequel::Next),
+                    sequel: Some(NextAction::Next),
                     log: Some(LOG),
                     ..StepReport::default()
                 }
@@ -240,7 +240,7 @@ impl World {
         loop {
             let before = ran.len();
             for agent in agents.split(' ') {
-                if self.call(agent, FIRST) == Errand::Wait {
+                if self.call(agent, FIRST) == AgentAction::Wait {
                     continue;
                 }
                 let report = self.script(agent, FIRST);

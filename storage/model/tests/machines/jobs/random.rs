@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use muster_model::command::Steering::{Pause, Resume, Retry, Skip};
 use muster_model::command::{JobCommand, StepReport};
-use muster_model::state::Errand;
-use muster_model::{RunPhase, Sequel};
+use muster_model::state::AgentAction;
+use muster_model::{NextAction, RunPhase};
 use serde_json::json;
 
 use super::{FIRST, process, site};
@@ -54,10 +54,10 @@ fn play(seed: u64) -> usize {
             _ => {
                 let by = chance.of(&[present, present, present, former]);
                 match world.state.errand(machine, &by) {
-                    Errand::Wait => {}
-                    Errand::Propose(command) => on_the_way.push(*command),
-                    Errand::Reboot => agents[number] = [process(turn, turn), present],
-                    Errand::Script(start) => {
+                    AgentAction::Wait => {}
+                    AgentAction::Propose(command) => on_the_way.push(*command),
+                    AgentAction::Reboot => agents[number] = [process(turn, turn), present],
+                    AgentAction::Script(start) => {
                         let runs = given.entry(place).or_insert_with(BTreeSet::new);
                         runs.insert((start, by.id));
                         let allowed = 1 + retries.get(&place).copied().unwrap_or(0_usize);
@@ -69,7 +69,7 @@ fn play(seed: u64) -> usize {
                             job: 1,
                             machine,
                             start,
-                            sequel: (chance.below(6) > 0).then_some(Sequel::Next),
+                            sequel: (chance.below(6) > 0).then_some(NextAction::Next),
                             reboot: chance.below(4) == 0,
                             ..StepReport::default()
                         })));

@@ -3,7 +3,7 @@
 use muster_model::access::Rights;
 use muster_model::command::Steering::{Cancel, Pause, Resume};
 use muster_model::command::{Admission, JobCommand, PowerCommand};
-use muster_model::state::Errand;
+use muster_model::state::AgentAction;
 use muster_model::{
     Actor, Command, InstallPhase, JoinToken, ObjectKind, PowerAction, PowerPhase, Revision, Sha256,
     schema,
@@ -95,7 +95,7 @@ fn a_job_pauses_with_the_rights_of_its_user_and_another_goes_on_with_it() {
         world.send(report);
         world.reload();
         world.shows("paused: paused");
-        assert_eq!(world.call("m1", FIRST), Errand::Wait, "{loss:?}");
+        assert_eq!(world.call("m1", FIRST), AgentAction::Wait, "{loss:?}");
 
         world.run_as("boss", world.steering(Resume, &[]));
         world.put("user", json!({"name": "bob", "roles": []}));

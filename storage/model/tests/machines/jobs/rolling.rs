@@ -4,7 +4,7 @@ use muster_model::RunPhase;
 use muster_model::command::PowerCommand;
 use muster_model::command::Steering::{Approve, Cancel, Pause, Resume, Retry, Skip};
 use muster_model::journal::{Body, JournalEntry, Stream};
-use muster_model::state::Errand;
+use muster_model::state::AgentAction;
 use serde_json::json;
 
 use super::{FIRST, World, site};
@@ -65,7 +65,7 @@ fn a_failed_machine_keeps_its_place_until_a_person_decides() {
     assert!(world.has_alerted());
     world.reload();
     world.shows("paused: failed queued queued");
-    assert_eq!(world.call("m2", FIRST), Errand::Wait);
+    assert_eq!(world.call("m2", FIRST), AgentAction::Wait);
     world.refuses(world.steering(Retry, &["m2"]), "it is queued");
     world.steer(Retry, &[]);
     world.fail("m1");
@@ -94,7 +94,7 @@ fn a_machine_that_does_not_come_back_keeps_its_place_whatever_is_tolerated() {
     let mut world = site(2);
     world.workflow("w", json!([{"reboot": true}]));
     world.run(world.order_with("w", |it| it.tolerate = 2));
-    assert_eq!(world.call("m1", FIRST), Errand::Reboot);
+    assert_eq!(world.call("m1", FIRST), AgentAction::Reboot);
     world.tidy_after(1800);
     assert!(world.has_alerted());
     world.tidy_after(DAY);
@@ -112,7 +112,7 @@ fn a_pause_lets_a_script_end_and_a_cancel_calls_it_off() {
     assert!(!world.state.is_called_off(1, report.machine, report.start));
     world.send(report);
     world.tidy_after(DAY);
-    assert_eq!(world.call("m2", FIRST), Errand::Wait);
+    assert_eq!(world.call("m2", FIRST), AgentAction::Wait);
     world.shows("paused: paused paused");
 
     world.steer(Resume, &[]);
@@ -129,7 +129,7 @@ fn a_question_waits_for_a_person_as_long_as_it_takes() {
     world.workflow("w", json!([{"approve": "Sure?"}, {"task": "once"}]));
     world.order("w");
     world.tidy_after(60 * DAY);
-    assert_eq!(world.call("m1", FIRST), Errand::Wait);
+    assert_eq!(world.call("m1", FIRST), AgentAction::Wait);
     world.refuses(world.steering(Skip, &[]), "no machine");
     world.steer(Approve, &["m1"]);
     world.shows("running: ready asking");
@@ -141,7 +141,7 @@ fn after_a_restore_nothing_begins_until_the_cluster_and_the_job_are_resumed() {
     world.order("risky");
     world.restore();
     // The old cluster may have given out the script.
-    assert_eq!(world.call("m1", FIRST), Errand::Wait);
+    assert_eq!(world.call("m1", FIRST), AgentAction::Wait);
     world.refuses(world.steering(Resume, &[]), "was restored");
     world.run(PowerCommand::Resume);
     world.shows("paused: interrupted queued");
@@ -166,7 +166,7 @@ fn orders_decisions_and_results_are_in_the_audit_record() {
                 "{} {} {}: {}",
                 it.action, it.kind, it.key, it.detail
             )),
-            Body::Tenure(_) => None,
+            Body::LeasePeriod(_) => None,
         },
     );
     let acts = Vec::from_iter(acts);

@@ -1,7 +1,7 @@
 //! The steps that install, boot and switch a machine.
 
 use muster_model::command::{Admission, PowerCommand, Steering};
-use muster_model::state::{Errand, RowKey};
+use muster_model::state::{AgentAction, RowKey};
 use muster_model::{
     AgentProcess, Environment, PowerAction, PowerPhase, PowerStep, Revision, Status,
 };
@@ -27,7 +27,7 @@ fn an_install_step_restarts_the_machine_and_ends_as_its_install_does() {
         (Status::Failed, "paused: failed"),
     ] {
         let (mut world, machine) = installing();
-        assert_eq!(world.call("m1", FIRST), Errand::Reboot);
+        assert_eq!(world.call("m1", FIRST), AgentAction::Reboot);
         let attempt = world.begin_install(machine);
         world.reload();
         world.end_install(machine, attempt, status);
@@ -47,7 +47,7 @@ fn no_install_stays_armed_when_its_step_is_given_up() {
         world.call("m1", FIRST);
         assert!(world.state.active_install(machine).is_some());
         match case {
-            "came back from its disk" => assert_eq!(world.call("m1", REBOOTED), Errand::Wait),
+            "came back from its disk" => assert_eq!(world.call("m1", REBOOTED), AgentAction::Wait),
             "cancelled" => world.steer(Steering::Cancel, &[]),
             "skipped" => {
                 world.tidy_after(4 * 3600);
@@ -76,7 +76,7 @@ fn a_machine_erases_in_memory_and_returns_to_its_disk_only_if_that_has_succeeded
         environment: Environment::Memory,
         ..REBOOTED
     };
-    assert_eq!(world.call("m1", FIRST), Errand::Reboot);
+    assert_eq!(world.call("m1", FIRST), AgentAction::Reboot);
     world.serve_ram(machine);
     world.run(enroll(machine, Admission::Boot, 2));
     let report = world.script("m1", in_memory);
@@ -87,7 +87,7 @@ fn a_machine_erases_in_memory_and_returns_to_its_disk_only_if_that_has_succeeded
     let report = world.script("m1", in_memory);
     world.send(report);
     assert_eq!(world.state.machine("m1").unwrap().bootenv, "local");
-    assert_eq!(world.call("m1", in_memory), Errand::Reboot);
+    assert_eq!(world.call("m1", in_memory), AgentAction::Reboot);
     world.call("m1", process(3, 4));
     world.shows("done: done");
 }

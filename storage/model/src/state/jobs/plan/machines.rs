@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::obstacles::{Obstacles, obstacles};
+use super::preflight::{PreflightErrors, obstacles};
 use super::steps::Chooser;
 use super::{ERASE_DISKS, Member, Plan};
 use crate::expression::{Selector, Variable, When};
@@ -20,7 +20,7 @@ const DELEGATES_MAX: usize = 256;
 /// The most different selectors of `delegate_to` in one job. Each is a search of all machines.
 const SEARCHES_MAX: usize = 1000;
 
-struct Casting<'a, 'p> {
+struct StepAssignment<'a, 'p> {
     state: &'a State,
     plan: &'p mut Plan,
     /// The conditions that nothing in the job can change, by the number of their block.
@@ -50,7 +50,7 @@ pub(super) fn add(
         plan.refuse(format!("a job can have at most {most} machines"));
         return 0;
     }
-    let mut casting = Casting {
+    let mut casting = StepAssignment {
         state,
         fixed: fixed_conditions(&plan.job),
         plan,
@@ -78,11 +78,11 @@ pub(super) fn add(
     cost
 }
 
-impl Casting<'_, '_> {
+impl StepAssignment<'_, '_> {
     /// The row of a machine, and why it cannot do its steps.
     fn cast(&mut self, member: Member<'_>, choosers: &[Chooser<'_>]) -> (Run, BTreeSet<String>) {
         let (machine, _) = member;
-        let mut found = Obstacles::default();
+        let mut found = PreflightErrors::default();
         let mut run = new_run(&self.plan.job, machine);
         let steps = self.steps_for(machine, choosers, &mut found);
         set_steps(&self.plan.job, &mut run, &steps);
@@ -94,7 +94,7 @@ impl Casting<'_, '_> {
             run.disks = self.state.disks_to_erase(job, member);
         }
         obstacles(self.state, self.plan, &run, machine, &mut found);
-        if self.state.has_places() {
+        if self.state.has_slot_rules() {
             self.spare_unfit(&mut run, &mut found);
         }
         (run, found.all())
@@ -105,7 +105,7 @@ impl Casting<'_, '_> {
         &mut self,
         machine: &Machine,
         choosers: &[Chooser<'_>],
-        found: &mut Obstacles,
+        found: &mut PreflightErrors,
     ) -> BTreeSet<usize> {
         let job = &self.plan.job;
         let mut steps = BTreeSet::from_iter(0..job.steps.len());
@@ -123,7 +123,7 @@ impl Casting<'_, '_> {
                 steps.retain(|it| !chooser.steps.contains(it));
             }
         }
-        if !self.state.has_places() {
+        if !self.state.has_slot_rules() {
             // The first machine by name was chosen at the order.
             for (number, block) in job.blocks.iter().enumerate() {
                 if block.one && steps.contains(&block.from) && !self.manned.insert(number) {
@@ -152,7 +152,7 @@ impl Casting<'_, '_> {
     }
 
     /// Fills in the profiles of its tasks, and finds the machines that may do steps for it.
-    fn add_others(&mut self, machine: &Machine, run: &mut Run, found: &mut Obstacles) {
+    fn add_others(&mut self, machine: &Machine, run: &mut Run, found: &mut PreflightErrors) {
         let steps = Vec::from_iter(self.plan.job.steps_of(run).map(|(number, _)| number));
         for step in steps {
             let job = &self.plan.job;
@@ -225,7 +225,7 @@ impl Casting<'_, '_> {
     }
 
     /// A machine that cannot do a block with `one` leaves it to the others. That blocks the order only if none can.
-    fn spare_unfit(&mut self, run: &mut Run, found: &mut Obstacles) {
+    fn spare_unfit(&mut self, run: &mut Run, found: &mut PreflightErrors) {
         let job = &self.plan.job;
         for (number, block) in job.blocks.iter().enumerate().filter(|(_, it)| it.one) {
             if !(block.from..block.until).any(|step| job.is_step_of(run, step)) {
@@ -254,11 +254,11 @@ impl Casting<'_, '_> {
                 }
             }
         }
-        if !self.state.has_places() {
+        if !self.state.has_slot_rules() {
             plan.job.blocks.clear();
         }
         if plan.obstacles.is_empty() && plan.runs.iter().all(|it| it.groups.is_empty()) {
-            let advice = match self.state.has_places() {
+            let advice = match self.state.has_slot_rules() {
                 true => {
                     "check the machines, `when` and `on`; `on` takes labels, so for a name write `when: machine.name == \"NAME\"`"
                 }
@@ -283,7 +283,7 @@ fn fits(on: &On, variables: &Variables<'_>) -> Result<bool, String> {
             return Ok(false);
         };
         let has_placeholder = written.starts_with('$') || written.contains("{{");
-        let is_filled = has_placeholder && variables.state.has_places();
+        let is_filled = has_placeholder && variables.state.has_slot_rules();
         if own != written && !(is_filled && *own == variables.fill_in(written)?) {
             return Ok(false);
         }

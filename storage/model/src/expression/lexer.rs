@@ -3,7 +3,7 @@
 use super::Variable;
 
 /// The part of a text that is not read yet.
-pub(super) struct Words<'a> {
+pub(super) struct Lexer<'a> {
     rest: &'a str,
 }
 
@@ -12,7 +12,7 @@ pub(super) fn is_in_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_' || c == '-'
 }
 
-impl<'a> Words<'a> {
+impl<'a> Lexer<'a> {
     pub fn of(text: &'a str) -> Self {
         Self {
             rest: text.trim_start(),

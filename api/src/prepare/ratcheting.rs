@@ -14,7 +14,7 @@ use super::check::Found;
 use super::install_params;
 
 /// A field, and its problem.
-type Odd = (String, String);
+type Violation = (String, String);
 
 /// Refuses new problems. An object that already has the problem can still be written.
 pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
@@ -26,7 +26,7 @@ pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
         };
         let known = known.map(|record| self::odd(state, &record.object));
         let known = known.unwrap_or_default();
-        let is_new = move |(_, what): &Odd| known.iter().all(|(_, known)| known != what);
+        let is_new = move |(_, what): &Violation| known.iter().all(|(_, known)| known != what);
         let new = odd.into_iter().filter(is_new);
         let new = new.map(|(field, what)| Problem::invalid(&field, what));
         new.chain(lacking(state, object))
@@ -42,7 +42,7 @@ pub fn warnings(state: &State, object: &Object) -> Vec<String> {
         .collect()
 }
 
-fn odd(state: &State, object: &Object) -> Vec<Odd> {
+fn odd(state: &State, object: &Object) -> Vec<Violation> {
     let mut odd = odd_fields(object);
     if bearer::has_token(&object.key()) {
         odd.push((
@@ -65,7 +65,7 @@ fn odd(state: &State, object: &Object) -> Vec<Odd> {
     odd
 }
 
-fn odd_fields(object: &Object) -> Vec<Odd> {
+fn odd_fields(object: &Object) -> Vec<Violation> {
     match object {
         Object::Machine(machine) => {
             let mut odd = odd_macs(&machine.macs, |index| format!("macs[{index}]"));
@@ -100,7 +100,7 @@ fn odd_fields(object: &Object) -> Vec<Odd> {
 }
 
 /// Hidden secrets that were copied as they are shown, for example from another cluster.
-fn hidden(params: &BTreeMap<String, Value>) -> Vec<Odd> {
+fn hidden(params: &BTreeMap<String, Value>) -> Vec<Violation> {
     let hidden = params.iter().filter(|(_, value)| **value == HIDDEN);
     hidden
         .map(|(name, _)| (format!("params.{name}"), no_value()))
@@ -108,7 +108,7 @@ fn hidden(params: &BTreeMap<String, Value>) -> Vec<Odd> {
 }
 
 /// MACs that no network card has, and repeated ones.
-fn odd_macs(macs: &[Mac], field: impl Fn(usize) -> String) -> Vec<Odd> {
+fn odd_macs(macs: &[Mac], field: impl Fn(usize) -> String) -> Vec<Violation> {
     let of_no_card = macs.iter().enumerate().filter_map(|(index, mac)| {
         let why = match mac.0 {
             [0, 0, 0, 0, 0, 0] => "has only zeros",
@@ -130,7 +130,7 @@ fn same_options_in(
     field: &str,
     own: &BTreeMap<String, String>,
     classes: &[muster_storage::model::Class],
-) -> Vec<Odd> {
+) -> Vec<Violation> {
     let classes = classes.iter().enumerate();
     let classes = classes.flat_map(|(at, class)| {
         same_options(&format!("{field}classes[{at}].options"), &class.options)
@@ -142,7 +142,7 @@ fn same_options_in(
 }
 
 /// Options that are set twice, under different names.
-fn same_options(field: &str, options: &BTreeMap<String, String>) -> Vec<Odd> {
+fn same_options(field: &str, options: &BTreeMap<String, String>) -> Vec<Violation> {
     let mut known: BTreeMap<u8, &str> = BTreeMap::new();
     let same = options.keys().filter_map(|name| {
         let code = code_of(name).ok()?;

@@ -55,7 +55,7 @@ pub struct StatusSources {
 }
 
 /// Tells peers how this node is, and hears how they are.
-pub struct Pulse {
+pub struct Heartbeats {
     sources: StatusSources,
     /// When each peer last answered on the stream that this node has dialled.
     answered: Mutex<BTreeMap<u64, Instant>>,
@@ -65,7 +65,7 @@ pub struct Pulse {
     gossip_in: broadcast::Sender<(NodeId, Bytes)>,
 }
 
-impl Pulse {
+impl Heartbeats {
     /// Nothing is said yet.
     pub fn new(sources: StatusSources) -> Arc<Self> {
         Arc::new(Self {
@@ -238,7 +238,7 @@ enum Direction {
 
 /// What this node sends to one peer on one stream.
 struct BeatSource {
-    pulse: Arc<Pulse>,
+    pulse: Arc<Heartbeats>,
     peer: u64,
     direction: Direction,
     ticks: Interval,
@@ -252,7 +252,7 @@ struct BeatSource {
 
 /// Statuses for ever, with what is gossiped in between.
 fn beats(
-    pulse: Arc<Pulse>,
+    pulse: Arc<Heartbeats>,
     peer: u64,
     direction: Direction,
 ) -> impl Stream<Item = proto::Beat> + Send {

@@ -25,7 +25,7 @@ const BETWEEN_AGENTS: Duration = Duration::from_millis(1);
 /// How long a request waits for its turn. An agent waits longer for its answer.
 const PATIENCE: Duration = Duration::from_secs(8);
 
-pub(super) struct Turns {
+pub(super) struct ConcurrencyLimit {
     starts: Semaphore,
     ends: Semaphore,
     pieces: Semaphore,
@@ -35,7 +35,7 @@ pub(super) struct Turns {
     expected: Mutex<HashSet<Uuid>>,
 }
 
-impl Default for Turns {
+impl Default for ConcurrencyLimit {
     fn default() -> Self {
         Self {
             starts: Semaphore::new(TURNS_MAX),
@@ -47,7 +47,7 @@ impl Default for Turns {
     }
 }
 
-impl Turns {
+impl ConcurrencyLimit {
     /// A turn to start a step, if one is free now.
     pub fn try_to_start(&self) -> Option<SemaphorePermit<'_>> {
         self.starts.try_acquire().ok()
@@ -94,7 +94,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn agents_are_asked_to_call_only_when_a_turn_is_free() {
-        let (turns, machine) = (Turns::default(), Uuid::max());
+        let (turns, machine) = (ConcurrencyLimit::default(), Uuid::max());
         let mut taken = Vec::from_iter(std::iter::from_fn(|| turns.try_to_start()));
         assert_eq!(taken.len(), TURNS_MAX);
         let mut queued = std::pin::pin!(turns.queue(machine));
@@ -114,7 +114,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn large_logs_wait_for_memory_and_small_ones_pass_them() {
-        let turns = Turns::default();
+        let turns = ConcurrencyLimit::default();
         let all = turns.wait_for_memory(PIECES_MAX * PIECE).await;
         let mut large = std::pin::pin!(turns.wait_for_memory(PIECE));
         assert!((&mut large).now_or_never().is_none());

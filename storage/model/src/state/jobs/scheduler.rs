@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use crate::event::{Action, Subject};
 use crate::state::table::{Context, State};
-use crate::{Alert, Job, JobPhase, NodeId, Run, RunPhase, StepOutcome, Trouble};
+use crate::{Alert, AlertKind, Job, JobPhase, NodeId, Run, RunPhase, StepOutcome};
 
 /// While so many machines of a job wait for their agents, none leaves the queue or a pause. So an order or a resume begins
 /// few steps, and no step waits out its time because the nodes are busy with the others.
@@ -25,13 +25,13 @@ impl State {
     pub(super) fn lets_steps_begin(&self, job: u64) -> bool {
         self.job(job).is_some_and(|(_, status)| match status.phase {
             JobPhase::Running => true,
-            JobPhase::Paused => !status.is_held && self.has_places(),
+            JobPhase::Paused => !status.is_held && self.has_slot_rules(),
             _ => false,
         })
     }
 
     /// Gives free places to the next machines, opens the next group when one is over, and ends the job after the last.
-    pub(super) fn move_on(&mut self, context: Context<'_>, id: u64) {
+    pub(super) fn schedule_job(&mut self, context: Context<'_>, id: u64) {
         while let Some((job, status)) = self.job(id).filter(|(_, status)| status.phase.is_open()) {
             let (job, group) = (Arc::clone(job), status.group);
             if self.count_runs(id, RunPhase::is_open) == 0 {
@@ -50,7 +50,7 @@ impl State {
             if !self.is_running(id) {
                 return;
             }
-            let placed = self.count_runs(id, RunPhase::has_place);
+            let placed = self.count_runs(id, RunPhase::has_slot);
             let has_free_place = u32::try_from(placed).is_ok_and(|it| it < *at_once);
             match self.next_in_queue(&job, group).cloned() {
                 Some(run) if has_free_place => self.begin(context, &job, run),
@@ -123,7 +123,13 @@ impl State {
     }
 
     /// Gives no further place, because a machine has failed or was interrupted. Says so, once.
-    pub(super) fn halt_job(&mut self, context: Context<'_>, job: u64, machine: Uuid, why: String) {
+    pub(super) fn pause_after_failure(
+        &mut self,
+        context: Context<'_>,
+        job: u64,
+        machine: Uuid,
+        why: String,
+    ) {
         if self.is_running(job) {
             self.pause_job(context, job, false, why.clone());
             self.alert_pause(context, job, machine, why);
@@ -151,13 +157,13 @@ impl State {
     fn alert_pause(&mut self, context: Context<'_>, job: u64, machine: Uuid, why: String) {
         let alert = Alert {
             node: NodeId::default(),
-            trouble: Trouble::JobPaused { job, machine, why },
+            trouble: AlertKind::JobPaused { job, machine, why },
         };
         self.changed(context, Action::Created, Subject::Alert(alert));
     }
 
     /// Pauses a job that nobody has asked to pause, until somebody resumes it. Says so, once.
-    pub(in crate::state) fn hold_job(
+    pub(in crate::state) fn pause_until_resumed(
         &mut self,
         context: Context<'_>,
         job: u64,
@@ -203,7 +209,7 @@ impl State {
         {
             self.resume_job(context, job.id);
         }
-        self.move_on(context, job.id);
+        self.schedule_job(context, job.id);
     }
 
     /// Pauses all jobs of a restored cluster. The old cluster may have gone on with them, so nobody knows what the
@@ -215,7 +221,7 @@ impl State {
             self.set_job_phase(context, job, JobPhase::Paused, true, why.to_owned());
             let placed = self
                 .runs(job)
-                .filter(|it| it.phase.has_place() && !it.phase.is_stuck());
+                .filter(|it| it.phase.has_slot() && !it.phase.is_stuck());
             for mut run in Vec::from_iter(placed.map(|it| Run::clone(it))) {
                 run.note(
                     context,

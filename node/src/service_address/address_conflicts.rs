@@ -14,7 +14,7 @@ pub const ASK: Duration = Duration::from_millis(250);
 const MISSES: u8 = 2;
 
 /// What the probes for an address have shown.
-pub struct Rivals {
+pub struct AddressConflicts {
     /// Whether another node answers.
     pub node: bool,
     /// A host outside the cluster that answers.
@@ -27,7 +27,7 @@ pub struct Rivals {
     missed_by_stranger: u8,
 }
 
-impl Rivals {
+impl AddressConflicts {
     /// Nobody is known. The probes begin at this time.
     pub fn asking_from(asks_from: Instant) -> Self {
         Self {
@@ -88,7 +88,7 @@ mod tests {
     #[test]
     fn the_answer_of_the_holder_does_not_hide_a_stranger() {
         let now = Instant::now();
-        let mut rivals = Rivals::asking_from(now);
+        let mut rivals = AddressConflicts::asking_from(now);
         for _ in 0..10 {
             assert!(rivals.probes(now, Duration::ZERO));
             rivals.note_stranger(STRANGER, now);
@@ -101,7 +101,7 @@ mod tests {
     fn a_stranger_that_has_left_is_forgotten_whether_the_holder_answers_or_not() {
         for holder_answers in [true, false] {
             let start = Instant::now();
-            let mut rivals = Rivals::asking_from(start);
+            let mut rivals = AddressConflicts::asking_from(start);
             rivals.note_stranger(STRANGER, start);
             for tick in 0..4 {
                 assert_eq!(rivals.stranger, Some(STRANGER), "{tick}");
@@ -117,7 +117,7 @@ mod tests {
     #[test]
     fn a_node_that_was_too_busy_to_ask_forgets_nobody() {
         let start = Instant::now();
-        let mut rivals = Rivals::asking_from(start);
+        let mut rivals = AddressConflicts::asking_from(start);
         rivals.note_stranger(STRANGER, start);
         assert!(rivals.probes(start + 4 * ASK, Duration::ZERO));
         assert_eq!(rivals.stranger, Some(STRANGER));

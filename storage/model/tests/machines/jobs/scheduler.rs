@@ -2,7 +2,7 @@
 
 use muster_model::command::Steering::{Cancel, Pause, Resume, Retry};
 use muster_model::command::StepReport;
-use muster_model::state::Errand;
+use muster_model::state::AgentAction;
 use serde_json::json;
 
 use super::{FIRST, REBOOTED, World, site};
@@ -93,8 +93,8 @@ fn reboots_that_a_task_has_not_announced_take_turns() {
     world.steer(Resume, &[]);
     world.reload();
     world.shows("running: waiting ready waiting");
-    assert_eq!(world.call("m1", FIRST), Errand::Wait);
-    assert_eq!(world.call("m2", FIRST), Errand::Reboot);
+    assert_eq!(world.call("m1", FIRST), AgentAction::Wait);
+    assert_eq!(world.call("m2", FIRST), AgentAction::Reboot);
     world.tidy_after(1800);
     world.shows("paused: waiting interrupted waiting");
     world.call("m2", REBOOTED);

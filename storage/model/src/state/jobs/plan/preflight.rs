@@ -12,9 +12,9 @@ const NO_NEW_AGENT: &str =
 
 /// The reasons, each with the step that it is about, if it is about one.
 #[derive(Default)]
-pub(super) struct Obstacles(BTreeSet<(Option<usize>, String)>);
+pub(super) struct PreflightErrors(BTreeSet<(Option<usize>, String)>);
 
-impl Obstacles {
+impl PreflightErrors {
     pub fn add(&mut self, why: impl Into<String>) {
         self.0.insert((None, why.into()));
     }
@@ -42,7 +42,7 @@ pub(super) fn obstacles(
     plan: &Plan,
     run: &Run,
     machine: &Machine,
-    found: &mut Obstacles,
+    found: &mut PreflightErrors,
 ) {
     let job = &plan.job;
     let is_done = |step: usize| job.is_step_of(run, step);
@@ -52,7 +52,7 @@ pub(super) fn obstacles(
     of_tasks(state, job, run, machine, found);
 }
 
-fn of_machine(state: &State, plan: &Plan, machine: &Machine, found: &mut Obstacles) {
+fn of_machine(state: &State, plan: &Plan, machine: &Machine, found: &mut PreflightErrors) {
     let unordered = plan.step_params.iter();
     for name in unordered.filter(|it| !plan.job.params.contains_key(*it)) {
         if state.plain_param(Some(machine), name) != state.plain_param(None, name) {
@@ -72,7 +72,7 @@ fn of_machine(state: &State, plan: &Plan, machine: &Machine, found: &mut Obstacl
 }
 
 /// Follows the machine from system to system, and looks whether each has the agent that its steps need.
-fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut Obstacles) {
+fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut PreflightErrors) {
     let mut environment = match machine.bootenv == LOCAL {
         true => Environment::System,
         false => Environment::Memory,
@@ -108,7 +108,7 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
 }
 
 /// Looks whether each step has its controller, its params and its disks.
-fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut Obstacles) {
+fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut PreflightErrors) {
     let params = state.params(Some(machine));
     let (mut kept, mut has_bmc) = (BTreeSet::new(), machine.bmc.is_some());
     for (number, step) in job.steps_of(run) {

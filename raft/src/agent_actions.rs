@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use muster_storage::command::JobCommand;
 use muster_storage::journal::Origin;
 use muster_storage::model::AgentProcess;
-use muster_storage::state::Errand;
+use muster_storage::state::AgentAction;
 use muster_storage::{Actor, Proposal, Rejection, State};
 use uuid::Uuid;
 
@@ -17,19 +17,19 @@ use crate::{Cluster, Error};
 const WRITES_MAX: usize = 4;
 
 impl Cluster {
-    /// What an agent is to do. It is never [`Errand::Propose`].
+    /// What an agent is to do. It is never [`AgentAction::Propose`].
     ///
     /// `seen` is what the state of this node has said. It may be out of date, as that state itself may be.
     pub async fn errand(
         &self,
         machine: Uuid,
         by: &AgentProcess,
-        seen: Errand,
-    ) -> Result<Errand, Error> {
+        seen: AgentAction,
+    ) -> Result<AgentAction, Error> {
         let errand = |state: &State| state.errand(machine, by);
         let mut due = seen;
         // This node may not know yet that the agent has done it.
-        let is_in_doubt = matches!(due, Errand::Script(_) | Errand::Reboot);
+        let is_in_doubt = matches!(due, AgentAction::Script(_) | AgentAction::Reboot);
         #[cfg(feature = "test-support")]
         let is_in_doubt =
             is_in_doubt && !Defect::ScriptFromOldState.is_in(self.parts.node.memory.host());
@@ -37,7 +37,7 @@ impl Cluster {
             due = self.read_linear(errand).await?;
         }
         for _ in 0..=WRITES_MAX {
-            let Errand::Propose(command) = due else {
+            let AgentAction::Propose(command) = due else {
                 return Ok(due);
             };
             // After a refusal the state says what is due instead.

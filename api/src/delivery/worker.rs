@@ -60,7 +60,7 @@ struct Failure {
     at: Instant,
 }
 
-struct Courier {
+struct DeliveryWorker {
     cluster: Cluster,
     receiver: Receiver,
     target: Target,
@@ -94,7 +94,7 @@ pub async fn serve(cluster: Cluster, receiver: Receiver, changes: watch::Receive
         backoff: Duration::ZERO,
         at: now,
     });
-    let courier = Courier {
+    let courier = DeliveryWorker {
         cluster,
         receiver,
         target,
@@ -107,7 +107,7 @@ pub async fn serve(cluster: Cluster, receiver: Receiver, changes: watch::Receive
     courier.run(changes).await;
 }
 
-impl Courier {
+impl DeliveryWorker {
     async fn run(mut self, mut changes: watch::Receiver<Revision>) {
         while self.is_current() {
             if self

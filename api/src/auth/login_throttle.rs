@@ -75,19 +75,19 @@ impl Count {
 
 /// The wrong passwords that this node has seen lately.
 #[derive(Default)]
-pub struct Guesses {
+pub struct LoginThrottle {
     counts: Mutex<HashMap<Key, Count>>,
     names: RandomState,
 }
 
 /// The right to check one password. It counts as wrong when it is dropped, so also if the client hangs up.
 pub struct Turn<'a> {
-    guesses: &'a Guesses,
+    guesses: &'a LoginThrottle,
     keys: Vec<Key>,
     _gate: OwnedMutexGuard<()>,
 }
 
-impl Guesses {
+impl LoginThrottle {
     /// Waits for a turn. `is_known` says that this user has signed on from this address before.
     pub async fn turn(
         &self,
@@ -182,7 +182,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_flood_for_one_name_lets_another_one_in_at_the_same_address() {
-        let guesses = Guesses::default();
+        let guesses = LoginThrottle::default();
         let queue = |name: &str| guesses.names.hash_one(name) % QUEUES;
         let other = (0..100)
             .map(|it| it.to_string())

@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status, Streaming};
 use uuid::Uuid;
 
-use super::{Direction, LOOK, Pulse, beats};
+use super::{Direction, Heartbeats, LOOK, beats};
 use crate::node::Node;
 use crate::peer::{DialFailure, REMOVED};
 use crate::wire::proto;
@@ -27,7 +27,7 @@ const LAST_STATUS: Duration = Duration::from_millis(500);
 
 /// Dials one peer.
 pub struct PeerDialler {
-    pulse: Arc<Pulse>,
+    pulse: Arc<Heartbeats>,
     peer: u64,
     /// Whether the peer took this node for a copy the last time.
     is_doubted: bool,
@@ -36,7 +36,7 @@ pub struct PeerDialler {
 }
 
 impl PeerDialler {
-    pub fn new(pulse: &Arc<Pulse>, peer: u64) -> Self {
+    pub fn new(pulse: &Arc<Heartbeats>, peer: u64) -> Self {
         Self {
             pulse: Arc::clone(pulse),
             peer,

@@ -11,11 +11,11 @@ use crate::{Change, Object, ObjectKind, Record, Revision, Timestamp};
 
 /// A copy of the parts of the state that the writes of users need. It has no leases and no history.
 #[derive(Debug)]
-pub struct Rehearsal(State);
+pub struct DryRunState(State);
 
 impl State {
     /// Begins a rehearsal with the present objects.
-    pub fn rehearse(&self) -> Rehearsal {
+    pub fn dry_run(&self) -> DryRunState {
         let mut copy = Self::default();
         copy.meta.clone_from(&self.meta);
         copy.members.clone_from(&self.members);
@@ -33,11 +33,11 @@ impl State {
         copy.pools.clone_from(&self.pools);
         copy.reservations.clone_from(&self.reservations);
         copy.spent = self.spent;
-        Rehearsal(copy)
+        DryRunState(copy)
     }
 }
 
-impl Rehearsal {
+impl DryRunState {
     /// The copy, with the writes so far.
     pub fn state(&self) -> &State {
         &self.0

@@ -226,7 +226,7 @@ impl State {
         let has_failed = run.phase == RunPhase::Failed;
         let workflow = run.failure.take_if(|_| has_failed);
         match (how, workflow) {
-            (Steering::Retry, Some(it)) => self.go_on(context, job, run, it.from),
+            (Steering::Retry, Some(it)) => self.advance_run_from(context, job, run, it.from),
             (Steering::Retry, None) => {
                 (run.repeats, run.tried) = (0, BTreeSet::new());
                 self.begin(context, job, run);
@@ -236,7 +236,7 @@ impl State {
                 run.note(context, StepOutcome::Skipped, said, None);
                 self.restore_bootenv(context, job, &mut run);
                 let next = workflow.map_or(run.step + 1, |it| it.until);
-                self.go_on(context, job, run, next);
+                self.advance_run_from(context, job, run, next);
             }
             _ => self.finish_step(context, job, run, said),
         }

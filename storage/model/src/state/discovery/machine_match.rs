@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use crate::state::table::State;
-use crate::{Disk, DiskChoice, Hardware, Mac, Mark, Sighting, real_serial};
+use crate::{DiscoveryReport, Disk, DiskChoice, Hardware, Mac, Mark, real_serial};
 
 /// How many machines with one mark are compared with a report. No chassis has more nodes.
 const SHARERS_MAX: usize = 64;
 
 /// A machine of this site that a discovered one may be.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Likeness {
+pub struct MachineMatch {
     /// Its name.
     pub machine: String,
     /// Whether it was deleted, or has lost these parts.
@@ -50,7 +50,7 @@ impl State {
     }
 
     /// The known or former machine with which a report has most in common.
-    pub fn likeness(&self, sighting: &Sighting) -> Option<Likeness> {
+    pub fn likeness(&self, sighting: &DiscoveryReport) -> Option<MachineMatch> {
         let mut shared = BTreeMap::<(bool, &str), BTreeSet<Mark>>::new();
         for mac in sighting.macs() {
             if let Some(owner) = self.machines_by_mac.get(&mac) {
@@ -95,7 +95,7 @@ impl State {
         let ((exists, name), marks) = shared
             .iter()
             .max_by_key(|((exists, _), marks)| (marks.len(), *exists))?;
-        Some(Likeness {
+        Some(MachineMatch {
             machine: (*name).to_owned(),
             is_former: !exists,
             marks: marks.iter().cloned().collect(),
@@ -174,7 +174,7 @@ impl State {
     }
 }
 
-impl std::fmt::Display for Likeness {
+impl std::fmt::Display for MachineMatch {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let marks = Vec::from_iter(self.marks.iter().take(3).map(|it| it.0.as_str())).join(", ");
         match (self.is_tie, self.is_former) {
