@@ -204,6 +204,7 @@ pub enum Body {
     /// In all streams but that of leases.
     Act(Box<Act>),
     /// In the stream of leases.
+    #[serde(rename = "tenure")]
     LeasePeriod(LeasePeriod),
 }
 
