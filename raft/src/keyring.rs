@@ -176,7 +176,7 @@ impl Keyring {
 
     fn newest(&self) -> Result<(u32, &[u8; 32]), Error> {
         let newest = self.keys.last().map(|(id, key)| (*id, key));
-        newest.ok_or_else(|| Error::Refused("this cluster was founded without a keyring".into()))
+        newest.ok_or_else(|| Error::Refused("this cluster was created without a keyring".into()))
     }
 
     fn hmac(&self, purpose: Purpose, key: &[u8; 32]) -> Result<hmac::Key, Error> {

@@ -134,7 +134,7 @@ async fn met_stranger(node: &Node, peer: u64, cluster: Uuid) {
     tracing::error!(
         peer,
         %cluster,
-        "at a peer's address there is a node of another cluster that has the same certificate authority"
+        "at a peer's address there is a node of another cluster that has the same CA"
     );
     if node.minority.lasts() {
         node.note_removal(format!(

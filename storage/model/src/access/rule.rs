@@ -25,20 +25,20 @@ pub enum Verb {
     Write,
     /// Delete it.
     Delete,
-    /// Order or cancel its install. Includes `use`.
+    /// Request or cancel its install. Includes `use`.
     Install,
     /// Render templates for it. Secrets in them need `secrets` too.
     Render,
     /// Read its secrets.
     Secrets,
-    /// Everything, also orders to nodes, and the tokens of other users. It includes `power` and `run` only on the kind `*`.
+    /// Everything, also requests to nodes, and the tokens of other users. It includes `power` and `run` only on the kind `*`.
     Admin,
-    /// Switch it on and off, and name its controller.
+    /// Power it on and off, and set its BMC.
     Power,
     /// Run tasks on it, as root, and enroll its agent.
     Run,
-    /// Claim machines from this pool, and see, install, switch and release them. With `run` on the pool, also run tasks
-    /// on them.
+    /// Claim machines from this pool, and see, install, power on and off, and release them. With `run` on the pool, also run
+    /// tasks on them.
     Claim,
 }
 

@@ -31,7 +31,7 @@ pub struct OldLease {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [1_797_909_240]))]
     pub renewed_secs: Option<u32>,
-    /// When the lease ends, in seconds since 1970. 4294967295 stands for never.
+    /// When the lease expires, in seconds since 1970. 4294967295 stands for never.
     #[schemars(extend("examples" = [u32::MAX]))]
     pub until_secs: u32,
 }

@@ -23,11 +23,11 @@ pub struct Bootenv {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["Installs Debian 12"]))]
     pub description: Option<String>,
-    /// The system whose medium has the kernel and the first initrds. Each machine gets the medium for its architecture.
+    /// The OS whose install media have the kernel and the first initrds. Each machine gets the media for its architecture.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["debian-12"]))]
     pub system: Option<String>,
-    /// The kernel: the path of an artifact. With `system`, it replaces the kernel of the medium.
+    /// The kernel: the path of an artifact. With `system`, it replaces the kernel of the installer image.
     #[serde(default)]
     #[schemars(extend("examples" = ["debian/vmlinuz"]))]
     pub kernel: Option<String>,
@@ -48,7 +48,7 @@ pub struct Bootenv {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["debian/checks"]))]
     pub checks: Option<String>,
-    /// Set this to `true` if the bootenv can overwrite disks. A machine then boots it only when you order an install.
+    /// Set this to `true` if the bootenv can overwrite disks. A machine then boots it only when you request an install.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub installs: bool,

@@ -8,7 +8,7 @@ use crate::records::Sealed;
 pub(super) const EXAMPLE: &str = "-----BEGIN CERTIFICATE-----\n...\n-----END CERTIFICATE-----\n";
 const KEY_EXAMPLE: &str = "-----BEGIN PRIVATE KEY-----\n...\n-----END PRIVATE KEY-----\n";
 
-/// A certificate from another authority. The API shows it to clients that ask for one of its names.
+/// A certificate from another CA. The API shows it to clients that ask for one of its names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(extend("examples" = [{"name": "site", "chain": EXAMPLE, "private_key": KEY_EXAMPLE}]))]
@@ -18,9 +18,9 @@ pub struct Certificate {
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["From the company's authority"]))]
+    #[schemars(extend("examples" = ["From the company's CA"]))]
     pub description: Option<String>,
-    /// The certificate, followed by those of intermediate authorities, as PEM.
+    /// The certificate, followed by those of intermediate CAs, as PEM.
     #[schemars(extend("examples" = [EXAMPLE]))]
     pub chain: String,
     /// Its private key, as PEM. A new certificate needs one. It is stored encrypted, and no answer shows it.
@@ -42,7 +42,7 @@ impl Kind for Certificate {
     const MANY: &'static str = "certificates";
     const GROUP: HelpGroup = HelpGroup::Access;
     const SUMMARY: &'static str =
-        "certificates of the company's own authority for the names of the site";
+        "certificates of the company's own CA for the names of the site";
     const COLUMNS: &'static [&'static str] =
         &["name", "valid_for", "valid_until", "available", "problems"];
 

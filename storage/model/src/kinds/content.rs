@@ -11,8 +11,8 @@ use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
 
-/// One version of the params, templates and bootenvs that install a system. The cluster has each of them as a read-only
-/// object for as long as this content is installed.
+/// One version of the params, templates and bootenvs that install an OS. The cluster has each of them as a read-only
+/// object for as long as this content pack is installed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Content {
@@ -26,7 +26,7 @@ pub struct Content {
     /// Its version: three numbers.
     #[schemars(extend("examples" = ["1.0.0"]))]
     pub version: String,
-    /// The names of other content that it needs.
+    /// The names of other content packs that it needs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [["common"]]))]
     pub requires: Vec<String>,
@@ -54,7 +54,7 @@ pub struct Content {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [[{"name": "restart", "steps": [{"reboot": true}]}]]))]
     pub workflows: Vec<Workflow>,
-    /// How `muster media` recognises and fetches the media of this system.
+    /// How `muster media` recognises and fetches the media of this OS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [{}]))]
     pub media: Option<Value>,
@@ -114,7 +114,7 @@ impl Kind for Content {
     const ONE: &'static str = "content";
     const MANY: &'static str = "content";
     const GROUP: HelpGroup = HelpGroup::Install;
-    const SUMMARY: &'static str = "read-only params, templates and bootenvs that install systems";
+    const SUMMARY: &'static str = "read-only params, templates and bootenvs that install operating systems";
     const COLUMNS: &'static [&'static str] = &["name", "version", "requires", "updated_at"];
     const CAN_BE_NEEDED: bool = true;
 
@@ -132,7 +132,7 @@ impl Kind for Content {
         let names = names.map(|(field, name)| check_name(field, name).err());
         let mut found: Vec<_> = names.into_iter().flatten().collect();
         if self.requires.contains(&self.name) {
-            found.push(invalid("requires", "content cannot require itself"));
+            found.push(invalid("requires", "a content pack cannot require itself"));
         }
         let mut seen = BTreeSet::new();
         for (kind, key) in self.names().filter(|name| !seen.insert(*name)) {

@@ -41,7 +41,7 @@ pub struct Expected {
     #[serde(default)]
     #[schemars(extend("examples" = [{"rack": "r1"}]))]
     pub labels: BTreeMap<String, String>,
-    /// Its management controller.
+    /// Its BMC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [Machine::bmc_example()]))]
     pub bmc: Option<Box<Bmc>>,

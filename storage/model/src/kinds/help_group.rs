@@ -35,7 +35,7 @@ impl HelpGroup {
         match self {
             Self::GetStarted => "Get started",
             Self::SiteFiles => "Describe the site in files",
-            Self::MoveIn => "Move in from another server",
+            Self::MoveIn => "Migrate from another server",
             Self::AddMachines => "Add machines",
             Self::Install => "Install machines",
             Self::Boot => "Choose what machines boot",

@@ -27,7 +27,7 @@ pub struct Machine {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["Top of rack 1"]))]
     pub description: Option<String>,
-    /// The MACs of its network cards, at least one. A MAC belongs to one machine only.
+    /// The MACs of its NICs, at least one. A MAC belongs to one machine only.
     #[schemars(extend("examples" = [["52:54:00:00:00:50"]]))]
     pub macs: Vec<Mac>,
     /// Name of the bootenv that it boots. `local` is its own disk.
@@ -63,7 +63,7 @@ pub struct Machine {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("examples" = [{"rack": "r1"}]))]
     pub labels: BTreeMap<String, String>,
-    /// Its management controller, by which Muster switches it on and off. A PUT that leaves this out keeps it; null
+    /// Its BMC, by which Muster powers it on and off. A PUT that leaves this out keeps it; null
     /// removes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [Machine::bmc_example()]))]

@@ -9,7 +9,7 @@ use crate::rules::{check_name, invalid};
 use crate::state::State;
 use crate::values::Arch;
 
-/// An ISO, or the boot files of one build of a system. Every node serves its files at `/media/NAME/PATH`.
+/// An ISO, or the boot files of one build of an OS. Every node serves its files at `/media/NAME/PATH`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Medium {
@@ -20,7 +20,7 @@ pub struct Medium {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["The DVD of Rocky Linux 9.6"]))]
     pub description: Option<String>,
-    /// The system that it boots. Bootenvs with the same `system` use this medium.
+    /// The OS that it boots. Bootenvs with the same `system` use this installer image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["rocky-9"]))]
     pub system: Option<String>,
@@ -36,7 +36,7 @@ pub struct Medium {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["isos/rocky.iso"]))]
     pub iso: Option<String>,
-    /// Files that are not in an ISO: for each path in the medium, the path of an artifact.
+    /// Files that are not in an ISO: for each path in the installer image, the path of an artifact.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("examples" = [{"linux": "debian/vmlinuz"}]))]
     pub files: BTreeMap<String, String>,
@@ -52,13 +52,13 @@ pub struct Medium {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("examples" = [{"volume": "Rocky-9-6-x86_64-dvd"}]))]
     pub facts: BTreeMap<String, String>,
-    /// Why it no longer fits its mirror. While this is set, Muster refuses to order installs from it.
+    /// Why it no longer fits its mirror. While this is set, Muster refuses to request installs from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["the mirror has no modules for its kernel"]))]
     pub outdated: Option<String>,
 }
 
-/// The files with which a machine boots a medium. All are paths in this medium.
+/// The files with which a machine boots an installer image. All are paths in this installer image.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BootFiles {

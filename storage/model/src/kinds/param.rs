@@ -18,7 +18,7 @@ pub struct Param {
     pub name: String,
     /// A note for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["Time zone of the installed system"]))]
+    #[schemars(extend("examples" = ["Time zone of the installed OS"]))]
     pub description: Option<String>,
     /// A JSON Schema. Muster refuses values that do not fit it.
     #[serde(default)]

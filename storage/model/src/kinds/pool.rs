@@ -16,7 +16,7 @@ pub struct MachinePool {
     #[schemars(extend("examples" = ["Machines for test runs"]))]
     pub description: Option<String>,
     /// The workflow that runs on a machine that is released. The machine is free again when it has succeeded. Default:
-    /// `release`, which erases the disks by `purge` and switches the machine off.
+    /// `release`, which erases the disks by `purge` and powers the machine off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["retire"]))]
     pub release_workflow: Option<String>,

@@ -8,7 +8,7 @@ use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
 
-/// An OpenID Connect provider with which people sign on.
+/// An OpenID Connect provider with which people log in (SSO).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Provider {
@@ -29,7 +29,7 @@ pub struct Provider {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["not-confidential"]))]
     pub public_client_secret: Option<String>,
-    /// The authority of its certificate, as PEM. Default: the authorities that the host trusts.
+    /// The CA of its certificate, as PEM. Default: the CAs that the host trusts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [super::certificate::EXAMPLE]))]
     pub ca: Option<String>,
@@ -68,7 +68,7 @@ impl Kind for Provider {
     const ONE: &'static str = "provider";
     const MANY: &'static str = "providers";
     const GROUP: HelpGroup = HelpGroup::Access;
-    const SUMMARY: &'static str = "OpenID Connect providers with which people sign on";
+    const SUMMARY: &'static str = "OpenID Connect providers with which people log in (SSO)";
     const COLUMNS: &'static [&'static str] = &["name", "issuer", "client_id", "groups"];
 
     fn key(&self) -> String {

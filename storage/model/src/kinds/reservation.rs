@@ -71,8 +71,8 @@ pub struct Reservation {
     )]
     #[schemars(extend("examples" = ["10.77.0.9"]))]
     pub next_server: Option<Ipv4Addr>,
-    /// Further MACs of the client, as of its cable and its radio. The one that asks takes the address from the others,
-    /// which are not told. So never use two of them at once.
+    /// Further MACs of the client, such as those of its Ethernet and Wi-Fi NICs. The one that asks takes the address from
+    /// the others, which are not told. So never use two of them at the same time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [["52:54:00:00:00:51"]]))]
     pub other_macs: Vec<Mac>,

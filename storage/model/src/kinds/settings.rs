@@ -41,7 +41,7 @@ pub struct Settings {
     #[serde(default = "Settings::lease_secs")]
     #[schemars(extend("examples" = [7200]))]
     pub lease_secs: u32,
-    /// After a lease has ended, no other client gets its address for this many seconds.
+    /// After a lease has expired or was released, no other client gets its address for this many seconds.
     #[serde(default = "Settings::margin_secs")]
     #[schemars(extend("examples" = [30]))]
     pub lease_margin_secs: u32,
@@ -50,7 +50,7 @@ pub struct Settings {
     #[schemars(extend("examples" = [300]))]
     pub decline_secs: u32,
     /// How many times a machine may boot the installer before the install has failed. You can choose another number
-    /// when you order an install.
+    /// when you request an install.
     #[serde(default = "Settings::install_attempts")]
     #[schemars(extend("examples" = [2]))]
     pub install_attempts: u32,
@@ -89,11 +89,11 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [["10.77.0.2", "10.78.0.0/28"]]))]
     pub balancers: Vec<String>,
-    /// How long the audit record and the history of leases are kept.
+    /// How long the audit log and the history of leases are kept.
     #[serde(default, skip_serializing_if = "JournalSettings::is_default")]
     #[schemars(extend("examples" = [{"audit_days": 730}]))]
     pub journal: JournalSettings,
-    /// A syslog server that gets the audit record.
+    /// A syslog server that gets the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [{"address": "logs.example.org:6514"}]))]
     pub syslog: Option<Syslog>,

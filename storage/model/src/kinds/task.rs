@@ -56,7 +56,7 @@ pub struct Task {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["memory"]))]
     pub runs_in: Option<Environment>,
-    /// Outputs that become params of the machine, or of `profile`. `bmc` becomes the controller of the machine.
+    /// Outputs that become params of the machine, or of `profile`. `bmc` becomes the BMC of the machine.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [["raid-layout"]]))]
     pub keeps: Vec<String>,
@@ -81,10 +81,10 @@ pub struct Task {
 #[serde(rename_all = "snake_case")]
 #[schemars(inline)]
 pub enum Environment {
-    /// In the system on the disk of the machine.
+    /// In the OS on the disk of the machine.
     #[default]
     System,
-    /// In a system that leaves the disks alone, such as `rescue`.
+    /// In an OS that leaves the disks alone, such as `rescue`.
     Memory,
 }
 

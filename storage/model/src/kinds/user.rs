@@ -19,14 +19,14 @@ pub struct User {
     #[schemars(extend("examples" = ["The deployment pipeline"]))]
     pub description: Option<String>,
     /// The password. The cluster stores only an Argon2id hash of it (PHC string format), and no answer shows it. A user
-    /// that is created with `roles` and without a password is a robot, which uses tokens only.
+    /// that is created with `roles` and without a password is a service account, which uses tokens only.
     #[serde(default)]
     // An empty text is how a robot is stored, and no default that clients should send.
     #[schemars(skip_serializing_if = "String::is_empty")]
     #[schemars(rename = "password", extend("writeOnly" = true))]
     #[schemars(extend("examples" = ["correct horse battery staple"]))]
     pub password_hash: String,
-    /// The names of its roles. No roles means no rights. If you leave this out, the user keeps its roles, and a new user
+    /// The names of its roles. No roles means no permissions. If you leave this out, the user keeps its roles, and a new user
     /// with a password gets the `default_roles` of the settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [["operator"]]))]
@@ -35,7 +35,7 @@ pub struct User {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub disabled: bool,
-    /// Who the user is at a provider. Only signing on sets this.
+    /// Who the user is at a provider. Only an SSO login sets this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("readOnly" = true))]
     #[schemars(extend("examples" = [{"issuer": "https://id.example.org/realms/main", "subject": "8f14e45f", "groups": ["ops"]}]))]
@@ -52,7 +52,7 @@ pub struct Identity {
     /// The provider's id of the person.
     #[schemars(extend("examples" = ["8f14e45f"]))]
     pub subject: String,
-    /// The person's groups at the last sign-on.
+    /// The person's groups at the last SSO login.
     #[serde(default)]
     #[schemars(extend("examples" = [["ops"]]))]
     pub groups: Vec<String>,
@@ -114,7 +114,7 @@ impl Kind for User {
         let password = (is_person && self.has_password()).then(|| {
             invalid(
                 "password",
-                "a person who signs on with a provider cannot have a password",
+                "a person who logs in with SSO cannot have a password",
             )
         });
         let has_separator = !is_person && self.name.contains(['/', ':']);

@@ -25,7 +25,7 @@ pub struct Webhook {
     /// Where events are posted. To change it, you must give the secret again. Only who may change it sees its path.
     #[schemars(extend("examples" = ["https://cmdb.example.org/muster"]))]
     pub url: String,
-    /// The events to send: `KIND` or `KIND.ACTION`, as in the audit record. Default: all but those of `lease`.
+    /// The events to send: `KIND` or `KIND.ACTION`, as in the audit log. Default: all but those of `lease`.
     #[serde(default)]
     #[schemars(extend("examples" = [["machine", "install.failed"]]))]
     pub events: Vec<String>,
@@ -37,7 +37,7 @@ pub struct Webhook {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub secret_sealed: Option<Sealed>,
-    /// The authority of the receiver's certificate, as PEM. Default: the authorities that the nodes' hosts trust.
+    /// The CA of the receiver's certificate, as PEM. Default: the CAs that the nodes' hosts trust.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [super::certificate::EXAMPLE]))]
     pub ca: Option<String>,
@@ -97,7 +97,7 @@ impl Kind for Webhook {
         let found = [
             check_name("name", &self.name).err(),
             self.owner.starts_with(User::PERSON).then(|| {
-                invalid("owner", "must be a robot or a local user, because Muster does not learn when a person leaves the provider")
+                invalid("owner", "must be a service account or a local user, because Muster does not learn when a person leaves the provider")
             }),
             is_unknown.then(|| invalid("owner", &format!("user `{}` does not exist", self.owner))),
             (others >= WEBHOOKS_MAX).then(|| {

@@ -63,7 +63,7 @@ pub struct WorkflowStep {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub reboot: bool,
-    /// Switches the machine by its controller.
+    /// Powers the machine on or off through its BMC.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["off"]))]
     pub power: Option<PowerAction>,

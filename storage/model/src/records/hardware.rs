@@ -62,13 +62,13 @@ reported! {
         pub disks: Vec<Disk>,
         /// The PCI ids of disk controllers that have no driver. Disks behind them are not listed.
         pub driverless: Vec<String> = ["1000:10e2"],
-        /// Its network cards.
+        /// Its NICs.
         pub cards: Vec<NetworkCard>,
         /// Whether the machine is still listening for its switches.
         pub awaits_lldp: bool = false,
-        /// The IP address of its management controller.
+        /// The IP address of its BMC.
         pub bmc_address: String = "10.77.1.50",
-        /// The MAC of its management controller.
+        /// The MAC of its BMC.
         pub bmc_mac: String = "52:54:00:00:01:50",
         /// The version of its TPM.
         pub tpm: String = "2",
@@ -106,7 +106,7 @@ reported! {
         pub wwn: String = "5002538e40a1b2c3",
         /// Whether it spins.
         pub rotational: bool = false,
-        /// Whether it is a USB stick, a card or the virtual drive of a controller.
+        /// Whether it is a USB stick, a memory card or the virtual drive of a BMC.
         pub removable: bool = false,
         /// Whether it is on a storage network, so that other machines may use it too.
         pub remote: bool = false,
@@ -114,7 +114,7 @@ reported! {
         pub blank: bool = true,
     }
 
-    /// A network card.
+    /// A NIC.
     pub struct NetworkCard {
         /// Its name during discovery.
         pub name: String = "eth0",
@@ -122,7 +122,7 @@ reported! {
         pub mac: String = "52:54:00:00:00:50",
         /// Its driver.
         pub driver: String = "ice",
-        /// The speed of its link, in Mbit/s. 0 without a link, or if the card does not say.
+        /// The speed of its link, in Mbit/s. 0 without a link, or if the NIC does not say.
         pub speed_mbps: u32 = 25_000,
         /// The switch that it is connected to, by LLDP.
         pub switch: String = "tor-r12",

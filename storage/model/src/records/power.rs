@@ -111,16 +111,16 @@ pub struct Batch {
     pub at_once: u32,
 }
 
-/// What an order does.
+/// What a power action does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(inline)]
 pub enum PowerAction {
-    /// Switches the machine on.
+    /// Powers the machine on.
     On,
-    /// Switches it off at once, without a shutdown.
+    /// Powers it off immediately, without a shutdown.
     Off,
-    /// Switches it off, sees that it is off, and switches it on.
+    /// Powers it off, sees that it is off, and powers it on.
     Cycle,
     /// Presses its reset button.
     Reset,

@@ -88,7 +88,7 @@ impl State {
                 let name = &self.named_machine(*machine)?.name;
                 if self.power(*machine).and_then(Power::open_order).is_none() {
                     return Err(Rejection::Conflict(format!(
-                        "machine `{name}` has no open power order"
+                        "machine `{name}` has no pending power action"
                     )));
                 }
                 self.cancel_power(
@@ -186,7 +186,7 @@ impl State {
         match order {
             Some(order) if !is_anothers => Ok((power, order)),
             _ => Err(Rejection::Conflict(
-                "another node or another order has the turn".to_owned(),
+                "another node or another power action is using the BMC".to_owned(),
             )),
         }
     }
@@ -201,16 +201,16 @@ impl State {
         let (mut power, mut order) = self.claimed(context, by)?;
         let refuse = |why: &str| Err(Rejection::Conflict(why.to_owned()));
         if order.ended.is_some() {
-            return refuse("the order has ended");
+            return refuse("the power action has ended");
         }
         if order.step > Some(step)
             || order.step == Some(PowerStep::Reset)
             || order.step.is_some() && step == PowerStep::Reset
         {
-            return refuse("the order is past this step");
+            return refuse("the power action is past this step");
         }
         if order.step.is_none() && order.batch.as_ref().is_some_and(|it| self.room_in(it) == 0) {
-            return refuse("as many orders of the batch are running as its limit allows");
+            return refuse("as many power actions of the batch are running as its limit allows");
         }
         if order.step.is_none()
             && let Some(problem) = self.foreign_controller_as(by.machine, identity)

@@ -15,7 +15,7 @@ use crate::rules::{invalid, is_host};
 /// The longest address, user or password, in bytes.
 const TEXT_MAX: usize = 255;
 
-/// The management controller (BMC) that switches a machine on and off.
+/// The BMC that powers a machine on and off.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bmc {
@@ -50,7 +50,7 @@ impl fmt::Debug for Bmc {
     }
 }
 
-/// How nodes talk to a controller.
+/// How nodes talk to a BMC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(inline)]
@@ -75,7 +75,7 @@ impl FromStr for BmcProtocol {
             }
             _ if word.contains("redfish") => Ok(Self::Redfish),
             _ => Err(format!(
-                "`{text}` is not a protocol of controllers; use redfish or ipmi"
+                "`{text}` is not a protocol of BMCs; use redfish or ipmi"
             )),
         }
     }

@@ -23,17 +23,17 @@ impl Check<'_> {
     pub(super) fn account(&self, verb: Verb, object: &Object) -> Result<(), Denied> {
         let why = match object {
             Object::User(user) if !self.covers(user) => {
-                format!("user `{}` has rights that you lack", user.name)
+                format!("user `{}` has permissions that you lack", user.name)
             }
             Object::Role(role) if !self.rights.covers(role) => {
-                format!("role `{}` has rights that you lack", role.name)
+                format!("role `{}` has permissions that you lack", role.name)
             }
             Object::Provider(_) => "a provider decides who gets in".to_owned(),
             Object::DiscoveryRule(_) => {
                 "a rule gives the secrets of its profiles to machines that nobody knows".to_owned()
             }
             Object::Webhook(it) if !self.is_self(&it.owner) => format!(
-                "a webhook sees all that its owner `{}` may read, so it needs that user with all of its rights",
+                "a webhook sees all that its owner `{}` may read, so it needs that user with all of its permissions",
                 it.owner
             ),
             Object::Settings(_) => {

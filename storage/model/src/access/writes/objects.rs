@@ -290,7 +290,7 @@ impl Check<'_> {
             return Ok(());
         }
         let why = format!(
-            "to change {kind} `{}`, user `{}` needs the right `write` on every machine that uses it; change a copy instead",
+            "to change {kind} `{}`, user `{}` needs the permission `write` on every machine that uses it; change a copy instead",
             object.key(),
             self.rights.user()
         );
@@ -304,7 +304,7 @@ impl Check<'_> {
 
 fn decides_rights(machine: &Target<'_>, label: &str) -> Denied {
     let why = format!(
-        "the label `{label}` decides about your own rights, so you may not write it; ask an administrator"
+        "the label `{label}` determines your own permissions, so you may not write it; ask an administrator"
     );
     Denied::because(Verb::Write, machine, why)
 }

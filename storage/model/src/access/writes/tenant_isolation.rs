@@ -25,7 +25,7 @@ impl Check<'_> {
             return Ok(());
         };
         let why = format!(
-            "{taken} belongs to something on which user `{}` lacks the right `write`; choose another one, or ask an \
+            "{taken} belongs to something on which user `{}` lacks the permission `write`; choose another one, or ask an \
              administrator",
             self.rights.user()
         );
@@ -50,7 +50,7 @@ impl Check<'_> {
             && old.and_then(|it| place_of(it.bmc.as_deref()?)).as_ref() != Some(&place)
             && self.is_foreign_controller(&place.host, Some(place.rest.as_str()))
         {
-            return Some(format!("the controller {}", bmc.address));
+            return Some(format!("the BMC {}", bmc.address));
         }
         // The writer would decide which address that controller gets.
         new.macs

@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct JournalSettings {
-    /// For how many days the audit record is kept, and with it the history of objects.
+    /// For how many days the audit log is kept, and with it the history of objects.
     #[schemars(extend("examples" = [730]))]
     pub audit_days: u32,
-    /// How many entries of the audit record are kept.
+    /// How many entries of the audit log are kept.
     #[schemars(extend("examples" = [5000000]))]
     pub audit_entries: u64,
-    /// How many bytes the audit record may take on each node.
+    /// How many bytes the audit log may take on each node.
     #[schemars(extend("examples" = [2000000000]))]
     pub audit_bytes: u64,
     /// For how many days the history of leases is kept.
@@ -54,7 +54,7 @@ impl Default for JournalSettings {
     }
 }
 
-/// A syslog server that gets the audit record over TLS (RFC 5424 and 5425). If it asks for a client
+/// A syslog server that gets the audit log over TLS (RFC 5424 and 5425). If it asks for a client
 /// certificate, it gets the certificate that has `for_syslog`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -62,7 +62,7 @@ pub struct Syslog {
     /// `HOST` or `HOST:PORT`. The default port is 6514.
     #[schemars(extend("examples" = ["logs.example.org:6514"]))]
     pub address: String,
-    /// The authority of its certificate, as PEM. Default: the authorities that the nodes' hosts trust.
+    /// The CA of its certificate, as PEM. Default: the CAs that the nodes' hosts trust.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [crate::kinds::certificate::EXAMPLE]))]
     pub ca: Option<String>,

@@ -156,7 +156,7 @@ impl State {
         );
         if !removes && self.tail_octets(Stream::Audit) > TAIL_OCTETS_MAX {
             let why =
-                "the audit record cannot be written to the disks of the nodes; run `muster doctor`";
+                "the audit log cannot be written to the disks of the nodes; run `muster doctor`";
             return Err(Rejection::Conflict(why.into()));
         }
         Ok(())

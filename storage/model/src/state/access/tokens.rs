@@ -66,7 +66,7 @@ impl State {
         }
         if user.identity.is_some() && !matches!(token.session, Some(Session::Provider { .. })) {
             let why = format!(
-                "user `{}` signs on with a provider; for a lasting token create a robot",
+                "user `{}` logs in with SSO; for a lasting token create a service account",
                 user.name
             );
             return Err(Rejection::Conflict(why));
@@ -176,7 +176,7 @@ impl State {
         let known = self.person(&identity.issuer, &identity.subject);
         if known != self.user(&token.user) || !token.user.starts_with(User::PERSON) {
             return Err(Rejection::Conflict(format!(
-                "the name `{}` is not free for this person; sign on again",
+                "the name `{}` is not free for this person; log in again",
                 token.user
             )));
         }

@@ -88,7 +88,7 @@ impl State {
                 },
                 (Some(bootenv), None, Some(machine)) if bootenv.installs => {
                     rule = format!(
-                        "{rule}, which installs; but no install is ordered, so the machine boots its disk \
+                        "{rule}, which installs; but no install is pending, so the machine boots its disk \
                          (to install it: muster machines install {} --bootenv {name})",
                         machine.name
                     );
@@ -96,7 +96,7 @@ impl State {
                 }
                 (Some(_), Some(install), Some(machine)) if install.is_suspended() => {
                     rule = format!(
-                        "{rule}; but its install was ordered before the cluster was restored, so the machine boots \
+                        "{rule}; but its install was requested before the cluster was restored, so the machine boots \
                          its disk (to decide: muster machines cancel {0}, or muster machines install {0} --bootenv {name})",
                         machine.name
                     );
@@ -113,7 +113,7 @@ impl State {
         };
         if let BootTarget::Install { install, .. } = target {
             rule = format!(
-                "{rule}, because {} ordered the install; {} of {} attempts used",
+                "{rule}, because {} requested the install; {} of {} attempts used",
                 install.ordered_by.0, install.attempt, install.attempts
             );
         }

@@ -109,7 +109,7 @@ impl State {
             return Ok(());
         }
         Err(Rejection::Conflict(format!(
-            "`{holder}` has claimed with another system or other params; choose another holder, or run \
+            "`{holder}` has claimed with another OS or other params; choose another holder, or run \
              `muster machines release --holder {holder}` first"
         )))
     }
@@ -181,7 +181,7 @@ impl State {
         } else if order.spread.as_ref().is_some_and(lacks) {
             Some("without the label to spread over")
         } else if order.power && self.foreign_controller(machine).is_some() {
-            Some("with the controller of another machine")
+            Some("with the BMC of another machine")
         } else {
             None
         }

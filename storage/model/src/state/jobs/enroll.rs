@@ -119,7 +119,7 @@ impl State {
         let agents = self.agents_or_blank(machine);
         if agents.system.map(|it| it.hash) != Some(hash) {
             return Err(Rejection::Conflict(
-                "the credential of this agent has ended".to_owned(),
+                "the credential of this agent has expired or was revoked".to_owned(),
             ));
         }
         self.check_host(machine, host)

@@ -44,7 +44,7 @@ impl State {
             return Ok(());
         }
         Err(Rejection::Conflict(format!(
-            "the site already has {}, and content replaces nothing; `muster content install` offers other names",
+            "the site already has {}, and a content pack replaces nothing; `muster content install` offers other names",
             named.join(", ")
         )))
     }

@@ -199,7 +199,7 @@ impl fmt::Display for PendingAction {
             Self::Install { machine, bootenv } => {
                 write!(
                     f,
-                    "the install of machine `{machine}` with `{bootenv}` was ordered before the restore"
+                    "the install of machine `{machine}` with `{bootenv}` was requested before the restore"
                 )
             }
             Self::Release { machine, holder } => write!(
