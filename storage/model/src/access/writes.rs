@@ -92,7 +92,7 @@ impl Rights {
             ""
         };
         let why = format!(
-            "{token}user `{}` lacks the permission `{verb}` on {target}; ask an administrator for a role that has it",
+            "{token}user `{}` lacks the right `{verb}` on {target}; ask an administrator for a role that has it",
             self.user()
         );
         Denied::because(verb, target, why)
@@ -157,7 +157,7 @@ impl<'a> Check<'a> {
                     return Ok(());
                 }
                 let why = format!(
-                    "to forget set `{set}` you need the permission `write` on all of its objects"
+                    "to forget set `{set}` you need the right `write` on all of its objects"
                 );
                 Err(Denied::because(
                     Verb::Write,

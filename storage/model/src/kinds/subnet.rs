@@ -98,7 +98,7 @@ pub struct Subnet {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub router_advertisement: bool,
-    /// Whether machines that nobody knows boot the discovery image here, in place of the setting `unknown_bootenv`.
+    /// Whether machines that nobody knows boot the discovery system here, in place of the setting `unknown_bootenv`.
     /// A PUT that leaves this out keeps it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]

@@ -25,7 +25,7 @@ impl Check<'_> {
             return Ok(());
         };
         let why = format!(
-            "{taken} belongs to something on which user `{}` lacks the permission `write`; choose another one, or ask an \
+            "{taken} belongs to something on which user `{}` lacks the right `write`; choose another one, or ask an \
              administrator",
             self.rights.user()
         );

@@ -36,7 +36,7 @@ impl fmt::Display for Fixed<'_> {
                 subnet.name
             ),
             Self::Node(member) => write!(f, "the address of node `{}`", member.name),
-            Self::Service => f.write_str("a service address"),
+            Self::Service => f.write_str("a virtual IP"),
             Self::Router(subnet) => {
                 write!(f, "the address of a router of subnet `{}`", subnet.name)
             }

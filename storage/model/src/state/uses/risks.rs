@@ -376,7 +376,7 @@ impl Harm {
             Self::Delete => "deletes it",
             Self::Offer => "offers it in a pool",
             Self::RemoveMac => "takes a MAC away from it",
-            Self::BootOther => "makes it boot another OS",
+            Self::BootOther => "makes it boot another system",
             Self::BootDisk => "makes it boot its disk",
             Self::AddPurpose => "gives it a purpose",
             Self::RemovePurpose => "removes that mark",
