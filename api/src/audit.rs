@@ -73,7 +73,7 @@ pub async fn record(app: &App, act: Act) -> Result<(), Problem> {
             tracing::warn!(
                 actor = act.actor.0,
                 act = json!(act).to_string(),
-                "root acts while the audit record cannot be written; this waits in memory"
+                "root acts while the audit log cannot be written; this waits in memory"
             );
             gather(app, act);
         }
@@ -82,7 +82,7 @@ pub async fn record(app: &App, act: Act) -> Result<(), Problem> {
     match commit(cluster, note, WRITE_WAIT).await {
         Err(problem) if problem.status.is_server_error() => Err(Problem::new(
             Code::Unavailable,
-            "this must be in the audit record first, and this node cannot write to it now; try again, use \
+            "this must be in the audit log first, and this node cannot write to it now; try again, use \
              another node, or run the command as root on a node",
         )),
         written => written.map(drop),
@@ -186,7 +186,7 @@ async fn write_due(app: &App) {
                 return;
             }
             Err(problem) => {
-                return tracing::debug!(error = %problem, "cannot write to the audit record yet");
+                return tracing::debug!(error = %problem, "cannot write to the audit log yet");
             }
         }
     }

@@ -38,7 +38,7 @@ pub fn target(cluster: &Cluster, machine: &Machine) -> Result<Target, BmcProblem
     let bmc = machine
         .bmc
         .as_ref()
-        .ok_or_else(|| problem("the machine has no controller".to_owned()))?;
+        .ok_or_else(|| problem("the machine has no BMC".to_owned()))?;
     let password =
         open_secret(cluster, &Object::Machine(machine.clone())).map_err(|it| problem(it.detail))?;
     let mut target = target_with(cluster, bmc, password)?;
@@ -90,7 +90,7 @@ impl Controllers {
         let end = Instant::now() + READ;
         let late = || BmcProblem {
             cause: BmcCause::Unreachable,
-            detail: format!("the controller did not answer within {} s", READ.as_secs()),
+            detail: format!("the BMC did not answer within {} s", READ.as_secs()),
         };
         let asked = async {
             let mut refused = timeout_at(end, turn.lock()).await.map_err(|_| late())?;
@@ -155,7 +155,7 @@ pub async fn store(cluster: &Cluster, mut readings: Vec<Reading>) {
         let proposal = cluster.own_proposal(PowerCommand::Saw(readings).into());
         match cluster.propose(proposal).await {
             Ok(outcome) => cluster.applied(outcome.revision).await,
-            Err(error) => tracing::debug!(%error, "cannot store what controllers said"),
+            Err(error) => tracing::debug!(%error, "cannot store what BMCs said"),
         }
     }
 }

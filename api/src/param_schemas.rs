@@ -90,7 +90,7 @@ fn advice(param: &Param) -> String {
             )
         }
         _ if netplan::is_wanted_by(schema) => {
-            "; for other settings, write the file of the system yourself and name it in param `network-hook`".to_owned()
+            "; for other settings, write the file of the OS yourself and name it in param `network-hook`".to_owned()
         }
         Some(example) => format!("; a valid value is {example}"),
         None => String::new(),

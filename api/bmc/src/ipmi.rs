@@ -75,7 +75,7 @@ impl Ipmi {
             0 => Ok(()),
             NO_PRIVILEGE => Err(Unsent::Refused(problem(
                 BmcCause::Login,
-                "the user may not do this; make it an operator to switch the machine, and an administrator to set its boot",
+                "the user may not do this; make it an operator to control the machine's power, and an administrator to set its boot",
             ))),
             code if BUSY.contains(&code) => Err(Unsent::Busy(refused(code))),
             code => Err(Unsent::Error(refused(code))),
@@ -120,7 +120,7 @@ impl Ipmi {
 }
 
 fn refused(code: u8) -> String {
-    format!("the controller answered with the IPMI code 0x{code:02x}")
+    format!("the BMC answered with the IPMI code 0x{code:02x}")
 }
 
 impl Controller for Ipmi {

@@ -68,7 +68,7 @@ impl Target {
             BmcHost::Name(name) => name,
             BmcHost::Leased(mac) => leased(mac).map(|it| it.to_string()).ok_or_else(|| {
                 let why = format!(
-                    "the controller with the MAC {mac} has no lease; see `muster leases why {mac}`"
+                    "the BMC with the MAC {mac} has no lease; see `muster leases why {mac}`"
                 );
                 problem(BmcCause::Unreachable, why)
             })?,
@@ -233,7 +233,7 @@ fn problem(cause: BmcCause, detail: impl Into<String>) -> BmcProblem {
 
 fn login_refused(user: &str) -> BmcProblem {
     let why = format!(
-        "the controller refuses the user `{user}` or the password; run `muster machines bmc set` again"
+        "the BMC refuses the user `{user}` or the password; run `muster machines bmc set` again"
     );
     problem(BmcCause::Login, why)
 }

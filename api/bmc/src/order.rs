@@ -93,7 +93,7 @@ fn failed(why: impl Into<String>) -> Stop {
 fn busy_too_long(asked: Option<Duration>, said: &str) -> Option<String> {
     let minutes = asked.filter(|it| *it > PASSING)?.as_secs().div_ceil(60);
     Some(format!(
-        "the controller is busy, and asks to be left alone for {minutes} minutes, so order it again then: {said}"
+        "the BMC is busy, and asks to be left alone for {minutes} minutes, so request it again then: {said}"
     ))
 }
 
@@ -150,7 +150,7 @@ impl<C: Controller, F: Fence> Work<'_, C, F> {
                 return Ok("it is off".to_owned());
             }
             (PowerAction::Reset, Some(PowerState::Off), None) => {
-                return Err(failed("the machine is off; switch it on instead"));
+                return Err(failed("the machine is off; power it on instead"));
             }
             (PowerAction::Reset, None, None) => {
                 let state = self.passing_state().unwrap_or_default();
@@ -279,18 +279,18 @@ impl<C: Controller, F: Fence> Work<'_, C, F> {
     async fn reset(&mut self) -> Result<String, Stop> {
         let permit = self.permit(PowerStep::Reset).await?;
         match self.controller.send(PowerStep::Reset, permit).await {
-            Ok(()) => Ok("the controller has accepted the reset".to_owned()),
+            Ok(()) => Ok("the BMC has accepted the reset".to_owned()),
             Err(Unsent::Refused(problem)) => Err(problem.into()),
             Err(Unsent::Late) => Err(failed(
-                "the cluster was too slow, and nothing was sent; order it again",
+                "the cluster was too slow, and nothing was sent; request it again",
             )),
             Err(Unsent::TurnedAway(why)) => Err(failed(format!(
-                "{why}, and has not done the reset; order it again"
+                "{why}, and has not done the reset; request it again"
             ))),
             Err(Unsent::Busy(why) | Unsent::Error(why) | Unsent::Silent(why)) => Err(Stop::Ended(
                 PowerPhase::Unknown,
                 format!(
-                    "{why}; it may have done the reset, so look at the machine before you order another"
+                    "{why}; it may have done the reset, so look at the machine before you request another"
                 ),
             )),
         }
@@ -339,7 +339,7 @@ impl<C: Controller, F: Fence> Work<'_, C, F> {
                 Ok(()) => (
                     SETTLE,
                     PowerPhase::Failed,
-                    "the controller has accepted the order".to_owned(),
+                    "the BMC has accepted the request".to_owned(),
                 ),
                 Err(Unsent::Refused(problem)) => return Err(problem.into()),
                 Err(Unsent::Late) => return Err(Stop::Lost),
@@ -387,7 +387,7 @@ impl<C: Controller, F: Fence> Work<'_, C, F> {
         self.settle().await?;
         match may_try_again || self.is(wanted) {
             true => Ok(()),
-            false => Err(failed(format!("the controller stays busy: {said}"))),
+            false => Err(failed(format!("the BMC stays busy: {said}"))),
         }
     }
 

@@ -88,7 +88,7 @@ fn request(target: &Target, method: Method, path: &str) -> http::request::Builde
 fn nonsense(why: impl std::fmt::Display) -> BmcProblem {
     problem(
         BmcCause::Answer,
-        format!("the controller's answer cannot be used: {why}"),
+        format!("the BMC's answer cannot be used: {why}"),
     )
 }
 
@@ -169,10 +169,10 @@ impl Redfish {
         }
         match paths.as_slice() {
             [path] => Ok(path.clone()),
-            [] => Err(nonsense("it has no system that can be switched")),
+            [] => Err(nonsense("it has no system that can be powered on or off")),
             [first, ..] => {
                 let why = format!(
-                    "the controller has {} systems; put the path of one into the address, as in https://HOST{}",
+                    "the BMC has {} systems; put the path of one into the address, as in https://HOST{}",
                     paths.len(),
                     printable(first)
                 );
@@ -241,7 +241,7 @@ impl Redfish {
             .filter(|(said, it)| !said.eq_ignore_ascii_case(it))
         {
             let why = format!(
-                "the controller says the serial {said}, and not {}",
+                "the BMC says the serial {said}, and not {}",
                 printable(serial)
             );
             return Err(problem(BmcCause::Identity, why));
@@ -298,7 +298,7 @@ impl Redfish {
 
 pub fn unaccepted(why: &str, certificate: Sha256) -> BmcProblem {
     let why = format!(
-        "the controller {why} (SHA-256 {certificate}), so the password was not sent; if this is the right one, run \
+        "the BMC {why} (SHA-256 {certificate}), so the password was not sent; if this is the right one, run \
          `muster machines bmc set` with --accept-certificate"
     );
     problem(BmcCause::Certificate, why)

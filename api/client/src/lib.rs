@@ -481,7 +481,7 @@ enum Attempt {
 fn given_up(lost: &[&str], call: &Call) -> Error {
     let target = lost.join(", ");
     let problem =
-        "the connection broke; the request is not sent again, because it may be what ends nodes"
+        "the connection broke; the request is not sent again, because it may be what crashes nodes"
             .to_owned();
     if call.writes() {
         return Error::Unknown { target, problem };

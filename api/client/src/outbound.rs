@@ -27,7 +27,7 @@ pub fn tls(ca_pem: Option<&str>) -> Result<ClientConfig, String> {
             builder.dangerous().with_custom_certificate_verifier(Arc::new(given))
         }
         None => builder.with_platform_verifier().map_err(|error| {
-            format!("this host trusts no authority ({error}); install the package ca-certificates, or set `ca`")
+            format!("this host trusts no CA ({error}); install the package ca-certificates, or set `ca`")
         })?,
     };
     Ok(builder.with_no_client_auth())
@@ -72,7 +72,7 @@ pub fn cause(error: &dyn Error) -> String {
         .iter()
         .any(|word| text.contains(word))
     {
-        true => "its certificate is not from a trusted authority; put the authority into `ca`"
+        true => "its certificate is not from a trusted CA; put the CA into `ca`"
             .to_owned(),
         false => text,
     }

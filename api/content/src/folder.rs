@@ -31,7 +31,7 @@ fn add(content: &mut Content, path: &str, bytes: &[u8]) -> Result<(), String> {
         ("", "tasks.yaml") => add_objects(content, ObjectKind::Task, bytes)?,
         ("", "workflows.yaml") => add_objects(content, ObjectKind::Workflow, bytes)?,
         ("", other) if other.ends_with(".yaml") || other.ends_with(".yml") => {
-            return Err("content has no such file; use params.yaml, bootenvs.yaml, tasks.yaml, workflows.yaml, media.yaml or templates/".to_owned());
+            return Err("a content pack has no such file; use params.yaml, bootenvs.yaml, tasks.yaml, workflows.yaml, media.yaml or templates/".to_owned());
         }
         ("templates", name) => content.templates.push(Template {
             name: format!("{}/{name}", content.name),

@@ -42,7 +42,7 @@ impl Catalogs {
         let all = self.all();
         let names: Vec<&str> = all.iter().map(|it| it.name.as_str()).collect();
         Refusal::NotFound(format!(
-            "there is no content `{name}`; {}",
+            "there is no content pack `{name}`; {}",
             advice(name, &names)
         ))
     }
@@ -64,7 +64,7 @@ impl Catalogs {
     ) -> Result<(), Refusal> {
         if path.contains(&name) {
             return Err(Refusal::Usage(format!(
-                "content requires itself: {} > {name}",
+                "a content pack requires itself: {} > {name}",
                 path.join(" > ")
             )));
         }
@@ -97,7 +97,7 @@ impl Catalogs {
         };
         match there.into_iter().find(|it| is_needed(it) && is_older(it)) {
             Some(Content { name, version, .. }) => Err(Refusal::Conflict(format!(
-                "this needs content `{name}` {version}, and an older version is installed; run `muster content upgrade` first"
+                "this needs content pack `{name}` {version}, and an older version is installed; run `muster content upgrade` first"
             ))),
             None => Ok(missing),
         }
@@ -141,12 +141,12 @@ impl Catalogs {
         for name in names {
             if self.installed.get(name).is_none() {
                 return Err(Refusal::NotFound(format!(
-                    "content `{name}` is not installed; run `muster content install {name}`"
+                    "content pack `{name}` is not installed; run `muster content install {name}`"
                 )));
             }
             if source.get(name).is_none() {
                 return Err(Refusal::Usage(format!(
-                    "there is no other version of content `{name}`; give its folder with -f"
+                    "there is no other version of content pack `{name}`; give its folder with -f"
                 )));
             }
         }
@@ -164,7 +164,7 @@ impl Catalogs {
                 Some(old) if source.get(&new.name).is_none() || *old == chosen.applied_to(new) => {}
                 Some(old) if age(new, old).is_lt() && !downgrade => {
                     return Err(Refusal::Conflict(format!(
-                        "content `{}` {} is installed, which is newer than {}; to go back, add --downgrade",
+                        "content pack `{}` {} is installed, which is newer than {}; to go back, add --downgrade",
                         old.name, old.version, new.version
                     )));
                 }

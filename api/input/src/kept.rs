@@ -203,7 +203,7 @@ fn against_user(state: &State, user: &User) -> Option<Problem> {
         (is_new && user.is_robot() && user.roles.is_none()).then(|| {
             Problem::invalid(
                 PASSWORD,
-                format!("{MISSING}; to create a robot, give `roles` instead"),
+                format!("{MISSING}; to create a service account, give `roles` instead"),
             )
         })
     } else if user.roles.is_some() {
@@ -213,7 +213,7 @@ fn against_user(state: &State, user: &User) -> Option<Problem> {
         ))
     } else {
         user.is_robot()
-            .then(|| Problem::invalid(PASSWORD, format!("{MISSING}; to create a robot, {ADVICE}")))
+            .then(|| Problem::invalid(PASSWORD, format!("{MISSING}; to create a service account, {ADVICE}")))
     }
 }
 

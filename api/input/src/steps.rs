@@ -15,7 +15,7 @@ pub fn in_place_of(word: &str) -> Option<&'static str> {
         "rescue" => "put these steps into `always` of the workflow, with `when: job.failed`",
         "block" => "put these steps into a workflow of their own, and name it with `workflow`",
         "register" => "let the script write `outputs/NAME`, and read it as `outputs.NAME`",
-        "ignore_errors" => "let the script end with `exit 0`, or order the job with --tolerate",
+        "ignore_errors" => "let the script end with `exit 0`, or start the job with --tolerate",
         _ => return None,
     })
 }

@@ -136,7 +136,7 @@ pub fn find(
             Some(word) => told_meaning(&text, word).map_err(|it| faults.push(it)).ok(),
             None if is_either(&text) => {
                 let problem = format!(
-                    "column `{text}` may be about the machine or about its controller; {}",
+                    "column `{text}` may be about the machine or about its BMC; {}",
                     advice(&text, "bmc.address")
                 );
                 faults.push(Fault::at(header.number, problem));
@@ -408,7 +408,7 @@ impl Table {
         ];
         if !keys.iter().any(|it| self.has(it)) {
             found.push(format!(
-                "no column has names, MACs, serials or controllers; {}",
+                "no column has names, MACs, serials or BMCs; {}",
                 advice("HEADER", "mac")
             ));
         }

@@ -51,7 +51,7 @@ pub fn with_port(address: &str, port: u16) -> Result<String, String> {
     }
     let (BmcHost::Name(host), None) = (place.host, place.port) else {
         return Err(format!(
-            "its controller is named by a MAC or has a port already, so it cannot have the port {port}; remove one"
+            "its BMC is named by a MAC or has a port already, so it cannot have the port {port}; remove one"
         ));
     };
     let (scheme, rest) = match address.split_once("://") {

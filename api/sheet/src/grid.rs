@@ -108,7 +108,7 @@ fn separated(text: &str) -> Result<Vec<Row>, Fault> {
         Some(row) => Err(Fault::at(
             row.number,
             "a quote is not closed, or a cell has lines that look like rows; write a quote in a cell twice, or save the \
-             sheet as xlsx",
+             spreadsheet as xlsx",
         )),
         None => Ok(rows),
     }
@@ -166,7 +166,7 @@ fn unguarded(text: &str) -> String {
 fn check_size(rows: usize, cells: usize) -> Result<(), Fault> {
     match rows > ROWS_MAX || cells > CELLS_MAX {
         true => Err(Fault::of_file(format!(
-            "a sheet can have at most {ROWS_MAX} rows and {CELLS_MAX} cells; split it"
+            "a spreadsheet can have at most {ROWS_MAX} rows and {CELLS_MAX} cells; split it"
         ))),
         false => Ok(()),
     }

@@ -28,17 +28,17 @@ pub fn doubt(table: &Table, row: &Row, entry: &Entry) -> Option<String> {
     } else if place.contains(['.', ':']) || has_sign(place, entry) {
         return None;
     } else if has_sign(password, entry) && password.parse::<BmcAddress>().is_ok() {
-        "its password looks like the name of a controller"
+        "its password looks like the name of a BMC"
     } else if may_have_moved(table, row) {
         "it has fewer cells than the header"
     } else if password.is_empty() && !is_usual_name(place) {
-        "it has no password, and its controller looks like no host name"
+        "it has no password, and its BMC looks like no host name"
     } else {
         return None;
     };
     Some(format!(
-        "{why}, so a password may be in the column of controllers; check its cells, and if they are right, name the \
-         controller by its IP address or as a URL, such as https://HOST or ipmi://HOST"
+        "{why}, so a password may be in the column of BMCs; check its cells, and if they are right, name the \
+         BMC by its IP address or as a URL, such as https://HOST or ipmi://HOST"
     ))
 }
 

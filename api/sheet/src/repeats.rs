@@ -30,7 +30,7 @@ pub fn faults(entries: &[Entry]) -> Vec<Fault> {
             match seen.insert(what.clone(), entry.row) {
                 Some(row) if row == entry.row => faults.push(Fault::at(
                     row,
-                    format!("the machine and its controller both have {what}"),
+                    format!("the machine and its BMC both have {what}"),
                 )),
                 Some(row) => {
                     faults.push(Fault::at(entry.row, format!("{what} is in row {row} too")))
@@ -65,7 +65,7 @@ pub fn share_serials(entries: &mut [Entry], notes: &mut Vec<String>) -> Vec<Faul
             if entry.macs.is_empty() && entry.bmc.place().is_none() {
                 let other = if entry.row == first { second } else { first };
                 let problem = format!(
-                    "the serial {serial} is in row {other} too; if they share a chassis, add a MAC or a controller"
+                    "the serial {serial} is in row {other} too; if they share a chassis, add a MAC or a BMC"
                 );
                 faults.push(Fault::at(entry.row, problem));
             }

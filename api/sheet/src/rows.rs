@@ -67,7 +67,7 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
         if line.interface.is_some() && line.entry.name.is_none() && table.has(&Meaning::Name) {
             faults.push(Fault::at(
                 row.number,
-                "a card needs the name of its machine; repeat it in each row",
+                "a NIC needs the name of its machine; repeat it in each row",
             ));
         }
         let name = line
@@ -113,7 +113,7 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
     match (faults.is_empty(), entries.is_empty()) {
         (true, false) => Ok(entries),
         (true, true) => Err(vec![Fault::of_file(
-            "the sheet has a header, but no machines",
+            "the spreadsheet has a header, but no machines",
         )]),
         (false, _) => Err(faults),
     }
@@ -132,7 +132,7 @@ fn check_items(entry: &Entry, sheet_items: usize) -> Result<(), Fault> {
     }
     if sheet_items > SHEET_ITEMS_MAX {
         return Err(Fault::of_file(format!(
-            "a sheet can have at most {SHEET_ITEMS_MAX} MACs, profiles and labels; split it"
+            "a spreadsheet can have at most {SHEET_ITEMS_MAX} MACs, profiles and labels; split it"
         )));
     }
     Ok(())
@@ -404,7 +404,7 @@ pub fn macs(text: &str) -> Result<Vec<Mac>, String> {
     let is_impossible =
         |Mac([first, rest @ ..]): &&Mac| first & 1 == 1 || *first == 0 && *rest == [0; 5];
     match found.iter().find(is_impossible) {
-        Some(mac) => Err(format!("no network card has the MAC {mac}")),
+        Some(mac) => Err(format!("no NIC has the MAC {mac}")),
         None => Ok(found),
     }
 }

@@ -81,7 +81,7 @@ pub async fn former_token(app: &App, hash: Sha256) -> Option<(String, String)> {
     let recorded = async {
         let mut index = app.auth.former_tokens.0.lock().await;
         if let Err(problem) = index.catch_up(&app.cluster).await {
-            tracing::debug!(error = %problem, "cannot read the tokens in the audit record");
+            tracing::debug!(error = %problem, "cannot read the tokens in the audit log");
         }
         index.users.get(&id).cloned()
     };

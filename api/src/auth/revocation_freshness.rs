@@ -45,7 +45,7 @@ pub async fn informed_for(app: &App, sender: &Sender) -> Result<(), Problem> {
         true => Ok(()),
         false => Err(Problem::new(
             Code::Unavailable,
-            "your rights have just changed; try again",
+            "your permissions have just changed; try again",
         )),
     }
 }

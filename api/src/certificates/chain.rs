@@ -177,7 +177,7 @@ fn without_marks(pem: &str) -> String {
 
 fn why_empty(pem: &str) -> &'static str {
     if pem.contains("CERTIFICATE REQUEST-----") {
-        "this is a request for a certificate; send it to your authority, and give the certificate that you get"
+        "this is a request for a certificate; send it to your CA, and give the certificate that you get"
     } else if pem.contains("BEGIN PKCS7") {
         "this is PKCS #7; convert it with `openssl pkcs7 -print_certs -in FILE`"
     } else {
@@ -223,7 +223,7 @@ fn server_names(certificate: &X509Certificate<'_>) -> Result<Vec<String>, &'stat
         });
     match names.collect::<Vec<_>>() {
         _ if certificate.is_ca() => Err(
-            "the first certificate is that of an authority; put the server's first, or make one with `basicConstraints=CA:false`",
+            "the first certificate is that of a CA; put the server's first, or make one with `basicConstraints=CA:false`",
         ),
         names if !names.is_empty() => Ok(names),
         _ => Err(

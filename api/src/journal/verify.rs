@@ -197,7 +197,7 @@ impl Chain {
             let why = match number {
                 _ if number < self.first => "is no longer kept; give a newer head",
                 _ if number > self.last.number => {
-                    "does not exist: the record was cut off, or restored from an older backup"
+                    "does not exist: the audit log was cut off, or restored from an older backup"
                 }
                 _ => "cannot be compared, because it is missing",
             };

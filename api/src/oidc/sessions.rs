@@ -308,7 +308,7 @@ async fn begin(
         return Err(no_role(&verified.provider, &person.identity, doubt));
     }
     if !verified.spend(app, user, hash, command).await? {
-        return Err(refused("it was used already; sign on again"));
+        return Err(refused("it was used already; log in again"));
     }
     Ok(api::Session {
         token: secret,

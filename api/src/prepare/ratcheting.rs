@@ -116,7 +116,7 @@ fn odd_macs(macs: &[Mac], field: impl Fn(usize) -> String) -> Vec<Violation> {
             [first, ..] if first & 1 == 1 => "is a multicast address",
             _ => return None,
         };
-        let what = format!("`{mac}` {why}; write the MAC of the network card");
+        let what = format!("`{mac}` {why}; write the MAC of the NIC");
         Some((field(index), what))
     });
     let twice = repeated(macs).into_iter().map(|(index, mac)| {

@@ -184,7 +184,7 @@ async fn admit(app: &App, access: &Access) -> Result<(), Problem> {
         true => Ok(()),
         false => Err(Problem::new(
             Code::Conflict,
-            "the audit record begins when the upgrade is complete; run `muster cluster finalize`",
+            "the audit log begins when the upgrade is complete; run `muster cluster finalize`",
         )),
     }
 }
@@ -295,7 +295,7 @@ async fn verify(
     if head.is_some_and(|it| !streams.contains(&it.stream)) {
         return Err(Problem::of_parameter(
             "head",
-            "must be an entry of the audit record",
+            "must be an entry of the audit log",
         ));
     }
     audit::record(&app, access.act("verified", "audit", "")).await?;

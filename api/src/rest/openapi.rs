@@ -102,14 +102,14 @@ fn operation(components: &mut Components, route: &Route) -> Value {
             return operation;
         }
         _ if !route.is_versioned => return operation,
-        Needs::Account => "For your own account this needs no right.".to_owned(),
+        Needs::Account => "For your own account this needs no permission.".to_owned(),
         Needs::Owner(verb) => {
-            format!("For another user this needs the right `{verb}` on that user.")
+            format!("For another user this needs the permission `{verb}` on that user.")
         }
         Needs::Anywhere(verb) | Needs::OfKind(verb) => {
-            format!("Needs the right `{verb}` on each object.")
+            format!("Needs the permission `{verb}` on each object.")
         }
-        Needs::Right(verb, scope) => format!("Needs the right `{verb}` on `{scope}`."),
+        Needs::Right(verb, scope) => format!("Needs the permission `{verb}` on `{scope}`."),
     };
     operation["description"] = needs.into();
     operation["parameters"] = parameters::all(components, route);

@@ -35,7 +35,7 @@ endpoints! {
     /// Revoke a token.
     pub const REVOKE_TOKEN: Endpoint<Done> = delete("/tokens/{id}", Needs::Account).dry(Dry::Report);
 
-    /// The providers with which people can sign on.
+    /// The providers with which people can log in (SSO).
     pub const LIST_SIGN_ON_OFFERS: Endpoint<SignOnOffers> = get("/sign-on", Nothing).at_root().refuses(&[409, 503]);
     /// Exchange the ID token of a provider for a session.
     pub const SIGN_ON: Endpoint<Session, SignOn> =
@@ -75,7 +75,7 @@ queries! {
     }
 }
 
-/// An order for a token.
+/// A request for a token.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"ttl_secs": 3600}))]
 #[serde(deny_unknown_fields)]
@@ -83,7 +83,7 @@ pub struct NewToken {
     /// How long it is valid, in seconds.
     #[schemars(range(min = 1, max = TOKEN_TTL_SECS_MAX))]
     pub ttl_secs: u64,
-    /// What it is for. Without a name, a token that you get for your own password ends when the password changes.
+    /// What it is for. Without a name, a token that you get for your own password is revoked when the password changes.
     #[schemars(extend("examples" = ["pipeline"]))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
@@ -125,7 +125,7 @@ pub struct SignOnWish {
     pub redirect_url: String,
 }
 
-/// A sign-on from which the browser has returned.
+/// An SSO login from which the browser has returned.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"provider": "company", "redirect_url": CONSOLE_REDIRECT, "nonce": "NONCE",
     "verifier": "VERIFIER", "returned": {"code": "CODE"}}))]
@@ -144,13 +144,13 @@ pub struct ReturnedSignOn {
 }
 
 strict_answer! {
-    /// A sign-on that has begun. The page keeps these values until the browser returns; nodes keep nothing.
+    /// An SSO login that has begun. The page keeps these values until the browser returns; nodes keep nothing.
     pub struct BegunSignOn {
         /// Send the browser there.
         pub url: String = "https://id.example.org/authorize",
         /// The browser must return with this `state`.
         pub state: String = "STATE",
-        /// Ties the ID token to this sign-on.
+        /// Ties the ID token to this SSO login.
         pub nonce: String = "NONCE",
         /// Proves who began it (RFC 7636).
         pub verifier: String = "VERIFIER",
@@ -177,7 +177,7 @@ pub struct SignOnOffer {
     /// Send this as `client_secret`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_client_secret: Option<String>,
-    /// The authority of its certificate, as PEM.
+    /// The CA of its certificate, as PEM.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The scopes to ask for besides `openid`.
@@ -220,7 +220,7 @@ words! {
 }
 
 words! {
-    /// The sign-on that a token ends with.
+    /// The SSO session whose end revokes a token.
     pub enum SessionKind { Password = "password", Provider = "provider" }
 }
 
@@ -235,7 +235,7 @@ strict_answer! {
         pub user: String,
         /// The roles that the user has now.
         pub roles: Vec<String>,
-        /// When the session ends, RFC 3339.
+        /// When the session expires, RFC 3339.
         pub expires_at: String,
         /// Why the groups of the person did not count, if they did not.
         pub warnings: Vec<String>,
@@ -269,7 +269,7 @@ answers! {
         pub name: Option<String> = "pipeline",
         /// The roles that narrow it. Null: it may all that its user may.
         pub roles: Option<Vec<String>> = ["operator"],
-        /// The sign-on that it ends with.
+        /// The SSO session whose end revokes it.
         pub session: Option<SessionKind>,
         /// When it was created, if that is known.
         pub created_at: Option<Time>,
@@ -318,7 +318,7 @@ answers! {
         pub reason: String = "user `deploy` is disabled",
     }
 
-    /// The providers with which people can sign on.
+    /// The providers with which people can log in (SSO).
     pub struct SignOnOffers {
         /// The providers.
         pub items: Vec<SignOnOffer>,

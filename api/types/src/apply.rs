@@ -72,12 +72,12 @@ pub struct Expectation {
     pub r#where: Option<String>,
 }
 
-/// Content to install or to upgrade.
+/// Content packs to install or to upgrade.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"content": [{"name": "ours", "version": "1.0.0"}]}))]
 #[serde(deny_unknown_fields)]
 pub struct ContentOrder {
-    /// Each one replaces the installed content of its name.
+    /// Each one replaces the installed content pack of its name.
     pub content: Vec<Content>,
 }
 
@@ -125,7 +125,7 @@ answers! {
         pub sides: Option<Sides>,
     }
 
-    /// The result of installing or upgrading content.
+    /// The result of installing or upgrading content packs.
     pub struct ContentResult {
         /// In a dry run: the objects that would change.
         pub items?: Option<Vec<Difference>>,
@@ -154,7 +154,7 @@ answers! {
         pub after: String = "quiet console=ttyS0",
     }
 
-    /// Content that comes with Muster.
+    /// A content pack that comes with Muster.
     pub struct BuiltIn {
         /// Its name.
         pub name: String = "debian-12",
@@ -162,7 +162,7 @@ answers! {
         pub version: String = "1.0.0",
         /// What it is for.
         pub description: Option<String> = "Installs Debian 12",
-        /// Its bootenvs. Content without any only serves other content.
+        /// Its bootenvs. A content pack without any only serves other packs.
         pub bootenvs: Vec<String> = ["debian-12"],
     }
 

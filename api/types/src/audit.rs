@@ -60,9 +60,9 @@ queries! {
         pub after: Option<String>,
     }
 
-    /// What the record must have.
+    /// What the audit log must have.
     pub struct VerifyQuery {
-        /// `ID:DIGEST` of an entry that you noted earlier. The record must still have it.
+        /// `ID:DIGEST` of an entry that you noted earlier. The audit log must still have it.
         pub head: Option<String>,
     }
 }
@@ -104,15 +104,15 @@ words! {
 }
 
 answers! {
-    /// A page of the audit record.
+    /// A page of the audit log.
     pub struct AuditPage {
         /// The entries.
         pub items: Vec<AuditEntry>,
         /// Send this as `after` for the next page. Null on the last page.
         pub next: Option<String> = "17",
-        /// Whether your rights may hide some entries.
+        /// Whether your permissions may hide some entries.
         pub partial: bool,
-        /// Send this as `again` to follow the record without adding to it.
+        /// Send this as `again` to follow the audit log without adding to it.
         pub again?: String = "6923dd1b",
         /// The files of the journal that could not be read.
         pub lost: Vec<String> = [LOST],
@@ -182,7 +182,7 @@ answers! {
         pub whole: bool,
         /// The node that checked its copy.
         pub node: String = "n1",
-        /// The newest entry of the audit record. Keep it for a later check.
+        /// The newest entry of the audit log. Keep it for a later check.
         pub head: Option<String> = HEAD,
         /// What was checked.
         pub streams: Vec<JournalStream>,
@@ -226,13 +226,13 @@ answers! {
         pub key: String = "m1",
         /// The revision that wrote it.
         pub revision: u64 = REVISION,
-        /// `existed`: it is older than the record.
+        /// `existed`: it is older than the audit log.
         pub action: VersionAction,
         /// When it was written, if that is known.
         pub at: Option<Time>,
         /// Who wrote it, if that is known.
         pub actor: Option<String> = "deploy",
-        /// From where, for who may read the audit record.
+        /// From where, for who may read the audit log.
         pub origin?: Option<Origin>,
         /// The fields that changed.
         pub fields: Vec<String> = ["labels.rack"],

@@ -82,12 +82,12 @@ schema!(PatchAll, "PatchAll", inline: true, json_schema!({
     "examples": [{"patch": {"description": "Ask the lab team"}}],
 }));
 
-/// An order to delete many objects.
+/// A request to delete many objects.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeleteAll {}
 
-/// An order to install many machines.
+/// A request to install many machines.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"bootenv": "debian"}))]
 #[serde(deny_unknown_fields)]
@@ -99,29 +99,29 @@ pub struct InstallAll {
     /// Also install machines that this bootenv has installed already. Then go on with `after`, not with the same call.
     #[serde(default)]
     pub reinstall: bool,
-    /// Also boot them from the network now, by their controllers. This needs the right `power`.
+    /// Also boot them from the network now, through their BMCs. This needs the permission `power`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power: bool,
-    /// With `power`: how many machines are switched at a time. Default: 10.
+    /// With `power`: how many machines are booted at a time. Default: 10.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_once: Option<u32>,
-    /// With `power`: a name for these orders, which share the limit. A machine gets one order with this name, so the call can be
-    /// repeated. Default: a new name for each call.
+    /// With `power`: a name for these power actions, which share the limit. A machine gets one power action with this name,
+    /// so the call can be repeated. Default: a new name for each call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch: Option<String>,
 }
 
-/// An order to switch many machines.
+/// A request to power many machines on or off.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"action": "on"}))]
 #[serde(deny_unknown_fields)]
 pub struct PowerAll {
     /// What to do.
     pub action: muster_model::PowerAction,
-    /// How many machines are switched at a time. Default: 10.
+    /// How many machines are powered on or off at a time. Default: 10.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_once: Option<u32>,
-    /// A name for these orders, which share the limit. A machine gets one order with this name, so the call can be
+    /// A name for these power actions, which share the limit. A machine gets one power action with this name, so the call can be
     /// repeated. Default: a new name for each call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch: Option<String>,

@@ -49,7 +49,7 @@ queries! {
     }
 }
 
-/// An order for free machines.
+/// A request for free machines.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"pool": "ci", "holder": "build-42"}))]
 #[serde(deny_unknown_fields)]
@@ -79,7 +79,7 @@ pub struct NewClaim {
     /// Params that the machines have while they are held. They come before those of the machines.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub params: BTreeMap<String, Value>,
-    /// Switch on the machines that have controllers. With `bootenv`, they boot from the network.
+    /// Power on the machines that have BMCs. With `bootenv`, they boot from the network.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power: bool,
     /// A random UUID, for a program that wants a claim of its own. The request is then refused with `exists` if the
@@ -177,7 +177,7 @@ answers! {
         pub params: Fields = json!({"timezone": "Europe/Paris"}),
         /// The machines, in the order of their names.
         pub machines: Vec<ClaimedMachine>,
-        /// In the answer to the order: what the checks of the bootenv warn about.
+        /// In the answer to the request: what the checks of the bootenv warn about.
         pub warnings?: Vec<String> = [CHECK_WARNING],
     }
 
@@ -189,15 +189,15 @@ answers! {
         pub uuid: String = UUID,
         /// The address that its name stands for: a leased one, or else a reserved one.
         pub address: Option<String> = ADDRESS,
-        /// This address, and then the others that its cards have leased.
+        /// This address, and then the others that its NICs have leased.
         pub addresses: Vec<String> = [ADDRESS],
-        /// The MACs of its network cards.
+        /// The MACs of its NICs.
         pub macs: Vec<String> = [MAC],
         /// Its labels.
         pub labels: BTreeMap<String, String> = json!({"rack": "r1"}),
         /// Its latest install since it was claimed.
         pub install?: Option<Install>,
-        /// Its latest power order since it was claimed.
+        /// Its latest power action since it was claimed.
         pub power?: Option<PowerOrder>,
     }
 

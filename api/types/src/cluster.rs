@@ -93,7 +93,7 @@ queries! {
     }
 }
 
-/// An order for a join token.
+/// A request for a join token.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"ttl_secs": 3600}))]
 #[serde(deny_unknown_fields)]
@@ -103,7 +103,7 @@ pub struct NewJoinToken {
     pub ttl_secs: u64,
 }
 
-/// The node that an order is for.
+/// The node that a request is for.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"node": "n1"}))]
 #[serde(deny_unknown_fields)]
@@ -129,12 +129,12 @@ pub struct Replacement {
 #[serde(deny_unknown_fields)]
 pub struct Nothing {}
 
-/// How a node fails on order.
+/// How a node fails on request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"failure": "pause", "millis": 500}))]
 #[serde(rename_all = "snake_case", tag = "failure", deny_unknown_fields)]
 pub enum Failure {
-    /// Its process ends at once, by SIGKILL.
+    /// Its process ends immediately, by SIGKILL.
     Kill {
         /// Also when nobody is known to start it again.
         #[serde(default)]
@@ -183,7 +183,7 @@ answers! {
         pub minority_since: Option<Time>,
         /// All nodes.
         pub nodes: Vec<ClusterNode>,
-        /// The service addresses, if the site has any.
+        /// The virtual IPs, if the site has any.
         pub service_addresses?: Vec<ServiceAddress>,
     }
 
@@ -200,7 +200,7 @@ answers! {
         pub other_host: Option<String> = "52:54:00:12:34:56",
     }
 
-    /// A node that cannot hold a service address.
+    /// A node that cannot hold a virtual IP.
     #[derive(Eq)]
     pub struct UnableNode {
         /// Its name.

@@ -45,7 +45,7 @@ pub struct Acceptance {
     pub same_as: Option<String>,
 }
 
-/// A sheet, and how to read it.
+/// A spreadsheet, and how to read it.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"file": "bmFtZSxtYWMKbTgsNTI6NTQ6MDA6MDA6MDA6NTgK"}))]
 #[serde(deny_unknown_fields)]
@@ -55,11 +55,11 @@ pub struct Import {
     /// What some columns mean, by their headers, as in `{"Mgmt IP": "bmc.address"}`.
     #[serde(default)]
     pub columns: BTreeMap<String, String>,
-    /// The user of controllers for which the sheet has none.
+    /// The user of BMCs for which the spreadsheet has none.
     pub bmc_user: Option<String>,
-    /// The password of controllers for which the sheet has none.
+    /// The password of BMCs for which the spreadsheet has none.
     pub bmc_password: Option<String>,
-    /// Accept the certificates of controllers that have no accepted one.
+    /// Accept the certificates of BMCs that have no accepted one.
     #[serde(default)]
     pub accept_certificate: bool,
 }
@@ -127,7 +127,7 @@ answers! {
         pub about: String = "960 GB SAMSUNG MZQL2960HCJR",
     }
 
-    /// How a sheet was read, and what came of it.
+    /// How a spreadsheet was read, and what came of it.
     pub struct Imported {
         /// Its columns.
         pub columns: Vec<ImportedColumn>,

@@ -65,7 +65,7 @@ pub const DERIVED: [(&str, &str); 7] = [
         "last_seen",
         "When it last booted, reported or was given a lease",
     ),
-    (POWER, "Whether it is on, and its latest power order"),
+    (POWER, "Whether it is on, and its latest power action"),
     (
         HARDWARE,
         "What it was made of when it last booted the discovery system",

@@ -109,10 +109,10 @@ pub struct NewJob {
     /// How many machines may fail before the job pauses.
     #[serde(default)]
     pub tolerate: u32,
-    /// Whether the steps `install` and `boot` restart machines by their controllers, and not by their agents.
+    /// Whether the steps `install` and `boot` restart machines through their BMCs, and not through their agents.
     #[serde(default)]
     pub power: bool,
-    /// The serials of the disks that a dry run has shown, by machine name. The order is refused if they have changed.
+    /// The serials of the disks that a dry run has shown, by machine name. The request is refused if they have changed.
     #[serde(default)]
     pub disks: BTreeMap<String, Vec<String>>,
 }
@@ -161,11 +161,11 @@ answers! {
         pub phase: JobState,
         /// Why it has this phase.
         pub why: Option<String> = "admin paused it",
-        /// Whether only `resume` ends its pause. In a pause for a failure, machines that have a place go on.
+        /// Whether only `resume` ends its pause. In a pause for a failure, machines that have a concurrency slot go on.
         pub held?: bool = false,
-        /// Whether it was cancelled, and machines still do their `always` steps. A second cancel ends it at once.
+        /// Whether it was cancelled, and machines still do their `always` steps. A second cancel ends it immediately.
         pub cleans_up?: bool = false,
-        /// Whether its task came with the order, as that of `muster exec` does.
+        /// Whether its task came with the request, as that of `muster exec` does.
         pub inline?: bool = false,
         /// How many machines it has.
         pub machines: usize = 40,
@@ -173,19 +173,19 @@ answers! {
         pub counts: BTreeMap<String, usize>,
         /// Its steps.
         pub steps: Vec<JobStep>,
-        /// The params of its order. Secure ones are hidden.
+        /// The params of its request. Secure ones are hidden.
         pub params: crate::values::Fields,
         /// How many machines may fail before it pauses.
         pub tolerate: u32 = 0,
-        /// When it was ordered.
+        /// When it was started.
         pub ordered_at: Time,
-        /// Who ordered it.
+        /// Who started it.
         pub ordered_by: String = "admin",
         /// When it ended.
         pub ended_at: Option<Time>,
-        /// Only in the dry run of an order: what its machines would get. A large job shows only the first ones.
+        /// Only in the dry run of a request: what its machines would get. A large job shows only the first ones.
         pub preview?: Vec<Preview>,
-        /// Only in the answer to an order: what may be a mistake in it.
+        /// Only in the answer to a request: what may be a mistake in it.
         pub warnings?: Vec<String>,
     }
 
@@ -314,7 +314,7 @@ answers! {
         pub state?: Option<crate::liveness::AgentState>,
         /// When its agent last called a node. A node that restarts forgets its calls.
         pub last_heard_at?: Option<Time>,
-        /// When the agent of its installed system enrolled.
+        /// When the agent of its installed OS enrolled.
         pub enrolled_at: Option<Time>,
         /// When an agent in memory last enrolled, as in `rescue`.
         pub enrolled_in_memory_at: Option<Time>,
@@ -326,7 +326,7 @@ answers! {
     pub struct Invitation {
         /// The command to run there, as root.
         pub command: String = "sh -c '…'",
-        /// When its token ends.
+        /// When its token expires.
         pub expires_at: Time,
     }
 }

@@ -75,7 +75,7 @@ answers! {
     pub struct ImportedLease {
         /// The address.
         pub address: String = ADDRESS,
-        /// With `taken`, `no_subnet` and `no_client`, the lease is left out although it has not ended.
+        /// With `taken`, `no_subnet` and `no_client`, the lease is left out although it has not expired.
         pub result: ImportResult,
         /// Why the client will get another address when it next asks.
         pub moves?: Option<String> = "no pool gives out the address",

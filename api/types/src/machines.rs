@@ -104,7 +104,7 @@ queries! {
     }
 }
 
-/// An order to install a machine.
+/// A request to install a machine.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"bootenv": "debian"}))]
 #[serde(deny_unknown_fields)]
@@ -113,12 +113,12 @@ pub struct InstallOrder {
     pub bootenv: String,
     /// How many times it may boot the installer. Default: the setting `install_attempts`.
     pub attempts: Option<u32>,
-    /// Also boot it from the network now, by its controller. This needs the right `power`.
+    /// Also boot it from the network now, through its BMC. This needs the permission `power`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power: bool,
 }
 
-/// An order to lock a machine.
+/// A request to lock a machine.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"reason": "Runs the database"}))]
 #[serde(deny_unknown_fields)]
@@ -212,7 +212,7 @@ answers! {
         pub uuid: String = UUID,
         /// The address that its name stands for: a leased one, or else a reserved one.
         pub address: Option<String> = ADDRESS,
-        /// The MACs of its network cards.
+        /// The MACs of its NICs.
         pub macs: Vec<String> = [MAC],
         /// The names of its profiles.
         pub profiles: Vec<String> = ["web"],
@@ -222,13 +222,13 @@ answers! {
         pub params: Fields = json!({"timezone": "Europe/Paris"}),
     }
 
-    /// An order to install a machine, and its progress.
+    /// A request to install a machine, and its progress.
     pub struct Install {
         /// Name of the machine.
         pub machine: String = "m1",
         /// UUID of the machine.
         pub uuid: String = UUID,
-        /// The revision of the order. It identifies this install.
+        /// The revision of the request. It identifies this install.
         pub order: u64 = REVISION,
         /// The bootenv that installs the machine.
         pub bootenv: String = "debian",
@@ -240,9 +240,9 @@ answers! {
         pub attempts: u32 = 3,
         /// Whether a node has sent the kernel of the present attempt.
         pub started: bool,
-        /// When it was ordered.
+        /// When it was requested.
         pub ordered_at: Time,
-        /// Who ordered it.
+        /// Who requested it.
         pub ordered_by: String = "admin",
         /// When its boot script was last served.
         pub served_at: Option<Time>,
@@ -254,9 +254,9 @@ answers! {
         pub why: Option<String> = "cancelled by admin",
         /// Until it ends, if the hardware of the machine is known: the disks that it erases.
         pub erases?: Vec<String> = ["nvme0n1, 960.1 GB, serial S4EVNX0N"],
-        /// True if it was ordered before a restore. It then gets no attempt until somebody orders it again.
+        /// True if it was requested before a restore. It then gets no attempt until somebody requests it again.
         pub suspended?: Option<bool>,
-        /// In the answer to the order: who uses the machine, and what the checks of the bootenv warn about.
+        /// In the answer to the request: who uses the machine, and what the checks of the bootenv warn about.
         pub warnings?: Vec<String> = [CHECK_WARNING],
     }
 
@@ -318,7 +318,7 @@ answers! {
         pub machine: String = "m1",
         /// UUID of the machine.
         pub uuid: String = UUID,
-        /// Its steps, the oldest first. Those of an install begin with its order.
+        /// Its steps, the oldest first. Those of an install begin with its request.
         pub steps: Vec<BootStep>,
     }
 
@@ -375,7 +375,7 @@ answers! {
         pub uefi_loader: String = "signed/debian-12/shimx64.efi",
         /// Why it loads this.
         pub uefi_loader_reason: String = "the default",
-        /// The medium that it boots.
+        /// The installer image that it boots.
         pub medium?: Option<String> = "debian-12",
         /// The bootenv.
         pub bootenv?: Option<String> = "debian",
@@ -398,13 +398,13 @@ answers! {
         pub kernel_args_held_by?: Option<Fields>,
     }
 
-    /// An artifact, or a file of a medium, that a machine loads.
+    /// An artifact, or a file of an installer image, that a machine loads.
     pub struct BootFile {
         /// Its path.
         pub path: String = "debian/vmlinuz",
         /// The SHA-256 of the artifact that has it.
         pub sha256: Option<String> = DIGEST,
-        /// Its length in bytes, or null for a file of a medium.
+        /// Its length in bytes, or null for a file of an installer image.
         pub size: Option<u64> = 6,
     }
 }

@@ -132,7 +132,7 @@ pub struct Item {
     /// Of a certificate.
     #[serde(flatten)]
     pub certificate: OfCertificate,
-    /// Of a medium. An artifact has `holders` and `missing` too.
+    /// Of an installer image. An artifact has `holders` and `missing` too.
     #[serde(flatten)]
     pub files: OfMedium,
     /// In the answer to a write.
@@ -180,15 +180,15 @@ answers! {
         pub problems?: Option<Vec<String>> = ["bootenv `debian` does not exist"],
     }
 
-    /// What the cluster adds to an object that can be a part of content.
+    /// What the cluster adds to an object that can be a part of a content pack.
     pub struct InContent {
-        /// The content that it belongs to. Such an object is read-only.
+        /// The content pack that it belongs to. Such an object is read-only.
         pub owned_by?: Option<String> = "debian-12",
     }
 
     /// What the cluster adds to a machine.
     pub struct OfMachine {
-        /// Its latest install, if one was ordered.
+        /// Its latest install, if one was requested.
         pub install?: Option<Install>,
         /// Its lock, if it is locked.
         pub locked?: Option<Lock>,
@@ -214,7 +214,7 @@ answers! {
         pub valid_until?: Option<Time>,
     }
 
-    /// What the cluster adds to a medium.
+    /// What the cluster adds to an installer image.
     pub struct OfMedium {
         /// The nodes that have all its files.
         pub holders?: Option<Vec<String>> = ["n1"],

@@ -28,12 +28,12 @@ endpoints! {
 queries! {
     /// How new the state must be.
     pub struct PowerQuery {
-        /// `true`: ask the controller now. Default: what it said last.
+        /// `true`: ask the BMC now. Default: what it said last.
         pub fresh?: bool,
     }
 }
 
-/// An order to switch a machine.
+/// A request to power a machine on or off.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"action": "on"}))]
 #[serde(deny_unknown_fields)]
@@ -42,7 +42,7 @@ pub struct NewPowerOrder {
     pub action: PowerAction,
 }
 
-/// The controller of a machine.
+/// The BMC of a machine.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"address": "ipmi://127.0.0.1:9", "user": "root", "password": "seven-green-herons"}))]
 #[serde(deny_unknown_fields)]
@@ -68,19 +68,19 @@ words! {
 }
 
 words! {
-    /// What a power order does.
+    /// What a power action does.
     pub enum Action from PowerAction { On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot" }
 }
 
 words! {
-    /// How far a power order has come.
+    /// How far a power action has come.
     pub enum Progress from PowerPhase {
         Waiting = "waiting", Running = "running", Done = "done", Failed = "failed", Unknown = "unknown", Cancelled = "cancelled",
     }
 }
 
 words! {
-    /// Why a controller cannot be used.
+    /// Why a BMC cannot be used.
     pub enum Cause from BmcCause {
         Unreachable = "unreachable", Certificate = "certificate", Login = "login", Identity = "identity", Answer = "answer",
     }
@@ -93,45 +93,45 @@ answers! {
         pub machine: String = "m1",
         /// UUID of the machine.
         pub uuid: String = crate::machines::UUID,
-        /// The last state that its controller said.
+        /// The last state that its BMC said.
         pub state: Option<Switched>,
         /// When it said so. Polls that find no change do not move this.
         pub seen_at: Option<Time>,
-        /// The serial that its controller says.
+        /// The serial that its BMC says.
         pub serial: Option<String> = "7XK2Q53",
-        /// The GUID that its controller says.
+        /// The GUID that its BMC says.
         pub guid: Option<String> = "4c4c4544-0058-4b10-8032-b7c04f513533",
-        /// Why the controller cannot be used, for programs.
+        /// Why the BMC cannot be used, for programs.
         pub cause: Option<Cause>,
         /// Why it cannot be used, for people.
-        pub problem: Option<String> = "the controller at 10.77.1.50 does not answer",
-        /// Its latest order.
+        pub problem: Option<String> = "the BMC at 10.77.1.50 does not answer",
+        /// Its latest power action.
         pub order?: Option<PowerOrder>,
     }
 
-    /// An order to switch a machine, and its progress.
+    /// A power action on a machine, and its progress.
     pub struct PowerOrder {
-        /// The revision of the order. It identifies it.
+        /// The revision of the power action. It identifies it.
         pub id: u64 = REVISION,
         /// What it does.
         pub action: Action,
         /// How far it has come.
         pub phase: Progress,
-        /// The orders with which it shares a limit.
+        /// The power actions with which it shares a limit.
         pub batch: Option<String> = "rack-12-on",
-        /// When it was ordered.
+        /// When it was requested.
         pub ordered_at: Time,
-        /// Who ordered it.
+        /// Who requested it.
         pub ordered_by: String = "admin",
         /// When it ended.
         pub ended_at: Option<Time>,
         /// Why it ended.
         pub why: Option<String> = "it is on",
-        /// Of a netboot that is done: whether the machine has asked a node what to boot since it was ordered.
+        /// Of a netboot that is done: whether the machine has asked a node what to boot since it was requested.
         pub booted?: Option<bool>,
     }
 
-    /// What came of trying a controller that was stored.
+    /// What came of trying a BMC that was stored.
     pub struct TriedBmc {
         /// The power of its machine.
         #[serde(flatten)]

@@ -84,7 +84,7 @@ pub struct File {
 pub struct UploadedIso {
     /// Its path.
     pub artifact: String,
-    /// Take it for this system, whatever it looks like.
+    /// Take it for this OS, whatever it looks like.
     #[serde(default)]
     pub system: Option<String>,
 }
@@ -92,7 +92,7 @@ pub struct UploadedIso {
 answers! {
     /// What an ISO is.
     pub struct Recognised {
-        /// The medium for it, ready to be written. It has no `system` if no rule fits.
+        /// The installer image for it, ready to be written. It has no `system` if no rule fits.
         pub medium: Fields,
         /// What could not be done.
         pub warnings: Vec<String> = ["going on without shimx64.efi"],

@@ -193,7 +193,7 @@ answers! {
         pub values?: Option<Fields>,
         /// The media types or encodings that the API reads.
         pub accepted?: Vec<String> = ["application/json"],
-        /// The right that is missing.
+        /// The permission that is missing.
         pub verb?: Option<String> = "install",
         /// The kind on which it is missing.
         pub kind?: Option<String> = "machines",

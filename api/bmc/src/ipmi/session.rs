@@ -103,13 +103,13 @@ impl Session {
                 Err(Refusal::Status(0x01 | 0x0b)) => {
                     return Err(problem(
                         BmcCause::Answer,
-                        "the controller has no free IPMI session; try again",
+                        "the BMC has no free IPMI session; try again",
                     ));
                 }
                 Err(Refusal::Status(status)) => problem(
                     BmcCause::Login,
                     format!(
-                        "the controller refuses the IPMI login (status 0x{status:02x}); it must allow cipher suite 17 or 3, and the user must be an operator"
+                        "the BMC refuses the IPMI login (status 0x{status:02x}); it must allow cipher suite 17 or 3, and the user must be an operator"
                     ),
                 ),
             };
@@ -186,7 +186,7 @@ async fn log_in(
     let short = || {
         Refusal::Other(problem(
             BmcCause::Answer,
-            "the controller's answer to the IPMI login is too short",
+            "the BMC's answer to the IPMI login is too short",
         ))
     };
 
@@ -244,7 +244,7 @@ async fn log_in(
         true => Ok((*guid, Keys::new(suite, &key), id)),
         false => Err(problem(
             BmcCause::Login,
-            "the controller has an IPMI encryption key (Kg); set it to zeros, or use Redfish",
+            "the BMC has an IPMI encryption key (Kg); set it to zeros, or use Redfish",
         )
         .into()),
     }
@@ -260,7 +260,7 @@ impl Wire {
         let failed = |why: String| {
             problem(
                 BmcCause::Unreachable,
-                format!("the controller at {} cannot be reached: {why}", target.host),
+                format!("the BMC at {} cannot be reached: {why}", target.host),
             )
         };
         let addresses = target.addresses(623).await?;
@@ -320,7 +320,7 @@ impl Wire {
             }
         }
         let why = format!(
-            "the controller at {} does not answer IPMI; check its address, and that IPMI over LAN is switched on",
+            "the BMC at {} does not answer IPMI; check its address, and that IPMI over LAN is enabled",
             self.address
         );
         Err(problem(BmcCause::Unreachable, why))

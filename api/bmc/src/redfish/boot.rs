@@ -68,7 +68,7 @@ impl Redfish {
             .map(|it| system.trim_end_matches('/').to_owned() + &it);
         let mut places = vec![system.clone()];
         places.extend(named.or(unnamed));
-        let mut failure = "the controller has no place for the next boot".to_owned();
+        let mut failure = "the BMC has no setting for the next boot".to_owned();
         for place in places {
             let Some(found) = self.client.find(&place).await? else {
                 continue;
@@ -77,7 +77,7 @@ impl Redfish {
                 match self.patch(&found, wish, &mut *fence, identity).await {
                     Ok(()) if self.has_kept(&found.path, &system).await? => return Ok(()),
                     Ok(()) => {
-                        "the controller has not kept the boot from the network"
+                        "the BMC has not kept the boot from the network"
                             .clone_into(&mut failure);
                         break;
                     }

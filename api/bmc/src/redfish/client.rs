@@ -258,7 +258,7 @@ impl Client {
             }
             // A 401 always counts as a refusal, whatever else it says.
             (status, _) if status != 401 && self.busy_for.is_some() => {
-                let why = "the controller is busy, or has no free session; try again";
+                let why = "the BMC is busy, or has no free session; try again";
                 return Err(problem(BmcCause::Answer, why));
             }
             (400 | 401 | 403, _) => self.refusals = self.refusals.saturating_add(1),
@@ -358,7 +358,7 @@ impl Client {
         let found = self.find(path).await?;
         found.ok_or_else(|| {
             nonsense(format!(
-                "the controller answered 404 for {}",
+                "the BMC answered 404 for {}",
                 printable(path)
             ))
         })
@@ -419,7 +419,7 @@ impl Client {
             }
         }
         Err(Unsent::TurnedAway(
-            "the controller has redirected the request".to_owned(),
+            "the BMC has redirected the request".to_owned(),
         ))
     }
 
@@ -430,7 +430,7 @@ impl Client {
             _ => problem(
                 BmcCause::Login,
                 format!(
-                    "{}; its user may lack a right, or it may need a licence",
+                    "{}; its user may lack a permission, or it may need a licence",
                     answer.told()
                 ),
             ),

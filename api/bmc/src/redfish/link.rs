@@ -59,7 +59,7 @@ impl Link {
         let stream = connect(target).await?;
         let failed = |error: &dyn std::error::Error| {
             let why = format!(
-                "TLS with the controller at {} failed: {}",
+                "TLS with the BMC at {} failed: {}",
                 target.host,
                 cause(error)
             );
@@ -122,12 +122,12 @@ impl Link {
         match timeout(ANSWER, asked).await {
             Ok(answer) => answer.map_err(|error| {
                 format!(
-                    "the connection to the controller broke ({})",
+                    "the connection to the BMC broke ({})",
                     cause(&*error)
                 )
             }),
             Err(_) => Err(format!(
-                "the controller did not answer within {} s",
+                "the BMC did not answer within {} s",
                 ANSWER.as_secs()
             )),
         }
@@ -153,7 +153,7 @@ async fn connect(target: &Target) -> Result<TcpStream, BmcProblem> {
                 return set.map(|()| stream).map_err(|_| failure);
             }
             Ok(Err(error)) => {
-                failure.detail = format!("the controller at {address} cannot be reached: {error}")
+                failure.detail = format!("the BMC at {address} cannot be reached: {error}")
             }
             Err(_) => {}
         }
@@ -184,7 +184,7 @@ fn no_handshake(target: &Target, error: &std::io::Error) -> BmcProblem {
         _ => format!("{}; if it is old, update its firmware so that it has {NEEDED}", cause(error)),
     };
     let why = format!(
-        "TLS with the controller at {} failed: {why}, or use IPMI with the address ipmi://HOST",
+        "TLS with the BMC at {} failed: {why}, or use IPMI with the address ipmi://HOST",
         target.host
     );
     problem(BmcCause::Unreachable, why)
@@ -192,7 +192,7 @@ fn no_handshake(target: &Target, error: &std::io::Error) -> BmcProblem {
 
 fn silent(target: &Target) -> BmcProblem {
     let why = format!(
-        "the controller at {} does not answer; check its address, and that every node has a route to it",
+        "the BMC at {} does not answer; check its address, and that every node has a route to it",
         target.host
     );
     problem(BmcCause::Unreachable, why)
@@ -229,8 +229,8 @@ impl Answer {
         let message = self.message.as_ref().map(|it| format!(" ({it})"));
         let message = message.unwrap_or_default();
         match self.has_failed_task() {
-            true => format!("the controller's task has failed{message}"),
-            false => format!("the controller answered {}{message}", self.status.as_u16()),
+            true => format!("the BMC's task has failed{message}"),
+            false => format!("the BMC answered {}{message}", self.status.as_u16()),
         }
     }
 

@@ -69,7 +69,7 @@ impl Redfish {
         }
         match macs.is_empty() {
             true => Err(nonsense(
-                "it lists no network cards; some do only after the machine was on once",
+                "it lists no NICs; some do only after the machine was on once",
             )),
             false => Ok(macs),
         }

@@ -16,7 +16,7 @@ use super::remote::Remote;
 pub const PERSON_WAIT: Duration = Duration::from_secs(15 * 60);
 
 /// What is said after that.
-pub const TOO_LATE: &str = "the sign-on was not finished in time; run the command again";
+pub const TOO_LATE: &str = "the SSO login was not finished in time; run the command again";
 
 /// How long a provider may take to answer.
 const ANSWER_WAIT: Duration = Duration::from_secs(20);
@@ -114,7 +114,7 @@ impl<'a> Flow<'a> {
         )?;
         match claims.text("nonce") == Some(nonce) {
             true => Ok(tokens),
-            false => Err("its ID token belongs to another sign-on".to_owned()),
+            false => Err("its ID token belongs to another SSO login".to_owned()),
         }
     }
 

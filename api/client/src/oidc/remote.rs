@@ -122,7 +122,7 @@ async fn get(http: &Client, url: &str) -> Result<Value, String> {
 async fn send(request: RequestBuilder) -> Result<(StatusCode, Option<Value>), String> {
     let failed = |error: reqwest::Error| match chain(&error) {
         text if text.contains("UnknownIssuer") => {
-            format!("{text}; put its authority into the provider's `ca`")
+            format!("{text}; put its CA into the provider's `ca`")
         }
         text => text,
     };

@@ -36,7 +36,7 @@ pub fn as_system(source: &mut Source, rules: &[Rules]) -> Result<Medium, Refusal
             .filter_map(|form| lacking(source, &form.boot))
             .collect();
         return Err(Refusal::Usage(format!(
-            "this is not a medium of that system: it has no {}; if its boot files are elsewhere, import it with \
+            "this is not an installer image of that OS: it has no {}; if its boot files are elsewhere, import it with \
              --kernel and --initrd",
             lacking.join(" and no ")
         )));

@@ -266,7 +266,7 @@ impl Systems {
         if !self.names().contains(&system) {
             return Err(unknown_system(system, self.names()));
         }
-        let mistake = |why| Refusal::Failed(format!("media.yaml of content `{system}`: {why}"));
+        let mistake = |why| Refusal::Failed(format!("media.yaml of content pack `{system}`: {why}"));
         self.read(system).map_err(mistake)
     }
 
@@ -335,7 +335,7 @@ pub fn unknown_system(name: &str, mut known: Vec<&str>) -> Refusal {
     known.sort_unstable();
     known.dedup();
     Refusal::Usage(format!(
-        "Muster knows no system `{name}`; use one of {}",
+        "Muster knows no OS `{name}`; use one of {}",
         known.join(", ")
     ))
 }

@@ -230,7 +230,7 @@ fn from_line<'a>(mut line: &'a str, lines: &mut VecDeque<&'a str>) -> Result<Str
     let options = options.trim();
     if kind.contains("-cert-") {
         return Err(
-            "is a certificate, which sshd does not take in place of a key; give the .pub file without `-cert`, or the key of its authority after `cert-authority`",
+            "is a certificate, which sshd does not take in place of a key; give the .pub file without `-cert`, or the key of its CA after `cert-authority`",
         );
     }
     if !options.is_empty() && !is_option(options) {

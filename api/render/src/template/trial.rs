@@ -84,7 +84,7 @@ impl Failure {
     pub fn withhold(&mut self) {
         "templates".clone_into(&mut self.place);
         self.problem = Problem::message(
-            "to see the reason you need the rights to render for the machine, and to read templates, profiles and params",
+            "to see the reason you need the permissions to render for the machine, and to read templates, profiles and params",
         );
         self.has_secrets = false;
     }

@@ -75,7 +75,7 @@ async fn take_turns(
         next.run(Request::from_parts(parts, body)).await
     };
     let answer = tokio::time::timeout(PATIENCE, answer).await;
-    answer.map_err(|_| Problem::new(Code::Unavailable, "the sign-on took too long; try again"))
+    answer.map_err(|_| Problem::new(Code::Unavailable, "the SSO login took too long; try again"))
 }
 
 async fn providers(State(app): State<Shared>) -> Result<Json<SignOnOffers>, Problem> {
@@ -87,7 +87,7 @@ async fn providers(State(app): State<Shared>) -> Result<Json<SignOnOffers>, Prob
             .collect::<Vec<_>>()),
         false => Err(Problem::new(
             Code::Conflict,
-            "sign-on needs a newer schema; run `muster cluster finalize`",
+            "SSO needs a newer schema; run `muster cluster finalize`",
         )),
     };
     // Without a quorum the sign-on would fail only after the person has been to the provider.
@@ -155,7 +155,7 @@ fn failure(code: Code, offer: &SignOnOffer) -> impl Fn(String) -> Problem {
     move |why| {
         Problem::new(
             code,
-            format!("cannot sign on with provider `{}`: {why}", offer.name),
+            format!("cannot log in with provider `{}`: {why}", offer.name),
         )
     }
 }

@@ -189,7 +189,7 @@ async fn valid(
 ) -> Result<Vec<Sent>, Problem> {
     if items.len() > BUNDLE_OBJECTS_MAX {
         let detail = format!(
-            "at most {BUNDLE_OBJECTS_MAX} objects can be written at once; split them into several requests"
+            "at most {BUNDLE_OBJECTS_MAX} objects can be written in one request; split them into several requests"
         );
         return Err(Problem::new(Code::TooLarge, detail));
     }

@@ -89,7 +89,7 @@ fn remove_purposes(content: &mut Content) -> Option<String> {
         .filter_map(|param| param.purpose.take());
     (removed.count() > 0).then(|| {
         format!(
-            "content `{}` cannot mark machines as in use yet; run `muster cluster finalize`, then `muster content upgrade`",
+            "content pack `{}` cannot mark machines as in use yet; run `muster cluster finalize`, then `muster content upgrade`",
             content.name
         )
     })

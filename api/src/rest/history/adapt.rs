@@ -51,7 +51,7 @@ pub fn adapt(
         }
         Object::User(user) if present.is_none() && user.identity.is_some() => {
             let why = format!(
-                "user `{}` belongs to a provider, and comes back by signing on",
+                "user `{}` belongs to a provider, and comes back by logging in",
                 user.name
             );
             return Err(Problem::new(Code::Conflict, why));
@@ -86,7 +86,7 @@ fn keep_bmc(object: &mut Object, present: Option<&Object>) -> Option<String> {
     };
     let address = earlier.filter(|it| Some(it) != now.as_ref())?.address;
     Some(format!(
-        "the controller at {address} does not come back, because the history has no passwords; run `muster machines bmc set`"
+        "the BMC at {address} does not come back, because the history has no passwords; run `muster machines bmc set`"
     ))
 }
 

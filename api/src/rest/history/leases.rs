@@ -37,7 +37,7 @@ pub async fn at(
     let tenure = tenure.and_then(|it| cluster.read(|state| visible::tenure(rights, state, it)));
     let since = cluster.read(recorded_since);
     let too_early =
-        (time < since).then(|| format!("the record of leases goes back only to {since}"));
+        (time < since).then(|| format!("the history of leases goes back only to {since}"));
     if let (None, Some(why)) = (&tenure, too_early.or(lost)) {
         return Err(Problem::new(
             Code::Gone,

@@ -90,7 +90,7 @@ pub async fn place(
         _ => None,
     });
     let shown = shown.ok_or_else(|| {
-        Problem::new(Code::Conflict, "the job was ordered, and is no longer kept")
+        Problem::new(Code::Conflict, "the job was requested, and is no longer kept")
     })?;
     preview.retain(|_| caller.dry_run.is_some());
     Ok(Job {

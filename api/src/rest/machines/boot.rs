@@ -54,7 +54,7 @@ fn booting(
                 .medium_for(system, Some(&machine))
                 .map_err(|why| match visible::booted(rights) {
                     true => why,
-                    false => format!("bootenv `{name}` has no medium for this machine"),
+                    false => format!("bootenv `{name}` has no installer image for this machine"),
                 })
                 .map_err(|why| Problem::new(Code::NotFound, why))?;
         }
@@ -173,7 +173,7 @@ async fn rendered(
             let mut problem = Problem::from(problem);
             match app.cluster.read(|state| lacks_medium(state, machine, name)) {
                 Some(why) if is_of_medium => {
-                    problem.detail = format!("template `{name}` needs a medium: {why}");
+                    problem.detail = format!("template `{name}` needs an installer image: {why}");
                 }
                 Some(why) => {
                     problem.detail = format!("{why}; the error without it: {}", problem.detail)

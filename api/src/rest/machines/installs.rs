@@ -120,7 +120,7 @@ async fn show(
     let found = found.ok_or_else(|| {
         Problem::new(
             Code::NotFound,
-            format!("machine `{key}` has no install; order one with `muster machines install`"),
+            format!("machine `{key}` has no install; request one with `muster machines install`"),
         )
     })?;
     Ok(Json(found))

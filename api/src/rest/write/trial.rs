@@ -200,7 +200,7 @@ pub async fn before_install_with(
         several => format!("\n  - {}\nfix these", several.join("\n  - ")),
     };
     let detail = format!(
-        "machine `{machine}` could not boot bootenv `{bootenv}`:{reasons}, or repeat the order with force"
+        "machine `{machine}` could not boot bootenv `{bootenv}`:{reasons}, or repeat the request with force"
     );
     Err(Problem::new(Code::Unrenderable, detail).with("problems", json!(told)))
 }
@@ -268,7 +268,7 @@ pub async fn try_bootenv(
     );
     let has_checks = |state: &State| state.bootenv(bootenv).is_some_and(|it| it.checks.is_some());
     if !tried.complete && app.cluster.read(has_checks) {
-        let detail = "this node is too busy to check the order; try again";
+        let detail = "this node is too busy to check the request; try again";
         return Err(Problem::new(Code::Unavailable, detail));
     }
     let failures = tried.failures.iter().map(Failure::for_machine);

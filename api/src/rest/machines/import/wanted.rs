@@ -88,7 +88,7 @@ pub async fn of(
     let lacks_login = |row: &&Row| row.bmc.is_none() && row.entry.bmc.place().is_some();
     if let Some(first) = rows.iter().find(lacks_login) {
         sheet.notes.push(format!(
-            "controllers with no user or no password were left out: {}, from row {} on; add columns for them, or give \
+            "BMCs with no user or no password were left out: {}, from row {} on; add columns for them, or give \
              --bmc-user and --bmc-password-file",
             rows.iter().filter(lacks_login).count(),
             first.entry.row
@@ -251,7 +251,7 @@ impl Row {
             }
             Ok(())
         };
-        let late = || Err("the controller is too slow".to_owned());
+        let late = || Err("the BMC is too slow".to_owned());
         self.problem = tokio::time::timeout(ASKED.1, asked)
             .await
             .unwrap_or_else(|_| late())
@@ -352,9 +352,9 @@ impl Row {
         let can_be_recognised = !self.needs_macs() || self.own_serial().is_some();
         let Some(name) = self.name().filter(|_| can_be_recognised) else {
             let why = if self.entry.shares_serial {
-                "several machines have its serial; add a MAC, or a controller with its user and password"
+                "several machines have its serial; add a MAC, or a BMC with its user and password"
             } else {
-                "a new machine needs a MAC, a serial, or a controller with its user and password; if this \
+                "a new machine needs a MAC, a serial, or a BMC with its user and password; if this \
                  row is no machine, begin it with #"
             };
             return Err(why.to_owned());
@@ -400,7 +400,7 @@ impl Row {
         let controller = self
             .bmc
             .as_ref()
-            .map(|bmc| format!("controller {}", bmc.address));
+            .map(|bmc| format!("BMC {}", bmc.address));
         Vec::from_iter(macs.chain(self.entry.serial.clone()).chain(controller)).join(", ")
     }
 
