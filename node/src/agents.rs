@@ -130,7 +130,7 @@ impl Claim {
             .and_then(|it| it.environment_of(&self.secret));
         known.ok_or_else(|| {
             Refusal::forbidden(
-                "the credential of this agent has ended; run `muster machines enroll` again",
+                "the credential of this agent has expired or was revoked; run `muster machines enroll` again",
             )
         })
     }

@@ -25,7 +25,7 @@ const OUTCOMES: [InstallPhase; 3] = [
 pub fn describe() {
     describe_counter!(
         INSTALLS,
-        "Orders to install a machine that ended, by outcome: installed, failed, cancelled; each counted on one node"
+        "Requests to install a machine that ended, by outcome: installed, failed, cancelled; each counted on one node"
     );
     describe_counter!(
         ALERTS,

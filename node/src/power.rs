@@ -19,11 +19,11 @@ const POLLS: &str = "muster_bmc_polls_total";
 pub fn describe() {
     describe_counter!(
         ORDERS,
-        "Power orders that this node has ended, by outcome: done, failed, unknown"
+        "Power actions that this node has ended, by outcome: done, failed, unknown"
     );
     describe_counter!(
         POLLS,
-        "Readings that this node has taken of controllers by itself, by outcome: answered, failed"
+        "Readings that this node has taken of BMCs by itself, by outcome: answered, failed"
     );
     for outcome in [PowerPhase::Done, PowerPhase::Failed, PowerPhase::Unknown] {
         counter!(ORDERS, "outcome" => outcome.to_string()).increment(0);

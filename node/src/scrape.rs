@@ -40,7 +40,7 @@ const LEASES: Family = (
 );
 const ADDRESS_HELD: Family = (
     "muster_service_address_held",
-    "1 if this node holds a service address, otherwise 0, by address",
+    "1 if this node holds a virtual IP, otherwise 0, by address",
 );
 const POOL_ADDRESSES: Family = (
     "muster_dhcp_pool_addresses",
@@ -77,11 +77,11 @@ const SITE_CERTIFICATE: Family = (
 
 const POWER_ORDERS: Family = (
     "muster_power_orders_open",
-    "Power orders that have not ended; the same on every node",
+    "Power actions that have not ended; the same on every node",
 );
 const BMC_PROBLEMS: Family = (
     "muster_bmc_problems",
-    "Controllers that cannot be used, by cause; the same on every node",
+    "BMCs that cannot be used, by cause; the same on every node",
 );
 const DISCOVERED: Family = (
     "muster_discovered_machines",

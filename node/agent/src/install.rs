@@ -89,7 +89,7 @@ pub fn run(when: When) -> Result<(), Error> {
         && systemctl(&["daemon-reload"])
         && systemctl(&["restart", "--no-block", "muster-agent"]);
     match when {
-        When::Later => println!("muster-agent: it is installed, and enrolls when the system runs"),
+        When::Later => println!("muster-agent: it is installed, and enrolls when the OS runs"),
         _ if is_started => {
             println!("muster-agent: it is enrolled, and runs as the service muster-agent")
         }

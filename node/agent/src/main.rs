@@ -20,7 +20,7 @@ use install::When;
 use nodes::Nodes;
 
 const USAGE: &str = "usage: muster-agent hardware           prints what this machine is made of
-       muster-agent discover CARD      reports it, and ends when the machine is to restart
+       muster-agent discover NIC       reports it, and exits when the machine is to restart
        muster-agent install [--later]  enrolls, and makes the agent a service
        muster-agent start              enrolls and serves in the background, without systemd
        muster-agent serve              does the steps of jobs

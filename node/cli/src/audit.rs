@@ -38,7 +38,7 @@ pub enum AuditVerb {
     Export(Filter),
     /// Check that no entry was changed or removed. The exit code is 1 if one was.
     Verify {
-        /// Also check that the record still has this entry: a head that an earlier run printed.
+        /// Also check that the audit log still has this entry: a head that an earlier run printed.
         #[arg(long, value_name = "ID:DIGEST")]
         head: Option<Head>,
     },
@@ -205,7 +205,7 @@ async fn verify(context: &Context, head: Option<Head>) -> Result<(), Error> {
         return Err(Error::Failed(report.problems.join("\nmuster: ")));
     }
     printer.done(&format!(
-"\nThe record is whole on node {}. Keep its head in another place, and give it to --head next time:\n{}",
+"\nThe record is intact on node {}. Keep its head in another place, and give it to --head next time:\n{}",
 report.node, report.head.as_deref().unwrap_or("-")
 ))
 }

@@ -16,7 +16,7 @@ use super::{Context, Error, files};
 pub enum CertificateVerb {
     /// Add or replace a certificate from PEM files.
     ///
-    /// All nodes show it at once to clients that ask for one of its names, if that name is in
+    /// All nodes show it immediately to clients that ask for one of its names, if that name is in
     /// `site_names` in the settings.
     Set(SetOptions),
     /// List, get, delete and so on.
@@ -29,7 +29,7 @@ pub enum CertificateVerb {
 pub struct SetOptions {
     /// Name of the certificate in Muster, for example `site`.
     name: String,
-    /// The certificate, followed by those of intermediate authorities; `-` for standard input.
+    /// The certificate, followed by those of intermediate CAs; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     chain: PathBuf,
     /// Its private key, without a passphrase; `-` for standard input [default: the key in the file

@@ -90,7 +90,7 @@ pub enum ClusterCommand {
     ///
     /// Set the clocks first. Leases and tokens keep the time that they have left.
     CorrectTime,
-    /// Let a cluster that was restored or recovered switch machines and apply rules again.
+    /// Let a cluster that was restored or recovered power machines on and off, and apply rules again.
     ///
     /// First make sure that no node of the old cluster is running.
     Resume,

@@ -61,9 +61,9 @@ pub struct Cli {
 pub enum Command {
     /// Log in to a cluster, so that later commands go to it.
     ///
-    /// On first contact the command shows the fingerprint of the cluster's authority, and asks before
+    /// On first contact the command shows the fingerprint of the cluster's CA, and asks before
     /// it sends any credentials. Scripts give `--ca-file` or `--fingerprint`. The endpoints, the
-    /// authority and a token become the current context, which `--context` can name.
+    /// CA and a token become the current context, which `--context` can name.
     Login(LoginOptions),
     /// Switch between the sites that you have logged in to.
     #[command(subcommand)]
@@ -148,11 +148,11 @@ pub enum Command {
     /// Run a command on machines, as root, and print their outputs.
     ///
     /// Equal outputs are printed once. The exit code is 0 only if it succeeds on all machines. It is stopped after an
-    /// hour, or after `--timeout`. The machines need the agent, and the audit record has the command.
+    /// hour, or after `--timeout`. The machines need the agent, and the audit log has the command.
     Exec(ExecOptions),
     /// Run a task or a workflow on machines, as a job.
     ///
-    /// The machines need the agent. The order says at once all that is missing, and the dry run shows each script as
+    /// The machines need the agent. The command lists everything that is missing, and the dry run shows each script as
     /// each machine would get it.
     Run(RunOptions),
     /// Show jobs and their logs, and say how they go on.
@@ -172,7 +172,7 @@ pub enum Command {
     /// Manage media: the ISOs and boot files of operating systems.
     #[command(subcommand)]
     Media(MediaVerb),
-    /// Manage content: read-only params, templates and bootenvs that install systems.
+    /// Manage content packs: read-only params, templates and bootenvs that install operating systems.
     #[command(subcommand)]
     Content(ContentVerb),
     /// Manage params: named values that templates use, with their schemas and defaults.
@@ -205,10 +205,10 @@ pub enum Command {
     Tokens(TokenVerb),
     /// Show who you are logged in as, and what you may do.
     Whoami,
-    /// Manage certificates of the company's own authority for the names of the site.
+    /// Manage certificates of the company's own CA for the names of the site.
     #[command(subcommand)]
     Certificates(CertificateVerb),
-    /// Show who did what, and check that the record is whole.
+    /// Show who did what, and check that the audit log is intact.
     #[command(subcommand)]
     Audit(AuditVerb),
     /// Show the versions of an object, and who wrote them.

@@ -19,32 +19,32 @@ use install::{InstallOptions, UpgradeOptions};
 pub use install::{ensure, ensure_in};
 use muster_content::{Catalog, Catalogs, Refusal};
 
-/// What can be done with content.
+/// What can be done with content packs.
 #[derive(Debug, Subcommand)]
 pub enum ContentVerb {
-    /// List the content that is installed, and the content that can be.
+    /// List the content packs that are installed, and those that can be.
     List(Source),
-    /// Show what content does, which params it takes, and which objects it has.
+    /// Show what a content pack does, which params it takes, and which objects it has.
     #[command(alias = "get")]
     Show {
-        /// Name of the content.
+        /// Name of the content pack.
         name: String,
         #[command(flatten)]
         source: Source,
     },
-    /// Install content, with all content that it requires.
+    /// Install a content pack, with all packs that it requires.
     ///
-    /// Content never replaces an object of the site. If names clash, the command offers others.
+    /// A content pack never replaces an object of the site. If names clash, the command offers others.
     Install(InstallOptions),
-    /// Replace installed content with a newer version.
+    /// Replace installed content packs with newer versions.
     ///
     /// The command shows what machines would get that differs, and asks. It changes nothing that a
     /// running install uses.
     Upgrade(UpgradeOptions),
-    /// Remove content with all its objects. This is refused while something needs it.
+    /// Remove a content pack with all its objects. This is refused while something needs it.
     #[command(alias = "delete")]
     Remove {
-        /// Name of the content.
+        /// Name of the content pack.
         name: String,
         /// Remove it even if templates no longer render for some machines.
         #[arg(long)]
@@ -52,19 +52,19 @@ pub enum ContentVerb {
         #[command(flatten)]
         mode: Mode,
     },
-    /// Copy content into a new folder, to change it and install it as your own.
+    /// Copy a content pack into a new folder, to change it and install it as your own.
     Copy {
-        /// Name of the content.
+        /// Name of the content pack.
         name: String,
         /// The new folder. Its name becomes the name of the copy and of its bootenv.
         dir: PathBuf,
     },
 }
 
-/// Where content comes from.
+/// Where content packs come from.
 #[derive(Debug, Default, Args)]
 pub struct Source {
-    /// Take content from this folder, folder of folders, or tar archive [default: built-in content].
+    /// Take content packs from this folder, folder of folders, or tar archive [default: the built-in ones].
     #[arg(short, long, value_name = "PATH")]
     file: Option<PathBuf>,
 }
@@ -114,7 +114,7 @@ pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
             mode.write(
                 context,
                 forced(call, force),
-                &format!("content {name} is removed"),
+                &format!("content pack {name} is removed"),
             )
             .await
         }
@@ -141,7 +141,7 @@ async fn check_unchanged(context: &Context, read: &Catalogs, new: &[Content]) ->
     let is_changed = |it: &&Content| present.get(&it.name) != read.installed.get(&it.name);
     match new.iter().find(is_changed) {
         Some(Content { name, .. }) => Err(Error::Conflict(format!(
-            "somebody has changed content `{name}` in the meantime; run the command again to see the new difference"
+            "somebody has changed content pack `{name}` in the meantime; run the command again to see the new difference"
         ))),
         None => Ok(()),
     }

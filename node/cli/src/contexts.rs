@@ -21,7 +21,7 @@ pub enum ContextCommand {
         /// Name of the context, or `local` for the node on this host.
         name: String,
     },
-    /// Remove a context with its token and its authority from this host.
+    /// Remove a context with its token and its CA from this host.
     ///
     /// This logs you out: the token that `muster login` made is revoked. A token that you gave with
     /// `--token` stays valid.

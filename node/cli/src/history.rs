@@ -137,7 +137,7 @@ async fn newest_versions(context: &Context, options: &HistoryOptions) -> Result<
 
 fn difference(version: ObjectVersion) -> String {
     let written = match &version.actor {
-        None => "from before the record".to_owned(),
+        None => "from before the audit log".to_owned(),
         Some(actor) => format!(
             "at {} by {}",
             shown("at", &version.at),

@@ -49,7 +49,7 @@ pub enum JobVerb {
     Logs(logs::LogOptions),
     /// List the files that the scripts of a job have sent back, or fetch them.
     ///
-    /// Fetching needs the right `secrets` on the machine, and the audit record notes it.
+    /// Fetching needs the permission `secrets` on the machine, and the audit log notes it.
     Files(files::FileOptions),
     /// Let no further step of a job begin. Steps that have begun go on.
     Pause(WholeJob),
@@ -288,7 +288,7 @@ async fn show(context: &Context, job: &Job) -> Result<(), Error> {
     let mut head = summary(job) + "\n";
     if job.cleans_up {
         head += &format!(
-            "To end it at once, run `muster jobs cancel {}` again.\n",
+            "To end it immediately, run `muster jobs cancel {}` again.\n",
             job.id
         );
     }

@@ -36,7 +36,7 @@ pub enum LeaseVerb {
     },
     /// Show who had an address at a time.
     ///
-    /// The exit code is 3 if the record does not go back so far.
+    /// The exit code is 3 if the lease history does not go back so far.
     At {
         /// When, in your time zone: `2026-12-22 03:14`, `last tuesday 03:14`, or `2h` for two
         /// hours ago.
@@ -52,7 +52,7 @@ pub enum LeaseVerb {
     Import(ImportOptions),
     /// Print the leases as a lease file of ISC dhcpd, Kea or dnsmasq.
     ///
-    /// Each lease has its committed end. Switch the subnets off first, so that Muster gives no more leases.
+    /// Each lease has its committed end. Turn the subnets off first, so that Muster gives no more leases.
     Export(ExportOptions),
 }
 

@@ -30,7 +30,7 @@ pub struct LoginOptions {
     /// context again].
     #[arg(value_parser = endpoint)]
     url: Option<String>,
-    /// Trust the authority without asking if it has this SHA-256 fingerprint.
+    /// Trust the CA without asking if it has this SHA-256 fingerprint.
     #[arg(long, value_name = "SHA256")]
     fingerprint: Option<Fingerprint>,
     /// Read the password from this file; `-` for standard input [default: ask for it].
@@ -39,10 +39,10 @@ pub struct LoginOptions {
     /// Stay logged in for this long after a login with a password.
     #[arg(long, value_name = "TIME", default_value = "30d", value_parser = duration)]
     ttl: Duration,
-    /// Sign on in a browser, with an OpenID Connect provider of the site. Name it if there are several.
+    /// Log in in a browser, with an OpenID Connect provider of the site. Name it if there are several.
     #[arg(long, value_name = "PROVIDER", conflicts_with_all = ["password_file", "ttl"])]
     sso: Option<Option<String>>,
-    /// Sign on with a provider in a browser on another device, for example from an SSH session.
+    /// Log in with a provider in a browser on another device, for example from an SSH session.
     #[arg(long, conflicts_with_all = ["password_file", "ttl"])]
     device: bool,
 }

@@ -40,13 +40,13 @@ pub enum MachineVerb {
     ///
     /// The machine boots a bootenv with `installs: true` until it reports that it is installed.
     Install(install::InstallOptions),
-    /// Switch machines on and off by their controllers, or ask for their state.
+    /// Power machines on and off through their BMCs, or ask for their state.
     #[command(subcommand)]
     Power(power::PowerVerb),
-    /// Name the management controller of a machine.
+    /// Set the BMC of a machine.
     #[command(subcommand)]
     Bmc(bmc::BmcVerb),
-    /// Create and update machines from a sheet.
+    /// Create and update machines from a spreadsheet.
     ///
     /// The command says how it has read each column. An empty cell changes nothing. If a row is wrong, nothing is
     /// written.
@@ -60,7 +60,7 @@ pub enum MachineVerb {
     Discovery(discovered::DiscoveryVerb),
     /// Put machines into a pool, from which they can be claimed.
     ///
-    /// They are free at once, with their disks as they are. A pool that does not exist is created.
+    /// They are free immediately, with their disks as they are. A pool that does not exist is created.
     Offer(pools::OfferOptions),
     /// Take machines that nobody holds out of their pools.
     Withdraw(pools::WithdrawOptions),
@@ -138,7 +138,7 @@ pub enum MachineVerb {
         /// Name, UUID, MAC or IP address of the machine.
         machine: String,
     },
-    /// Print the secure params of a machine with their values. The audit record notes who read them.
+    /// Print the secure params of a machine with their values. The audit log notes who read them.
     Secrets {
         /// Name, UUID, MAC or IP address of the machine.
         machine: String,

@@ -38,37 +38,37 @@ const FILES_MAX: usize = 1000;
 /// What can be done with media.
 #[derive(Debug, Subcommand)]
 pub enum MediaVerb {
-    /// Fetch the installer of a system from a mirror, check its signature, and upload it.
+    /// Fetch the installer of an OS from a mirror, check its signature, and upload it.
     ///
     /// Only this host talks to the mirror. An interrupted download continues where it stopped.
     Add(Box<add::AddOptions>),
     /// Upload an ISO, a folder or a tar archive. Every node then serves the files in it.
     ///
-    /// The command recognises the system and installs its content. If the upload is interrupted,
+    /// The command recognises the OS and installs its content pack. If the upload is interrupted,
     /// run the command again: it continues where it stopped.
     Import(import::ImportOptions),
-    /// List the media: for which system, how large, how old, and on which nodes.
+    /// List the media: for which OS, how large, how old, and on which nodes.
     List(ListOptions),
     /// Show one.
     Get {
-        /// Name of the medium.
+        /// Name of the installer image.
         #[arg(value_name = "NAME")]
         key: String,
     },
-    /// Remove a medium and its files. This is refused while something needs it.
+    /// Remove an installer image and its files. This is refused while something needs it.
     #[command(alias = "delete")]
     Remove {
-        /// Name of the medium.
+        /// Name of the installer image.
         #[arg(value_name = "NAME")]
         key: String,
         #[command(flatten)]
         mode: Mode,
     },
-    /// Set the site's mirror for a system, or list the mirrors.
+    /// Set the site's mirror for an OS, or list the mirrors.
     Mirror(site::MirrorOptions),
     /// Check that installers still fit their mirrors.
     ///
-    /// Installs from an outdated medium are refused. The exit code is 1 if a medium is outdated, or
+    /// Installs from an outdated installer image are refused. The exit code is 1 if an installer image is outdated, or
     /// if its mirror cannot be read.
     Check(check::CheckOptions),
 }

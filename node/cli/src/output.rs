@@ -27,7 +27,7 @@ pub enum Format {
     Json,
     /// YAML with the same structure as the JSON.
     Yaml,
-    /// A list as a sheet, with the columns of its table. All else is printed as for people.
+    /// A list as a spreadsheet, with the columns of its table. All else is printed as for people.
     Csv,
 }
 

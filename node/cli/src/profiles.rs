@@ -15,7 +15,7 @@ pub enum ProfileVerb {
     /// What can be done with all objects.
     #[command(flatten)]
     Object(Verb),
-    /// Print the secure params of a profile with their values. The audit record notes who read them.
+    /// Print the secure params of a profile with their values. The audit log notes who read them.
     Secrets {
         /// Name of the profile.
         #[arg(value_name = "PROFILE")]

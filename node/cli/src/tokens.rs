@@ -56,7 +56,7 @@ pub enum TokenVerb {
 pub struct CreateOptions {
     /// The user that the token acts as [default: you].
     user: Option<String>,
-    /// Say what the token is for. Lists and the audit record show this name.
+    /// Say what the token is for. Lists and the audit log show this name.
     #[arg(long)]
     name: String,
     /// Allow only what both the user and one of these roles allow [default: all that the user may do].

@@ -17,7 +17,7 @@ use authority::{Authority, Fingerprint};
 
 const HOW_TO_CHECK: &str = "To see the true fingerprint, run this on a node:\n  \
     sudo openssl x509 -noout -fingerprint -sha256 -in /var/lib/muster/ca.pem\n\
-    If the site has a certificate of your company, give that authority with --ca-file.";
+    If the site has a certificate of your company, give that CA with --ca-file.";
 
 /// The nodes that a login talks to.
 pub struct Contact {
@@ -59,17 +59,17 @@ impl Contact {
             return Ok(authority);
         }
         eprintln!(
-            "The authority of {} is not known yet. Its SHA-256 fingerprint is\n  {}\n{HOW_TO_CHECK}",
+            "The CA of {} is not known yet. Its SHA-256 fingerprint is\n  {}\n{HOW_TO_CHECK}",
             self.endpoints.join(", "),
             authority.fingerprint
         );
         if !confirm::can_ask() {
             return Err(Error::Usage(
-                "there is no terminal to confirm the authority; give --ca-file or --fingerprint"
+                "there is no terminal to confirm the CA; give --ca-file or --fingerprint"
                     .to_owned(),
             ));
         }
-        match confirm::ask("Trust this authority?")? {
+        match confirm::ask("Trust this CA?")? {
             true => Ok(authority),
             false => Err(Error::Failed(
                 "cancelled; no credentials were sent".to_owned(),
@@ -160,10 +160,10 @@ pub fn check_fingerprint(
 ) -> Result<(), Error> {
     match (expected, authority.map(|it| it.fingerprint)) {
         (Some(_), None) => Err(Error::Usage(
-            "the context trusts the authorities of this host; leave out --fingerprint, or give --ca-file too".to_owned(),
+            "the context trusts the CAs of this host; leave out --fingerprint, or give --ca-file too".to_owned(),
         )),
         (Some(expected), Some(found)) if expected != found => Err(Error::Failed(format!(
-            "the authority does not match --fingerprint; no credentials were sent\n{}{HOW_TO_CHECK}",
+            "the CA does not match --fingerprint; no credentials were sent\n{}{HOW_TO_CHECK}",
             compared(expected, found)
         ))),
         _ => Ok(()),
@@ -194,7 +194,7 @@ pub fn is_foreign(error: &ClientError) -> bool {
 /// The warning that a server does not have the authority of a context. `details` are whole lines.
 pub fn changed(name: &str, details: &str) -> String {
     format!(
-        "THE AUTHORITY HAS CHANGED: it is not the one that context `{name}` trusts\n{details}\
+        "THE CA HAS CHANGED: it is not the one that context `{name}` trusts\n{details}\
          Somebody may be intercepting the connection. {HOW_TO_CHECK}\n\
          If the node is still starting, try again. If this is another site, log in with another --context.\n\
          If the cluster was created anew or got a certificate of your company, run `muster context remove {name}` and log in again."

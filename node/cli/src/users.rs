@@ -25,7 +25,7 @@ pub enum UserVerb {
     /// List, get, create and so on.
     #[command(flatten)]
     Verb(Verb),
-    /// Create a user or a robot with roles.
+    /// Create a user or a service account with roles.
     ///
     /// Without `--robot` and `--password-file` the command makes a random password, and prints it.
     Add(AddOptions),
@@ -33,7 +33,7 @@ pub enum UserVerb {
     Can(CanOptions),
     /// Print a new bearer token for a user.
     ///
-    /// For a token with a name or with fewer rights, use `muster tokens create`.
+    /// For a token with a name or with fewer permissions, use `muster tokens create`.
     Token {
         /// Name of the user.
         name: String,
@@ -212,7 +212,7 @@ async fn add(context: &Context, options: AddOptions) -> Result<(), Error> {
             printer.text(&format!("{password}\n"))
         }
         _ if robot => printer.done(&format!(
-            "robot {name} is created; for a token, run `muster tokens create {name} --name PURPOSE`"
+            "service account {name} is created; for a token, run `muster tokens create {name} --name PURPOSE`"
         )),
         _ => printer.done(&format!("user {name} is created")),
     }

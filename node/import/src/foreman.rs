@@ -264,7 +264,7 @@ fn param(import: &mut Import<'_>, params: &mut Params, mut parameter: Record) {
 
 fn note_entry(record: &Record, name: &str, report: &mut Report) {
     if !record.has("parameters") {
-        let text = "This entry of a list has no parameters, and a host has only its first card. Add the answer for this one object.";
+        let text = "This entry of a list has no parameters, and a host has only its first NIC. Add the answer for this one object.";
         report.check(&record.place, name, text);
     }
 }

@@ -409,7 +409,7 @@ fn snippet_for_cards(
     macs: &[Mac],
 ) -> Result<(), Error> {
     if macs.is_empty() {
-        let text = "Its machine has no card with a MAC, so it is left out.";
+        let text = "Its machine has no NIC with a MAC, so it is left out.";
         import.report.left_out(place, "snippet", text);
     }
     for mac in macs {

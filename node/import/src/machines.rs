@@ -414,7 +414,7 @@ impl Draft {
     /// Notes the system that the machine has, or that the old server was ordered to install.
     pub fn system(&mut self, system: Option<String>, is_ordered: bool, report: &mut Report) {
         if is_ordered {
-            let text = "The old server was ordered to install these machines. Muster boots their disks until you order that again.";
+            let text = "The old server had pending installs for these machines. Muster boots their disks until you request the installs again.";
             report.check(&self.place, &self.machine.name, text);
         }
         let Some(system) = system else { return };
@@ -423,12 +423,12 @@ impl Draft {
         let file = self.place.at(1);
         if let Some(name) = &stock {
             let text = format!(
-                "Machines with this system have the label `bootenv={name}`. Run `muster media add {name}` before you install one. \
+                "Machines with this OS have the label `bootenv={name}`. Run `muster media add {name}` before you install one. \
                  It gets Muster's answer file, not that of the old server."
             );
             report.check(&file, &system, text);
         } else {
-            let text = "Muster has no content for this system. Write a bootenv before you install it. Its machines have the label `os`.";
+            let text = "Muster has no content pack for this OS. Write a bootenv before you install it. Its machines have the label `os`.";
             report.left_out(&file, &system, text);
         }
         self.label("bootenv", stock, report);
@@ -440,7 +440,7 @@ impl Draft {
         let place = &self.place.at(self.place.line);
         let name = &self.machine.name;
         let Ok(protocol) = kind.parse::<BmcProtocol>() else {
-            let text = format!("Muster switches machines by IPMI or Redfish, not by `{kind}`.");
+            let text = format!("Muster controls power by IPMI or Redfish, not by `{kind}`.");
             return report.left_out(place, name, text);
         };
         let Login {
@@ -450,7 +450,7 @@ impl Draft {
         } = login
         else {
             let text =
-                "Its controller is left out, because it needs an address, a user and a password.";
+                "Its BMC is left out, because it needs an address, a user and a password.";
             return report.left_out(place, name, format!("{text} {how}"));
         };
         let bmc = Bmc {
@@ -462,11 +462,11 @@ impl Draft {
             certificate: None,
         };
         if !bmc.against().is_empty() {
-            let text = "Its controller is left out, because its address or its login is not valid. Muster uses no plain HTTP.";
+            let text = "Its BMC is left out, because its address or its login is not valid. Muster uses no plain HTTP.";
             return report.left_out(place, name, text);
         }
         if protocol == BmcProtocol::Redfish {
-            let text = "By Redfish, Muster sends the password only to a controller whose certificate it knows. Set `bmc.certificate`.";
+            let text = "By Redfish, Muster sends the password only to a BMC whose certificate it knows. Set `bmc.certificate`.";
             report.check(place, name, text);
         }
         self.machine.bmc = Some(Box::new(bmc));

@@ -132,7 +132,7 @@ impl Imported {
     fn next_steps(&self, dir: &Path, secrets: Option<&Path>) -> String {
         let dir = for_shell(dir);
         let mut steps =
-            format!("Apply the files. They switch no subnet on:\n\n    muster apply -f {dir}");
+            format!("Apply the files. They turn no subnet on:\n\n    muster apply -f {dir}");
         if let Some(secrets) = secrets {
             let _ = write!(steps, " --secrets {}", for_shell(secrets));
         }
@@ -150,7 +150,7 @@ impl Imported {
         if !self.modes.is_empty() {
             let _ = write!(
                 steps,
-                "\nCheck them with `muster dhcp compare`, stop the old server, and run `muster leases import`. Then switch the subnets on:\n\n    \
+                "\nCheck them with `muster dhcp compare`, stop the old server, and run `muster leases import`. Then turn the subnets on:\n\n    \
                  sed -i 's/\"off\" # //' {dir}/subnets.yaml && muster apply -f {dir}\n"
             );
         }

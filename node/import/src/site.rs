@@ -161,7 +161,7 @@ pub fn mac(text: &str, place: &Place, report: &mut Report) -> Option<Mac> {
         .filter(|mac| mac.0 != [0; 6] && mac.0[0] & 1 == 0);
     if mac.is_none() {
         let problem =
-            "No Ethernet card has this MAC: it is malformed, zero or multicast. It is left out.";
+            "No Ethernet NIC has this MAC: it is malformed, zero or multicast. It is left out.";
         report.left_out(place, text, problem);
     }
     mac

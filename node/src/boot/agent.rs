@@ -52,7 +52,7 @@ pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -
         );
     }
     let Ok(mac) = report.mac.parse::<Mac>() else {
-        return refusal(StatusCode::BAD_REQUEST, "the report names no card");
+        return refusal(StatusCode::BAD_REQUEST, "the report names no NIC");
     };
     let sighting = DiscoveryReport {
         mac,
@@ -108,7 +108,7 @@ fn decide(
                 .inventory(machine.uuid)
                 .is_some_and(|it| it.sighting.agent == sighting.agent);
             if !(has_token || known || is_its) {
-                return Err("this address does not belong to the card of the report");
+                return Err("this address does not belong to the NIC of the report");
             }
             of_known(
                 state,
@@ -117,7 +117,7 @@ fn decide(
                 now,
             )
         }
-        None if !is_its => return Err("this address does not belong to the card of the report"),
+        None if !is_its => return Err("this address does not belong to the NIC of the report"),
         None if subnet.is_some_and(|it| it.discovery) => of_unknown(state, sighting, now),
         None => (restart("discovery is off on this subnet"), None),
     };

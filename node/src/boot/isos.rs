@@ -142,7 +142,7 @@ async fn read(
         Err(IsoError::Io(error)) if is_local => Err(Problem::Disk(error)),
         Err(IsoError::Io(_)) => Err(Problem::Peers),
         Err(error) => {
-            tracing::error!(sha256 = %iso.sha256, %error, "cannot serve the files in the ISO of a medium");
+            tracing::error!(sha256 = %iso.sha256, %error, "cannot serve the files in the ISO of an installer image");
             Ok(Err(error.to_string()))
         }
     }

@@ -119,7 +119,7 @@ pub enum Problem {
     #[error("`{0}` is a folder")]
     Folder(String),
     /// The ISO of a medium is invalid or damaged.
-    #[error("the ISO of this medium cannot be read: {0}")]
+    #[error("the ISO of this installer image cannot be read: {0}")]
     Iso(String),
     /// This node does not know the target, and cannot reach a quorum.
     #[error(

@@ -200,7 +200,7 @@ async fn work(
             .unwrap_or_default(),
         problem,
     });
-    tracing::info!(machine = machine.name, action = %order.action, outcome = %phase, why, "a power order has ended");
+    tracing::info!(machine = machine.name, action = %order.action, outcome = %phase, why, "a power action has ended");
     let report = PowerCommand::Report {
         by: fence.by,
         phase,

@@ -52,7 +52,7 @@ async fn leave(app: &App, stopping: &CancellationToken, mut services: Services, 
         .await
         .is_err()
     {
-        tracing::warn!("the last refusals are not in the audit record");
+        tracing::warn!("the last refusals are not in the audit log");
     }
     app.cluster.stop().await;
     tracing::info!("stopped");

@@ -302,7 +302,7 @@ impl Keeper {
             return;
         }
         if link.rivals.stranger.is_none() {
-            tracing::warn!(address = %self.network.addr(), %mac, "a host that is no node has the service address");
+            tracing::warn!(address = %self.network.addr(), %mac, "a host that is no node has the virtual IP");
         }
         link.rivals.note_stranger(mac, next);
     }
@@ -314,7 +314,7 @@ impl Keeper {
             self.looked = Some(Instant::now() + CHECK);
             return self.fail(problem).await;
         }
-        tracing::info!(address = %self.network.addr(), "this node holds the service address");
+        tracing::info!(address = %self.network.addr(), "this node holds the virtual IP");
         // The next tick repeats it.
         let _ = self
             .link
@@ -340,7 +340,7 @@ impl Keeper {
     async fn fail(&mut self, problem: String) {
         self.give_up(&problem).await;
         if self.problem.as_ref() != Some(&problem) {
-            tracing::warn!(address = %self.network.addr(), problem, "this node cannot hold the service address");
+            tracing::warn!(address = %self.network.addr(), problem, "this node cannot hold the virtual IP");
         }
         (self.link, self.wanted_since, self.problem) = (None, None, Some(problem));
     }
@@ -353,7 +353,7 @@ impl Keeper {
         {
             // If this fails, the address is gone or expires.
             let _ = blocking(move || place.remove()).await;
-            tracing::info!(address = %self.network.addr(), why, "this node gives up the service address");
+            tracing::info!(address = %self.network.addr(), why, "this node gives up the virtual IP");
         }
     }
 }

@@ -15,10 +15,10 @@ use muster_content::{Catalog, Names};
 /// What to do where the site has an object of the same name.
 #[derive(Debug, Default, Args)]
 pub struct Choices {
-    /// Give an object of the content another name, as in bootenv/rescue=muster-rescue.
+    /// Give an object of the content pack another name, as in bootenv/rescue=muster-rescue.
     #[arg(long, value_name = "KIND/NAME=NEW", value_parser = renaming)]
     rename: Vec<(String, String)>,
-    /// Let the content use the site's own declaration of this param.
+    /// Let the content pack use the site's own declaration of this param.
     #[arg(long, value_name = "NAME")]
     keep_param: Vec<String>,
 }
@@ -174,7 +174,7 @@ pub async fn settle(
         .collect();
     if !offers.is_empty() {
         eprintln!(
-            "muster: the site already uses names of this content; its own objects stay as they are"
+            "muster: the site already uses names of this content pack; its own objects stay as they are"
         );
         let mut flags = String::new();
         for (old, new) in &offers {
@@ -182,7 +182,7 @@ pub async fn settle(
                 .strip_prefix("param/")
                 .map(|name| format!(" (or use yours: --keep-param {name})"));
             eprintln!(
-                "  {old}: that of the content can be called `{new}`{}",
+                "  {old}: that of the content pack can be called `{new}`{}",
                 keep.unwrap_or_default()
             );
             flags += &format!(" --rename {old}={new}");

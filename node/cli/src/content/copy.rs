@@ -15,7 +15,7 @@ pub async fn run(context: &Context, name: &str, dir: &Path) -> Result<(), Error>
     let original = all.get(name).ok_or_else(|| catalogs.unknown(name))?;
     let new = dir.file_name().and_then(|it| it.to_str());
     let new = new.filter(|new| all.get(new).is_none()).ok_or_else(|| {
-        Error::Usage(format!("the copy gets the name of its folder, so choose one that no content has, such as my-{name}"))
+        Error::Usage(format!("the copy gets the name of its folder, so choose one that no content pack has, such as my-{name}"))
     })?;
     let shown = dir.display();
     write(dir, muster_content::copy(original, new, &all))

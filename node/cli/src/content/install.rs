@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// What `install` takes.
 #[derive(Debug, Default, Args)]
 pub struct InstallOptions {
-    /// Names of the content [default: all of --file; for an upgrade, all that is installed].
+    /// Names of the content packs [default: all of --file; for an upgrade, all that are installed].
     #[arg(value_name = "NAME")]
     names: Vec<String>,
     #[command(flatten)]
@@ -48,7 +48,7 @@ pub struct UpgradeOptions {
     /// Allow an older version than the installed one.
     #[arg(long)]
     downgrade: bool,
-    /// Wait this long for running installs that use the content.
+    /// Wait this long for running installs that use the content pack.
     #[arg(long, value_name = "TIME", value_parser = duration)]
     wait: Option<Duration>,
 }
@@ -115,7 +115,7 @@ pub async fn ensure_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<
     })) = &mut done
     {
         *detail = format!(
-            "this needs the content `{name}`, which you may not install; ask an administrator to run `muster content install {name}`"
+            "this needs the content pack `{name}`, which you may not install; ask an administrator to run `muster content install {name}`"
         );
     }
     done
@@ -170,7 +170,7 @@ pub async fn install(context: &Context, options: &InstallOptions) -> Result<(), 
     if let Some(Content { name, version, .. }) = there.iter().find(|it| differs(it)) {
         let upgrade = options.command("upgrade");
         return Err(Error::Conflict(format!(
-            "content `{name}` {version} is installed, and differs from this one; run `{upgrade}`"
+            "content pack `{name}` {version} is installed, and differs from this one; run `{upgrade}`"
         )));
     }
     let added = options.add(context, &catalogs, &names).await?;
@@ -200,7 +200,7 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
     if changed.is_empty() {
         return match printer.for_programs() {
             true => printer.object(&json!({"items": [], "texts": []})),
-            false => printer.done("the installed content is up to date"),
+            false => printer.done("the installed content packs are up to date"),
         };
     }
     let content = clashes::settle(context, &changed, chosen, &install.command("upgrade")).await?;

@@ -226,7 +226,7 @@ impl Drill {
         show(context, &report)?;
         if ordered.is_err() && report.new_leader_ms.is_none() {
             return Err(Error::Failed(
-                "no node answered the order, so the node may not have failed; the report above is \
+                "no node answered the request, so the node may not have failed; the report above is \
                  not saved"
                     .to_owned(),
             ));

@@ -76,7 +76,7 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
         return show_plan(context, &job, options.mode);
     }
     let id = job.id;
-    eprintln!("muster: job {id} is ordered; it goes on if you stop waiting");
+    eprintln!("muster: job {id} is started; it goes on if you stop waiting");
     let given_up = follow(context, id).await?;
     let all = machines(context, id, None).await?;
     let outcomes: Vec<Outcome> = stream::iter(&all)

@@ -35,7 +35,7 @@ pub struct RunOptions {
     /// Go on without so many machines that fail. One more pauses the job.
     #[arg(long, value_name = "N", default_value_t = 0)]
     tolerate: u32,
-    /// For the steps `install` and `boot`, restart machines by their controllers and not by their agents.
+    /// For the steps `install` and `boot`, restart machines through their BMCs and not through their agents.
     #[arg(long)]
     power: bool,
     /// Wait until the job has ended or is paused. An approval is waited for. The cluster carries it out either way.
@@ -49,7 +49,7 @@ pub struct RunOptions {
     mode: Mode,
 }
 
-/// The machines of an order.
+/// The machines of a request.
 #[derive(Debug, Args)]
 pub struct Machines {
     /// Names, UUIDs, MACs or IP addresses of the machines. Or choose them with --label or --where.
@@ -131,14 +131,14 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
     match (wait, context.printer.for_programs()) {
         (true, _) => {
             eprintln!(
-                "muster: job {} is ordered; it goes on if you stop waiting",
+                "muster: job {} is started; it goes on if you stop waiting",
                 job.id
             );
             wait::until_over(context, job.id, None).await
         }
         (false, true) => context.printer.object(&to_json(&job)),
         (false, false) => context.printer.text(&format!(
-            "job {0} is ordered; see `muster jobs get {0}`\n",
+            "job {0} is started; see `muster jobs get {0}`\n",
             job.id
         )),
     }

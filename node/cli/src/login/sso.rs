@@ -50,7 +50,7 @@ pub async fn sign_on(
 ) -> Result<Session, Error> {
     let failed = |why: String| {
         Error::Failed(format!(
-            "cannot sign on with provider `{}`: {why}",
+            "cannot log in with provider `{}`: {why}",
             offer.name
         ))
     };

@@ -13,14 +13,14 @@ use super::power::ASK_WAIT;
 use crate::resource::Mode;
 use crate::{Context, Error, confirm, files};
 
-/// What can be done with the controller of a machine.
+/// What can be done with the BMC of a machine.
 #[derive(Debug, Subcommand)]
 pub enum BmcVerb {
-    /// Name the controller of a machine, and try it.
+    /// Set the BMC of a machine, and try it.
     ///
     /// It is stored even if it does not answer. By Redfish, the password goes only to a certificate that was accepted.
     Set(SetOptions),
-    /// Forget the controller of a machine, and its password.
+    /// Forget the BMC of a machine, and its password.
     Unset {
         /// Name, UUID, MAC or IP address of the machine.
         machine: String,
@@ -33,10 +33,10 @@ pub enum BmcVerb {
 pub struct SetOptions {
     /// Name, UUID, MAC or IP address of the machine.
     machine: String,
-    /// Where the controller is: HOST[:PORT], https://HOST, ipmi://HOST, or its MAC if it has a lease.
+    /// Where the BMC is: HOST[:PORT], https://HOST, ipmi://HOST, or its MAC if it has a lease.
     #[arg(long, value_name = "URL|HOST")]
     address: String,
-    /// Log in to the controller as this user.
+    /// Log in to the BMC as this user.
     #[arg(long, value_name = "NAME")]
     user: String,
     /// Read the password of this user from this file; `-` for standard input.
@@ -70,7 +70,7 @@ pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
         BmcVerb::Unset { machine, mode } => {
             let call = Call::to(&PATCH_OBJECT, &["machines", &machine])
                 .body(&PatchBody(json!({"bmc": null})));
-            mode.write_briefly(context, call, &format!("{machine} has no controller"))
+            mode.write_briefly(context, call, &format!("{machine} has no BMC"))
                 .await
         }
     }
@@ -111,14 +111,14 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
         .filter(|_| tried.power.cause == Some(Cause::Certificate))
         && confirm::can_ask()
         && confirm::ask(&format!(
-            "The controller has a certificate with the SHA-256 {offered}.\nSend it the password?"
+            "The BMC has a certificate with the SHA-256 {offered}.\nSend it the password?"
         ))?
     {
         bmc.certificate = offered.parse().ok();
         (tried, json) = context.client.ask_with_json(call(&bmc)).await?;
     }
     if let Some(problem) = &tried.power.problem {
-        eprintln!("muster: warning: the controller is stored, but cannot be used yet: {problem}");
+        eprintln!("muster: warning: the BMC is stored, but cannot be used yet: {problem}");
     }
     if context.printer.for_programs() {
         return context.printer.object(&json);
@@ -138,7 +138,7 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
         .map(|it| format!(" (serial {it})"))
         .unwrap_or_default();
     context.printer.done(&format!(
-        "{}{serial} is {state}; its controller answers by {how}",
+        "{}{serial} is {state}; its BMC answers by {how}",
         tried.power.machine
     ))
 }

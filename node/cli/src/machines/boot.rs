@@ -91,7 +91,7 @@ impl Foreseen {
             context.printer.text(&lines.collect::<String>())?;
         }
         eprintln!(
-            "muster: the params and templates of `{name}` can be checked only when its content is installed"
+            "muster: the params and templates of `{name}` can be checked only when its content pack is installed"
         );
         mode.remind();
         Ok(())

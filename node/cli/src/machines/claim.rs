@@ -50,10 +50,10 @@ pub struct ClaimOptions {
     user_data_file: Option<PathBuf>,
     #[command(flatten)]
     params: Params,
-    /// Switch on the machines that have controllers. With --bootenv, they boot from the network.
+    /// Power on the machines that have BMCs. With --bootenv, they boot from the network.
     #[arg(long)]
     power: bool,
-    /// Wait until enough machines are free, and then until they are switched on and installed.
+    /// Wait until enough machines are free, and then until they are powered on and installed.
     #[arg(long)]
     wait: bool,
     /// Claim the machines even if they cannot boot the bootenv as they are now.
@@ -190,7 +190,7 @@ fn failure(machine: &ClaimedMachine) -> Option<String> {
                 .as_ref()
                 .filter(|it| it.phase == Progress::Failed)?;
             Some(format!(
-                "{name} was not switched on: {}",
+                "{name} was not powered on: {}",
                 order.why.as_deref().unwrap_or_default()
             ))
         }
@@ -218,7 +218,7 @@ fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), Error> {
     for machine in unswitched.filter(|_| has_ordered_power) {
         let name = &machine.name;
         eprintln!(
-            "muster: warning: {name} has got no power order; if it has no controller, switch it on yourself"
+            "muster: warning: {name} has got no power action; if it has no BMC, power it on yourself"
         );
     }
     Ok(())

@@ -27,7 +27,7 @@ pub enum DiscoveryVerb {
         /// Give it this name [default: the suggested one].
         #[arg(long)]
         name: Option<String>,
-        /// It is this known machine, with a new card or board. That one gets its MACs.
+        /// It is this known machine, with a new NIC or board. That one gets its MACs.
         #[arg(long, value_name = "MACHINE", conflicts_with = "name")]
         same_as: Option<String>,
         #[command(flatten)]

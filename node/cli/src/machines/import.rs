@@ -29,13 +29,13 @@ pub struct ImportOptions {
     /// Say what a column means, as in 'Mgmt IP=bmc.address', 'Zeile=labels.row' or 'IP=ignore'. Can be repeated.
     #[arg(long = "column", value_name = "HEADER=FIELD", value_parser = column)]
     columns: Vec<(String, String)>,
-    /// Log in as this user to controllers for which the sheet has none.
+    /// Log in as this user to BMCs for which the spreadsheet has none.
     #[arg(long, value_name = "NAME")]
     bmc_user: Option<String>,
-    /// Read the password of controllers for which the sheet has none from this file.
+    /// Read the password of BMCs for which the spreadsheet has none from this file.
     #[arg(long, value_name = "FILE")]
     bmc_password_file: Option<PathBuf>,
-    /// Accept the certificates of controllers that have no accepted one.
+    /// Accept the certificates of BMCs that have no accepted one.
     #[arg(long)]
     accept_certificate: bool,
     /// Even if templates no longer render for some machines.
@@ -86,7 +86,7 @@ pub async fn run(context: &Context, options: ImportOptions) -> Result<(), Error>
         .filter(|it| it.result == RowResult::Skipped)
         .count();
     let problem = format!(
-        "{skipped} rows were skipped; import the sheet again when their controllers can be used"
+        "{skipped} rows were skipped; import the spreadsheet again when their BMCs can be used"
     );
     match skipped {
         0 => Ok(()),

@@ -22,13 +22,13 @@ pub struct InstallOptions {
     /// Install the machine with this bootenv.
     #[arg(long, value_name = "NAME")]
     bootenv: String,
-    /// Also boot the machine from the network now, by its controller. If it does not fetch its kernel, it is cycled again.
+    /// Also boot the machine from the network now, through its BMC. If it does not fetch its kernel, it is cycled again.
     #[arg(long)]
     power: bool,
     /// Allow this many boots for the install [default: the setting `install_attempts`].
     #[arg(long, value_name = "N")]
     attempts: Option<u32>,
-    /// Order the install even if the machine cannot boot the bootenv as it is now.
+    /// Request the install even if the machine cannot boot the bootenv as it is now.
     #[arg(long)]
     force: bool,
     /// With -l or --where: also install machines that this bootenv has installed already.
@@ -114,7 +114,7 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
         .await?;
     if waits {
         let ending = power::ending(&power::wait_for(context, &machine).await?).map_err(|error| {
-            Error::PartlyDone(format!("{error}\nmuster: the install stays ordered, and begins when the machine next boots from the network"))
+            Error::PartlyDone(format!("{error}\nmuster: the install stays pending, and begins when the machine next boots from the network"))
         })?;
         eprintln!("muster: {ending}");
     }

@@ -30,33 +30,33 @@ const ASKED_AT_ONCE: usize = 64;
 
 /// What the user is told if the command cannot wait.
 const GOES_ON: &str =
-    "the cluster has the power orders, and goes on with them; see `muster machines power status`";
+    "the cluster has the power actions, and goes on with them; see `muster machines power status`";
 
 /// What can be done with the power of machines.
 #[derive(Debug, Subcommand)]
 pub enum PowerVerb {
-    /// Switch machines on.
+    /// Power machines on.
     On(Switching),
-    /// Switch machines off at once, without a shutdown.
+    /// Power machines off immediately, without a shutdown.
     Off(Switching),
-    /// Switch machines off, see that they are off, and switch them on.
+    /// Power machines off, see that they are off, and power them on.
     Cycle(Switching),
     /// Press the reset button of machines. A reset that is in doubt is never repeated.
     Reset(Switching),
-    /// Ask controllers whether their machines are on.
+    /// Ask BMCs whether their machines are on.
     ///
     /// If one does not answer, the command shows what it said last, and when.
     Status {
-        /// Name, UUID, MAC or IP address of the machine [default: all that have a controller].
+        /// Name, UUID, MAC or IP address of the machine [default: all that have a BMC].
         #[arg(conflicts_with = "selector")]
         machine: Option<String>,
         #[command(flatten)]
         selector: Selector,
-        /// Ask no controller, and show what each said last.
+        /// Ask no BMC, and show what each said last.
         #[arg(long)]
         cached: bool,
     },
-    /// Cancel power orders that have not ended. What was sent already stays done.
+    /// Cancel power actions that have not ended. What was sent already stays done.
     Cancel {
         /// Name, UUID, MAC or IP address of the machine.
         #[arg(required_unless_present = "selector", conflicts_with = "selector")]
@@ -66,7 +66,7 @@ pub enum PowerVerb {
     },
 }
 
-/// What the verbs that switch take.
+/// What the power commands take.
 #[derive(Debug, Args)]
 pub struct Switching {
     /// Name, UUID, MAC or IP address of the machine.
@@ -78,13 +78,13 @@ pub struct Switching {
     many: Many,
 }
 
-/// How orders are carried out and waited for.
+/// How power actions are carried out and waited for.
 #[derive(Debug, Args)]
 pub struct Pace {
-    /// With -l or --where: switch this many machines at a time.
+    /// With -l or --where: power this many machines on or off at a time.
     #[arg(long, value_name = "N", default_value_t = Batch::AT_ONCE, value_parser = clap::value_parser!(u32).range(1..=i64::from(Batch::AT_ONCE_MAX)))]
     pub at_once: u32,
-    /// End when the power orders are stored. The cluster carries them out either way.
+    /// Return when the power actions are stored. The cluster carries them out either way.
     #[arg(long)]
     pub no_wait: bool,
 }
@@ -143,7 +143,7 @@ pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
     if many.mode.dry_run || pace.no_wait {
         return many
             .mode
-            .write_briefly(context, call, &format!("{machine}: {action} is ordered"))
+            .write_briefly(context, call, &format!("{machine}: {action} is requested"))
             .await;
     }
     let ordered = context.client.ask(call).await?;
@@ -298,7 +298,7 @@ async fn status(
             &["machine", "state", "seen_at", "problem"],
         )?,
         (false, []) => eprintln!(
-            "muster: no such machine has a controller; see `muster machines bmc set --help`"
+            "muster: no such machine has a BMC; see `muster machines bmc set --help`"
         ),
         (false, _) => context.printer.text(&table(&all))?,
     }
@@ -307,10 +307,10 @@ async fn status(
         [] => Ok(()),
         [one] if all.len() == 1 => Err(Error::Failed(one.problem.clone().unwrap_or_default())),
         _ if failed.len() == all.len() => {
-            Err(Error::Failed("no controller can be used".to_owned()))
+            Err(Error::Failed("no BMC can be used".to_owned()))
         }
         _ => Err(Error::PartlyDone(format!(
-            "{} of {} controllers cannot be used",
+            "{} of {} BMCs cannot be used",
             failed.len(),
             all.len()
         ))),
@@ -346,7 +346,7 @@ async fn cancel(
         context.client.send(call(&machine)).await?;
         return context
             .printer
-            .done(&format!("the power order of {machine} is cancelled"));
+            .done(&format!("the power action of {machine} is cancelled"));
     }
     let open = stored(
         context,
@@ -365,7 +365,7 @@ async fn cancel(
         .try_collect()
         .await?;
     context.printer.done(&format!(
-        "{} power orders are cancelled",
+        "{} power actions are cancelled",
         counts.iter().sum::<usize>()
     ))
 }

@@ -21,7 +21,7 @@ use crate::{Context, Error};
 /// What `add` takes.
 #[derive(Debug, Args)]
 pub struct AddOptions {
-    /// The system, as in `muster content list`.
+    /// The OS, as in `muster content list`.
     system: String,
     /// Fetch it for this architecture: x86_64 or arm64.
     #[arg(long, default_value = "x86_64")]
@@ -240,7 +240,7 @@ impl Adding<'_> {
                 self.rules
                     .keys
                     .iter()
-                    .map(|it| keys::binary(it.as_bytes(), "a file in the content's keys/")),
+                    .map(|it| keys::binary(it.as_bytes(), "a file in the content pack's keys/")),
             );
             for name in BTreeSet::from([mirror, self.rules.system.as_str()]) {
                 let stored = site::stored_keys(self.context, name).await?;

@@ -47,10 +47,10 @@ pub struct Options {
     /// The agent for the discovery system [default: that of the package, or `muster-agent` beside this program].
     #[arg(long, value_name = "FILE")]
     agent: Option<PathBuf>,
-    /// A further Debian package for a medium that is built, such as firmware. Can be repeated.
+    /// A further Debian package for an installer image that is built, such as firmware. Can be repeated.
     #[arg(long = "package", value_name = "NAME", value_parser = package)]
     packages: Vec<String>,
-    /// Builds the medium from new packages, even if this host has built it before.
+    /// Builds the installer image from new packages, even if this host has built it before.
     #[arg(long)]
     rebuild: bool,
 }
@@ -72,7 +72,7 @@ pub fn make(
     out: &Path,
 ) -> Result<(), Error> {
     if arch != Arch::X86_64 {
-        let problem = format!("this medium cannot be built for {arch}; leave out --arch");
+        let problem = format!("this installer image cannot be built for {arch}; leave out --arch");
         return Err(Error::Usage(problem));
     }
     let cannot_run = |error| Error::Failed(format!("cannot run the build scripts: {error}"));
@@ -106,7 +106,7 @@ pub fn make(
         command.env("http_proxy", proxy).env("https_proxy", proxy);
     }
     let status = command.stdin(Stdio::null()).stdout(io::stderr()).status();
-    let problem = "the medium was not built; the reason is above".to_owned();
+    let problem = "the installer image was not built; the reason is above".to_owned();
     match status.map_err(cannot_run)?.code() {
         Some(0) => Ok(()),
         Some(REFUSED) => Err(Error::Usage(problem)),
@@ -132,7 +132,7 @@ pub fn agent(given: Option<&Path>) -> Option<PathBuf> {
 fn own_disk(recipe: Recipe, disk: &Path) -> Result<PathBuf, Error> {
     let refused = |problem: &str| Error::Usage(format!("--disk {}: {problem}", disk.display()));
     if recipe != Recipe::Disk {
-        return Err(refused("this system writes no image; leave the flag out"));
+        return Err(refused("this OS writes no image; leave the flag out"));
     }
     if !disk.is_file() {
         return Err(refused("there is no such file; download the image first"));

@@ -26,7 +26,7 @@ const ORDER_WAIT: Duration = Duration::from_secs(5);
 /// What `check` takes.
 #[derive(Debug, Args)]
 pub struct CheckOptions {
-    /// Check only this medium.
+    /// Check only this installer image.
     #[arg(value_name = "NAME")]
     key: Option<String>,
     /// Reach the mirrors through this proxy, or `DIRECT` [default: that of apt or the environment].

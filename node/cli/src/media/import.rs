@@ -18,7 +18,7 @@ pub struct ImportOptions {
     /// The ISO, a folder, or a .tar or .tar.gz archive, such as the discovery system of a release.
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Take it for this system, whatever it looks like.
+    /// Take it for this OS, whatever it looks like.
     #[arg(long = "as", value_name = "SYSTEM")]
     system: Option<String>,
     /// Its architecture, x86_64 or arm64 [default: what it looks like].
@@ -27,10 +27,10 @@ pub struct ImportOptions {
     /// Import the ISO or the archive only if it has this SHA-256.
     #[arg(long, value_name = "HEX")]
     sha256: Option<Sha256>,
-    /// Boot this file of the medium. Then --as can name a system of your own.
+    /// Boot this file of the installer image. Then --as can name an OS of your own.
     #[arg(long, value_name = "PATH", requires = "system")]
     kernel: Option<String>,
-    /// Load this file of the medium as an initrd. Can be given several times.
+    /// Load this file of the installer image as an initrd. Can be given several times.
     #[arg(long, value_name = "PATH", requires = "kernel")]
     initrd: Vec<String>,
     #[command(flatten)]
@@ -52,7 +52,7 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
     let medium = options.describe(&mut source, &systems)?;
     if let Some(arch) = options.arch.filter(|arch| *arch != medium.arch) {
         return Err(Error::Usage(format!(
-            "this medium is for {}, not for {arch}; leave out --arch",
+            "this installer image is for {}, not for {arch}; leave out --arch",
             medium.arch
         )));
     }
@@ -87,7 +87,7 @@ impl ImportOptions {
         };
         match (self.boot_files(source)?, rules) {
             (None, Err(muster_content::Refusal::Usage(why))) => Err(Error::Usage(format!(
-                "{why}. For a system of your own, add --kernel PATH"
+                "{why}. For an OS of your own, add --kernel PATH"
             ))),
             (None, rules) => Ok(recognise::as_system(source, &rules?)?),
             (Some(own), Ok(mut rules)) => {

@@ -39,7 +39,7 @@ impl<'a> Folder<'a> {
             }
             (None, Some(pattern)) => Some(folder.checked_sums(pattern).await?),
             (None, None) if trust.sha256.is_some() => {
-                let why = "this system has several files and no checksums; give --keyring instead of --sha256";
+                let why = "this OS has several files and no checksums; give --keyring instead of --sha256";
                 return Err(Error::Usage(why.to_owned()).into());
             }
             (None, None) => None,

@@ -27,14 +27,14 @@ const GLOBAL: &[&str] = &["profiles", "global"];
 /// What `mirror` takes.
 #[derive(Debug, Args)]
 pub struct MirrorOptions {
-    /// The system, for example `rocky-9` [default: list the mirrors of all].
+    /// The OS, for example `rocky-9` [default: list the mirrors of all].
     system: Option<String>,
     /// The URL of its mirror. `media add` and installers use it.
     url: Option<String>,
-    /// Store the public keys in this file. `media add` then accepts their signatures for this system.
+    /// Store the public keys in this file. `media add` then accepts their signatures for this OS.
     #[arg(long, value_name = "FILE", requires = "system")]
     keyring: Option<PathBuf>,
-    /// Forget the mirror and the stored keys of this system.
+    /// Forget the mirror and the stored keys of this OS.
     #[arg(long, requires = "system", conflicts_with_all = ["url", "keyring"])]
     unset: bool,
     /// Even if templates no longer render for some machines.

@@ -20,7 +20,7 @@ use crate::{Context, Error, confirm, content};
 /// What `add` and `import` both take.
 #[derive(Debug, Args)]
 pub struct StoreOptions {
-    /// Give the medium this name [default: that of its system, with `-arm64` for arm64].
+    /// Give the installer image this name [default: that of its OS, with `-arm64` for arm64].
     #[arg(long)]
     name: Option<String>,
     /// Replace another build that has this name, without asking.
@@ -240,7 +240,7 @@ impl<'a> Destination<'a> {
             .filter(|it| self.systems.content(it).is_some())
         {
             let partly = |error| {
-                Error::PartlyDone(format!("{done}. But its content is not installed: {error}"))
+                Error::PartlyDone(format!("{done}. But its content pack is not installed: {error}"))
             };
             content::ensure(self.context, system)
                 .await
@@ -343,6 +343,6 @@ fn summary(medium: &Medium) -> String {
             medium.arch,
             version.unwrap_or_default()
         ),
-        None => "a system that Muster does not know".to_owned(),
+        None => "an OS that Muster does not know".to_owned(),
     }
 }

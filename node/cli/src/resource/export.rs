@@ -59,7 +59,7 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
     }
     if unread.len() == ObjectKind::ALL.len() {
         return Err(Error::Failed(
-            "you may read no objects; `muster whoami` shows your rights".to_owned(),
+            "you may read no objects; `muster whoami` shows your permissions".to_owned(),
         ));
     }
     if !unread.is_empty() {

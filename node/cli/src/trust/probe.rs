@@ -36,7 +36,7 @@ pub async fn presented(endpoint: &str, timeout: Duration) -> Result<Authority, E
     let (problem, next) = match recorder.0.get() {
         Some(Some(certificate)) => return Ok(Authority::of(certificate)),
         Some(None) => (
-            "it presents no certificate authority".to_owned(),
+            "it presents no CA".to_owned(),
             "if the node is still starting or joining, try again; if this is a proxy or has a certificate of your company, give --ca-file",
         ),
         None => (

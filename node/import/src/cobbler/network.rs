@@ -150,7 +150,7 @@ fn device(card: &Card, cards: &[&Card], report: &mut Report) -> Result<Link, Pro
                 link.insert("set-name".into(), name.as_str().into());
             }
         }
-        "bonds" if members.is_empty() => return Err("the bond has no cards"),
+        "bonds" if members.is_empty() => return Err("the bond has no NICs"),
         _ => {
             link.insert(
                 "parameters".into(),

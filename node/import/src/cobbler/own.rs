@@ -112,7 +112,7 @@ pub fn replacement(name: &str) -> Option<(String, &'static str)> {
         ),
         "network_config" => (
             NETWORK_LINES.to_owned(),
-            "It is replaced by `network` lines for the plain cards of the param `network`, or for DHCP.",
+            "It is replaced by `network` lines for the plain NICs of the param `network`, or for DHCP.",
         ),
         "post_install_network_config" => (
             NETWORK_SCRIPT.to_owned(),

@@ -136,7 +136,7 @@ impl Reader<'_, '_> {
             } else {
                 ""
             };
-            let text = "The system has no card with a MAC, and a machine needs one.";
+            let text = "The system has no NIC with a MAC, and a machine needs one.";
             report.left_out(place, &format!("{old}{order}"), text);
             return None;
         }
@@ -186,6 +186,6 @@ fn note_order(draft: &Draft, bootenv: Option<&str>, report: &mut Report) {
         Some(bootenv) => format!("muster machines install {name} --bootenv {bootenv}"),
         None => name.clone(),
     };
-    let text = "These have `netboot_enabled`, so Cobbler would install them at their next boot. They boot their disks until you order the install.";
+    let text = "These have `netboot_enabled`, so Cobbler would install them at their next boot. They boot their disks until you request the install.";
     report.check(&draft.place, &order, text);
 }

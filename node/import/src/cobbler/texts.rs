@@ -410,7 +410,7 @@ impl<'a, 'b> Texts<'a, 'b> {
     }
 }
 
-pub const URL_NOTE: &str = "This has a URL of the Cobbler server, which Muster does not take over. Change it before you switch Cobbler off.";
+pub const URL_NOTE: &str = "This has a URL of the Cobbler server, which Muster does not take over. Change it before you shut Cobbler down.";
 const MISSING: &str = "# Error: no snippet data for ";
 
 impl Surroundings for Texts<'_, '_> {

@@ -249,7 +249,7 @@ impl Entry {
         if !has_owner {
             let is_mac = |name: &String| name.replace('-', ":").parse::<Mac>().is_ok();
             let text = if self.name.as_ref().is_some_and(is_mac) {
-                "dnsmasq takes a MAC with dashes for a host name, so this line is not for that card. Write the MAC with colons, and import again."
+                "dnsmasq takes a MAC with dashes for a host name, so this line is not for that NIC. Write the MAC with colons, and import again."
             } else {
                 "Muster keeps an address only for MACs or a client identifier. It knows a host without an address only by MACs."
             };

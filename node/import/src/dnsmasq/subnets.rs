@@ -271,7 +271,7 @@ fn put_in_server(import: &mut Import<'_>, subnet: &mut Subnet) -> Result<(), Err
                 "The old server is the router here. It must stay up, and keep its address."
             }
             Key::Option(DNS_SERVERS) => {
-                "Clients ask the old server's address for names. Make it a service address, or set `dns_servers` to the nodes."
+                "Clients ask the old server's address for names. Make it a virtual IP, or set `dns_servers` to the nodes."
             }
             _ => continue,
         };

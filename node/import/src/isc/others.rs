@@ -67,7 +67,7 @@ fn loss(words: &[&str]) -> (Option<Field>, &'static str) {
         ["on", ..] => (None, "Muster runs no programs for leases. A webhook can."),
         ["server-identifier" | "local-address", ..] => (
             None,
-            "Each node names itself as the server. A service address keeps this address alive.",
+            "Each node names itself as the server. A virtual IP keeps this address alive.",
         ),
         ["not", "authoritative"] => (
             None,

@@ -55,7 +55,7 @@ fn report_hook(mut hook: Record, report: &mut Report) {
     if PASSIVE_HOOKS.contains(&file) {
         report.no_effect(&hook.place, &library);
     } else if file == HIGH_AVAILABILITY {
-        let text = "The cluster takes the place of all peers, and serves all their pools. Stop them all at the switch.";
+        let text = "The cluster takes the place of all peers, and serves all their pools. Stop them all at the cutover.";
         report.check(&hook.place, &library, text);
     } else {
         let text = "A hook can change any answer, and Muster runs none. Check the result with `muster dhcp compare`.";

@@ -125,7 +125,7 @@ fn only_for(
     );
     line(
         script,
-        "  echo 'muster: the machine restarts to load the shim of its medium'",
+        "  echo 'muster: the machine restarts to load the shim of its installer image'",
     );
     line(script, "  reboot");
     line(script, "fi");

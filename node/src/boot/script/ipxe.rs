@@ -257,7 +257,7 @@ impl<'a> Script<'a> {
         self.line("ifconf -c dhcp net${card} && goto again ||");
         self.line(":any");
         self.line("ifconf -c dhcp && goto again ||");
-        self.echo("no network card gets an address; the machine restarts");
+        self.echo("no NIC gets an address; the machine restarts");
         self.line(&format!("sleep {RETRY_SECS} ||"));
         self.line("reboot ||");
         self.line("exit 1");

@@ -78,7 +78,7 @@ impl Tree {
         }
         again.await.map_err(|problem| match problem {
             Problem::Unconfirmed => Problem::NotFound(
-                "there is no such medium, or it has another SHA-256; see `muster media list`"
+                "there is no such installer image, or it has another SHA-256; see `muster media list`"
                     .to_owned(),
             ),
             problem => problem,

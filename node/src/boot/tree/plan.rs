@@ -159,7 +159,7 @@ impl Tree {
             }
         }
         Task::Hold {
-            lines: vec!["the install order of this machine keeps changing".to_owned()],
+            lines: vec!["the install request of this machine keeps changing".to_owned()],
             wait_secs: script::RETRY_SECS,
         }
     }
@@ -278,7 +278,7 @@ fn plan(
         BootTarget::Hold { reason } => return Ok(hold(&reason)),
         BootTarget::Install { .. } if !own => {
             let line = format!(
-                "an install is ordered, but {} is not an address of this machine: it needs one that is \
+                "an install is pending, but {} is not an address of this machine: it needs one that is \
                  leased to it or reserved for it, or, in a subnet of mode proxy, one from the other DHCP \
                  server",
                 heading.address

@@ -32,7 +32,7 @@ fn settings(access: &Access) -> Vec<Finding> {
         findings.push(found(
             Severity::Warning,
             "roles",
-            "roles and the audit record are off until the upgrade is finalized",
+            "roles and the audit log are off until the upgrade is finalized",
             "every user is an administrator, and nothing records who did what",
             "upgrade all nodes, then run `muster cluster finalize`",
         ));
@@ -84,7 +84,7 @@ fn ending_certificates(access: &Access) -> impl Iterator<Item = Finding> {
             severity,
             "certificate",
             format!("certificate `{key}` for {} {ends} at {}", it.name, it.until),
-            "after that time, clients that trust only the company's authority cannot connect by this name",
+            "after that time, clients that trust only the company's CA cannot connect by this name",
             format!("get a new one, then run `muster certificates set {key} --chain FILE --key FILE`"),
         )
         .about(ObjectKind::Certificate.singular(), key)
@@ -115,7 +115,7 @@ fn providers(access: &Access) -> impl Iterator<Item = Finding> {
             Severity::Warning,
             "providers",
             format!("no node has fetched the keys of provider `{key}`"),
-            "nobody can sign on with this provider",
+            "nobody can log in with this provider",
             format!("check `issuer` and `ca` in `muster providers get {key}`, and that a node reaches it; their logs have the cause"),
         )
         .about(ObjectKind::Provider.singular(), key)
@@ -133,7 +133,7 @@ fn tokens(access: &Access) -> impl Iterator<Item = Finding> {
         found(
             Severity::Warning,
             "tokens",
-            format!("token `{name}` of robot `{user}` is in use, and ends at {}", token.expires_at),
+            format!("token `{name}` of service account `{user}` is in use, and expires at {}", token.expires_at),
             "after that time, the program that uses it is refused",
             format!("give the program a new one from `muster tokens create`, then run `muster tokens revoke {}`", token.id()),
         )

@@ -30,7 +30,7 @@ pub fn findings(site: &Site) -> Vec<Finding> {
             "clock",
             format!("the cluster's time is {} s ahead of the nodes' clocks", lead / 1000),
             "the clocks were wrong when the cluster took its time from them, or are wrong now; leases last as long as \
-             they should, but events and the audit record have wrong times",
+             they should, but events and the audit log have wrong times",
             "check the clocks (`timedatectl`); if they are right, run `muster cluster correct-time`",
         ))
     });

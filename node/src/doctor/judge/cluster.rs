@@ -248,7 +248,7 @@ fn alerts(cluster: &ClusterFacts) -> Vec<Finding> {
             ),
             "install_failed" => (
                 "the machine boots from its own disk",
-                "see `muster machines timeline NAME`, then order the install again",
+                "see `muster machines timeline NAME`, then request the install again",
             ),
             "boot_stalled" => (
                 "the machine began to boot and has not been heard from since",

@@ -69,7 +69,7 @@ fn too_short(access: &Access) -> Option<Finding> {
         found(
             Severity::Note,
             "journal",
-            format!("the audit record goes back {days} days, not {wanted}"),
+            format!("the audit log goes back {days} days, not {wanted}"),
             "older entries were deleted, because the limits under `journal` in the settings were or are too low for them",
             "see who writes so much with `muster audit list`, or raise `journal.audit_entries` and `journal.audit_bytes`",
         )
@@ -82,7 +82,7 @@ fn files(access: &Access) -> Vec<Finding> {
             Severity::Error,
             "journal",
             format!("no live node has {} of the journal's files", access.lost_files),
-            "a part of the audit record or of the history of leases cannot be read, and new backups lack it",
+            "a part of the audit log or of the history of leases cannot be read, and new backups lack it",
             "bring back the nodes that are down, and keep your older backups; `muster audit verify` says what is missing",
         )
     });
@@ -106,7 +106,7 @@ fn delivery(receiver: &Receiver, why: &str) -> Finding {
         Receiver::Syslog => found(
             Severity::Warning,
             "syslog",
-            format!("the audit record does not reach the syslog server: {why}"),
+            format!("the audit log does not reach the syslog server: {why}"),
             meaning,
             "check `syslog` in `muster settings get cluster`, and that all nodes reach the server",
         ),

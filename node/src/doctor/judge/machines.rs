@@ -16,29 +16,29 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         warning(
             "power",
             finding,
-            "it switches no machine, runs no job, and applies no rule",
+            "it powers no machine on or off, runs no job, and applies no rule",
             "make sure that the old cluster is gone, then run `muster cluster resume`",
         )
     });
     let problems = facts.problems.iter().map(|(cause, (names, first))| {
         let name = names.first().map_or("", |it| it);
         let finding = match names.len() {
-            1 => format!("the controller of `{name}` cannot be used: {first}"),
+            1 => format!("the BMC of `{name}` cannot be used: {first}"),
             count => {
-                format!("the controllers of {count} machines cannot be used; for `{name}`: {first}")
+                format!("the BMCs of {count} machines cannot be used; for `{name}`: {first}")
             }
         };
         warning(
             "power",
             finding,
-            "these machines cannot be switched",
+            "these machines cannot be powered on or off",
             &format!("see `muster machines power status --cached --where power.cause={cause}`"),
         )
         .because(of_controllers(*cause, names))
     });
     let sharing = facts.sharing.iter().take(MANY).map(|names| {
         let finding = format!(
-            "machines {} have the same controller",
+            "machines {} have the same BMC",
             names
                 .iter()
                 .take(MANY)
@@ -49,7 +49,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         warning(
             "power",
             finding,
-            "none of them can be switched",
+            "none of them can be powered on or off",
             "correct the address with `muster machines bmc set`",
         )
         .about("machine", names.first().map_or("", |it| it))
@@ -167,7 +167,7 @@ fn of_controllers(cause: BmcCause, machines: &[String]) -> String {
         BmcCause::Answer => "bad answer from",
     };
     match machines {
-        [name] => format!("{what} the controller of `{name}`"),
-        _ => format!("{what} the controllers of {} machines", machines.len()),
+        [name] => format!("{what} the BMC of `{name}`"),
+        _ => format!("{what} the BMCs of {} machines", machines.len()),
     }
 }

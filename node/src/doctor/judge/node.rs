@@ -167,7 +167,7 @@ fn files(host: &Host) -> Option<Finding> {
         Severity::Warning,
         "files",
         format!("the node can open only {files} files at a time"),
-        "when many machines boot at once, some of them may not get a connection",
+        "when many machines boot at the same time, some of them may not get a connection",
         "raise the limit with LimitNOFILE= in the systemd unit, or with `ulimit -Hn`",
     ))
 }

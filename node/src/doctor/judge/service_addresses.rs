@@ -14,7 +14,7 @@ pub fn findings(cluster: &ClusterFacts) -> Vec<Finding> {
         findings.push(found(
             Severity::Note,
             CHECK,
-            "the site has no service address",
+            "the site has no virtual IP",
             "a machine whose node dies early in its boot depends on its firmware to try again",
             "add a free address of the nodes' network to `service_addresses` in the settings; see \
              docs/operate/service-addresses.md",
@@ -26,7 +26,7 @@ pub fn findings(cluster: &ClusterFacts) -> Vec<Finding> {
             findings.push(found(
                 Severity::Error,
                 CHECK,
-                format!("the host with MAC {mac} has the service address {address}, and is no node"),
+                format!("the host with MAC {mac} has the virtual IP {address}, and is no node"),
                 "requests to this address may go to that host; no node takes the address while it answers",
                 "take the address from that host, or choose another one",
             ));
@@ -34,7 +34,7 @@ pub fn findings(cluster: &ClusterFacts) -> Vec<Finding> {
             findings.push(found(
                 Severity::Error,
                 CHECK,
-                format!("no node holds the service address {address}"),
+                format!("no node holds the virtual IP {address}"),
                 "relays and clients that know only this address get no answer",
                 "`muster cluster status` says why each node cannot hold it",
             ));
@@ -44,7 +44,7 @@ pub fn findings(cluster: &ClusterFacts) -> Vec<Finding> {
             ..found(
                 Severity::Warning,
                 CHECK,
-                format!("the node cannot hold the service address {address}"),
+                format!("the node cannot hold the virtual IP {address}"),
                 "the address does not move to this node when the others fail",
                 &unable.why,
             )

@@ -33,7 +33,7 @@ pub fn of_claim(machine: &ClaimedMachine) -> Progress {
     let power = machine.power.as_ref();
     if let Some(order) = power.filter(|it| it.phase == Power::Failed && !has_booted) {
         let why = order.why.as_deref().unwrap_or_default();
-        return Progress::Failed(format!("machine `{name}` cannot be switched on: {why}"));
+        return Progress::Failed(format!("machine `{name}` cannot be powered on: {why}"));
     }
     let is_switching = power.is_some_and(|it| matches!(it.phase, Power::Waiting | Power::Running));
     match (machine.install.is_some(), is_switching) {
@@ -52,7 +52,7 @@ pub fn of_release(listed: Option<&PooledMachine>) -> Progress {
     match &pooled.phase {
         PoolState::Free | PoolState::Held | PoolState::Withdrawn => Progress::Done,
         PoolState::Failed => Progress::Failed(format!(
-            "the release of `{name}` has failed: {}; mend that, and run `muster machines release {name}`",
+            "the release of `{name}` has failed: {}; fix that, and run `muster machines release {name}`",
             pooled.why.as_deref().unwrap_or_default()
         )),
         PoolState::Releasing | PoolState::Other(_) => Progress::Pending(format!(

@@ -26,7 +26,7 @@ pub async fn tokens(flow: &Flow<'_>) -> Result<SignOn, String> {
         listen(flow.offer.redirect_url.as_deref().unwrap_or(REDIRECT)).await?;
     let (state, nonce) = (random(), random());
     let page = flow.page(&redirect, &state, &nonce)?;
-    eprintln!("Sign on in a browser on this host. If it has none, log in with --device.\n  {page}");
+    eprintln!("Log in in a browser on this host. If it has none, log in with --device.\n  {page}");
     open(&page);
 
     let returned = returned(listener, state).await.ok_or(TOO_LATE)?;

@@ -126,7 +126,7 @@ impl Reader<'_> {
         if matches!(piece, Piece::Elif(_) | Piece::Else)
             && !matches!(self.pieces.pop(), Some((_, Piece::End("if"))))
         {
-            return Err("a one-line `#else` must follow its `#if` at once".into());
+            return Err("a one-line `#else` must follow its `#if` immediately".into());
         }
         self.push(piece);
         let whole = self.source;

@@ -49,7 +49,7 @@ impl Shared {
         let mode = mode_at_switch(old, has_hosts);
         if mode.is_none() {
             let text =
-                "The old server gives no addresses here, so the subnet stays off at the switch.";
+                "The old server gives no addresses here, so the subnet stays off at the cutover.";
             report.check(&old.place, &old.cidr.to_string(), text);
         }
 
