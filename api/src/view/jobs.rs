@@ -180,7 +180,7 @@ fn own_detail<'a>(job: &'a Job, run: &'a Run) -> &'a str {
     match (run.phase, job.work(run.step)) {
         (RunPhase::Done, _) if run.groups.is_empty() => "no step was for this machine",
         (RunPhase::Later, _) => "it waits for the steps of other machines",
-        (RunPhase::Queued, _) => "it waits for a place",
+        (RunPhase::Queued, _) => "it waits for a concurrency slot",
         (RunPhase::Paused, _) => "it waits for the job to go on",
         (RunPhase::Waiting, _) if job.is_one(run.step) && run.after_reboot.is_none() => {
             "it waits for the machine that does this step"

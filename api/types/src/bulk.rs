@@ -56,7 +56,7 @@ impl<T: JsonSchema> JsonSchema for Bulk<T> {
     }
 }
 
-/// Which objects to change. Give `where`, `label` or `keys`. If you give several, all of them must hold.
+/// Which objects to change. Give `where`, `label` or `keys`. If you give several, all of them must be true.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Selector {

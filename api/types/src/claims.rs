@@ -76,7 +76,7 @@ pub struct NewClaim {
     /// User data for cloud-init. It is the param `user-data`, and is stored as a secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user_data: Option<String>,
-    /// Params that the machines have while they are held. They come before those of the machines.
+    /// Params that the machines have while they are claimed. They come before those of the machines.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub params: BTreeMap<String, Value>,
     /// Power on the machines that have BMCs. With `bootenv`, they boot from the network.

@@ -201,7 +201,7 @@ answers! {
         pub destroys: bool = false,
         /// Whether it takes the machine out of service.
         pub disrupts: bool = false,
-        /// The conditions that must all hold when a machine comes to it. Otherwise it is skipped.
+        /// The conditions that must all be true when a machine comes to it. Otherwise it is skipped.
         pub when?: Vec<String>,
         /// Whether only one machine does it, which is chosen when its turn comes.
         pub one?: bool = false,

@@ -184,7 +184,7 @@ answers! {
         pub at: Time,
         /// How far the history of leases goes back.
         pub recorded_since: Time,
-        /// Whether your rights may hide the lease.
+        /// Whether your permissions may hide the lease.
         pub partial: bool,
         /// The lease, if there was one.
         pub lease: Option<PastLease>,

@@ -391,7 +391,7 @@ answers! {
         /// The rendered arguments of the kernel.
         pub kernel_args?: Option<String> = "console=ttyS0",
         /// Why the arguments are not shown.
-        pub kernel_args_withheld?: Option<String> = "this needs the right `render`",
+        pub kernel_args_withheld?: Option<String> = "this needs the permission `render`",
         /// Why they cannot be rendered.
         pub kernel_args_problem?: Option<String> = "param `console` is not set",
         /// The loaders that cannot pass them on, with the reasons.

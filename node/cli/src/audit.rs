@@ -205,7 +205,7 @@ async fn verify(context: &Context, head: Option<Head>) -> Result<(), Error> {
         return Err(Error::Failed(report.problems.join("\nmuster: ")));
     }
     printer.done(&format!(
-"\nThe record is intact on node {}. Keep its head in another place, and give it to --head next time:\n{}",
+"\nThe audit log is intact on node {}. Keep its head in another place, and give it to --head next time:\n{}",
 report.node, report.head.as_deref().unwrap_or("-")
 ))
 }

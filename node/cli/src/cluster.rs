@@ -205,7 +205,7 @@ fn holder_lines(status: &ServiceAddress) -> String {
         .map(|it| format!("\n  {} cannot hold it: {}", it.node, it.why));
     let problems: String = other.chain(unable).collect();
     format!(
-        "\nservice address {} is held by {holders}{problems}",
+        "\nvirtual IP {} is held by {holders}{problems}",
         status.address
     )
 }

@@ -53,7 +53,7 @@ pub enum JobVerb {
     Files(files::FileOptions),
     /// Let no further step of a job begin. Steps that have begun go on.
     Pause(WholeJob),
-    /// Let a paused job go on. Machines that have failed keep their places.
+    /// Let a paused job go on. Machines that have failed keep their concurrency slots.
     Resume(WholeJob),
     /// End a job, or take machines out of it. Running scripts are stopped.
     ///

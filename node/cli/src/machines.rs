@@ -62,7 +62,7 @@ pub enum MachineVerb {
     ///
     /// They are free immediately, with their disks as they are. A pool that does not exist is created.
     Offer(pools::OfferOptions),
-    /// Take machines that nobody holds out of their pools.
+    /// Take machines that nobody has claimed out of their pools.
     Withdraw(pools::WithdrawOptions),
     /// Take free machines from a pool: all that are asked for, or none.
     ///
@@ -74,7 +74,7 @@ pub enum MachineVerb {
     /// This runs the workflow of the pool, which by default erases all disks. A machine is free again when that has
     /// succeeded. If it has failed, release the machine again by its name.
     Release(release::ReleaseOptions),
-    /// List the machines of pools: who holds them, and since when.
+    /// List the machines of pools: who has claimed them, and since when.
     Claims(pools::ClaimsOptions),
     /// List the pools, each with how many of its machines are free.
     Pools,

@@ -68,7 +68,7 @@ pub enum MediaVerb {
     Mirror(site::MirrorOptions),
     /// Check that installers still fit their mirrors.
     ///
-    /// Installs from an outdated installer image are refused. The exit code is 1 if an installer image is outdated, or
+    /// Installs from an outdated image are refused. The exit code is 1 if an image is outdated, or
     /// if its mirror cannot be read.
     Check(check::CheckOptions),
 }

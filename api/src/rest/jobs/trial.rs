@@ -71,7 +71,7 @@ pub async fn try_scripts(
                         |name: &&String| job.conditions(run.step).any(|it| it.contains(*name));
                     for name in lacking.iter().filter(|it| !is_asked(it)) {
                         let why = format!(
-                            "task `{}` fails if its condition holds, because param `{name}` has no value",
+                            "task `{}` fails if its condition is true, because param `{name}` has no value",
                             task.name
                         );
                         doubts.entry(why).or_insert_with(|| run.name.clone());

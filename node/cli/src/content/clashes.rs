@@ -148,7 +148,7 @@ impl Taken {
                 .is_none_or(|it| it["secure"] != true)
         }) {
             Some(name) => Err(Error::Conflict(format!(
-                "param `{name}` holds a secret, but the site has not declared it as secure; run \
+                "param `{name}` contains a secret, but the site has not declared it as secure; run \
                  `echo '{{name: {name}, secure: true}}' | muster params apply -f -` first"
             ))),
             None => Ok(()),

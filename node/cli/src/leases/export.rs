@@ -60,7 +60,7 @@ pub async fn run(
     left_out.extend(further.iter().map(|it| it.address.to_string()));
     if !left_out.is_empty() {
         eprintln!(
-            "muster: warning: these addresses were found in use, or are earlier ones of a client, so the file does not hold them: {}",
+            "muster: warning: these addresses were found in use, or are earlier ones of a client, so the file does not contain them: {}",
             left_out.join(", ")
         );
     }

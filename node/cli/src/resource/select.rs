@@ -8,7 +8,7 @@ use muster_types::selector::term_condition;
 
 use crate::Error;
 
-/// Which objects a command is about. All conditions must hold.
+/// Which objects a command is about. All conditions must be true.
 #[derive(Clone, Debug, Default, Args)]
 #[group(id = "selector", multiple = true)]
 pub struct Selector {
@@ -61,7 +61,7 @@ fn check_possible(terms: &[Term]) -> Result<(), Error> {
             && *other != value.text
         {
             return Err(Error::Usage(format!(
-                "all labels must hold, and `{label}` cannot have two values; for either one, write -l '{label} in ({other}, {})'",
+                "all labels must match, and `{label}` cannot have two values; for either one, write -l '{label} in ({other}, {})'",
                 value.text
             )));
         }

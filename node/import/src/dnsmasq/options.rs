@@ -287,7 +287,7 @@ fn option(import: &mut Import<'_>, line: &Line) -> Option<Setting> {
 fn of_vendor(import: &mut Import<'_>, class: &str, line: &Line) -> Option<Clients> {
     let report = &mut import.report;
     if class.starts_with("PXEClient") {
-        let text = "Muster tells PXE firmware by itself to load its file at once.";
+        let text = "Muster tells PXE firmware by itself to load its file immediately.";
         line.left_out(report, &[], text);
         return None;
     }

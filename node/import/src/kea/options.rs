@@ -156,7 +156,7 @@ pub fn read(owner: &mut Record, defined: &[Definition], import: &mut Import<'_>)
         set(&mut values, option, parts.unwrap_or_default(), import);
     }
     for part in spaces.values().flatten() {
-        let text = "No option beside this sub-option holds its space, so clients do not get it.";
+        let text = "No option beside this sub-option contains its space, so clients do not get it.";
         let report = &mut import.report;
         report.note(
             Kind::LeftOut,

@@ -52,13 +52,13 @@ pub struct Medium {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("examples" = [{"volume": "Rocky-9-6-x86_64-dvd"}]))]
     pub facts: BTreeMap<String, String>,
-    /// Why it no longer fits its mirror. While this is set, Muster refuses to request installs from it.
+    /// Why it no longer fits its mirror. While this is set, Muster refuses installs from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["the mirror has no modules for its kernel"]))]
     pub outdated: Option<String>,
 }
 
-/// The files with which a machine boots an installer image. All are paths in this installer image.
+/// The files with which a machine boots an installer image. All are paths in this image.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BootFiles {

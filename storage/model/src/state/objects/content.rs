@@ -62,7 +62,7 @@ impl State {
         }
         match self.content_with(kind, key) {
             Some(Content { name, .. }) => Err(Rejection::Conflict(format!(
-                "{kind} `{key}` belongs to content `{name}` and is read-only; use params or hooks, or make a copy \
+                "{kind} `{key}` belongs to content pack `{name}` and is read-only; use params or hooks, or make a copy \
                  with `muster content copy {name} DIR`"
             ))),
             None => Ok(()),
