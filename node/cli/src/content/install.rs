@@ -141,7 +141,7 @@ async fn add_built_in(context: &Context, name: &str, mode: Mode) -> Result<Vec<C
     } else {
         "installed"
     };
-    eprintln!("muster: {verb} the content packs: {}", names.join(", "));
+    eprintln!("muster: {verb} the content pack {}", names.join(", "));
     Ok(added)
 }
 

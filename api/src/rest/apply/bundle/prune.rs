@@ -309,7 +309,7 @@ async fn in_use(
                 by_id.insert(&machine.1, record.object.address);
                 found.insert(
                     (*machine).clone(),
-                    format!("it has a lease for {}", record.object.address),
+                    format!("it holds a lease for {}", record.object.address),
                 );
             }
         }
