@@ -224,8 +224,8 @@ groups:
         annotations:
           summary: "The certificate for {{ $labels.name }} expires in {{ $value | humanizeDuration }}."
           description: >-
-            Muster cannot renew a certificate of your company's authority. After its end, clients that trust only this
-            authority cannot connect by this name. Nodes and machines are not affected.
+            Muster cannot renew a certificate of your company's CA. After it expires, clients that trust only this
+            CA cannot connect by this name. Nodes and machines are not affected.
           action: Get a new one, then run `muster certificates set NAME --chain FILE --key FILE`.
 
   - name: muster-journal
@@ -237,7 +237,7 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} cannot write its journal ({{ $labels.stream }}) to files."
           description: >-
-            The entries stay in memory. At 128 MiB of the audit record users can change nothing more. The other streams
+            The entries stay in memory. At 128 MiB of the audit log users can change nothing more. The other streams
             lose their oldest entries then.
           action: Make room on the disks of the nodes. The log of the leader says why it cannot write the files.
 
@@ -248,7 +248,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lacks {{ $value }} files of the journal."
           description: >-
-            The node could not fetch them from its peers. If no node has a file, that part of the audit record or of the
+            The node could not fetch them from its peers. If no node has a file, that part of the audit log or of the
             history of leases cannot be read.
           action: Run `muster doctor`, and `muster audit verify` on this node. Keep your older backups.
 
@@ -333,7 +333,7 @@ groups:
           summary: "{{ $labels.instance }} rejects writes because it is overloaded."
           description: Too many writes are waiting. DHCP clients get no answer and ask again. The API answers 503.
           action: >-
-            Check MusterCommitsSlow. If many machines were switched on at once, this ends by itself within minutes.
+            Check MusterCommitsSlow. If many machines were powered on together, this ends by itself within minutes.
 
       - alert: MusterArtifactsMissing
         expr: muster_raft_artifacts_missing > 0
@@ -447,7 +447,7 @@ groups:
             and Muster does not try again by itself.
           action: >-
             Run `muster events list`. The event `alert` has the machine and the reason. `muster machines timeline NAME`
-            shows how far the install got. Solve the problem, then order the install again.
+            shows how far the install got. Solve the problem, then request the install again.
 
       - alert: MusterBootsStall
         expr: sum by (cluster) (increase(muster_alerts_total{trouble="boot_stalled"}[30m])) > 0
@@ -459,24 +459,24 @@ groups:
             in the settings.
           action: >-
             `muster machines timeline NAME` shows the last step. Look at the console of the machine. If many machines
-            stall at once, check the switch.
+            stall together, check the switch.
 
       - alert: MusterPowerFailed
         expr: sum by (cluster) (increase(muster_alerts_total{trouble="power_failed"}[30m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A machine in cluster {{ $labels.cluster }} was not switched as ordered."
-          description: A power order failed, or nobody knows what came of it. Muster does not repeat it.
+          summary: "A power action on a machine in cluster {{ $labels.cluster }} did not succeed."
+          description: A power action failed, or nobody knows what came of it. Muster does not repeat it.
           action: >-
             Run `muster events list`. The event `alert` has the machine and the reason. Check `muster machines power
-            status NAME` before you order it again.
+            status NAME` before you request it again.
 
       - alert: MusterServiceAddressUnheld
         expr: max by (cluster, address) (muster_service_address_held) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node of cluster {{ $labels.cluster }} holds the service address {{ $labels.address }}."
+          summary: "No node of cluster {{ $labels.cluster }} holds the virtual IP {{ $labels.address }}."
           description: Relays and clients that know only this address get no answer.
           action: Run `muster cluster status`. It says why each node cannot hold the address.
 
@@ -495,11 +495,11 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} controllers in cluster {{ $labels.cluster }} cannot be used ({{ $labels.cause }})."
-          description: Their machines cannot be switched, and what Muster shows of their power is old.
+          summary: "{{ $value }} BMCs in cluster {{ $labels.cluster }} cannot be used ({{ $labels.cause }})."
+          description: Their machines cannot be powered on or off, and what Muster shows of their power is old.
           action: >-
             `muster machines power status --cached --where power.cause` lists them. Then see docs/operate/power.md, "When
-            a controller cannot be used".
+            a BMC cannot be used".
 
       - alert: MusterDiscoveryNearlyFull
         expr: max by (cluster) (muster_discovered_machines) > 4000

@@ -399,7 +399,7 @@ fn what_could_be_misread_is_refused_with_its_row() {
         (format!("name,mac\nm1,{a}\nM1,{b}\n"), "row 3: the name"),
         (
             format!("mac,bmc mac\n{a},{a}\n"),
-            "row 2: the machine and its controller",
+            "row 2: the machine and its BMC",
         ),
         (
             format!("name,host,mac\nm1,m2,{a}\n"),
@@ -432,7 +432,7 @@ fn what_could_be_misread_is_refused_with_its_row() {
         ),
         (
             format!("name,mac,interface\nm1,{a},eth0\n,{b},eth1\n"),
-            "row 3: a card needs the name",
+            "row 3: a NIC needs the name",
         ),
         (
             "name,serial,interface\nm1,7XK1,eth0\nm1,7XK2,eth1\n".to_owned(),
@@ -448,13 +448,13 @@ fn what_could_be_misread_is_refused_with_its_row() {
         ),
         (
             "name,bmc,bmc_port\nm1,bmc1:6230,6231\n".to_owned(),
-            "row 2: its controller",
+            "row 2: its BMC",
         ),
         (
             "name,bmc\nm1,idrac-virtualmedia+http://bmc1\n".to_owned(),
             "plain HTTP",
         ),
-        ("mac\nff:ff:ff:ff:ff:ff\n".to_owned(), "no network card"),
+        ("mac\nff:ff:ff:ff:ff:ff\n".to_owned(), "no NIC"),
     ] {
         let said = faults(&text);
         assert!(said.contains(expected), "{text}: {said}");

@@ -159,7 +159,7 @@ async fn without_a_quorum_only_root_goes_on_and_nothing_is_lost() {
     let log = api
         .by(&auditor, "GET /nodes/n0/log?consistency=local", Value::Null)
         .await;
-    assert!(log.problem(503).1.contains("audit record"));
+    assert!(log.problem(503).1.contains("audit log"));
     let backup = format!("{BACKUP}?consistency=local");
     api.call("GET", &backup, &[&ann, PASSPHRASE], "")
         .await

@@ -165,7 +165,7 @@ async fn the_built_in_roles_may_what_the_manual_says() {
         ("upload a file", "PUT /artifacts/new", &json!("bytes")),
         ("change settings", "PATCH /settings/cluster", &json!({"lease_secs": 60})),
         ("read secrets", "GET /machines/it/secrets", &none),
-        ("read the audit record", "GET /audit", &none),
+        ("read the audit log", "GET /audit", &none),
         ("list users", "GET /users", &none),
         ("give a user a role", "PATCH /users/it", &json!({"roles": ["viewer"]})),
         ("create a token for another user", "POST /users/it/tokens", &json!({"ttl_secs": 60})),

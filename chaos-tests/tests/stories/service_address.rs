@@ -401,7 +401,7 @@ fn the_address_of_an_old_server_is_taken_when_that_is_gone() -> Result<()> {
         cluster.apply(
             &content::SUBNET.replace("10.77.0.100-10.77.0.199", &format!("{ADDRESS}-10.77.0.13")),
         )?;
-        wait_finding(&cluster, "the site has no service address")?;
+        wait_finding(&cluster, "the site has no virtual IP")?;
         let old = cluster.lab().host("old", Some(ADDRESS))?;
         cluster.apply(&format!(
             "kind: settings\nname: cluster\nservice_addresses: [{ADDRESS}/24]\n"

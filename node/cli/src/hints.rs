@@ -1,4 +1,4 @@
-//! Nodes name the parameters of the API in their hints, as in "repeat the order with force". A parameter and its flag
+//! Nodes name the parameters of the API in their hints, as in "repeat the request with force". A parameter and its flag
 //! have the same name, so people at the command line get "with --force". This works with nodes of all versions.
 
 use clap::{ArgMatches, Command};
@@ -60,8 +60,8 @@ mod tests {
         for (words, sent, shown) in [
             (
                 install,
-                "repeat the order with force",
-                "repeat the order with --force",
+                "repeat the request with force",
+                "repeat the request with --force",
             ),
             (
                 install,

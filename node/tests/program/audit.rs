@@ -176,7 +176,7 @@ fn sealed_entries_outlast_the_removal_of_garbage_and_a_restore() {
             format!("audit-{number}")
         );
     }
-    let report = desk.check("--data-dir a audit verify", 0, "is whole");
+    let report = desk.check("--data-dir a audit verify", 0, "is intact");
     desk.done("--data-dir a backup file --passphrase-file password");
     assert_eq!(site.node.take().unwrap().stop(), 0);
     desk.done("SUDO_USER=rita --data-dir b restore file --passphrase-file password");
@@ -218,5 +218,5 @@ fn a_backup_can_be_tested_without_its_receivers() {
     desk.check("--data-dir c webhooks get cmdb", 3, "");
     let settings = desk.check("--data-dir c settings get cluster", 0, "777");
     assert!(!settings.contains(&address), "{settings}");
-    desk.check("--data-dir c audit verify", 0, "is whole");
+    desk.check("--data-dir c audit verify", 0, "is intact");
 }

@@ -64,7 +64,7 @@ fn machines_are_claimed_released_and_withdrawn() {
 fn metrics_count_the_machines_of_pools_and_claims() {
     let (user, site) = offered();
     let claim = "machines claim --pool ci --holder db --count 2 --power";
-    user.check(claim, 0, "m10 has got no power order");
+    user.check(claim, 0, "m10 has got no power action");
     let mut scrape = user.program("curl");
     scrape.args(["-sSf", "http://node/metrics", "--unix-socket"]);
     let metrics = said(&scrape.arg(site.dir.join("muster.sock")).output().unwrap());

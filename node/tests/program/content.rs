@@ -148,7 +148,7 @@ fn a_template_that_lacks_its_medium_says_how_to_add_it() {
     user.check(
         &format!("{render} -f draft"),
         1,
-        "needs a medium: there is no medium for `debian-12`",
+        "needs an installer image: there is no medium for `debian-12`",
     );
     write(&user, "draft", "{{ machine.name }}");
     user.check(&format!("{render} -f draft"), 0, "a-1");
@@ -162,7 +162,7 @@ fn a_dry_run_foresees_the_content_that_an_order_would_install() {
     user.check(
         &format!("{order} --force"),
         0,
-        "this would install the content",
+        "this would install the content pack",
     );
     user.check(&order.replace("a-1", "none"), 3, "`none`");
     user.check(

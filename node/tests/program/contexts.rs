@@ -28,7 +28,7 @@ fn contexts(desk: &Workstation) -> Vec<Value> {
 
 fn first_contact(desk: &Workstation, site: &Site) {
     let mut terminal = desk.terminal(&format!("muster login {} --password {PASSWORD}", site.url));
-    terminal.shows("Trust this authority?");
+    terminal.shows("Trust this CA?");
     terminal.press("\n");
     terminal.shows("no credentials were sent");
     assert_eq!(terminal.exit_code(), 1);
@@ -36,7 +36,7 @@ fn first_contact(desk: &Workstation, site: &Site) {
 
     let mut terminal = desk.terminal(&format!("muster login {}", site.url));
     terminal.shows(&fingerprint(desk, site));
-    terminal.shows("Trust this authority?");
+    terminal.shows("Trust this CA?");
     terminal.press("y\n");
     terminal.shows("Password for admin:");
     terminal.enter_hidden(PASSWORD);
@@ -179,13 +179,13 @@ fn a_changed_authority_is_refused() {
     fs::remove_dir_all(desk.path("lab")).unwrap();
     let site = desk.site_by("lab", &mut command);
 
-    desk.check("machines list", 5, "AUTHORITY HAS CHANGED");
+    desk.check("machines list", 5, "CA HAS CHANGED");
     for line in [
         "login",
         &site.login,
         &format!("login {} --context new", site.url),
     ] {
-        let text = desk.check(line, 1, "AUTHORITY HAS CHANGED");
+        let text = desk.check(line, 1, "CA HAS CHANGED");
         assert!(
             text.contains(&before) && text.contains(&fingerprint(&desk, &site)),
             "{text}"

@@ -362,7 +362,7 @@ fn a_site_of_cobbler_2_is_imported_and_its_faults_are_named() {
         &[
             "round.seed:2",
             "calls itself",
-            "no card with a MAC",
+            "no NIC with a MAC",
             "`virt_ram`",
             "`#set global`",
             "A kernel option has a password",

@@ -91,7 +91,7 @@ fn moved(source: &str, old: &Value, dhcpd: Option<&str>, notes: &[&str]) -> (Wor
     }
     let report = fs::read_to_string(desk.path("new/REPORT.md")).unwrap();
     assert!(!report.contains("Errors in the source"), "{report}");
-    for note in notes.iter().chain(&["was ordered to install"]) {
+    for note in notes.iter().chain(&["had pending installs for"]) {
         assert!(report.contains(note), "{note}: {report}");
     }
 

@@ -82,7 +82,7 @@ fn an_install_from_before_a_restore_waits_for_a_person() {
     user.done(&format!("backup {with_passphrase} --artifacts"));
     drop(site);
 
-    let pending = "the install of machine `a-1` with `deb` was ordered before the restore";
+    let pending = "the install of machine `a-1` with `deb` was requested before the restore";
     user.check(
         &format!("--data-dir new restore {with_passphrase}"),
         0,

@@ -41,7 +41,7 @@ const BY_HAND: [(&str, i32, &str); 12] = [
     ("explain typo", 2, "`typo` is not a kind of object"),
     ("leases at 2h 192.0.2.9", NOT_FOUND, ADDRESS),
     ("machines label typo a=b", NOT_FOUND, "typo"),
-    ("media mirror typo", 2, "no system `typo`"),
+    ("media mirror typo", 2, "no OS `typo`"),
     ("params unset a --profile typo", NOT_FOUND, "typo"),
     ("run typo a-1", NOT_FOUND, "typo"),
     ("users can typo read machines", NOT_FOUND, "typo"),

@@ -114,7 +114,7 @@ fn only_the_answer_to_this_login_counts() {
             .contains("another login")
     );
     company.browse("alice", &page.replace("&nonce=", "&nonce=x"), "");
-    terminal.shows("belongs to another sign-on");
+    terminal.shows("belongs to another SSO login");
     assert_eq!(terminal.exit_code(), 1);
 
     for (query, told) in [

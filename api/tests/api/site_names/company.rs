@@ -236,7 +236,7 @@ async fn what_clients_could_not_use_is_refused_with_its_cause() {
             "serverAuth",
         ),
         (company.issuer.pem() + &chain, "order is wrong"),
-        (company.root.clone(), "that of an authority"),
+        (company.root.clone(), "that of a CA"),
         (chain.clone() + &key, "contains a private key"),
         (chain[..200].to_owned(), "cut off"),
         (

@@ -214,7 +214,7 @@ fn summary(hardware: &Hardware, seen: &str) -> String {
             ),
         ),
         (
-            "controller",
+            "BMC",
             format!("{} {}", hardware.bmc_address, hardware.bmc_mac),
         ),
         ("TPM", hardware.tpm.clone()),

@@ -143,7 +143,7 @@ inc card && goto card || goto any
 ifconf -c dhcp net${card} && goto again ||
 :any
 ifconf -c dhcp && goto again ||
-echo muster: no network card gets an address; the machine restarts
+echo muster: no NIC gets an address; the machine restarts
 sleep 3 ||
 reboot ||
 exit 1

@@ -551,7 +551,7 @@ fn controllers_with_the_same_problem_have_one_cause() {
         .insert(cause, (names, "timed out".to_owned()));
     assert_eq!(
         causes(&site),
-        ["no answer from the controllers of 40 machines"]
+        ["no answer from the BMCs of 40 machines"]
     );
 }
 

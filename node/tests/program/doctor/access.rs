@@ -195,7 +195,7 @@ async fn a_token_in_use_is_reported_until_its_successor_is_used() {
     finds(
         &cluster,
         25,
-        &[(Severity::Warning, "token `deploy` of robot `ci`")],
+        &[(Severity::Warning, "token `deploy` of service account `ci`")],
     );
     used(2).await.unwrap();
     finds(&cluster, 25, &[]);

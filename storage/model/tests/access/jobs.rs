@@ -90,8 +90,8 @@ fn running_and_writing_tasks_need_rights_of_their_own() {
         (old, agent(), "`run`"),
         ("write *; run machines rack=r1", agent(), "`run`"),
         ("write *; run machines", agent(), "allowed"),
-        (old, role("r", "write tasks"), "rights that you lack"),
-        ("write roles; admin machines", role("r", "run machines"), "rights that you lack"),
+        (old, role("r", "write tasks"), "permissions that you lack"),
+        ("write roles; admin machines", role("r", "run machines"), "permissions that you lack"),
     ];
     for (rules, command, expected) in cases {
         let decided = eve(&mut site, rules).check(&site.state, &command);

@@ -197,7 +197,7 @@ fn what_installs_is_served_by_order_only() {
     world.put(machine("deb"));
     assert_eq!(world.target(), BootTarget::Local);
     assert!(
-        world.rule().contains("no install is ordered"),
+        world.rule().contains("no install is pending"),
         "{}",
         world.rule()
     );

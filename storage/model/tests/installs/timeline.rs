@@ -136,7 +136,7 @@ fn a_boot_that_comes_to_no_script_is_told_of() {
         ("it waits", "hold", vec![bound(), script("hold")], 0),
         ("it is held", "live", vec![bound(), script("hold")], 1),
         ("it is held for no DHCP", "live", vec![script("hold")], 1),
-        ("no install is ordered", "deb", vec![bound(), loader()], 0),
+        ("no install is pending", "deb", vec![bound(), loader()], 0),
         (
             "it boots",
             "live",

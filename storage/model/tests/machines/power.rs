@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::{World, bmc, has, mac};
 
-const ANOTHERS: &str = "has the turn";
+const ANOTHERS: &str = "is using the BMC";
 
 /// A cluster with the machine `m1`, which has a controller.
 pub(super) fn world() -> (World, Uuid) {
@@ -180,7 +180,7 @@ fn a_turn_outlives_its_cancelled_order() {
     let first = world.take(world.node(1, m1), PowerStep::Off);
     world.refuses(order(m1, On), "has an open power order (cycle)");
     world.run(PowerCommand::Cancel { machine: m1 });
-    world.refuses(take(first, PowerStep::On), "the order has ended");
+    world.refuses(take(first, PowerStep::On), "the power action has ended");
     world.run(order(m1, On));
     world.refuses(take(first, PowerStep::On), ANOTHERS);
     world.refuses(take(world.node(2, m1), PowerStep::On), ANOTHERS);
@@ -267,7 +267,7 @@ fn a_locked_machine_is_not_switched() {
     assert_eq!(world.last_order(m1).phase, Cancelled);
     world.refuses(
         take(world.node(1, m1), PowerStep::Off),
-        "the order has ended",
+        "the power action has ended",
     );
     for action in [On, Off, Cycle, Reset, Netboot] {
         assert_eq!(
@@ -308,7 +308,7 @@ fn a_restored_cluster_switches_nothing_until_it_is_resumed() {
     world.run(PowerCommand::Resume);
     world.refuses(
         take(world.node(1, m1), PowerStep::Off),
-        "the order has ended",
+        "the power action has ended",
     );
     world.run(order(m1, Off));
     world.take(world.node(1, m1), PowerStep::Off);

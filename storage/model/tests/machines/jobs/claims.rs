@@ -114,7 +114,7 @@ fn the_same_claim_again_changes_nothing_and_a_higher_count_adds_machines() {
     assert!(world.events.is_empty());
     world.refuses(installed(1), "holds 2 machines");
     let other = claim_with("a", 2, |it| it.params = [("x".into(), json!(1))].into());
-    world.refuses(other, "another system or other params");
+    world.refuses(other, "another OS or other params");
     assert_eq!(world.gets(claim("a", 3)), "m1 m2 m3");
     assert!(world.installs(mac(3)));
 }
