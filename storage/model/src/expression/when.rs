@@ -1,4 +1,15 @@
 //! The condition of a step, written as in a template: `outputs.member == "no" and not params.dry`.
+//!
+//! ```text
+//! any        = all { "or" all }
+//! all        = term { "and" term }
+//! term       = "not" term | "(" any ")" | comparison
+//! comparison = operand [ sign operand | [ "not" ] "in" operand | "is" [ "not" ] ( "defined" | "undefined" ) ]
+//! sign       = "==" | "!=" | "<=" | ">=" | "<" | ">"
+//! operand    = literal | variable | "[" [ literal { "," literal } [ "," ] ] "]"
+//! ```
+//!
+//! A condition is an `any`. The [`Lexer`] reads literals and variables.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;

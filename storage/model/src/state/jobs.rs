@@ -1,8 +1,27 @@
 //! The rules for jobs (invariant 17). No node owns a job: each command moves it on as far as it can go.
 //!
-//! `plan` makes a job of an order. `places` moves it from group to group, and `flow` each machine from step to step.
-//! `agent` decides what an agent may do, `reports` what its results mean, `steer` what people may say, and `enroll` who
-//! is an agent.
+//! `plan` turns a request into a job. `scheduler` moves the job from group to group and hands out concurrency slots, and
+//! `flow` moves each machine from step to step. `agent` decides what an agent may do, `reports` what its results mean,
+//! `control` what users may do, and `enroll` who is an agent.
+//!
+//! The main transitions of a machine's [`RunPhase`]. *Begin* is `State::begin`, and *next* is `State::advance_run`.
+//!
+//! | From | When | To |
+//! |---|---|---|
+//! | `Later` | the job reaches the group of its step | `Queued` |
+//! | `Queued` | a slot is free | *begin* |
+//! | *begin* | the job is paused; another machine must go first | `Paused`; `Waiting` |
+//! | *begin* | the step needs an agent; an approval; neither | `Ready`; `Asking`; `Running` |
+//! | `Paused`, `Waiting` | the cause is gone | *begin* |
+//! | `Ready` | the agent starts the step; the job is paused | `Running`; `Paused` |
+//! | `Running`, `Asking` | the step succeeds, or is approved | *next* |
+//! | *next* | the next step is in this group; in a later one; there is none | *begin*; `Later`; `Done` |
+//! | *begin*, `Ready`, `Running` | the step fails, or the agent never calls | `Failed`, or `Dropped` within `tolerate` |
+//! | `Running` | the result is unknown | `Interrupted`, which still accepts a late result |
+//! | `Failed`, `Interrupted` | a user retries; skips | *begin*; *next* |
+//! | any open phase | a user cancels | `Cancelled` |
+//!
+//! A machine runs its `always` steps before it becomes `Failed`, `Dropped` or `Cancelled` (`cleanup`).
 
 mod agent;
 mod blocks;
