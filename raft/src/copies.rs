@@ -14,14 +14,12 @@ use muster_storage::model::{Alert, AlertKind};
 use muster_storage::{Command, NodeId};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
-use tonic::{Code, Status};
+use tonic::Status;
 
 use crate::node::Node;
+use crate::peer::PeerRefusal;
 use crate::proposals::Proposals;
 use crate::wire::proto;
-
-/// A copy is told this, and the address of the member.
-const REFUSAL: &str = "another host serves as this node, at ";
 
 /// A refusal counts when it is repeated after so long. By then peers know if the member has only just stopped.
 pub const DOUBT: Duration = Duration::from_secs(1);
@@ -78,7 +76,7 @@ impl Copies {
         {
             self.raise_alert(from, live_at, copy);
         }
-        Err(Status::permission_denied(format!("{REFUSAL}{live_at}")))
+        Err(PeerRefusal::copy_of(live_at))
     }
 
     fn raise_alert(&self, member: u64, address: SocketAddr, copy: SocketAddr) {
@@ -115,7 +113,7 @@ fn recorded(node: &Node, id: u64) -> Option<SocketAddr> {
 /// Why this node must not serve, if a peer has refused it as a copy.
 pub fn why_refused(node: &Node, status: &Status) -> Option<String> {
     let message = status.message();
-    (status.code() == Code::PermissionDenied && message.starts_with(REFUSAL)).then(|| {
+    (PeerRefusal::of(status) == Some(PeerRefusal::Copy)).then(|| {
         format!(
             "{message}, so the data directory at {} is a copy; to make this host a node of its own, move the files in {} aside and join \
              under another --node-name",

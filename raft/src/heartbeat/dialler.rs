@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::{Direction, Heartbeats, LOOK, beats};
 use crate::node::Node;
-use crate::peer::{DialFailure, REMOVED};
+use crate::peer::{DialFailure, PeerRefusal, REMOVED};
 use crate::wire::proto;
 use crate::{copies, digests};
 
@@ -151,7 +151,7 @@ async fn turned_away(node: &Node, peer: u64, status: &Status) {
     if status.code() != Code::PermissionDenied || copies::why_refused(node, status).is_some() {
         return;
     }
-    if status.message() == REMOVED {
+    if PeerRefusal::of(status) == Some(PeerRefusal::Removed) {
         node.note_removal(format!("{REMOVED}; move its data aside and join again"));
     }
     tracing::error!(peer, error = status.message(), "a peer refuses this node");

@@ -6,6 +6,7 @@ mod dial;
 mod link;
 mod moved;
 mod network;
+mod refusal;
 
 pub use breakable::Breakable;
 #[cfg(feature = "test-support")]
@@ -13,11 +14,9 @@ pub use dial::Gate;
 pub use dial::{DialFailure, Target, join_channel};
 pub use link::{Link, Links, PeerClient, SideChannel};
 pub use network::Network;
+pub use refusal::{PeerRefusal, REMOVED};
 
 use std::time::Duration;
-
-/// What a removed node is told.
-pub const REMOVED: &str = "this node was removed from the cluster";
 
 /// Metadata of every call but Join.
 pub mod header {

@@ -18,7 +18,7 @@ use crate::artifacts;
 use crate::cluster::{Cluster, Parts};
 use crate::leadership::ended_leader;
 use crate::node::ForeignCaller;
-use crate::peer::{REMOVED, header};
+use crate::peer::{PeerRefusal, header};
 use crate::store::{RaftSnapshot, Receiver};
 use crate::tls::{PeerCertificate, cluster_in, peer_name};
 use crate::types::{TypeConfig, Vote};
@@ -129,7 +129,7 @@ impl Service {
             Known::Member(_) => Err(Status::permission_denied(
                 "the certificate does not have the member's key",
             )),
-            Known::Removed => Err(Status::permission_denied(REMOVED)),
+            Known::Removed => Err(PeerRefusal::removed()),
             Known::Nothing | Known::NotYet if for_raft => Ok(()),
             Known::Nothing | Known::NotYet => not_yet(),
         }

@@ -1,0 +1,99 @@
+//! The refusals after which a node must stop serving.
+
+use std::net::SocketAddr;
+
+use tonic::metadata::MetadataValue;
+use tonic::{Code, Status};
+
+/// The metadata that names the refusal. Nodes up to 0.5.0 lack it and read the messages below, so do not reword those.
+const HEADER: &str = "muster-refusal";
+
+/// What a removed node is told.
+pub const REMOVED: &str = "this node was removed from the cluster";
+
+/// A copy is told this, and the address of the member.
+const COPY: &str = "another host serves as this node, at ";
+
+/// Why a peer refuses a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PeerRefusal {
+    Removed,
+    Copy,
+}
+
+impl PeerRefusal {
+    /// The answer to a removed node.
+    pub fn removed() -> Status {
+        Self::Removed.status(REMOVED.to_owned())
+    }
+
+    /// The answer to a copy of the member that is live at this address.
+    pub fn copy_of(member: SocketAddr) -> Status {
+        Self::Copy.status(format!("{COPY}{member}"))
+    }
+
+    /// The refusal in a peer's answer, if it has one.
+    pub fn of(status: &Status) -> Option<Self> {
+        if status.code() != Code::PermissionDenied {
+            return None;
+        }
+        let Some(sent) = status.metadata().get(HEADER) else {
+            return Self::of_older_node(status.message());
+        };
+        let sent = sent.to_str().ok()?;
+        [Self::Removed, Self::Copy]
+            .into_iter()
+            .find(|refusal| refusal.word() == sent)
+    }
+
+    fn of_older_node(message: &str) -> Option<Self> {
+        if message == REMOVED {
+            return Some(Self::Removed);
+        }
+        message.starts_with(COPY).then_some(Self::Copy)
+    }
+
+    fn word(self) -> &'static str {
+        match self {
+            Self::Removed => "removed",
+            Self::Copy => "copy",
+        }
+    }
+
+    fn status(self, message: String) -> Status {
+        let mut status = Status::permission_denied(message);
+        status
+            .metadata_mut()
+            .insert(HEADER, MetadataValue::from_static(self.word()));
+        status
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusals_are_understood_between_this_version_and_0_5_0() {
+        let member = "10.77.0.1:1".parse().unwrap();
+        for (refusal, sent, released) in [
+            (
+                PeerRefusal::Removed,
+                PeerRefusal::removed(),
+                "this node was removed from the cluster",
+            ),
+            (
+                PeerRefusal::Copy,
+                PeerRefusal::copy_of(member),
+                "another host serves as this node, at 10.77.0.1:1",
+            ),
+        ] {
+            assert_eq!(sent.message(), released);
+            let reworded = refusal.status("other words".to_owned());
+            for status in [sent, reworded, Status::permission_denied(released)] {
+                assert_eq!(PeerRefusal::of(&status), Some(refusal), "{status}");
+            }
+            assert_eq!(PeerRefusal::of(&Status::unavailable(released)), None);
+        }
+    }
+}
