@@ -69,7 +69,7 @@ pub fn check(object: &Object) -> Result<(), Problem> {
     let wrong = |field: &'static str| move |why: String| Problem::invalid(field, why);
     let trust = |ca: Option<&str>| ca.map_or(Ok(()), |pem| outbound::tls(Some(pem)).map(drop));
     match object {
-        Object::Webhook(it) if it.url.ends_with(HIDDEN) => Err(Problem::invalid(
+        Object::Webhook(it) if it.url.ends_with(HIDDEN) => Err(muster_input::missing_secret(
             "url",
             format!("`{HIDDEN}` stands for a path that was not shown; write the whole URL"),
         )),

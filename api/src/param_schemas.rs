@@ -236,6 +236,7 @@ impl Affected {
     /// Refuses a schema that does not fit the stored values.
     pub fn check(self, keyring: Option<&Keyring>) -> Result<(), Problem> {
         let mut unfit = Vec::new();
+        let mut names = Vec::new();
         for (param, holders) in self.0 {
             let (schemas, _) = Schemas::of([&param]);
             let problems = holders.iter().filter_map(|record| {
@@ -257,6 +258,7 @@ impl Affected {
             });
             let problems: Vec<String> = problems.take(NAMED_MAX).collect();
             if !problems.is_empty() {
+                names.push(param.name.clone());
                 unfit.push(format!(
                     "the schema of param `{}` does not fit the values in {}",
                     param.name,
@@ -269,6 +271,6 @@ impl Affected {
         }
         let detail =
             unfit.join("\n") + "; change these values first, or repeat the write with force";
-        Err(Problem::invalid("schema", detail))
+        Err(Problem::invalid("schema", detail).with("params", names))
     }
 }

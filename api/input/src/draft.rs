@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use muster_model::{HIDDEN, Object, ObjectKind, Revision, Sealed, WorkflowStep};
 use muster_types::fields::{ADDED, CLAIM, INSTALL, LOCKED};
 use muster_types::nearest::{advice, nearest};
-use muster_types::{Code, Problem};
+use muster_types::{Code, Problem, ProblemReason};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -89,7 +89,7 @@ impl Draft {
                 ));
             }
             (Some(kind), _) | (None, Some(kind)) => kind,
-            (None, None) => return Err(Problem::invalid("kind", "is missing")),
+            (None, None) => return Err(missing_field("kind")),
         };
         let read_at = read_at(fields.get("revision"))?;
         for name in ADDED {
@@ -292,9 +292,7 @@ fn read_fields(kind: ObjectKind, fields: Map<String, Value>) -> Result<Object, V
     let lacking = required(kind)
         .iter()
         .filter(|name| !fields.contains_key(*name));
-    let lacking: Vec<Problem> = lacking
-        .map(|name| Problem::invalid(name, MISSING))
-        .collect();
+    let lacking: Vec<Problem> = lacking.map(|name| missing_field(name)).collect();
     let alone = fields.into_iter().filter_map(|(name, value)| {
         let alone = [(name.clone(), value)].into_iter().collect();
         let problem = read_object(kind, alone).err()?;
@@ -304,7 +302,8 @@ fn read_fields(kind: ObjectKind, fields: Map<String, Value>) -> Result<Object, V
                 .strip_prefix(name.as_str())
                 .is_some_and(|rest| !rest.is_empty())
         };
-        let says = !problem.detail.ends_with(MISSING) || problem.field().is_some_and(own);
+        let says = problem.reason() != Some(ProblemReason::MissingField)
+            || problem.field().is_some_and(own);
         says.then_some(problem)
     });
     let mut problems = vec![first];
@@ -443,7 +442,7 @@ fn explain(path: &str, error: &serde_json::Error) -> Problem {
             None => unknown_field(&field, advice),
         }
     } else if let Some(field) = named("missing field `") {
-        Problem::invalid(&field, MISSING)
+        missing_field(&field)
     } else if path.is_empty() {
         Problem::new(Code::Invalid, plainly(&message))
     } else if path == "bmc.password" {
@@ -461,8 +460,12 @@ fn explain(path: &str, error: &serde_json::Error) -> Problem {
     }
 }
 
-/// The problem of a required field that is missing.
+/// What is said of a required field that is missing. Clients of 0.5.0 look for these words.
 pub(crate) const MISSING: &str = "is missing";
+
+fn missing_field(field: &str) -> Problem {
+    Problem::invalid(field, MISSING).because(ProblemReason::MissingField)
+}
 
 /// Rewrites a message of the parser in plain words.
 fn plainly(message: &str) -> String {

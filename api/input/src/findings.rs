@@ -32,6 +32,7 @@ impl Finding {
             key: self.key.clone(),
             field: self.problem.field().map(str::to_owned),
             code: ProblemCode::from(self.problem.code),
+            reason: self.problem.reason(),
             detail: self.problem.detail.clone(),
         })
     }

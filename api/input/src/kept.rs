@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use muster_model::access::ADMIN;
 use muster_model::{HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User};
-use muster_types::Problem;
 use muster_types::fields::lookup;
+use muster_types::{Problem, ProblemReason};
 use serde_json::{Map, Value, json};
 
 use super::{Draft, PASSWORD, PASSWORD_HASH};
@@ -190,18 +190,18 @@ pub fn lacking(state: &State, object: &Object) -> Option<Problem> {
         (None, _) => MISSING.to_owned(),
         (Some(_), _) => return None,
     };
-    Some(Problem::invalid(secret.name, why))
+    Some(missing_secret(secret.name, why))
 }
 
 fn against_user(state: &State, user: &User) -> Option<Problem> {
     const ADVICE: &str = "first upgrade all nodes and run `muster cluster finalize`";
     if user.password_hash == HIDDEN {
-        Some(Problem::invalid(PASSWORD, MISSING))
+        Some(missing_secret(PASSWORD, MISSING))
     } else if state.has_roles() {
         // Programs of 0.2.0 name no roles, and have never meant a robot.
         let is_new = state.user(&user.name).is_none();
         (is_new && user.is_robot() && user.roles.is_none()).then(|| {
-            Problem::invalid(
+            missing_secret(
                 PASSWORD,
                 format!("{MISSING}; to create a service account, give `roles` instead"),
             )
@@ -212,9 +212,18 @@ fn against_user(state: &State, user: &User) -> Option<Problem> {
             format!("this cluster cannot limit users yet; {ADVICE}"),
         ))
     } else {
-        user.is_robot()
-            .then(|| Problem::invalid(PASSWORD, format!("{MISSING}; to create a service account, {ADVICE}")))
+        user.is_robot().then(|| {
+            missing_secret(
+                PASSWORD,
+                format!("{MISSING}; to create a service account, {ADVICE}"),
+            )
+        })
     }
+}
+
+/// The problem of a field whose secret the client has to supply.
+pub fn missing_secret(field: &str, why: impl Into<String>) -> Problem {
+    Problem::invalid(field, why).because(ProblemReason::MissingSecret)
 }
 
 /// The problem of a secret that was sent hidden, while none is stored.

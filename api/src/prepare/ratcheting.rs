@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use muster_input::options::{self, code_of};
-use muster_input::{lacking, no_value};
+use muster_input::{lacking, missing_secret, no_value};
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, Mac, Object};
 use muster_types::{Problem, bearer};
@@ -28,7 +28,13 @@ pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
         let known = known.unwrap_or_default();
         let is_new = move |(_, what): &Violation| known.iter().all(|(_, known)| known != what);
         let new = odd.into_iter().filter(is_new);
-        let new = new.map(|(field, what)| Problem::invalid(&field, what));
+        let new = new.map(|(field, what)| {
+            if what == no_value() {
+                missing_secret(&field, what)
+            } else {
+                Problem::invalid(&field, what)
+            }
+        });
         new.chain(lacking(state, object))
             .map(move |problem| (index, problem))
     });

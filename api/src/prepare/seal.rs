@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use muster_input::no_value;
+use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Bmc, HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed};
@@ -215,7 +215,7 @@ fn seal_value(
     known: Option<&Sealed>,
 ) -> Result<Sealed, Problem> {
     if value == HIDDEN {
-        return Err(Problem::invalid(field, no_value()));
+        return Err(missing_secret(field, no_value()));
     }
     // Keep the stored form of an unchanged value, so that writing it again is not a change.
     let same = |sealed: &&Sealed| {

@@ -89,15 +89,7 @@ fn shown(owner: &NameOwner, listed: ListedName) -> ZoneName {
         values: listed.values,
         source: owner.source.into(),
         key: owner.key.clone(),
-        note: listed.note.map(with_other_cause),
-    }
-}
-
-/// A lease has no name either if its client has set the flag N, and does not say which of the two it was.
-fn with_other_cause(note: String) -> String {
-    match note == "it has sent no host name" {
-        true => note + ", or has asked by option 81 to stay out of DNS",
-        false => note,
+        note: listed.note,
     }
 }
 

@@ -91,6 +91,8 @@ pub fn job_machine(rights: &Rights, state: &State, job: &Job, run: &Run) -> JobM
         step: it.step,
         outcome: it.outcome.into(),
         message: it.message.clone(),
+        exit_code: model::stored_texts::exit_code_in(&it.message)
+            .filter(|_| it.outcome != StepOutcome::Done),
         attempt: it
             .start
             .filter(|_| job.task(it.step).is_some())

@@ -46,6 +46,7 @@ mod power;
 mod preview;
 mod query;
 mod reapplied;
+mod reasons;
 mod replace;
 mod rights;
 mod roles_read;

@@ -269,6 +269,8 @@ answers! {
         pub outcome: AttemptOutcome,
         /// What the script has said of that, or why.
         pub message: String = "exit code 1",
+        /// The exit code of its script, if that has failed with one.
+        pub exit_code?: Option<u8> = 1,
         /// The id of its script, if one was given out.
         pub attempt: Option<u64> = REVISION,
         /// The machine that did it for this one.

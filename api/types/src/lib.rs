@@ -46,4 +46,4 @@ pub mod uploads;
 pub mod writes;
 pub mod zones;
 
-pub use problem::{Code, Problem};
+pub use problem::{Code, Problem, ProblemReason};

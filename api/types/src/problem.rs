@@ -90,6 +90,16 @@ codes! {
     Timeout = "timeout", GATEWAY_TIMEOUT, "It is unknown whether the write was applied";
 }
 
+words! {
+    /// Tells problems with the same code apart, so that no program has to read the `detail`.
+    pub enum ProblemReason {
+        InstallRunning = "install_running",
+        MissingField = "missing_field",
+        MissingSecret = "missing_secret",
+        UnknownTask = "unknown_task",
+    }
+}
+
 impl From<&Rejection> for Code {
     fn from(rejection: &Rejection) -> Self {
         match rejection {
@@ -164,6 +174,17 @@ impl Problem {
     pub fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.more.insert(name.to_owned(), value.into());
         self
+    }
+
+    /// Adds the reason.
+    #[must_use]
+    pub fn because(self, reason: ProblemReason) -> Self {
+        self.with("reason", reason.as_str())
+    }
+
+    /// The reason, if the problem has one.
+    pub fn reason(&self) -> Option<ProblemReason> {
+        self.more.get("reason")?.as_str().map(ProblemReason::from)
     }
 
     /// The path of the field that the problem is about.
@@ -251,6 +272,9 @@ impl axum_core::response::IntoResponse for Problem {
 impl From<Rejection> for Problem {
     fn from(rejection: Rejection) -> Self {
         let problem = Self::new(Code::from(&rejection), rejection.to_string());
+        if rejection.is_for_running_install() {
+            return problem.because(ProblemReason::InstallRunning);
+        }
         match rejection {
             Rejection::Invalid { field, .. } => {
                 Self::of_field(problem.code, &field, problem.detail)

@@ -5,7 +5,7 @@ use schemars::json_schema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::problem::Code;
+use crate::problem::{Code, ProblemReason};
 use crate::values::{Fields, REVISION};
 
 const DETAIL: &str = "macs: a machine needs at least one MAC";
@@ -160,6 +160,8 @@ answers! {
         pub r#type: String = "urn:muster:problem:invalid",
         /// For programs. Codes do not change.
         pub code: ProblemCode,
+        /// For programs: tells some problems with the same code apart.
+        pub reason?: Option<ProblemReason>,
         /// The HTTP status.
         pub status: u16 = 422,
         /// What the code means.
@@ -181,6 +183,8 @@ answers! {
         pub current?: Option<u64> = REVISION,
         /// The revision that was sent.
         pub read?: Option<u64> = REVISION,
+        /// The params whose new schemas do not fit their stored values.
+        pub params?: Vec<String> = ["timezone"],
         /// The sets that give a field different values.
         pub sets?: Vec<String> = ["site"],
         /// The machines that `override_in_use` must name.
@@ -215,6 +219,8 @@ answers! {
         pub field: Option<String> = "macs",
         /// For programs.
         pub code: ProblemCode,
+        /// For programs: tells some problems with the same code apart.
+        pub reason?: Option<ProblemReason>,
         /// For people.
         pub detail: String = DETAIL,
     }

@@ -44,6 +44,7 @@ mod manual;
 mod media;
 mod moment;
 mod nodes;
+mod older_nodes;
 mod output;
 mod params;
 mod profiles;

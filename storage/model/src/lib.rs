@@ -15,6 +15,7 @@ mod records;
 mod rules;
 pub mod schema;
 pub mod state;
+pub mod stored_texts;
 mod values;
 
 pub use command::{

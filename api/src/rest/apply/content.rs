@@ -9,10 +9,9 @@ use muster_render::template::trial::{Case, Overlay, varied};
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Content, Machine, Object};
-use muster_storage::state::INSTALL_RUNS;
 use muster_storage::{Command, State};
-use muster_types::Problem;
 use muster_types::apply::{self as api, ChangedText, ContentOrder, ContentResult};
+use muster_types::{Problem, ProblemReason};
 
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
@@ -54,7 +53,9 @@ async fn install(
     let send = || write(&app, caller.clone(), None, Command::Many(commands.clone()));
     let (outcome, held_up) = match (send().await, &caller.dry_run) {
         // People can look at an upgrade before its time has come.
-        (Err(problem), Some(dry_run)) if problem.detail.contains(INSTALL_RUNS) => {
+        (Err(problem), Some(dry_run))
+            if problem.reason() == Some(ProblemReason::InstallRunning) =>
+        {
             dry_run.after_installs(&app);
             (send().await?, Some(problem.detail))
         }

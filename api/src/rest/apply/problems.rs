@@ -58,7 +58,10 @@ impl Sent {
         let (kind, key) = self.key()?;
         let detail = problem.detail.strip_prefix(&format!("{kind} `{key}`"))?;
         let detail = detail.strip_prefix(':').unwrap_or(detail).trim_start();
-        let found = Problem::new(problem.code, detail);
+        let mut found = Problem::new(problem.code, detail);
+        if let Some(reason) = problem.reason() {
+            found = found.because(reason);
+        }
         Some(self.finding(match problem.more.contains_key(READ) {
             true => found.with("field", "revision"),
             false => found,

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
 use axum::extract::State;
-use muster_input::no_value;
 use muster_input::params::ssh_keys;
+use muster_input::{missing_secret, no_value};
 use muster_raft::Purpose;
 use muster_storage::Command;
 use muster_storage::access::{Rights, Scope};
@@ -165,7 +165,7 @@ fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
     let schemas = app.cluster.read(Declared::of).schemas();
     let typed = values.into_iter().map(|(name, value)| {
         if value == HIDDEN {
-            return Err(Problem::invalid(&format!("params.{name}"), no_value()));
+            return Err(missing_secret(&format!("params.{name}"), no_value()));
         }
         match schemas.typed(&name, value) {
             Ok(value) => Ok((name, value)),

@@ -10,7 +10,7 @@ use muster_storage::model;
 use muster_storage::state::too_costly;
 use muster_storage::{Command, Effect};
 use muster_types::jobs::{self as api, Job, NewJob};
-use muster_types::{Code, Problem};
+use muster_types::{Code, Problem, ProblemReason};
 
 use super::tokens;
 use super::trial::{self, Doubts};
@@ -90,7 +90,10 @@ pub async fn place(
         _ => None,
     });
     let shown = shown.ok_or_else(|| {
-        Problem::new(Code::Conflict, "the job was requested, and is no longer kept")
+        Problem::new(
+            Code::Conflict,
+            "the job was requested, and is no longer kept",
+        )
     })?;
     preview.retain(|_| caller.dry_run.is_some());
     Ok(Job {
@@ -118,6 +121,7 @@ fn unknown(caller: &Caller, state: &muster_storage::State, name: &str) -> Proble
         Code::NotFound,
         format!("no task or workflow has the name `{name}`; {advice}"),
     )
+    .because(ProblemReason::UnknownTask)
 }
 
 /// Finds the machines, checks the params, and encrypts the secure ones.

@@ -290,7 +290,9 @@ impl<'a> Watch<'a> {
         }
         match self.exited {
             Some((_, WaitStatus::Exited(_, 0))) => None,
-            Some((_, WaitStatus::Exited(_, code))) => Some(format!("exit code {code}")),
+            Some((_, WaitStatus::Exited(_, code))) => {
+                Some(muster_model::stored_texts::exit_message(code))
+            }
             Some((_, WaitStatus::Signaled(_, signal, _))) => {
                 Some(format!("signal {}", signal as i32))
             }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
 use muster_model::Content;
-use muster_model::state::INSTALL_RUNS;
+use muster_types::ProblemReason;
 use muster_types::apply::{ContentOrder, ContentResult, INSTALL_CONTENT};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -15,7 +15,7 @@ use super::{Catalogs, Source};
 use crate::duration::duration;
 use crate::requests::{forced, tell, tell_of_trial};
 use crate::resource::{Mode, diff};
-use crate::{Context, Error, confirm};
+use crate::{Context, Error, confirm, older_nodes};
 
 /// How long to wait before an upgrade is tried again that running installs hold up.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -238,9 +238,10 @@ async fn between_installs(
     let began = Instant::now();
     loop {
         match send().await {
-            Err(Error::Api(ClientError::Problem { detail, .. }))
-                if detail.contains(INSTALL_RUNS) =>
+            Err(Error::Api(error))
+                if older_nodes::reason(&error) == Some(ProblemReason::InstallRunning) =>
             {
+                let detail = error.to_string();
                 match wait {
                     Some(wait) if began.elapsed() < wait => sleep(PAUSE).await,
                     Some(_) => return Err(Error::TimedOut(detail)),

@@ -4,7 +4,7 @@
 use muster_input::Draft;
 use muster_model::ObjectKind;
 use muster_model::State;
-use muster_types::Problem;
+use muster_types::{Problem, ProblemReason};
 use serde_json::Value;
 
 /// The errors that the cluster would find in an object, except those that depend on other objects.
@@ -19,14 +19,25 @@ pub fn problems(kind: ObjectKind, object: Value) -> Vec<Problem> {
         Ok(Err(problems)) => problems,
         Ok(Ok(object)) => {
             let refusals = State::default().dry_run().write(object).into_iter();
-            refusals.map(Problem::from).collect()
+            refusals
+                .map(Problem::from)
+                .filter(|problem| !is_about_user_or_role(kind, problem))
+                .collect()
         }
     };
     // The cluster may have the missing fields of the object, and what it names.
     let certain = |problem: &Problem| {
         !matches!(problem.field(), Some("machine" | "if"))
-            && !problem.detail.ends_with("is missing")
-            && !problem.detail.contains("does not exist")
+            && problem.reason() != Some(ProblemReason::MissingField)
     };
     problems.into_iter().filter(certain).collect()
+}
+
+/// Whether the problem is in a field that names users or roles. Only the cluster knows which of them exist.
+fn is_about_user_or_role(kind: ObjectKind, problem: &Problem) -> bool {
+    problem.field().is_some_and(|field| match kind {
+        ObjectKind::Webhook => field == "owner",
+        ObjectKind::Provider => field.starts_with("groups."),
+        _ => false,
+    })
 }

@@ -13,7 +13,7 @@ use muster_types::values::to_json;
 
 use crate::requests::pages;
 use crate::resource::{Selector, search, stored, upload};
-use crate::{Context, Error, media};
+use crate::{Context, Error, media, older_nodes};
 
 /// What can be done with agents.
 #[derive(Debug, Subcommand)]
@@ -96,9 +96,7 @@ async fn list(context: &Context, selector: &Selector) -> Result<(), Error> {
         .query("fields", AGENT)
         .query("limit", PAGE_MAX.to_string());
     let found = match pages(context, call, None).await {
-        Err(Error::Api(ClientError::Problem { detail, .. }))
-            if detail.contains("have no field `agent`") =>
-        {
+        Err(Error::Api(error)) if older_nodes::lacks_agent_field(&error) => {
             return Err(ClientError::OlderNode("the node".to_owned()).into());
         }
         found => found?,

@@ -19,7 +19,7 @@ use super::run::{Machines, ORDER_WAIT, show_plan, warn};
 use super::{counts, get, is_open, machines};
 use crate::duration::Timeout;
 use crate::resource::{Mode, until};
-use crate::{Context, Error, confirm};
+use crate::{Context, Error, confirm, older_nodes};
 
 /// After so many looks, a second apart, at a job in which nothing has changed, an agent that has not come is given up.
 const IDLE_LOOKS_MAX: u32 = 30;
@@ -180,16 +180,12 @@ async fn outcome(
     })
 }
 
-/// An agent begins the message of a failure with the exit code, if there is one.
+/// The exit code of a command that has ended by itself.
 fn exit_code(result: &AttemptResult) -> Option<u8> {
     if result.outcome == AttemptOutcome::Done {
         return Some(0);
     }
-    let rest = result.message.strip_prefix("exit code ")?;
-    rest.split(|c: char| !c.is_ascii_digit())
-        .next()?
-        .parse()
-        .ok()
+    older_nodes::exit_code(result)
 }
 
 /// All that is kept of what a script has printed.

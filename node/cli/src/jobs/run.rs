@@ -7,6 +7,7 @@ use clap::Args;
 use muster_client::{Call, Error as ClientError};
 use muster_content::Catalog;
 use muster_model::ObjectKind;
+use muster_types::ProblemReason;
 use muster_types::jobs::{Job, NewJob, ORDER_JOB};
 use muster_types::values::to_json;
 
@@ -14,7 +15,7 @@ use super::params::Params;
 use super::{step_name, steps, wait};
 use crate::requests::pages;
 use crate::resource::{Mode, Selector, search};
-use crate::{Context, Error, confirm, content};
+use crate::{Context, Error, confirm, content, older_nodes};
 
 /// How long a node may take to try the scripts of an order.
 pub const ORDER_WAIT: std::time::Duration = std::time::Duration::from_secs(60);
@@ -170,7 +171,7 @@ async fn provide(
     let found = catalog
         .iter()
         .find(|it| it.has(ObjectKind::Task, name) || it.has(ObjectKind::Workflow, name));
-    match found.filter(|_| missing.to_string().starts_with("no task")) {
+    match found.filter(|_| older_nodes::reason(&missing) == Some(ProblemReason::UnknownTask)) {
         None => Err(missing.into()),
         Some(it) if mode.dry_run => Err(Error::NotFound(format!(
             "`{name}` is not installed yet; the real run installs it, and so does `muster content install {}`",

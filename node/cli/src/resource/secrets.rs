@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use muster_client::Error as ClientError;
 use muster_input::secret_field;
 use muster_model::{HIDDEN, ObjectKind, Sha256};
+use muster_types::ProblemReason;
 use serde_json::{Value, json};
 
 use super::list::search;
@@ -14,7 +15,7 @@ use super::write::Mode;
 use crate::files::{self, Written};
 use crate::output::yaml;
 use crate::requests::pages;
-use crate::{Context, Error};
+use crate::{Context, Error, older_nodes};
 
 /// Local files, by the path of their artifact.
 pub type Sources = BTreeMap<String, PathBuf>;
@@ -192,11 +193,13 @@ pub fn with_advice(mut error: Error, missing: &[String]) -> Error {
     for problem in &problems {
         let [kind, key, field] = [&problem.kind, &problem.key, &problem.field]
             .map(|it| it.as_deref().unwrap_or_default());
-        let text = &problem.detail;
+        let reason = older_nodes::listed_reason(problem);
         let is_secret = field == "password"
             || field == "bmc.password"
             || kind.parse().ok().and_then(secret_field) == Some(field);
-        if text.contains(HIDDEN) || is_secret && text.contains("is missing") {
+        if reason == Some(ProblemReason::MissingSecret)
+            || is_secret && reason == Some(ProblemReason::MissingField)
+        {
             let entry = form
                 .entry((kind, key))
                 .or_insert_with(|| json!({"kind": kind, "name": key}));

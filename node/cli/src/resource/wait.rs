@@ -58,14 +58,16 @@ pub async fn run(context: &Context, resource: &str, options: WaitOptions) -> Res
             .once();
         match context.client.ask(call.patience(turn + GRACE)).await {
             Ok(answer) => break answer,
-            Err(ClientError::Problem { code, detail, .. }) if code == "not_met" => {
+            Err(ClientError::Problem {
+                code, detail, body, ..
+            }) if code == "not_met" => {
                 if left().is_zero() {
                     return Err(Error::TimedOut(detail));
                 }
                 // What has changed may never lead to the condition, as when an install is cancelled.
                 if last.replace(detail.clone()).is_some_and(|it| it != detail) {
-                    let now = detail.split_once("; ").map_or(&*detail, |(_, now)| now);
-                    eprintln!("muster: {key} has changed, and {now}; still waiting");
+                    let values = &body["values"];
+                    eprintln!("muster: {key} has changed, and it has {values}; still waiting");
                 }
                 (was_answered, has_warned) = (true, false);
             }

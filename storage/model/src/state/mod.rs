@@ -39,7 +39,6 @@ pub use dns::zone_names::{ListedName, NameOwner, NameSource};
 pub use dns::zones::parents;
 pub use dry_run::DryRunState;
 pub use jobs::{AgentAction, Plan};
-pub use objects::content::INSTALL_RUNS;
 pub use objects::params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};
 pub use power::PAUSED;
 pub use row::{Digest, Row, RowKey, RowWrite};

@@ -232,7 +232,9 @@ impl State {
             return Some(ListedName::none(why));
         }
         let Some(label) = label else {
-            return Some(ListedName::none("it has sent no host name"));
+            // A lease also has no name if its client has set the flag N, and does not record which of the two it was.
+            let why = "it has sent no host name, or has asked by option 81 to stay out of DNS";
+            return Some(ListedName::none(why));
         };
         let name = format!("{label}.{}", zone.name);
         let why = if !is_host_name(&label) {

@@ -6,14 +6,12 @@ use uuid::Uuid;
 
 use crate::event::{Action, Subject};
 use crate::state::table::{Context, State};
+use crate::stored_texts::IN_CLEANUP;
 use crate::{Alert, AlertKind, Job, JobPhase, NodeId, Run, RunPhase, StepOutcome};
 
 /// While so many machines of a job wait for their agents, none leaves the queue or a pause. So an order or a resume begins
 /// few steps, and no step waits out its time because the nodes are busy with the others.
 const READY_MAX: usize = 1000;
-
-/// How the words about a failed step of `always` begin.
-const IN_CLEANUP: &str = "in the clean-up, ";
 
 impl State {
     pub(super) fn is_running(&self, job: u64) -> bool {
@@ -146,7 +144,7 @@ impl State {
     ) {
         let why = format!("{IN_CLEANUP}{said}");
         let is_news = self.job(job).is_some_and(|(_, status)| {
-            status.phase == JobPhase::Paused && !status.is_held && !status.why.contains(IN_CLEANUP)
+            status.phase == JobPhase::Paused && !status.is_held && !status.names_failed_cleanup()
         });
         if is_news {
             self.change_status(job, |status| status.why = format!("{}; {why}", status.why));

@@ -5,10 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::command::{PutMode, Rejection};
 use crate::state::table::{Context, State};
+use crate::stored_texts::INSTALL_RUNS;
 use crate::{Content, InstallPhase, Machine, Object, ObjectKind, Param, Role, Template};
-
-/// How a refusal says that it lasts only until an install has ended.
-pub const INSTALL_RUNS: &str = "whose install is running";
 
 impl State {
     /// The content that an object belongs to.

@@ -1,0 +1,101 @@
+//! Reads from the messages of nodes up to 0.5.0 what newer nodes send as fields. Other modules must not depend on the
+//! wording of a message. The texts here are the released ones, so never reword them.
+
+use muster_client::Error as ClientError;
+use muster_model::{HIDDEN, stored_texts};
+use muster_types::ProblemReason;
+use muster_types::jobs::AttemptResult;
+use muster_types::writes::ObjectProblem;
+
+/// The `reason` of a refusal.
+pub fn reason(error: &ClientError) -> Option<ProblemReason> {
+    let problem = error.problem()?;
+    problem.reason.or_else(|| reason_in(&problem.detail))
+}
+
+/// The `reason` of one of the problems that a refusal lists.
+pub fn listed_reason(problem: &ObjectProblem) -> Option<ProblemReason> {
+    problem
+        .reason
+        .clone()
+        .or_else(|| reason_in(&problem.detail))
+}
+
+fn reason_in(detail: &str) -> Option<ProblemReason> {
+    if detail.starts_with("no task") {
+        Some(ProblemReason::UnknownTask)
+    } else if detail.contains("whose install is running") {
+        Some(ProblemReason::InstallRunning)
+    } else if detail.contains(HIDDEN) {
+        Some(ProblemReason::MissingSecret)
+    } else {
+        detail
+            .contains("is missing")
+            .then_some(ProblemReason::MissingField)
+    }
+}
+
+/// The `params` of a refusal: those whose new schemas do not fit their stored values.
+pub fn unfit_params(error: &ClientError) -> Vec<String> {
+    let problem = error.problem().unwrap_or_default();
+    if !problem.params.is_empty() {
+        return problem.params;
+    }
+    let names = problem.detail.lines().filter_map(|line| {
+        let (before, _) = line.split_once("` does not fit the values")?;
+        before.rsplit('`').next()
+    });
+    names.map(str::to_owned).collect()
+}
+
+/// The `exit_code` of a failed attempt.
+pub fn exit_code(result: &AttemptResult) -> Option<u8> {
+    result
+        .exit_code
+        .or_else(|| stored_texts::exit_code_in(&result.message))
+}
+
+/// Whether the node is too old to search machines by their agents.
+pub fn lacks_agent_field(error: &ClientError) -> bool {
+    matches!(error, ClientError::Problem { detail, .. } if detail.contains("have no field `agent`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn refusal(body: Value) -> ClientError {
+        ClientError::Problem {
+            status: 422,
+            code: "invalid".to_owned(),
+            detail: String::new(),
+            body,
+        }
+    }
+
+    #[test]
+    fn a_reason_comes_from_its_field_or_else_from_the_released_text() {
+        for (word, detail) in [
+            ("unknown_task", "no task or workflow has the name `x`"),
+            ("install_running", "machine `m1`, whose install is running"),
+            ("missing_secret", "`<secure>` stands for a stored secret"),
+            ("missing_field", "password: is missing"),
+        ] {
+            let older = refusal(json!({"detail": detail}));
+            let newer = refusal(json!({"detail": "no task", "reason": word}));
+            assert_eq!(reason(&older), Some(ProblemReason::from(word)));
+            assert_eq!(reason(&newer), Some(ProblemReason::from(word)));
+        }
+        assert_eq!(reason(&refusal(json!({"detail": "other words"}))), None);
+    }
+
+    #[test]
+    fn unfit_params_come_from_their_field_or_else_from_the_released_text() {
+        let detail = "schema: the schema of param `size` does not fit the values in profile `p`";
+        for body in [json!({"detail": detail}), json!({"params": ["size"]})] {
+            assert_eq!(unfit_params(&refusal(body)), ["size"]);
+        }
+    }
+}

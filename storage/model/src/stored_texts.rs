@@ -1,0 +1,52 @@
+//! Facts that released schemas store only as part of a message. These texts belong to the stored format: rows must be
+//! equal on nodes of two versions, and clients of 0.5.0 parse them. Do not reword them.
+
+use crate::{JobStatus, Rejection};
+
+/// Marks a conflict that lasts only until an install has ended.
+pub(crate) const INSTALL_RUNS: &str = "whose install is running";
+
+/// Precedes the failure of an `always` step in the status of a job.
+pub(crate) const IN_CLEANUP: &str = "in the clean-up, ";
+
+const EXIT_CODE: &str = "exit code ";
+
+/// How an agent begins the message of a script that has failed with this exit code.
+pub fn exit_message(code: i32) -> String {
+    format!("{EXIT_CODE}{code}")
+}
+
+/// The exit code in the message of a failed script.
+pub fn exit_code_in(message: &str) -> Option<u8> {
+    let rest = message.strip_prefix(EXIT_CODE)?;
+    let digits = rest.split(|letter: char| !letter.is_ascii_digit()).next()?;
+    digits.parse().ok()
+}
+
+impl Rejection {
+    /// Whether a running install blocks the command.
+    pub fn is_for_running_install(&self) -> bool {
+        matches!(self, Self::Conflict(why) if why.contains(INSTALL_RUNS))
+    }
+}
+
+impl JobStatus {
+    /// Whether it already names a failed `always` step.
+    pub(crate) fn names_failed_cleanup(&self) -> bool {
+        self.why.contains(IN_CLEANUP)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_texts_are_those_of_0_5_0() {
+        assert_eq!(INSTALL_RUNS, "whose install is running");
+        assert_eq!(IN_CLEANUP, "in the clean-up, ");
+        assert_eq!(exit_message(127), "exit code 127");
+        assert_eq!(exit_code_in("exit code 127: no such file"), Some(127));
+        assert_eq!(exit_code_in("signal 9"), None);
+    }
+}
