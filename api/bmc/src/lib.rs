@@ -224,6 +224,9 @@ impl Controller for Session {
     }
 }
 
+/// The command that problems recommend. A caller that sets up BMCs in another way replaces it.
+pub const SET_COMMAND: &str = "`muster machines bmc set`";
+
 fn problem(cause: BmcCause, detail: impl Into<String>) -> BmcProblem {
     BmcProblem {
         cause,
@@ -232,8 +235,6 @@ fn problem(cause: BmcCause, detail: impl Into<String>) -> BmcProblem {
 }
 
 fn login_refused(user: &str) -> BmcProblem {
-    let why = format!(
-        "the BMC refuses the user `{user}` or the password; run `muster machines bmc set` again"
-    );
+    let why = format!("the BMC refuses the user `{user}` or the password; run {SET_COMMAND} again");
     problem(BmcCause::Login, why)
 }

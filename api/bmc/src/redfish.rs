@@ -299,7 +299,8 @@ impl Redfish {
 pub fn unaccepted(why: &str, certificate: Sha256) -> BmcProblem {
     let why = format!(
         "the BMC {why} (SHA-256 {certificate}), so the password was not sent; if this is the right one, run \
-         `muster machines bmc set` with --accept-certificate"
+         {} with --accept-certificate",
+        crate::SET_COMMAND
     );
     problem(BmcCause::Certificate, why)
 }

@@ -62,10 +62,7 @@ pub fn read(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
 fn text(bytes: &[u8], notes: &mut Vec<String>) -> Result<String, Fault> {
     match muster_input::read::text(bytes) {
         Ok(text) => Ok(text.into_owned()),
-        Err(fault)
-            if fault.problem.contains("Windows-1252")
-                || fault.problem.contains("middle of a character") =>
-        {
+        Err(fault) if fault.may_be_windows_1252 => {
             notes.push("the file is not UTF-8, and was read as Windows-1252".to_owned());
             Ok(encoding_rs::WINDOWS_1252.decode(bytes).0.into_owned())
         }

@@ -157,6 +157,8 @@ pub struct Unavailable {
     pub key: String,
     /// Why.
     pub problems: Vec<String>,
+    /// Whether it names a machine that does not exist.
+    pub lacks_machine: bool,
 }
 
 /// An artifact that a node lacks.

@@ -341,6 +341,9 @@ fn faulty(cluster: &Cluster) -> (Vec<Unavailable>, Vec<Unavailable>) {
                 kind: kind.singular().to_owned(),
                 key: object.key(),
                 problems,
+                lacks_machine: state
+                    .missing(object.references())
+                    .any(|reference| reference.kind == ObjectKind::Machine),
             };
             let problems = state.problems(object);
             let warnings = prepare::warnings(state, [object]).into_iter();

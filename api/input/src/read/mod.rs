@@ -28,12 +28,18 @@ pub struct Fault {
     pub line: usize,
     /// The problem, and what to do.
     pub problem: String,
+    /// Whether the bytes are not UTF-8, and Windows-1252 is a likely encoding.
+    pub may_be_windows_1252: bool,
 }
 
 impl Fault {
     fn new(line: usize, problem: impl Into<String>) -> Self {
         let problem = problem.into();
-        Self { line, problem }
+        Self {
+            line,
+            problem,
+            may_be_windows_1252: false,
+        }
     }
 }
 

@@ -73,21 +73,27 @@ fn utf8(bytes: &[u8]) -> Result<&str, Fault> {
     std::str::from_utf8(bytes).map_err(|error| {
         let at = error.valid_up_to();
         let line = line_at(bytes, at);
-        if error.error_len().is_none() {
-            return Fault::new(
-                line,
-                "the text ends in the middle of a character; check that it is complete",
-            );
-        }
-        Fault::new(
+        let (problem, may_be_windows_1252) = if error.error_len().is_none() {
+            let problem = "the text ends in the middle of a character; check that it is complete";
+            (problem.to_owned(), true)
+        } else {
+            let (encoding, is_windows_1252) = guess(bytes, at);
+            (
+                format!("this is not UTF-8 {encoding}; save it as UTF-8"),
+                is_windows_1252,
+            )
+        };
+        Fault {
             line,
-            format!("this is not UTF-8 {}; save it as UTF-8", guess(bytes, at)),
-        )
+            problem,
+            may_be_windows_1252,
+        }
     })
 }
 
-/// The likely encoding of a text that is not UTF-8. `at` is the first byte that does not fit.
-fn guess(bytes: &[u8], at: usize) -> String {
+/// The likely encoding of a text that is not UTF-8, and whether that is Windows-1252.
+/// `at` is the first byte that does not fit.
+fn guess(bytes: &[u8], at: usize) -> (String, bool) {
     let octet = bytes.get(at).copied().unwrap_or_default();
     let letter = |at: Option<usize>| {
         at.and_then(|at| bytes.get(at))
@@ -104,12 +110,17 @@ fn guess(bytes: &[u8], at: usize) -> String {
         .into_iter()
         .find(|(code, _)| *code == octet && within_word);
     if run > 2 {
-        "but an older encoding, such as Windows-1251, Shift_JIS or GBK".to_owned()
+        let words = "but an older encoding, such as Windows-1251, Shift_JIS or GBK".to_owned();
+        (words, false)
     } else if let Some((_, character)) = dos {
-        format!("but most likely code page 850, in which byte 0x{octet:02X} is `{character}`")
+        let words =
+            format!("but most likely code page 850, in which byte 0x{octet:02X} is `{character}`");
+        (words, false)
     } else {
         let character = windows(octet);
-        format!("but most likely Windows-1252, in which byte 0x{octet:02X} is `{character}`")
+        let words =
+            format!("but most likely Windows-1252, in which byte 0x{octet:02X} is `{character}`");
+        (words, true)
     }
 }
 

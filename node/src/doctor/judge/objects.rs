@@ -70,16 +70,11 @@ fn cause_of_the_rest(all: &[Unavailable], verdict: &str) -> Option<String> {
 
 /// The command that fixes an object, or shows what to fix.
 fn next(object: &Unavailable) -> String {
-    let Unavailable {
-        kind,
-        key,
-        problems,
-    } = object;
+    let Unavailable { kind, key, .. } = object;
     let parsed = kind.parse::<ObjectKind>();
     let resource = parsed.as_ref().map_or("", |kind| kind.plural());
-    let of_nobody = |problem: &String| problem.starts_with("machine ");
     match parsed {
-        Ok(ObjectKind::Reservation) if problems.iter().any(of_nobody) => format!(
+        Ok(ObjectKind::Reservation) if object.lacks_machine => format!(
             "run `muster reservations delete {key}`, then reserve the address for an existing machine"
         ),
         Ok(ObjectKind::Medium) => {

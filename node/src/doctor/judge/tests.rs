@@ -187,6 +187,7 @@ fn each_fact_leads_to_its_finding() {
                     kind: "bootenv".to_owned(),
                     key: "lab".to_owned(),
                     problems: vec!["artifact `k` is missing".to_owned()],
+                    lacks_machine: false,
                 }];
             },
             &[(Warning, "objects", None, "artifact `k` is missing")],
@@ -197,6 +198,7 @@ fn each_fact_leads_to_its_finding() {
                     kind: "subnet".to_owned(),
                     key: "lab".to_owned(),
                     problems: vec!["bootenv `k` does not exist".to_owned()],
+                    lacks_machine: false,
                 }];
             },
             &[(Warning, "objects", None, "subnet `lab`: bootenv `k`")],
@@ -426,6 +428,7 @@ fn a_reservation_of_nobody_is_told_with_the_command_that_removes_it() {
             kind: "reservation".to_owned(),
             key: "10.77.0.50".to_owned(),
             problems: vec!["machine `0e0e` does not exist".to_owned()],
+            lacks_machine: true,
         }];
     }
     let findings = judge(&site);
@@ -510,6 +513,7 @@ fn machines_that_need_a_broken_bootenv_have_it_as_their_cause() {
         kind: kind.to_owned(),
         key,
         problems: vec![problem.to_owned()],
+        lacks_machine: false,
     };
     let machine = |number: usize| {
         broken(
@@ -549,10 +553,7 @@ fn controllers_with_the_same_problem_have_one_cause() {
     site.machines
         .problems
         .insert(cause, (names, "timed out".to_owned()));
-    assert_eq!(
-        causes(&site),
-        ["no answer from the BMCs of 40 machines"]
-    );
+    assert_eq!(causes(&site), ["no answer from the BMCs of 40 machines"]);
 }
 
 #[test]

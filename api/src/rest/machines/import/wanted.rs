@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use muster_bmc::Session;
+use muster_bmc::{SET_COMMAND, Session};
 use muster_sheet::{Entry, Fault, Network, Sheet};
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
@@ -246,8 +246,8 @@ impl Row {
                 let mut session = Session::new(target(bmc)?);
                 let macs = session.macs(self.entry.serial.as_deref()).await;
                 session.close().await;
-                self.entry.macs = macs
-                    .map_err(|it| it.detail.replace("`muster machines bmc set`", "the import"))?;
+                self.entry.macs =
+                    macs.map_err(|problem| problem.detail.replace(SET_COMMAND, "the import"))?;
             }
             Ok(())
         };
@@ -397,10 +397,7 @@ impl Row {
     /// By what people recognise the machine.
     fn detail(&self) -> String {
         let macs = self.entry.macs.iter().map(Mac::to_string);
-        let controller = self
-            .bmc
-            .as_ref()
-            .map(|bmc| format!("BMC {}", bmc.address));
+        let controller = self.bmc.as_ref().map(|bmc| format!("BMC {}", bmc.address));
         Vec::from_iter(macs.chain(self.entry.serial.clone()).chain(controller)).join(", ")
     }
 
