@@ -113,7 +113,7 @@ impl State {
         };
         if let BootTarget::Install { install, .. } = target {
             rule = format!(
-                "{rule}, because {} requested the install; {} of {} attempts used",
+                "{rule}, because {} ordered the install; {} of {} attempts used",
                 install.ordered_by.0, install.attempt, install.attempts
             );
         }
