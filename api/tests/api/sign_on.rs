@@ -503,7 +503,7 @@ async fn nothing_of_a_person_outlasts_what_the_provider_said() {
             .await
             .problem(422)
             .1
-            .contains("robot")
+            .contains("service account")
     );
     api.patch(PROVIDER, &json!({"groups_claim": "roles"}))
         .await

@@ -379,7 +379,7 @@ async fn can_answers_as_the_request_would_be_answered() {
         (
             "verb=write&kind=machines&key=m1&field=labels.rack",
             false,
-            "decides",
+            "determines",
         ),
         (
             "verb=write&kind=profiles&key=shared",

@@ -77,7 +77,7 @@ async fn script_is_served_when_its_attempt_is_committed() {
     assert!(script.contains("kernel --name vmlinuz"), "{script}");
     let install = install(&site);
     assert_eq!((install.phase, install.attempt), (InstallPhase::Open, 1));
-    let rule = "# bootenv of machine `m1`: `deb`, because test requested the install; 1 of 3 attempts used\n";
+    let rule = "# bootenv of machine `m1`: `deb`, because test ordered the install; 1 of 3 attempts used\n";
     assert!(script.contains(rule), "{script}");
     // Read again in the same boot.
     assert_eq!(token(&script), token(&self::script(&site).await));
