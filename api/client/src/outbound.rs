@@ -72,7 +72,7 @@ pub fn cause(error: &dyn Error) -> String {
         .iter()
         .any(|word| text.contains(word))
     {
-        true => "its certificate is not from a trusted CA; put the CA into `ca`"
+        true => "its certificate is not from a trusted certificate authority; put the CA into `ca`"
             .to_owned(),
         false => text,
     }
