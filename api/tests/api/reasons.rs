@@ -41,7 +41,7 @@ async fn an_unknown_task_has_a_reason_and_the_words_of_0_5_0() {
     let machine = json!([{"kind": "machine", "name": "m1", "macs": ["52:54:00:00:00:01"]}]);
     api.apply(&machine).await.expect(200);
     let job = json!({"run": "nothing", "machines": ["m1"]});
-    let problem = api.post("/jobs", &job).await.expect(404).json();
+    let problem = api.post("/api/v1/jobs", &job).await.expect(404).json();
     assert_eq!(problem["reason"], "unknown_task");
     assert!(detail(&problem).starts_with("no task"), "{problem}");
 }
