@@ -47,7 +47,7 @@ export async function api<T>(method: string, path: string, body?: unknown): Prom
 export const addUser = (name: string, roles: string[]) =>
   api('POST', '/users', { name, roles, password: USER_PASSWORD });
 
-/** Reports as the agent of a machine does in the discovery system. */
+/** Reports as the agent of a machine does in the discovery image. */
 export async function report(mac: string, hardware: object) {
   const body = JSON.stringify({ mac, secret: `agent ${mac}`, hardware });
   const answer = await fetch(`${HOME}/agent/v1/report`, { method: 'POST', headers: { connection: 'close' }, body });

@@ -60,7 +60,7 @@ const OTHERS = {
 
 /** The page of each dialog, and the button that opens it. */
 const DIALOGS = {
-  controller: [NORMAL.machine, 'Name its controller…'],
+  controller: [NORMAL.machine, 'Add BMC…'],
   rescue: [OTHERS['long-name'], 'Boot rescue…'],
   accept: [OTHERS.discovered, 'Accept…'],
   'run-any': [NORMAL.jobs, 'Run…'],

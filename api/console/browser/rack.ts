@@ -16,7 +16,7 @@ export async function importsASheet(tab: Tab) {
     return tab.page.locator('input[type=file]').setInputFiles({ name: 'rack 9.csv', mimeType: 'text/csv', buffer });
   };
   await tab.press('Machines');
-  await tab.press('Import a sheet');
+  await tab.press('Import a spreadsheet');
   tab.expected = /422.*\/import\/machines/;
   await choose(row(1), row(2, '5,25401E+11'));
   await tab.sees('may be about the machine or about its controller');
@@ -44,22 +44,22 @@ export async function switchesMachines(tab: Tab) {
     await tab.page.getByRole('radio', { name: action }).check();
   };
   for (const name of ['r9-1', 'r9-2', 'web1']) await tab.page.getByLabel(`Choose ${name}`).check();
-  await order('Switch on');
+  await order('Power on');
   await tab.page.getByLabel('machines at a time').fill('1');
   await tab.isAccessible();
   await tab.press('Review…');
-  await tab.confirms('Switch on 2 machines', 'power order to be given: on', 'has no controller', '--at-once 1');
+  await tab.confirms('Power on 2 machines', 'power action to be requested: on', 'has no controller', '--at-once 1');
   for (const name of ['r9-1', 'r9-2']) await tab.page.getByRole('row', { name: RegExp(`${name} .* On ·`) }).waitFor();
   assert.equal(running.size, 2);
   await tab.isAccessible();
 
   busy.add('r9-1');
   await tab.press('r9-1');
-  await order('Switch off');
+  await order('Power off');
   await tab.press('Review…');
-  await tab.confirms('Switch off', 'without a shutdown', 'muster machines power off r9-1');
-  await tab.press('Cancel power order…');
-  await tab.confirms('Cancel the order', 'muster machines power cancel r9-1');
+  await tab.confirms('Power off', 'without a shutdown', 'muster machines power off r9-1');
+  await tab.press('Cancel power action…');
+  await tab.confirms('Cancel the action', 'muster machines power cancel r9-1');
   await tab.sees('cancelled it');
   running.delete('r9-1');
   busy.clear();
@@ -68,7 +68,7 @@ export async function switchesMachines(tab: Tab) {
   await tab.isAccessible();
 
   await tab.press('Edit');
-  const controller = tab.page.getByRole('group', { name: 'Controller', exact: true });
+  const controller = tab.page.getByRole('group', { name: 'BMC', exact: true });
   await controller.getByLabel('Address', { exact: true }).fill(controllerOf('r9-4'));
   await controller.getByLabel('Password', { exact: true }).fill(BMC_PASSWORD);
   await tab.press('Review…');
@@ -125,7 +125,7 @@ export async function acceptsMachines(tab: Tab) {
   await tab.page.getByRole('radio', { name: 'It is r9-3' }).check();
   await tab.isAccessible();
   await tab.press('Review…');
-  await tab.confirms('Accept', 'Any host can claim a serial', '--same-as r9-3');
+  await tab.confirms('Accept', 'Any host can report any serial', '--same-as r9-3');
   await api('PATCH', '/subnets/lab', { mode: 'full', discovery: false });
   await tab.go('/console/machines/r9-3?tab=hardware');
   await tab.page.getByRole('row', { name: /Disk removed S4EV1-3/ }).waitFor();
@@ -139,10 +139,10 @@ export async function installsByPower(tab: Tab) {
   await tab.press('Install…');
   await tab.page.getByRole('radio', { name: /lab-install/ }).check();
   await tab.sees('r9-3: The disk nvme0n1, 960.1 GB');
-  await tab.page.getByLabel('Boot it from the network by its controller').check();
+  await tab.page.getByLabel('Boot it from the network through its BMC').check();
   await tab.isAccessible();
   await tab.press('Install…');
-  await tab.confirms('Install', 'power order to be given: netboot', '--bootenv lab-install --power');
+  await tab.confirms('Install', 'power action to be requested: netboot', '--bootenv lab-install --power');
   await tab.sees('It has not yet asked a node what to boot.');
   await tab.sees('serial S4EV2-5');
   assert.ok(running.has('r9-3'));

@@ -103,7 +103,7 @@ async function uploadsAnIso(tab: Tab) {
   await tab.sees(/This is rocky-9 for x86_64, version 9.6/);
   assert.deepEqual(offsets, ['0', '8388608', '8388608']);
   tab.expected = undefined;
-  await tab.press('Add the medium…');
+  await tab.press('Add the install media…');
   await tab.confirms('Add', 'muster media import');
   await tab.page.getByRole('row', { name: /rocky-9.*Ready/ }).waitFor();
 }
@@ -128,7 +128,7 @@ async function ordersAnInstall(tab: Tab) {
   await tab.press('Install…');
   await tab.isAccessible();
   await tab.confirms('Install', 'muster machines install web1 --bootenv lab-install');
-  await tab.sees('Waiting for the machine to be switched on');
+  await tab.sees('Waiting for the machine to be powered on');
   await lab('boot 1');
   await tab.page
     .getByRole('listitem')
@@ -202,7 +202,7 @@ async function cancelsAndLeaves(tab: Tab) {
     await tab.page.getByLabel(label, { exact: true }).fill(VIEWER_PASSWORD);
   await tab.press('Review…');
   await tab.confirms('Create', 'muster users add vera --roles viewer');
-  await tab.press('Audit');
+  await tab.press('Audit log');
   await tab.sees('ordered power r9-3');
   await tab.press(/created user vera/);
   await tab.isAccessible();
@@ -224,7 +224,7 @@ async function aViewerOnlyLooks(browser: Browser) {
   const tab = await Tab.open(browser, { viewport: { width: 390, height: 800 }, colorScheme: 'dark' });
   await tab.page.goto(`${HOME}/console/machines/web1`);
   await tab.signIn('vera', VIEWER_PASSWORD);
-  await tab.sees('Read-only: user vera does not have the right write on machines.');
+  await tab.sees('Read-only: user vera does not have the permission write on machines.');
   for (const page of PAGES) {
     await tab.go(page ? `/console/${page}` : '/');
     await tab.isAccessible();
@@ -237,7 +237,7 @@ async function aViewerOnlyLooks(browser: Browser) {
     );
   }
   await tab.go('/console/audit');
-  await tab.sees('does not have the right read on audit');
+  await tab.sees('does not have the permission read on audit');
   await tab.close();
 }
 
@@ -263,7 +263,7 @@ async function anOperatorSignsOn(browser: Browser) {
   await tab.confirms('Lock', `'--reason=it'\\''s mine'`);
   await tab.sees('· locked');
   await tab.go('/console/machines/r9-2');
-  await tab.sees('does not have the right power on machines');
+  await tab.sees('does not have the permission power on machines');
   assert.equal(await tab.page.getByRole('button', { name: /Power|Ask it/ }).count(), 0);
   await tab.close();
 }
@@ -271,7 +271,7 @@ async function anOperatorSignsOn(browser: Browser) {
 async function seesTheHolder(tab: Tab) {
   await api('PATCH', '/settings/cluster', { service_addresses: ['10.77.0.10/24'] });
   await tab.go('/console/');
-  await tab.sees('holds 10.77.0.10');
+  await tab.sees('virtual IP 10.77.0.10');
   await api('PATCH', '/settings/cluster', { service_addresses: [] });
 }
 

@@ -179,9 +179,9 @@ test.each([
   [undefined, 'Unknown'],
   [{ state: 'on', order: { action: 'on', phase: 'done', ended_at: at(9) } }, 'On'],
   [{ state: 'on', cause: 'unreachable' }, 'No answer'],
-  [{ state: 'on', cause: 'unreachable', order: { action: 'off', phase: 'waiting' } }, 'Switching off'],
+  [{ state: 'on', cause: 'unreachable', order: { action: 'off', phase: 'waiting' } }, 'Powering off'],
   [{ state: 'on', seen_at: at(1), order: { action: 'reset', phase: 'unknown', ended_at: at(9) } }, 'Order in doubt'],
-  [{ state: 'off', seen_at: at(9), order: { action: 'on', phase: 'failed', ended_at: at(9) } }, 'Order failed'],
+  [{ state: 'off', seen_at: at(9), order: { action: 'on', phase: 'failed', ended_at: at(9) } }, 'Action failed'],
   [{ state: 'on', seen_at: at(20), order: { action: 'on', phase: 'failed', ended_at: at(9) } }, 'On'],
 ])('the power %j reads as %s', (power, word) => {
   expect(powerOf(power as Power).word).toBe(word);
@@ -192,8 +192,8 @@ test('a review tells a new order from a cancelled one, and from one that had end
     (phase) => ({ order: { id: 1, action: 'off', phase } }) as Power,
   );
   expect([powerChange(null, open), powerChange(open, cancelled), powerChange(cancelled, cancelled)]).toEqual([
-    'power order to be given: off',
-    'power order to be cancelled: off',
+    'power action to be requested: off',
+    'power action to be cancelled: off',
     'power state to be forgotten',
   ]);
 });

@@ -71,7 +71,7 @@ test('the title of a cause has the word of the state', () => {
   const all = [machine({ bootenv: 'live', available: false }), ordered(step('script', 5, 'hold')), ordered()];
   expect(all.map((it) => [stateOf(it), causesOf(it, [], plan, START)[0]?.title])).toEqual([
     ['broken', 'It is broken'],
-    ['held', 'It is held'],
+    ['held', 'It is waiting'],
     ['ordered', 'It cannot boot'],
   ]);
 });

@@ -41,7 +41,7 @@ async function lendsAMachineAndGetsItBack(tab: Tab) {
   await fills(tab, 'Holder', 'build-42');
   await tab.isAccessible();
   await tab.press('Review…');
-  await tab.confirms('Claim', 'would hold lent-2', 'muster machines claim --pool lent --holder build-42');
+  await tab.confirms('Claim', 'would get lent-2', 'muster machines claim --pool lent --holder build-42');
   await lists(tab, 'holder=build-42', 1);
   await row(tab, 'lent-2').getByRole('cell', { name: 'build-42' }).waitFor();
   await tab.isAccessible();

@@ -94,7 +94,7 @@ async function copiesABuiltInTemplate(tab: Tab) {
   await tab.go(`/console/objects/templates/${encodeURIComponent('debian/preseed.cfg')}?tab=fields`);
   await tab.press('Copy…');
   await tab.page.getByLabel('Use it in').selectOption('debian-13');
-  await field(tab.page, 'Name of the new system').fill('forms-debian');
+  await field(tab.page, 'Name of the new OS').fill('forms-debian');
   await tab.isAccessible();
   await tab.press('Review…');
   await tab.confirms('Create', 'muster apply -f -');

@@ -20,7 +20,7 @@ async function readsWhy(tab: Tab, name: string, reason: string) {
     .getByText(reason)
     .first()
     .waitFor();
-  assert.equal(await tab.page.getByText('Waiting for the machine to be switched on').count(), 0);
+  assert.equal(await tab.page.getByText('Waiting for the machine to be powered on').count(), 0);
   await tab.isAccessible();
 }
 
@@ -63,7 +63,7 @@ async function learnsWhyMachinesAreHeld(tab: Tab) {
 
   await add('why-held', 4, { bootenv: 'hold' });
   await readsWhy(tab, 'why-held', 'it waits until you choose');
-  await isIn(tab, 'Held');
+  await isIn(tab, 'Waiting');
   await tab.press('Choose what it boots…');
   await tab.press('Review…');
   await tab.confirms('Save', 'muster machines boot why-held --bootenv local');
@@ -92,7 +92,7 @@ async function followsAMachineThroughAJob(tab: Tab) {
 async function namesAControllerAndBootsRescue(tab: Tab) {
   await add('why-sick', 6);
   await tab.go('/console/machines/why-sick');
-  await tab.press('Name its controller…');
+  await tab.press('Add BMC…');
   const dialog = tab.page.getByRole('dialog');
   await dialog.getByLabel('Address').fill(controllerOf('why-sick'));
   await dialog.getByLabel('User').fill('root');

@@ -126,7 +126,7 @@ async function attempt<T>(request: Request, take: (answer: Response) => Promise<
         breaksLeft -= 1;
       }
       if (breaksLeft === 0) {
-        problem.detail = `the connection broke; the request is not sent again, because it may end nodes${doubt}`;
+        problem.detail = `the connection broke; the request is not sent again, because it may crash nodes${doubt}`;
       }
     }
     const isSession = token === credentials.token && headers.get('authorization') === `Bearer ${token}`;

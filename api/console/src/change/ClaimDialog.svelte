@@ -48,7 +48,7 @@
   {/if}
   {#if systems.length}
     <label class="field">
-      <span>System</span>
+      <span>OS</span>
       <select bind:value={bootenv}>
         <option value="">Install nothing</option>
         {#each systems as { name } (name)}<option>{name}</option>{/each}
@@ -65,6 +65,6 @@
       <textarea bind:value={userData} rows="3" spellcheck="false" placeholder="#cloud-config"></textarea>
     </label>
   {/if}
-  <label class="choice"><input type="checkbox" bind:checked={power} /> Switch them on by their controllers</label>
+  <label class="choice"><input type="checkbox" bind:checked={power} /> Power them on through their BMCs</label>
   {#snippet buttons()}<button class="primary">Review…</button>{/snippet}
 </Dialog>

@@ -25,7 +25,7 @@
     {@const own = shown?.steps.find((it) => it.step === at)}
     <li>
       <strong>{name}</strong>
-      <span class="muted">· {at_once ? `${count(at_once, 'machine')} at a time` : 'all at once'}</span>
+      <span class="muted">· {at_once ? `${count(at_once, 'machine')} at a time` : 'all in parallel'}</span>
       {#if notesOf(step).length}<span class="muted">· {notesOf(step).join(' · ')}</span>{/if}
       {#if shown && !own}<span class="muted">· not on {shown.machine}</span>{/if}
       {#if destroys}<strong class="failed">· destroys data</strong>{/if}

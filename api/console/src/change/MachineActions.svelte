@@ -53,7 +53,7 @@
 {#if installing.length}<button onclick={() => propose(plans.cancel(installing))}>Cancel install…</button>{/if}
 {#if runnable.length}<button onclick={() => ask('Run')}>Run…</button>{/if}
 {#if switchable.length}<button onclick={() => ask('Power')}>Power…</button>{/if}
-{#if switching.length}<button onclick={() => propose(plans.cancelPower(switching))}>Cancel power order…</button>{/if}
+{#if switching.length}<button onclick={() => propose(plans.cancelPower(switching))}>Cancel power action…</button>{/if}
 {#if unlocked.length}
   <button onclick={() => ask('Label')}>Label…</button>
   {#if session.may('read', 'profiles')}<button onclick={() => ask('Profile')}>Profile…</button>{/if}

@@ -66,7 +66,7 @@
       if (written.refused.length) [phase, outcome] = ['ended', written];
       else {
         void close();
-        review.done = `${isOrder ? 'Ordered' : 'Done'}: ${title}`;
+        review.done = `${isOrder ? 'Requested' : 'Done'}: ${title}`;
         after?.();
       }
       if (written.done.length || !written.refused.length) choice?.clear();

@@ -25,7 +25,7 @@
 
   /** No task has a space in its name. */
   const COMMAND = 'A command';
-  const ABOUT_PARAMS = 'For this job only. Where one is empty, the value of the machine holds.';
+  const ABOUT_PARAMS = 'For this job only. Where one is empty, the value of the machine applies.';
 
   const { names, first = '', onclose }: { names?: string[]; first?: string; onclose: () => void } = $props();
   const all = async <T,>(plural: string) => (session.may('read', plural) ? (await readAll<T>(`/${plural}`)).items : []);
@@ -89,7 +89,7 @@
   <Loaded answer={known}>
     {#if !workflows.length && !tasks.length}
       {@const mayAdd = session.offers('write', 'content')}
-      <Empty text="There is no task or workflow that you can see. Muster brings some in the content «operations».">
+      <Empty text="There is no task or workflow that you can see. Muster brings some in the content pack «operations».">
         {#if mayAdd}<button type="button" onclick={() => propose(installContent('operations'))}
             >Add the built-in tasks…</button
           >{/if}
@@ -114,7 +114,7 @@
         <p class="muted">
           {isCommand
             ? 'If empty: all.'
-            : 'If empty: one where a step destroys or reboots, else all. A limit in the workflow holds.'}
+            : 'If empty: one where a step destroys or reboots, else all. A limit in the workflow applies.'}
         </p>
         {#if !isCommand}
           <label class="choice"
@@ -124,7 +124,7 @@
       {/if}
       {#if session.may('power', 'machines') && !isCommand}
         <label class="choice"
-          ><input type="checkbox" bind:checked={power} /> Use controllers for the steps that install or boot</label
+          ><input type="checkbox" bind:checked={power} /> Use BMCs for the steps that install or boot</label
         >
       {/if}
       <Mistakes {faults} fields={[isCommand ? { path: 'command' } : params]} />

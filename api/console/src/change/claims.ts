@@ -60,7 +60,7 @@ export const claim = (body: Schema['NewClaim']): Plan => ({
   async run(how) {
     const { machines, warnings } = await post<Schema['Claim']>('/claims', body, how);
     const done = machines.map((it) => it.name);
-    const notes = [`\`${body.holder}\` would hold ${some(done)}. If somebody is quicker, it gets others that fit.`];
+    const notes = [`\`${body.holder}\` would get ${some(done)}. If somebody is quicker, it gets others that fit.`];
     return { ...nothing(), done, notes, warnings: warnings ?? [] };
   },
   danger: body.bootenv ? `The install of ${body.bootenv} erases a disk of each new machine.` : undefined,
@@ -89,7 +89,7 @@ export function release(machines: string[]): Plan {
         const done = new Set(namesOf(items));
         const others = namesOf(own).filter((it) => !done.has(it));
         outcome.done.push(...done);
-        outcome.refused.push(...others.map((key) => ({ key, reason: `\`${holder}\` no longer holds it` })));
+        outcome.refused.push(...others.map((key) => ({ key, reason: `\`${holder}\` no longer has a claim on it` })));
       } catch (error) {
         const { detail, code } = problemOf(error);
         outcome.refused.push(...namesOf(own).map((key) => ({ key, reason: detail, code })));

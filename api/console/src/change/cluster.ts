@@ -70,6 +70,6 @@ export const resume = (): Plan => ({
   title: 'Resume the cluster',
   verb: 'Resume',
   command: command('cluster', 'resume'),
-  danger: 'No node of the old cluster may be running. Otherwise both clusters switch the same machines.',
-  run: order('resume', {}, 'The cluster switches machines, runs jobs and applies rules again.'),
+  danger: 'No node of the old cluster may be running. Otherwise both clusters control the power of the same machines.',
+  run: order('resume', {}, 'The cluster powers machines on and off, runs jobs and applies rules again.'),
 });

@@ -69,7 +69,7 @@ const DECISIONS: Record<Steering, { verb: string; about: string }> = {
   retry: { verb: 'Retry', about: 'The step runs again from its beginning.' },
   skip: { verb: 'Skip', about: 'The next steps begin although this one is not done.' },
   pause: { verb: 'Pause', about: 'No further step begins. Steps that have begun go on.' },
-  resume: { verb: 'Resume', about: 'Steps begin again. Machines that have failed keep their places.' },
+  resume: { verb: 'Resume', about: 'Steps begin again. Machines that have failed keep their concurrency slots.' },
   cancel: { verb: 'Cancel', about: 'What was done already stays done.' },
 };
 
@@ -118,7 +118,7 @@ export const remove = (job: Job, after: () => void): Plan => ({
     return {
       ...nothing(),
       done: [String(job.id)],
-      notes: ['The audit record keeps who ordered it, and how it ended.'],
+      notes: ['The audit log keeps who started it, and how it ended.'],
     };
   },
   danger: 'Its results and logs are deleted.',
@@ -148,6 +148,6 @@ export const dismiss = (name: string): Plan => ({
   title: `Dismiss the agent of ${name}`,
   verb: 'Dismiss',
   command: command('agent', 'dismiss', name),
-  run: told('The credential of its agent ends.', { method: 'DELETE', path: path`/machines/${name}/agent` }),
+  run: told('The credential of its agent is revoked.', { method: 'DELETE', path: path`/machines/${name}/agent` }),
   danger: 'The machine gets no further script until it enrolls again.',
 });

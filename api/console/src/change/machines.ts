@@ -8,15 +8,15 @@ import { bulk, each, single, type Plan } from './plan.svelte';
 import { withProfile } from './profiles';
 
 export const SWITCHES = {
-  on: { verb: 'Switch on', about: '' },
-  off: { verb: 'Switch off', about: 'at once, without a shutdown' },
-  cycle: { verb: 'Cycle', about: 'off, and on again' },
+  on: { verb: 'Power on', about: '' },
+  off: { verb: 'Power off', about: 'immediately, without a shutdown' },
+  cycle: { verb: 'Power cycle', about: 'off, and on again' },
   reset: { verb: 'Reset', about: 'as its reset button does' },
 };
 
 export type Switch = keyof typeof SWITCHES;
 
-export const UNSAVED = 'A machine that is running stops at once, without a shutdown.';
+export const UNSAVED = 'A machine that is running stops immediately, without a shutdown.';
 
 export const whom = (names: string[]) => (names.length === 1 ? (names[0] ?? '') : count(names.length, 'machine'));
 
@@ -41,7 +41,7 @@ const paced = (atOnce: number) => ({ at_once: atOnce, batch: crypto.randomUUID()
 
 const pace = (names: string[], atOnce: number) => (names.length > 1 ? ['--at-once', String(atOnce)] : []);
 
-/** With `atOnce`, controllers boot the machines from the network, so many at a time. */
+/** With `atOnce`, BMCs boot the machines from the network, so many at a time. */
 export const ordering = (names: string[], bootenv: string, atOnce?: number) =>
   bulk('install', names, { bootenv, reinstall: true, ...(atOnce && { power: true, ...paced(atOnce) }) });
 
@@ -82,11 +82,11 @@ export const power = (names: string[], action: Switch, atOnce: number): Plan => 
 });
 
 export const cancelPower = (names: string[]): Plan => ({
-  title: `Cancel the power order of ${whom(names)}`,
-  verb: names.length > 1 ? 'Cancel for' : 'Cancel the order',
+  title: `Cancel the power action of ${whom(names)}`,
+  verb: names.length > 1 ? 'Cancel for' : 'Cancel the action',
   command: oneByOne('power cancel', names),
   run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/power` })),
-  doubts: ['What was sent already stays done. A machine that is being cycled may stay off.'],
+  doubts: ['What was sent already stays done. A machine that is being power cycled may stay off.'],
 });
 
 export const label = (names: string[], labels: Schema['LabelChanges']): Plan => ({

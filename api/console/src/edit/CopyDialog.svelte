@@ -56,15 +56,15 @@
     <label class="field">
       <span>Use it in</span>
       <select bind:value={system} onchange={(event) => (name = `my-${event.currentTarget.value || original}`)}>
-        <option value="">No system yet</option>
-        {#each users as it (it.name)}<option value={it.name}>A copy of the system {it.name}</option>{/each}
+        <option value="">No OS yet</option>
+        {#each users as it (it.name)}<option value={it.name}>A copy of the OS {it.name}</option>{/each}
       </select>
     </label>
   {/if}
-  <Entry label={system ? 'Name of the new system' : 'Name of the copy'} path="name" bind:text={name} {faults} />
+  <Entry label={system ? 'Name of the new OS' : 'Name of the copy'} path="name" bind:text={name} {faults} />
   <p class="muted">
     {system
-      ? 'Machines get your version when you install the new system on them.'
+      ? 'Machines get your version when you install the new OS on them.'
       : 'The copy is yours to change. What uses the original goes on using it.'}
   </p>
   <Mistakes {faults} fields={[{ path: 'name' }]} />

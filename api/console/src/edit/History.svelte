@@ -47,7 +47,7 @@
           <Lines lines={isDeleted ? linesOf(version.object, null, 1) : linesOf(version.before, version.object, 1)} />
         </li>
       {:else}
-        <li class="muted">The record has no version of it.</li>
+        <li class="muted">The audit log has no version of it.</li>
       {/each}
     </ol>
     {#if !isWhole}<p><button onclick={() => (most += PAGE)}>Older versions</button></p>{/if}

@@ -12,7 +12,7 @@
 
 <Dialog title="Signed in as {session.account?.user}" {onclose}>
   <p class="muted">
-    Roles: {session.account?.roles.join(', ') || 'none'}. The session ends <Ago
+    Roles: {session.account?.roles.join(', ') || 'none'}. The session expires <Ago
       time={session.account?.token?.expires_at}
     />.
   </p>
@@ -20,7 +20,7 @@
     <label class="choice">
       Theme
       <select bind:value={theme.value}>
-        <option value="system">As the system</option>
+        <option value="system">Automatic</option>
         <option value="light">Light</option>
         <option value="dark">Dark</option>
       </select>

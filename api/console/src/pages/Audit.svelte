@@ -62,7 +62,7 @@
         : [null, object];
 </script>
 
-<Heading title="Audit"
+<Heading title="Audit log"
   >{#snippet beside()}<span class="muted">{frozen ? 'Stands still while an entry is open' : 'The newest first'}</span
     >{/snippet}</Heading
 >

@@ -20,7 +20,7 @@
   const LEGEND = {
     network: 'Address and loader',
     files: 'Script, kernel and files',
-    system: 'The system works',
+    system: 'The OS runs',
     silence: 'No sign',
   };
   const urgency = Object.keys(STATES);
@@ -65,7 +65,7 @@
   <p class="muted" aria-busy="true">Loading…</p>
 {:else if !all.length}
   <Empty
-    text="No machine has booted in the last hour. Order an install and switch the machine on: its steps appear here."
+    text="No machine has booted in the last hour. Request an install and power the machine on: its steps appear here."
   >
     <a class="button" href={to(['machines'])}>Go to the machines</a>
   </Empty>

@@ -31,8 +31,9 @@
   <Notice tone="late" text="Changes do not arrive: {live.trouble}" />
 {:else if isAlone && !route.parts.length}
   <Notice tone="unknown">
-    This page would end with its node, because your browser cannot reach {some(link.unreachable.map((it) => it.name))}.
-    Mostly it does not trust the <a href="/ca.pem" download="muster-ca.pem">certificate of the site</a>. Compare that
-    file with <code>ca.pem</code> in a node's data directory before you import it.
+    This page cannot fail over to another node, because your browser cannot reach {some(
+      link.unreachable.map((it) => it.name),
+    )}. It probably does not trust the <a href="/ca.pem" download="muster-ca.pem">CA certificate of the site</a>.
+    Compare that file with <code>ca.pem</code> in a node's data directory before you import it.
   </Notice>
 {/if}

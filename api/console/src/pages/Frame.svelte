@@ -111,7 +111,7 @@
   <Connection />
   {#if !hasRights}
     <h1>No role</h1>
-    <p>You have signed in, but no role gives you a right here. Ask an administrator of this site for one.</p>
+    <p>You have signed in, but no role gives you a permission here. Ask an administrator of this site for one.</p>
   {:else if isSite}
     <Site />
   {:else}

@@ -39,7 +39,7 @@
     },
     { id: 'subnet', title: 'Subnet', text: (it) => it.subnet, isWide: true },
     { id: 'state', title: 'State', text: (it) => capital(it.state ?? ''), isWide: true },
-    { id: 'expires_at', title: 'Ends', text: (it) => it.expires_at, isTime: true, isWide: true },
+    { id: 'expires_at', title: 'Expires', text: (it) => it.expires_at, isTime: true, isWide: true },
     { id: 'bound_at', title: 'Began', text: (it) => it.bound_at, isTime: true, isExtra: true },
     { id: 'client_id', title: 'Client identifier', text: (it) => it.client_id, isMono: true, isExtra: true },
     { id: 'node', title: 'Node', text: (it) => it.node, isExtra: true },

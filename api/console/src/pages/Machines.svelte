@@ -78,7 +78,7 @@
 {/snippet}
 
 <Heading title="Machines">
-  {#if session.offers('write', 'machines')}<a class="button" href={to(['import'])}>Import a sheet</a>{/if}
+  {#if session.offers('write', 'machines')}<a class="button" href={to(['import'])}>Import a spreadsheet</a>{/if}
   {#if session.offers('write', 'machines') && all.length}<a
       class="button"
       href={to(['objects', 'machines'], { new: 1 })}>Add a machine</a

@@ -64,7 +64,7 @@
     {#snippet children(value)}
       {#if owner}<Notice
           tone="off"
-          text={`This belongs to the content \`${owner}\`, and is read-only.${mayCopy ? ' You can change a copy of it.' : ''}`}
+          text={`This belongs to the content pack \`${owner}\`, and is read-only.${mayCopy ? ' You can change a copy of it.' : ''}`}
         />{/if}
       {#if dialog === 'copy'}<CopyDialog {kind} stored={value} {onclose} />{/if}
       {#if dialog === 'run'}<RunDialog first={key} {onclose} />{/if}

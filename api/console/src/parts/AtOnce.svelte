@@ -5,7 +5,7 @@
 </script>
 
 <label class="choice"
-  >Switch <input type="number" min="1" max={AT_ONCE.most} required bind:value /> machines at a time</label
+  >At most <input type="number" min="1" max={AT_ONCE.most} required bind:value /> machines at a time</label
 >
 
 <style>

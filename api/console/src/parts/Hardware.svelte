@@ -21,7 +21,7 @@
       ]),
     },
     {
-      label: 'Network cards',
+      label: 'NICs',
       columns: ['Name', 'MAC', 'Mbit/s', 'Driver', 'Switch', 'Port'],
       rows: cards.map((it) => [it.name, it.mac, it.speed_mbps && number(it.speed_mbps), it.driver, it.switch, it.port]),
     },
@@ -38,7 +38,9 @@
     <dd>{text}</dd>{/each}
 </dl>
 {#if driverless.length}
-  <Notice tone="late">It may have more disks, behind controllers without a driver: {driverless.join(', ')}.</Notice>
+  <Notice tone="late"
+    >It may have more disks, behind storage controllers without a driver: {driverless.join(', ')}.</Notice
+  >
 {/if}
 {#each tables.filter((it) => it.rows.length) as { label, columns, rows } (label)}
   <h3>{label}</h3>

@@ -1,4 +1,4 @@
-<!-- Says whose right is missing, if it is. -->
+<!-- Says whose permission is missing, if it is. -->
 <script lang="ts">
   import type { Thing, Verb } from '../site/rights';
   import { session } from '../site/session.svelte';
@@ -10,7 +10,7 @@
   <p class="muted">
     {verb === 'read' ? 'Not shown' : verb === 'render' ? 'Not rendered' : 'Read-only'}: user
     <code>{session.account?.user}</code>
-    does not have the right
+    does not have the permission
     <code>{verb}</code> on {thing && session.may(verb, kind) ? thing.name : kind}.
   </p>
 {/if}

@@ -18,7 +18,8 @@
       ),
     ),
   );
-  const isChosen = (state: string) => terms.some((it) => it.meaning === state);
+  const termFor = (state: string) => terms.find((term) => term.meaning === state);
+  const isChosen = (state: string) => Boolean(termFor(state));
   const toggle = (word: string) => route.go(route.with({ q: toggled(terms, word) }));
 
   /** Enter and the down arrow lead to the first result. */
@@ -44,9 +45,13 @@
   />
   {#each Object.keys(STATES) as State[] as state (state)}
     {#if counts.has(state) || isChosen(state)}
-      <button class="chip" aria-pressed={isChosen(state)} onclick={() => toggle(`is:${state}`)}>
+      <button
+        class="chip"
+        aria-pressed={isChosen(state)}
+        onclick={() => toggle(termFor(state)?.typed ?? `is:${state}`)}
+      >
         <Status tone={STATES[state].tone} />{number(counts.get(state)?.length ?? 0)}
-        {state}
+        {STATES[state].word.toLowerCase()}
       </button>
     {/if}
   {/each}

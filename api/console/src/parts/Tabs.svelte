@@ -3,13 +3,20 @@
   import { route, to } from '../site/route.svelte';
   import { capital } from '../site/words';
 
-  const { tabs, chosen }: { tabs: string[]; chosen: string } = $props();
+  interface Props {
+    tabs: string[];
+    chosen: string;
+    /** The titles that differ from the word in the URL. */
+    titles?: Record<string, string>;
+  }
+
+  const { tabs, chosen, titles }: Props = $props();
 </script>
 
 <nav aria-label="Parts of this page">
   {#each tabs as tab, at (tab)}
     <a class="tab" href={to(route.parts, { tab: at ? tab : '' })} aria-current={tab === chosen ? 'page' : undefined}
-      >{capital(tab)}</a
+      >{titles?.[tab] ?? capital(tab)}</a
     >
   {/each}
 </nav>

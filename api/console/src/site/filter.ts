@@ -3,7 +3,7 @@
 import type { Schema } from '../api/types';
 import { has as contains, numberOf, rangeOf } from '../pages/addresses/map';
 import { holderOf, phaseOfWord, poolOf } from './claims';
-import { STATES, stateOf, type Machine } from './machine';
+import { installedOs, stateNamed, stateOf, type Machine } from './machine';
 import { powerOf } from './power';
 import { folded } from './words';
 
@@ -45,6 +45,7 @@ const FACTS = new Map<string, (machine: Detailed) => string | null | undefined>(
   ['subnet', (it) => it.subnet],
   ['bootenv', (it) => it.bootenv],
   ['system', (it) => it.install?.bootenv],
+  ['os', installedOs],
   ['serial', (it) => it.hardware?.serial],
   ['vendor', (it) => it.hardware?.vendor],
   ['model', (it) => it.hardware?.model],
@@ -162,10 +163,9 @@ function term(typed: string): Term {
   if (lower === 'is:power-trouble')
     return is('trouble with power', (it) => ['late', 'failed'].includes(powerOf(it.power).tone));
   if (lower === 'is:on' || lower === 'is:off')
-    return is(`switched ${lower.slice(3)}`, (it) => it.power?.state === lower.slice(3));
-  if (lower.startsWith('is:') && Object.hasOwn(STATES, lower.slice(3))) {
-    return is(lower.slice(3), (it) => stateOf(it) === lower.slice(3));
-  }
+    return is(`powered ${lower.slice(3)}`, (it) => it.power?.state === lower.slice(3));
+  const state = lower.startsWith('is:') && stateNamed(lower.slice(3));
+  if (state) return is(state, (machine) => stateOf(machine) === state);
   if (lower.startsWith('is:')) return is(`there is no state “${word.slice(3)}”`, () => false);
   if (/[*?]|\[\d+-\d+\]/.test(word)) {
     const fits = pattern(word);

@@ -34,7 +34,7 @@ export function factsOf(it: Hardware): [string, string][] {
     Memory: memoryOf(it),
     Firmware: joined([it.firmware?.toUpperCase(), it.firmware_version, it.secure_boot && 'Secure Boot']),
     TPM: it.tpm,
-    Controller: joined([it.bmc_address, it.bmc_mac]),
+    BMC: joined([it.bmc_address, it.bmc_mac]),
   };
   return Object.entries(facts).flatMap(([title, text]) => (text ? [[title, text]] : []));
 }

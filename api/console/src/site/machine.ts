@@ -34,11 +34,11 @@ export const STATES = {
   failed: { tone: 'failed', word: 'Failed' },
   stuck: { tone: 'failed', word: 'Stuck' },
   late: { tone: 'late', word: 'Late' },
-  held: { tone: 'late', word: 'Held' },
+  held: { tone: 'late', word: 'Waiting' },
   suspended: { tone: 'late', word: 'Suspended' },
   asking: { tone: 'late', word: 'Asking' },
   installing: { tone: 'busy', word: 'Installing' },
-  ordered: { tone: 'unknown', word: 'Ordered' },
+  ordered: { tone: 'unknown', word: 'Pending' },
   working: { tone: 'busy', word: 'Working' },
   queued: { tone: 'unknown', word: 'Queued' },
   broken: { tone: 'late', word: 'Broken' },
@@ -48,6 +48,10 @@ export const STATES = {
 } as const satisfies Record<string, { tone: Tone; word: string }>;
 
 export type State = keyof typeof STATES;
+
+/** The state that a filter names, by its key or by the word that lists show. */
+export const stateNamed = (name: string) =>
+  (Object.keys(STATES) as State[]).find((state) => state === name || STATES[state].word.toLowerCase() === name);
 
 /** What the phase in a job makes of a machine. */
 const OF_RUNS: Partial<Record<Run['phase'], State>> = {
@@ -76,6 +80,9 @@ export const STEP_WORDS: Record<Step['fact'], string> = {
 };
 
 export const isOpen = ({ install }: Machine) => install?.phase === 'armed' || install?.phase === 'open';
+
+/** Only the latest install is known, so a machine has none while it is reinstalled. */
+export const installedOs = ({ install }: Machine) => (install?.phase === 'installed' ? install.bootenv : undefined);
 
 /** The steps of a machine. Those before the order of an open install belong to something else. */
 export function stepsOf(machine: Machine): Step[] {
@@ -132,7 +139,7 @@ export function detailOf(machine: Machine): { text: string; since?: string | nul
       return { text: `in ${job}` };
     case 'held':
       return machine.bootenv === 'hold'
-        ? { text: 'set to hold' }
+        ? { text: 'set to wait' }
         : { text: `cannot boot ${machine.bootenv}`, since: last?.at };
     case 'late':
       return { text: step ? `silent since its ${step}` : '', since: last?.until ?? last?.at };
@@ -141,7 +148,7 @@ export function detailOf(machine: Machine): { text: string; since?: string | nul
     case 'installing':
       return { text: step ? `last step: ${step}` : '', since: install?.served_at ?? install?.ordered_at };
     case 'ordered':
-      return { text: 'waits for its boot', since: install?.ordered_at };
+      return { text: 'installs at its next boot', since: install?.ordered_at };
     case 'suspended':
       return { text: 'its install is from before a restore', since: install?.ordered_at };
     case 'used':

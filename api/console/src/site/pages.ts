@@ -25,7 +25,7 @@ const listOf = (section: string, name: string, plural: string): Page => ({
 export const PAGES: Page[] = [
   { section: 'Site', name: 'Site', path: [], key: 's' },
   { section: 'Machines', name: 'Machines', path: ['machines'], key: 'm', reads: 'machines' },
-  { section: 'Machines', name: 'Pools', path: ['pools'], key: 'p', reads: 'pools' },
+  { section: 'Machines', name: 'Machine pools', path: ['pools'], key: 'p', reads: 'pools' },
   { section: 'Discovered', name: 'Discovered machines', path: ['discovered'], key: 'd', reads: 'machines' },
   listOf('Discovered', 'Rules', 'rules'),
   listOf('Discovered', 'Expected machines', 'expected'),
@@ -41,7 +41,7 @@ export const PAGES: Page[] = [
   { section: 'Boots', name: 'Boots', path: ['boots'], key: 'b', reads: 'machines' },
   { section: 'Content', name: 'Content', path: ['content'], key: 'c', reads: 'content' },
   { section: 'Admin', name: 'Access', path: ['access'], key: 'u' },
-  { section: 'Admin', name: 'Audit', path: ['audit'], key: 'l', reads: 'audit' },
+  { section: 'Admin', name: 'Audit log', path: ['audit'], key: 'l', reads: 'audit' },
   listOf('Admin', 'Settings', 'settings'),
   { section: 'Admin', name: 'Upgrade', path: ['upgrade'], key: 'g', reads: 'cluster' },
   { section: 'Admin', name: 'All objects', path: ['objects'], key: 'o' },
@@ -63,8 +63,16 @@ export function sectionAt(parts: string[]): string | undefined {
   return pageAt(parts)?.section;
 }
 
+const TITLES: Record<string, string> = {
+  expected: 'Expected machines',
+  media: 'Install media',
+  content: 'Content packs',
+  pools: 'Machine pools',
+  providers: 'SSO providers',
+};
+
 /** Several objects of a kind, as a title. */
-export const titleOf = (plural: string) => (plural === 'expected' ? 'Expected machines' : capital(plural));
+export const titleOf = (plural: string) => TITLES[plural] ?? capital(plural);
 
 /** The page of an object. */
 export const pageOf = (plural: string, key: string) =>

@@ -1,4 +1,4 @@
-// Whether a machine is on, and how far its power order has come.
+// Whether a machine is on, and how far its power action has come.
 
 import type { Schema } from '../api/types';
 import type { Machine, Tone } from './machine';
@@ -10,9 +10,9 @@ type PowerOrder = Schema['PowerOrder'];
 export const AT_ONCE = { usual: 10, most: 1000 };
 
 const DOING: Record<PowerOrder['action'], string> = {
-  on: 'Switching on',
-  off: 'Switching off',
-  cycle: 'Cycling',
+  on: 'Powering on',
+  off: 'Powering off',
+  cycle: 'Power cycling',
   reset: 'Resetting',
   netboot: 'Restarting',
 };
@@ -26,7 +26,7 @@ const CAUSES: Record<NonNullable<Schema['Power']['cause']>, string> = {
 };
 
 export const PHASES: Record<PowerOrder['phase'], { tone: Tone; word: string }> = {
-  waiting: { tone: 'unknown', word: 'Waiting' },
+  waiting: { tone: 'unknown', word: 'Pending' },
   running: { tone: 'busy', word: 'Running' },
   done: { tone: 'good', word: 'Done' },
   failed: { tone: 'failed', word: 'Failed' },
@@ -37,11 +37,11 @@ export const PHASES: Record<PowerOrder['phase'], { tone: Tone; word: string }> =
 export const isSwitching = ({ power }: Pick<Machine, 'power'>) =>
   power?.order?.phase === 'waiting' || power?.order?.phase === 'running';
 
-/** What a write does to the power of a machine. One that leaves the order alone names another controller. */
+/** What a write does to the power of a machine. One that leaves the order alone names another BMC. */
 export function powerChange(before: Power, after: Power): string {
   const [old, order] = [before?.order, after?.order];
   if (!order || (order.id === old?.id && order.phase === old.phase)) return 'power state to be forgotten';
-  return `power order to be ${order.phase === 'cancelled' ? 'cancelled' : 'given'}: ${order.action}`;
+  return `power action to be ${order.phase === 'cancelled' ? 'cancelled' : 'requested'}: ${order.action}`;
 }
 
 /** What matters most about the power of a machine, and since when. An old state never hides a problem. */
@@ -53,7 +53,7 @@ export function powerOf(power: Power): { tone: Tone; word: string; since?: strin
   const isNews = order?.ended_at && !(since && Date.parse(since) > Date.parse(order.ended_at));
   if (isNews && (order.phase === 'failed' || order.phase === 'unknown')) {
     const { tone, word } = PHASES[order.phase];
-    return { tone, word: `Order ${word.toLowerCase()}`, since: order.ended_at };
+    return { tone, word: `Action ${word.toLowerCase()}`, since: order.ended_at };
   }
   if (!state) return { tone: 'unknown', word: 'Unknown' };
   return state === 'on' ? { tone: 'good', word: 'On', since } : { tone: 'off', word: 'Off', since };

@@ -127,7 +127,8 @@ class Session {
       begun?: Schema['BegunSignOn'];
       page: string;
     };
-    if (!begun || begun.state !== returned.state) throw new Error('This sign-on was not begun in this tab. Try again.');
+    if (!begun || begun.state !== returned.state)
+      throw new Error('This SSO sign-in was not started in this tab. Try again.');
     const body = { ...wish, nonce: begun.nonce, verifier: begun.verifier, returned } satisfies Schema['ReturnedSignOn'];
     await this.#share(
       (await call<Schema['Session']>({ method: 'POST', path: '/sign-on/finish', atRoot: true, body })).token,

@@ -22,7 +22,7 @@ const OF_OTHER_SERVERS = ['not_for_proxy', 'foreign_server'];
 const OF_SITE = ['no_address', 'subnet_off', 'ignored'];
 
 /** The page of a machine uses the word that the lists have for its state. */
-const TITLES: Partial<Record<State, string>> = { held: 'It is held', broken: 'It is broken' };
+const TITLES: Partial<Record<State, string>> = { held: 'It is waiting', broken: 'It is broken' };
 
 /** A request that a node has refused or ignored. */
 export interface Refused {
@@ -88,7 +88,7 @@ function failedRestart(machine: Machine): Cause | undefined {
   const orderedAt = Date.parse(machine.install?.ordered_at ?? '');
   if (!isOpen(machine) || stepsOf(machine).length || order?.phase !== 'failed') return undefined;
   if (order.action === 'off' || Date.parse(order.ordered_at) < orderedAt) return undefined;
-  return { tone: 'failed', title: 'Its controller did not start it', text: order.why ?? 'the power order has failed' };
+  return { tone: 'failed', title: 'Its BMC did not start it', text: order.why ?? 'the power action has failed' };
 }
 
 /** The latest request that got no address, unless the machine has come further since. */
@@ -132,7 +132,7 @@ function foreseenSilence(machine: Machine, cards: Card[]): Cause | undefined {
 function ofPlan(machine: Machine, plan: Plan): Cause[] {
   if (plan.target === 'hold' && machine.bootenv === 'hold') {
     const text = 'its bootenv is `hold`, so it waits until you choose what it boots';
-    return [{ tone: 'late', title: 'It is held', text, remedy: 'boot' }];
+    return [{ tone: 'late', title: 'It is waiting', text, remedy: 'boot' }];
   }
   // Only some loaders cannot pass the arguments on, and only a machine that is held has shown that it uses one.
   const ofLoaders = isHeld(machine) ? Object.values(plan.kernel_args_held_by ?? {}).map(String) : [];

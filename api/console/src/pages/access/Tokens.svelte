@@ -65,7 +65,8 @@
       verb: 'Revoke',
       command: command('tokens', 'revoke', id),
       run: single(id, { method: 'DELETE', path: path`/tokens/${id}` }),
-      danger: id === session.account?.token?.id ? 'This is your own session.' : 'Whoever uses it is refused at once.',
+      danger:
+        id === session.account?.token?.id ? 'This is your own session.' : 'Whoever uses it is refused immediately.',
     });
 </script>
 
@@ -85,7 +86,7 @@
   {#snippet children({ items, isWhole })}
     <Table
       label="Tokens"
-      columns={['User', 'For', 'Roles', 'Last used', 'Ends', 'Id', '']}
+      columns={['User', 'For', 'Roles', 'Last used', 'Expires', 'Id', '']}
       wide={['Roles', 'Last used', 'Id']}
     >
       {#each items.toSorted((one, other) => one.user.localeCompare(other.user) || one.expires_at.localeCompare(other.expires_at)) as it (it.id)}

@@ -59,7 +59,7 @@
     verb: 'Set the password',
     command: command('users', 'passwd', name, '--password-file', '-'),
     run: single(name, { method: 'PUT', path: path`/users/${name}/password`, body }),
-    danger: `This ends the sessions of \`${name}\`.`,
+    danger: `This revokes the sessions of \`${name}\`.`,
   });
 
   async function review() {
@@ -93,7 +93,7 @@
               {#if it.disabled}<Status tone="off">Disabled</Status>{/if}</td
             >
             <td>{(it.roles_from ?? it.roles ?? []).join(', ') || '–'}</td>
-            <td class="nowrap wide">{it.identity ? 'By a provider' : it.robot ? 'By tokens only' : 'By password'}</td>
+            <td class="nowrap wide">{it.identity ? 'By SSO' : it.robot ? 'By tokens only' : 'By password'}</td>
             <td class="number">
               {#if !it.identity && session.offers('write', 'users', it)}
                 <a
@@ -128,7 +128,7 @@
         <Ticks offered={offers('roles') ?? []} chosen={form.roles} onchange={(roles) => form && (form.roles = roles)} />
       </div>
       <label class="choice"
-        ><input type="checkbox" bind:checked={form.isRobot} /> A robot: it has no password, and gets in by tokens only</label
+        ><input type="checkbox" bind:checked={form.isRobot} /> A service account: it has no password, and uses only tokens</label
       >
     {/if}
     {#if !form.isRobot}

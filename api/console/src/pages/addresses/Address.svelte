@@ -60,15 +60,15 @@
           {#if lease?.state === 'bound'}{@render client(lease)}{:else}{lease?.state === 'declined'
               ? 'In conflict'
               : lease
-                ? 'Held'
+                ? 'Not free yet'
                 : 'Not leased'}{/if}
         </dd>
         {#if lease?.state === 'bound'}
-          {#if lease.hostname}<dt>Calls itself</dt>
+          {#if lease.hostname}<dt>Host name</dt>
             <dd>{lease.hostname}</dd>{/if}
           <dt>Leased</dt>
           <dd><Ago time={lease.bound_at} /> by {lease.node} <span class="muted">({lease.rule})</span></dd>
-          <dt>Ends</dt>
+          <dt>Expires</dt>
           <dd><Ago time={lease.promised_until} /></dd>
         {:else if lease}
           <dt>Last client</dt>

@@ -8,7 +8,7 @@ export const USES = {
   free: 'Free',
   leased: 'Leased',
   reserved: 'Reserved',
-  held: 'Held',
+  held: 'Not free yet',
   conflict: 'In conflict',
   outside: 'In no pool',
 } as const;

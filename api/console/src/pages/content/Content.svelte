@@ -11,5 +11,5 @@
 </script>
 
 <Heading title="Content" />
-<Tabs tabs={TABS} chosen={kind?.plural ?? 'systems'} />
+<Tabs titles={{ systems: 'Operating systems' }} tabs={TABS} chosen={kind?.plural ?? 'systems'} />
 {#if kind}{#key kind}<ObjectList {kind} />{/key}{:else}<Systems />{/if}

@@ -40,14 +40,14 @@
 <Lacking verb="write" kind="media" />
 <div class="sections">
   <section class="stack">
-    <h2>Media</h2>
+    <h2>Install media</h2>
     {#if session.may('write', 'artifacts') && session.may('write', 'media')}<Upload
         builtIn={systems}
         media={media.value?.items ?? []}
       />{/if}
     {#if leftOver}
       <p class="muted">
-        Some files were uploaded more than a day ago and belong to no medium.
+        Some files were uploaded more than a day ago and belong to no install media.
         <button class="quiet" disabled={!session.isWritable} onclick={() => propose(leftOver)}>Delete them…</button>
       </p>
     {/if}
@@ -55,8 +55,8 @@
       {#snippet children({ items })}
         {#if items.length}
           <Table
-            label="Media"
-            columns={['Medium', 'System', 'Version', 'Architecture', 'Size', 'Uploaded', 'Copies', '']}
+            label="Install media"
+            columns={['Name', 'OS', 'Version', 'Architecture', 'Size', 'Uploaded', 'Copies', '']}
           >
             {#each items as it (it.name)}
               <tr>
@@ -85,7 +85,7 @@
           </Table>
         {:else}
           <p class="muted">
-            There are no media yet. A medium has the files that a system boots: an ISO, or what <code
+            There are no install media yet. They are the files that an OS boots: an ISO, or what <code
               >muster media add debian-12</code
             > fetches.
           </p>
@@ -94,10 +94,10 @@
     </Loaded>
   </section>
   <section class="stack">
-    <h2>Systems</h2>
+    <h2>Operating systems</h2>
     <Loaded answer={bootenvs}>
       {#snippet children({ items })}
-        <Table label="Systems" columns={['System', 'Does', 'State', '']} wide={['Does']}>
+        <Table label="Operating systems" columns={['OS', 'Does', 'State', '']} wide={['Does']}>
           {#each items as it (it.name)}
             <tr>
               <td class="nowrap"><a href={to(['objects', 'bootenvs', it.name])}>{it.name}</a></td>

@@ -60,23 +60,23 @@
           text={`This is \`${medium.system}\` for ${medium.arch}${medium.version ? `, version ${medium.version}` : ''}.`}
         />
       {:else}
-        <Notice tone="late" text="Muster does not know this system. Its files can be served, but it cannot boot." />
+        <Notice tone="late" text="Muster does not know this OS. Its files can be served, but it cannot boot." />
         <label class="field">
           <span>Take it for</span>
           <select onchange={(event) => it.resume(event.currentTarget.value || undefined)}>
-            <option value="">No system</option>
+            <option value="">No OS</option>
             {#each builtIn as one (one.name)}<option>{one.name}</option>{/each}
           </select>
         </label>
       {/if}
       {#each it.recognised?.warnings ?? [] as text (text)}<Notice tone="late" {text} />{/each}
-      <label class="field"><span>Name of the medium</span><input bind:value={name} required /></label>
+      <label class="field"><span>Name of the install media</span><input bind:value={name} required /></label>
     {/if}
     <div class="row">
       {#if it.isRunning}
         <button type="button" onclick={() => it.stop()}>Pause</button>
       {:else}
-        {#if medium}<button class="primary">Add the medium…</button>{:else if !it.isRefused}<button
+        {#if medium}<button class="primary">Add the install media…</button>{:else if !it.isRefused}<button
             type="button"
             class="primary"
             onclick={() => it.resume()}>Go on</button

@@ -22,7 +22,7 @@ const addContent =
   };
 
 export const installContent = (name: string): Plan => ({
-  title: `Add the content ${name}`,
+  title: `Add the content pack ${name}`,
   verb: 'Add',
   command: command('content', 'install', name),
   run: addContent(name),
@@ -45,14 +45,15 @@ export function addMedium(medium: Fields, file: string, withContent: boolean, re
   const put = single(name, { method: 'PUT', path: path`/media/${name}`, body: medium, headers });
   const system = medium.system ? ['--as', line(medium.system)] : [];
   return {
-    title: `Add the medium ${name}`,
+    title: `Add the install media ${name}`,
     verb: replaced ? 'Replace' : 'Add',
     command: command('media', 'import', `./${file}`, ...system, '--name', name, ...(replaced ? ['--replace'] : [])),
     // Content first: the medium is tried with its templates.
     run: async (how) =>
       joined(name, [...(withContent ? [await addContent(line(medium.system))(how)] : []), await put(how)]),
     danger:
-      replaced && `This replaces the medium \`${name}\` that machines boot now. Give it another name to keep both.`,
+      replaced &&
+      `This replaces the install media \`${name}\` that machines boot now. Give it another name to keep both.`,
   };
 }
 
@@ -88,7 +89,7 @@ export function removeMedium(medium: Schema['Medium'], all: Schema['Medium'][]):
   };
   const danger = 'Its files are deleted on all nodes.';
   return {
-    title: `Remove the medium ${medium.name}`,
+    title: `Remove the install media ${medium.name}`,
     verb: 'Remove',
     command: command('media', 'remove', medium.name),
     run,

@@ -23,7 +23,7 @@
     <div class="stack" role="radiogroup" aria-label="Which machine it is">
       <label class="choice">
         <input type="radio" name="known" required value={true} bind:group={isKnown} />
-        <span>It is <strong>{resembles}</strong>, with a new card or board</span>
+        <span>It is <strong>{resembles}</strong>, with a new NIC or board</span>
       </label>
       <label class="choice">
         <input type="radio" name="known" value={false} bind:group={isKnown} /> It is a new machine

@@ -105,7 +105,7 @@
       {#if !isWhole}<p><button onclick={() => (most += PAGE)}>Show more</button></p>{/if}
     {:else}
       <Empty
-        text="No machine waits. On a subnet that has discovery switched on, a machine that nobody knows boots a small system and appears here."
+        text="No machine waits. On a subnet that has discovery enabled, a machine that nobody knows boots a small Linux and appears here."
         command="muster media add discovery"
       />
     {/if}

@@ -42,7 +42,7 @@ export const acceptAsKnown = (mac: string, known: string): Plan => ({
   verb: 'Accept',
   command: command('machines', 'accept', mac, '--same-as', known),
   run: accepting(mac, { same_as: known }),
-  danger: `Any host can claim a serial. This one gets the params and secrets of \`${known}\`.`,
+  danger: `Any host can report any serial. This one gets the params and secrets of \`${known}\`.`,
 });
 
 export const ignore = (mac: string): Plan => ({

@@ -104,7 +104,7 @@
     {#if names.length > 1}<p><Names {names} most={12} /></p>{/if}
     <Outside names={choice?.outside ?? []} />
     <section class="stack">
-      <h2 id="system">System</h2>
+      <h2 id="system">OS</h2>
       <Loaded answer={bootenvs}>
         {#if systems.length}
           <div class="systems" role="radiogroup" aria-labelledby="system">
@@ -123,8 +123,8 @@
         {:else if !session.may('read', 'bootenvs')}
           <Lacking verb="read" kind="bootenvs" />
         {:else}
-          <Empty text="The site has no system to install yet." command="muster media add debian-12"
-            ><a class="button primary" href={to(['content'])}>Add a system</a></Empty
+          <Empty text="The site has no OS to install yet." command="muster media add debian-12"
+            ><a class="button primary" href={to(['content'])}>Add an OS</a></Empty
           >
         {/if}
       </Loaded>
@@ -135,7 +135,7 @@
         {#if isReady}
           <Loaded answer={checked}>
             {#snippet children(outcome)}
-              {#if !outcome.refused.length}<Notice tone="good" text="Nothing. The order would be taken." />{/if}
+              {#if !outcome.refused.length}<Notice tone="good" text="Nothing. The install can start." />{/if}
               <Causes {outcome} />
               {#if offersKey || offersUpload}
                 <div class="row">
@@ -158,7 +158,7 @@
       <section class="stack">
         <h2>What will be erased</h2>
         {#if !system.system}<p class="muted">
-            This bootenv is the site's own. The list holds only if its installer follows <code>install-disk</code>.
+            This bootenv is the site's own. The list is correct only if its installer follows <code>install-disk</code>.
           </p>{/if}
         <Loaded answer={disks}>
           {#snippet children(described)}
@@ -182,12 +182,12 @@
           <label class="choice">
             <input type="checkbox" bind:checked={wantsPower} />
             {names.length > 1
-              ? 'Boot them from the network by their controllers'
-              : 'Boot it from the network by its controller'}
+              ? 'Boot them from the network through their BMCs'
+              : 'Boot it from the network through its BMC'}
           </label>
           {#if wantsPower && names.length > 1}<AtOnce bind:value={atOnce} />{/if}
           {#if wantsPower && controlled.length < names.length}
-            <p class="muted">Machines without a controller are then left out.</p>
+            <p class="muted">Machines without a BMC are then left out.</p>
           {/if}
         {/if}
         <div class="row">

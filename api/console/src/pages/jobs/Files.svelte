@@ -34,6 +34,6 @@
       <span>{file.name} ({size(file.size)})</span>
     {/if}
   {/each}
-  {#if !may}<span class="muted">To download them, you need the right <code>secrets</code> on machines.</span>{/if}
+  {#if !may}<span class="muted">To download them, you need the permission <code>secrets</code> on machines.</span>{/if}
 </div>
 {#if mistake}<Notice tone="failed" text={mistake} />{/if}

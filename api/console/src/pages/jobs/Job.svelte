@@ -70,7 +70,7 @@
     <Lacking verb="run" kind="machines" />
     {#if job.why}<Notice tone={lookOf(job).tone} text={job.why} />{/if}
     <p class="muted">
-      Ordered by {job.ordered_by}
+      Started by {job.ordered_by}
       <Ago time={job.ordered_at} />
       {#if job.ended_at}· ended <Ago time={job.ended_at} />{/if}
       {#if job.tolerate}· {number(job.tolerate)} may fail{/if}

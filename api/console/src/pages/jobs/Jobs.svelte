@@ -40,7 +40,7 @@
 <Loaded answer={jobs}>
   {#snippet children({ items, isWhole })}
     {#if items.length}
-      <Table label="Jobs" columns={['Job', 'State', 'Machines', 'Ordered']} wide={['Ordered']}>
+      <Table label="Jobs" columns={['Job', 'State', 'Machines', 'Started']} wide={['Started']}>
         {#each items as job (job.id)}
           {@const { tone, word } = lookOf(job)}
           <tr>

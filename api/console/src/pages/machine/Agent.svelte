@@ -25,7 +25,7 @@
   <Loaded answer={agent}>
     {#snippet children({ enrolled_at, enrolled_in_memory_at, job })}
       <dl>
-        <dt>In its system</dt>
+        <dt>In its OS</dt>
         <dd>
           {#if enrolled_at}Enrolled <Ago time={enrolled_at} />{:else}None{/if}
         </dd>
@@ -36,7 +36,9 @@
       </dl>
       {#if invitation && invitation.enrolled === enrolled_at}
         <p>
-          Run this on {name}, as root. It is shown only now, works once, and ends <Ago time={invitation.expires_at} />.
+          Run this on {name}, as root. It is shown only now, works once, and expires <Ago
+            time={invitation.expires_at}
+          />.
         </p>
         <Command text={invitation.command} label="Enroll command" />
       {/if}

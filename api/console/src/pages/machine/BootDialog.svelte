@@ -52,12 +52,12 @@
   {:else if bootenvs.value && !isOffered && (bootenv === 'rescue' || bootenv === 'discovery')}
     <Notice
       tone="late"
-      text="The site has no {bootenv} system yet. It is built on a host of yours, with this command."
+      text="The site has no {bootenv} image yet. It is built on a host of yours, with this command."
     />
     <Command text="sudo muster media add {bootenv}" />
   {/if}
   {#if mayRestart}
-    <label class="choice"><input type="checkbox" bind:checked={restarts} /> Restart it now by its controller</label>
+    <label class="choice"><input type="checkbox" bind:checked={restarts} /> Restart it now through its BMC</label>
   {/if}
   {#snippet buttons()}<button class="primary" disabled={!isOffered || Boolean(problem)}>Review…</button>{/snippet}
 </Dialog>

@@ -1,4 +1,4 @@
-<!-- Names the controller of a machine. If that shows a certificate, a person accepts exactly this one. -->
+<!-- Names the BMC of a machine. If that shows a certificate, a person accepts exactly this one. -->
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { Schema } from '../../api/types';
@@ -10,7 +10,7 @@
 
   interface Props {
     machine: Machine;
-    /** The SHA-256 of a certificate that its controller shows, and that nobody has accepted. */
+    /** The SHA-256 of a certificate that its BMC shows, and that nobody has accepted. */
     unaccepted?: string;
     onclose: () => void;
   }
@@ -24,7 +24,7 @@
   let offer = $state.raw({ address: stored?.address, certificate: untrack(() => unaccepted) });
   let problem = $state('');
   const certificate = $derived(offer.address === address && protocol !== 'ipmi' ? offer.certificate : undefined);
-  // As browsers and the pages of controllers show it.
+  // As browsers and the pages of BMCs show it.
   const fingerprint = $derived(certificate?.toUpperCase().match(/../g)?.join(':'));
 
   function review() {
@@ -34,13 +34,13 @@
       if (!tried?.problem) return onclose();
       const shown = (tried.cause === 'certificate' && tried.offered_certificate) || undefined;
       offer = { address, certificate: shown };
-      problem = shown ? '' : `The controller is stored, but cannot be used yet: ${tried.problem}`;
+      problem = shown ? '' : `The BMC is stored, but cannot be used yet: ${tried.problem}`;
     };
     propose({ ...setController(machine.name, bmc, (answer) => (tried = answer)), after });
   }
 </script>
 
-<Dialog title="The controller of {machine.name}" {onclose} onsubmit={review}>
+<Dialog title="The BMC of {machine.name}" {onclose} onsubmit={review}>
   <label class="field">
     <span>Address</span>
     <input bind:value={address} required spellcheck="false" autocapitalize="off" placeholder="Host, URL or MAC" />
@@ -64,15 +64,15 @@
   {#if problem}<Notice tone="late" text={problem} />{/if}
   {#if fingerprint}
     <Notice tone="late">
-      <p>The controller shows a certificate that nobody has accepted. Its SHA-256 fingerprint is:</p>
+      <p>The BMC shows a certificate that nobody has accepted. Its SHA-256 fingerprint is:</p>
       <p class="mono fingerprint">{fingerprint}</p>
-      <p>Compare it with the one on the controller's own page. If you accept it, its holder gets the password.</p>
+      <p>Compare it with the one on the BMC's own page. If you accept it, whoever has its key gets the password.</p>
     </Notice>
   {/if}
   {#snippet buttons()}
     {#if machine.bmc}
       <button type="button" onclick={() => propose({ ...forgetController(machine.name), after: onclose })}
-        >Forget…</button
+        >Remove…</button
       >
     {/if}
     <button class="primary">{fingerprint ? 'Accept the certificate…' : 'Review…'}</button>

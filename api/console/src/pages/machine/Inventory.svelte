@@ -1,4 +1,4 @@
-<!-- What a machine was made of when it last booted the discovery system, and what has changed. -->
+<!-- What a machine was made of when it last booted the discovery image, and what has changed. -->
 <script lang="ts">
   import { readAll } from '../../api/request';
   import type { Schema } from '../../api/types';
@@ -27,7 +27,7 @@
     {#if hardware}
       <div class="sections narrow">
         <section class="stack">
-          <h2>What it said <Ago time={hardware.seen_at} /></h2>
+          <h2>Hardware reported <Ago time={hardware.seen_at} /></h2>
           <Hardware {hardware} />
         </section>
         <section class="stack">
@@ -49,8 +49,8 @@
         </section>
       </div>
     {:else}
-      <Empty text="This machine has not said what it is made of. It does when it boots the discovery system.">
-        {#if onboot}<button onclick={() => onboot('discovery')}>Boot the discovery system…</button>{/if}
+      <Empty text="This machine has not reported its hardware. It does so when it boots the discovery image.">
+        {#if onboot}<button onclick={() => onboot('discovery')}>Boot the discovery image…</button>{/if}
       </Empty>
     {/if}
   {/snippet}

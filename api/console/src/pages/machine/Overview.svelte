@@ -143,7 +143,7 @@
         {#if install}
           <dt>Install</dt>
           <dd>
-            {install.bootenv}, ordered by {install.ordered_by}
+            {install.bootenv}, requested by {install.ordered_by}
             <Ago time={install.ordered_at} />;
             {isOpen(machine) ? `attempt ${install.attempt} of ${install.attempts}` : install.phase}
           </dd>

@@ -1,4 +1,4 @@
-<!-- What the controller of a machine said last, and its latest order. -->
+<!-- What the BMC of a machine said last, and its latest order. -->
 <script lang="ts">
   import { problemOf, read } from '../../api/request';
   import Ago from '../../parts/Ago.svelte';
@@ -47,13 +47,13 @@
   <h2 id="power">Power</h2>
   {#if !hasController}
     <p class="row">
-      <span class="muted">It has no controller, so it is switched by hand.</span>
-      {#if mayName}<button onclick={() => (isNaming = true)}>Name its controller…</button>{/if}
+      <span class="muted">No BMC configured.</span>
+      {#if mayName}<button onclick={() => (isNaming = true)}>Add BMC…</button>{/if}
     </p>
   {:else}
     {#if unaccepted && !failure}
       <Notice tone="late">
-        The controller shows a certificate that nobody has accepted, so it was not sent the password.
+        The BMC shows a certificate that nobody has accepted, so it was not sent the password.
         {#if mayName}<button onclick={() => (isNaming = true)}>See the certificate…</button>{/if}
       </Notice>
     {:else if failure || power?.problem}
@@ -64,7 +64,7 @@
       <dd class="row">
         <span>
           {capital(power?.state ?? 'unknown')}
-          {#if power?.seen_at}<span class="muted">as its controller said <Ago time={power.seen_at} /></span>{/if}
+          {#if power?.seen_at}<span class="muted">as its BMC said <Ago time={power.seen_at} /></span>{/if}
         </span>
         {#if session.offers('power', 'machines', machine)}
           <button class="quiet" disabled={isAsking} onclick={ask}>{isAsking ? 'Asking…' : 'Ask it now'}</button>
@@ -72,19 +72,19 @@
       </dd>
       {#if power?.order}
         {@const { action, phase, ordered_by, ordered_at, why, booted } = power.order}
-        <dt>Order</dt>
+        <dt>Action</dt>
         <dd>
           <Status tone={PHASES[phase].tone}>{PHASES[phase].word}</Status>
-          · {action}, ordered by {ordered_by}
+          · {action}, requested by {ordered_by}
           <Ago time={ordered_at} />
           {#if why}<p class="muted"><Said text="{why}." /></p>{/if}
           {#if booted === false}<p class="muted">It has not yet asked a node what to boot.</p>{/if}
         </dd>
       {/if}
-      <dt>Controller</dt>
+      <dt>BMC</dt>
       <dd>
         <span class="mono">{machine.bmc?.address}</span> <span class="muted">as {machine.bmc?.user}</span>
-        {#if mayName}<button class="quiet" onclick={() => (isNaming = true)}>Change the controller…</button>{/if}
+        {#if mayName}<button class="quiet" onclick={() => (isNaming = true)}>Edit BMC…</button>{/if}
       </dd>
       {#if power?.serial}<dt>Serial</dt>
         <dd class="mono">{power.serial}</dd>{/if}

@@ -21,7 +21,7 @@
   };
   const last = $derived(latest.findLast((it) => it.fact !== 'stalled'));
   const awaited = $derived(
-    last ? (AWAITED[last.fact] ?? 'the report of its installer') : 'the machine to be switched on or restarted',
+    last ? (AWAITED[last.fact] ?? 'the report of its installer') : 'the machine to be powered on or restarted',
   );
 
   const toneOf = ({ fact, phase, boots }: Step): Tone =>

@@ -20,7 +20,7 @@
   const links = $derived<Partial<Record<Remedy, { title: string; href: string; verb: Verb; kind: string }>>>({
     subnet: { title: 'Add a subnet', href: to(['objects', 'subnets'], { new: 1 }), verb: 'write', kind: 'subnets' },
     addresses: { title: 'See the subnets', href: to(['addresses']), verb: 'read', kind: 'subnets' },
-    content: { title: 'See the systems and media', href: to(['content']), verb: 'read', kind: 'media' },
+    content: { title: 'See the install media', href: to(['content']), verb: 'read', kind: 'media' },
     params: { title: 'See its params', href: route.with({ tab: 'params' }), verb: 'read', kind: 'machines' },
     files: { title: 'See its files', href: route.with({ tab: 'files' }), verb: 'render', kind: 'machines' },
   });

@@ -1,4 +1,4 @@
-// The plans for what one machine boots, and for its controller.
+// The plans for what one machine boots, and for its BMC.
 
 import { path } from '../../api/request';
 import type { Schema } from '../../api/types';
@@ -8,14 +8,15 @@ import { command, withInput } from '../../site/words';
 
 const patch = (name: string, body: object) => single(name, { method: 'PATCH', path: path`/machines/${name}`, body });
 
-/** With `restarts`, its controller switches it off and on again. */
+/** With `restarts`, its BMC switches it off and on again. */
 export function boot(name: string, bootenv: string, restarts: boolean): Plan {
   const choose = patch(name, { bootenv });
   const plan: Plan = {
-    title: bootenv === 'hold' ? `Hold ${name}` : `Boot ${bootenv === 'local' ? 'its own disk' : bootenv} on ${name}`,
+    title:
+      bootenv === 'hold' ? `Make ${name} wait` : `Boot ${bootenv === 'local' ? 'its own disk' : bootenv} on ${name}`,
     verb: 'Save',
     command: command('machines', 'boot', name, '--bootenv', bootenv),
-    run: async (how) => ({ ...(await choose(how)), notes: ['This holds from its next start on.'] }),
+    run: async (how) => ({ ...(await choose(how)), notes: ['This applies from its next boot.'] }),
   };
   if (!restarts) return plan;
   const cycle = single(name, { method: 'POST', path: path`/machines/${name}/power`, body: { action: 'cycle' } });
@@ -33,7 +34,7 @@ export function boot(name: string, bootenv: string, restarts: boolean): Plan {
   };
 }
 
-/** `take` gets what came of the first try of the controller. */
+/** `take` gets what came of the first try of the BMC. */
 export function setController(name: string, bmc: Schema['NewBmc'], take: (tried: Schema['TriedBmc']) => void): Plan {
   const request = { method: 'PUT', path: path`/machines/${name}/bmc`, body: bmc };
   const put = single(name, request, (answer) => take(answer as Schema['TriedBmc']));
@@ -41,18 +42,18 @@ export function setController(name: string, bmc: Schema['NewBmc'], take: (tried:
   if (bmc.protocol) words.push('--protocol', bmc.protocol);
   if (bmc.certificate) words.push('--certificate', bmc.certificate);
   return {
-    title: `${bmc.certificate ? 'Accept the certificate of' : 'Name'} the controller of ${name}`,
+    title: `${bmc.certificate ? 'Accept the certificate of' : 'Set'} the BMC of ${name}`,
     verb: bmc.certificate ? 'Accept' : 'Save and try',
     command: withInput(command('machines', 'bmc', 'set', name, ...words), SECRET),
-    // The controller is tried even if nothing changes.
+    // The BMC is tried even if nothing changes.
     run: async (how) => ({ ...(await put(how)), done: [name], unchanged: [] }),
   };
 }
 
 export const forgetController = (name: string): Plan => ({
-  title: `Forget the controller of ${name}`,
-  verb: 'Forget',
+  title: `Remove the BMC of ${name}`,
+  verb: 'Remove',
   command: command('machines', 'bmc', 'unset', name),
   run: patch(name, { bmc: null }),
-  danger: 'Its password is forgotten too.',
+  danger: 'Its password is deleted too.',
 });

@@ -39,12 +39,12 @@
   const review = () => propose({ ...release(releasable), after: () => selection.clear() });
 </script>
 
-<Heading title="Pools" />
+<Heading title="Machine pools" />
 <Loaded answer={usage}>
   {#snippet children({ items })}
     {#if items.length}
       <Usage pools={items} />
-      <h2>Who holds what</h2>
+      <h2>Who has claimed what</h2>
       <Loaded answer={pooled}>
         <DataTable
           id="pooled"

@@ -109,7 +109,7 @@
     />
     <p class="muted" role="status" aria-busy={isSearching || undefined}>
       {#if !text}
-        Finds machines, leases and objects, also by host name, system, network or description.
+        Finds machines, leases and objects, also by host name, OS, network or description.
       {:else if isSearching}
         Searching…
       {:else if hits.length}

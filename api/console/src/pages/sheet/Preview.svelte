@@ -36,7 +36,7 @@
 </section>
 <section class="stack">
   <h2>{isDone ? 'What has changed' : 'What would change'}</h2>
-  <p role="status">{counts.join(', ') || 'The sheet has no rows.'}</p>
+  <p role="status">{counts.join(', ') || 'The spreadsheet has no rows.'}</p>
   <Table label="Rows" columns={['Row', 'Result', 'Kind', 'Name', 'Details']}>
     {#each rows.slice(0, most) as item, at (at)}
       {@const { row, result, kind, key, fields, detail } = item}

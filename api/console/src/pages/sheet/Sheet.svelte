@@ -32,7 +32,7 @@
 
   const base64 = (chosen: File) =>
     new Promise<string>((resolve, reject) => {
-      if (chosen.size > FILE_MAX) throw new Error(`A sheet can have at most ${size(FILE_MAX)}. Split this one.`);
+      if (chosen.size > FILE_MAX) throw new Error(`A spreadsheet can have at most ${size(FILE_MAX)}. Split this one.`);
       const reader = new FileReader();
       reader.onload = () => resolve(String(reader.result).split(',')[1] ?? '');
       reader.onerror = () => reject(new Error('The file cannot be read. Choose it again.'));
@@ -79,7 +79,7 @@
   >
 {/snippet}
 
-<Heading title="Import a sheet" above={['Machines', to(['machines'])]} />
+<Heading title="Import a spreadsheet" above={['Machines', to(['machines'])]} />
 <Lacking verb="write" kind="machines" />
 
 {#if session.may('write', 'machines')}
@@ -90,7 +90,7 @@
         <p class="row"><strong>{file.name}</strong>{@render chooser('Choose another…', false)}</p>
         {#if problem}<Notice tone="failed" text={problem.detail} />{/if}
         <details>
-          <summary>Say more about its columns and controllers</summary>
+          <summary>Say more about its columns and BMCs</summary>
           <div class="stack">
             <label class="field">
               <span>What columns mean</span>
@@ -102,25 +102,24 @@
             </p>
             {#if session.may('power', 'machines')}
               <div class="row">
-                <label class="field"
-                  ><span>User of controllers</span><input bind:value={said.user} autocomplete="off" /></label
+                <label class="field"><span>User of BMCs</span><input bind:value={said.user} autocomplete="off" /></label
                 >
                 <label class="field">
-                  <span>Password of controllers</span>
+                  <span>Password of BMCs</span>
                   <input type="password" bind:value={said.password} autocomplete="new-password" />
                 </label>
               </div>
               <p class="muted">Both are for the rows that have none.</p>
               <label class="choice">
                 <input type="checkbox" bind:checked={said.acceptsCertificates} />
-                Accept the certificates of controllers that have no accepted one
+                Accept the certificates of BMCs that have no accepted one
               </label>
             {/if}
           </div>
         </details>
         <div class="row">
           {#if isReading}
-            <p class="muted" aria-busy="true">Reading the sheet…</p>
+            <p class="muted" aria-busy="true">Reading the spreadsheet…</p>
           {:else if isEdited || !isWorthAReview}
             <button class:primary={isEdited} disabled={!session.isWritable}>Read it again</button>
           {:else}
@@ -140,8 +139,8 @@
       </div>
     {:else}
       <Empty
-        text="A CSV or xlsx file with a header, and columns such as name, MAC, address, rack, controller and serial. You see how it was read before anything changes."
-        command="muster machines import FILE --dry-run">{@render chooser('Choose a sheet…', true)}</Empty
+        text="A CSV or xlsx file with a header, and columns such as name, MAC, address, rack, BMC and serial. You see how it was read before anything changes."
+        command="muster machines import FILE --dry-run">{@render chooser('Choose a spreadsheet…', true)}</Empty
       >
     {/if}
     {#if imported}<Preview {imported} isDone={!file} />{/if}

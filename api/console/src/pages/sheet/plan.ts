@@ -3,7 +3,7 @@ import type { Schema } from '../../api/types';
 import { as, warningsOf, type Plan, type Run } from '../../change/plan.svelte';
 import { commandOf, outcomeOf } from './sheet';
 
-/** It takes long if a node has to ask controllers for their MACs. */
+/** It takes long if a node has to ask BMCs for their MACs. */
 export const importing = (body: Schema['Import'], how: Run) =>
   call<Schema['Imported']>(as({ method: 'POST', path: '/import/machines', body, isLong: true }, how));
 

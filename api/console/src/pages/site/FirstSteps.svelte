@@ -24,9 +24,9 @@
       live.machines?.length,
     ],
     [
-      'Add a system',
+      'Add an OS',
       'Upload its ISO, or fetch it with a command.',
-      'Add a system',
+      'Add an OS',
       to(['content']),
       bootenvs.value?.items.some((it) => it.installs && it.available),
     ],

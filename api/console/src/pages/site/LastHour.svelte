@@ -51,7 +51,7 @@
   const ofInstalls = $derived(
     (live.machines ?? []).flatMap(({ name: whom, install }): Entry[] => {
       if (!install) return [];
-      const order = { at: install.ordered_at, what: `${install.ordered_by} ordered ${install.bootenv}`, whom };
+      const order = { at: install.ordered_at, what: `${install.ordered_by} requested ${install.bootenv}`, whom };
       return install.ended_at ? [order, { at: install.ended_at, what: ENDS[install.phase] ?? '', whom }] : [order];
     }),
   );

@@ -40,7 +40,7 @@
       <td>
         <strong>{node.name}</strong>
         {#each addresses.filter((it) => it.holders.includes(node.name)) as { address } (address)}
-          <div>holds <span class="mono">{address.split('/')[0]}</span></div>
+          <div>virtual IP <span class="mono">{address.split('/')[0]}</span></div>
         {/each}
       </td>
       <td>

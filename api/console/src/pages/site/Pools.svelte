@@ -31,8 +31,8 @@
 </script>
 
 <section class="stack">
-  <h2>Pools</h2>
-  <Table label="Pools" columns={['Subnet', 'Taken', 'Free']}>
+  <h2>Address pools</h2>
+  <Table label="Address pools" columns={['Subnet', 'Taken', 'Free']}>
     {#each fullest as it (it.name)}
       {@const pace = paces.value?.get(it.name)}
       <tr>

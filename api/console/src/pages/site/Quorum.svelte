@@ -20,8 +20,8 @@
   {#if !cluster.quorum}
     <Status tone="failed"><strong>No quorum: {counted}, {needed} needed</strong></Status>
   {:else if working < voters.length}
-    <Status tone="late">Quorum holds: {counted}{working <= needed ? ', no other may fail' : ''}</Status>
+    <Status tone="late">Quorum OK: {counted}{working <= needed ? ', no other may fail' : ''}</Status>
   {:else}
-    <Status tone="good">Quorum holds: {counted}</Status>
+    <Status tone="good">Quorum OK: {counted}</Status>
   {/if}
 </p>

@@ -26,7 +26,7 @@ const ALERTS: Record<string, string> = {
   boot_stalled: 'Boot stopped',
   artifact_damaged: 'A damaged file was found on',
   node_copied: 'A copy of a node was refused by',
-  power_failed: 'Power order failed',
+  power_failed: 'Power action failed',
   job_paused: 'A job paused at',
   wrong_host: 'An agent on the wrong host was refused',
 };

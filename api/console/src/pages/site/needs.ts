@@ -27,7 +27,7 @@ const OF_MACHINES = [
     severity: 'error',
     what: 'failed to install',
     meaning: 'such a machine boots from its own disk',
-    next: 'read its report, fix the cause, and order the install again',
+    next: 'read its report, fix the cause, and request the install again',
   },
   {
     search: 'is:late',
@@ -39,12 +39,12 @@ const OF_MACHINES = [
   },
   {
     search: 'is:power-trouble',
-    // A controller that cannot be used has a finding of the doctor.
+    // A BMC that cannot be used has a finding of the doctor.
     holds: (it: Machine) => powerOf(it.power).tone === 'failed',
     severity: 'warning',
-    what: 'could not be switched',
-    meaning: 'the last power order of such a machine has failed',
-    next: 'read why on its page, and give the order again',
+    what: 'had a power action fail',
+    meaning: 'the last power action of such a machine has failed',
+    next: 'read why on its page, and try again',
   },
 ] as const;
 
