@@ -180,7 +180,7 @@ test.each([
   [{ state: 'on', order: { action: 'on', phase: 'done', ended_at: at(9) } }, 'On'],
   [{ state: 'on', cause: 'unreachable' }, 'No answer'],
   [{ state: 'on', cause: 'unreachable', order: { action: 'off', phase: 'waiting' } }, 'Powering off'],
-  [{ state: 'on', seen_at: at(1), order: { action: 'reset', phase: 'unknown', ended_at: at(9) } }, 'Order in doubt'],
+  [{ state: 'on', seen_at: at(1), order: { action: 'reset', phase: 'unknown', ended_at: at(9) } }, 'Action in doubt'],
   [{ state: 'off', seen_at: at(9), order: { action: 'on', phase: 'failed', ended_at: at(9) } }, 'Action failed'],
   [{ state: 'on', seen_at: at(20), order: { action: 'on', phase: 'failed', ended_at: at(9) } }, 'On'],
 ])('the power %j reads as %s', (power, word) => {

@@ -1,6 +1,7 @@
 // The rules of the first screen that need no browser.
 
 import { expect, test } from 'vitest';
+import { actionFor, pageFor, rootOf } from '../src/pages/site/advice';
 import { linesOf, timeOf } from '../src/pages/site/hour';
 import { detailsOf, needsOf, type Finding } from '../src/pages/site/needs';
 import type { Machine } from '../src/site/machine';
@@ -29,6 +30,25 @@ test('one cause is one line, and what is past is none', () => {
     finding({ check: 'unheard', node: 'n3', cause }),
   ];
   expect(titles(findings)).toEqual([cause, 'n1, n2: 900 MiB are free']);
+});
+
+test.each<[Partial<Finding>, string | undefined]>([
+  [{ check: 'draining', node: 'n1' }, 'endDrain'],
+  [{ check: 'certificate', node: 'n1' }, 'renewCertificate'],
+  [{ check: 'certificate', kind: 'certificate', key: 'web' }, undefined],
+  [{ check: 'clock' }, 'correctTime'],
+  [{ check: 'clock', node: 'n1' }, undefined],
+  [{ check: 'power' }, 'resume'],
+  [{ check: 'power', cause: 'no answer' }, undefined],
+  [{ check: 'power', kind: 'machine', key: 'm' }, undefined],
+  [{ next: 'run `muster cluster resume`' }, undefined],
+])('the finding %j offers %s', (fields, action) => {
+  expect(actionFor(finding(fields))).toBe(action);
+});
+
+test('a finding leads to where it can be fixed', () => {
+  expect(pageFor(finding({ check: 'dns' }), ['objects', 'subnets', 'lab'])).toContain('settings');
+  expect(rootOf([finding({ kind: 'machine' }), finding({ kind: 'bootenv' })]).kind).toBe('bootenv');
 });
 
 test('an open line shows no raw event', () => {
