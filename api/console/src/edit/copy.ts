@@ -17,17 +17,23 @@ const namedBy = ({ checks, files = [], kernel_args }: Bootenv) => [
   ...quoted(kernel_args),
 ];
 
+/** The templates that a bootenv uses, and those that `hooks` name, with all that they include. */
+export function templatesOf(bootenv: Bootenv, templates: Text[], hooks: string[] = []): Text[] {
+  const texts = new Map(templates.map(({ name, contents }) => [name, contents]));
+  // A set also visits what is added on the way.
+  const used = new Set([...namedBy(bootenv), ...hooks]);
+  for (const name of used) quoted(texts.get(name)).forEach((included) => used.add(included));
+  return templates.filter(({ name }) => used.has(name));
+}
+
 /** The templates by which a bootenv comes to `wanted`, and that one. None if it does not use it. */
 export function wayTo(wanted: string, bootenv: Bootenv, templates: Text[]): Text[] {
   // The names of components are global, so a second definition would clash with the first.
   const copyable = templates.filter((it) => !it.contents.includes('endcomponent'));
-  const includes = new Map(copyable.map((it) => [it.name, quoted(it.contents)]));
-  // A set also visits what is added on the way.
-  const used = new Set(namedBy(bootenv));
-  for (const name of used) includes.get(name)?.forEach((it) => used.add(it));
-  const leading = new Set(used.has(wanted) ? [wanted] : []);
+  const includes = new Map(templatesOf(bootenv, copyable).map((it) => [it.name, quoted(it.contents)]));
+  const leading = new Set(includes.has(wanted) ? [wanted] : []);
   for (const name of leading) {
-    for (const user of used) if (includes.get(user)?.includes(name)) leading.add(user);
+    for (const [user, included] of includes) if (included.includes(name)) leading.add(user);
   }
   return copyable.filter((it) => leading.has(it.name));
 }

@@ -54,18 +54,14 @@
     { on, restMs },
   );
   const disks = query(() => may && (() => erasedDisks(names)), { on: ['machine', 'profile', 'param'], restMs: 1000 });
-  const said = $derived(
-    [...(checked.value?.refused.map((it) => it.reason) ?? []), ...(checked.value?.warnings ?? [])].join(),
-  );
-  const needed = $derived([
-    ...new Set(['install-disk', ...[...said.matchAll(/(?:param `|params set )([\w-]+)/g)].map(([, it = '']) => it)]),
-  ]);
+  const media = query(() => may && session.may('write', 'media') && (() => read('/media')), { on: ['medium'] });
   const maySetParams = $derived(session.may('write', 'machines') && session.may('read', 'params'));
-  const offersKey = $derived(maySetParams && needed.includes(KEYS));
-  const offersUpload = $derived(
-    said.includes('muster media import') && session.may('write', 'artifacts') && session.may('write', 'media'),
+  const lacksMedia = $derived(
+    system?.system &&
+      media.value?.items.every((medium) => medium.system !== system.system || !medium.available || medium.outdated),
   );
-  let paramForm = $state<{ focus: (name: string) => void }>();
+  let paramForm = $state<{ focus: (name: string) => void; lacks: (name: string) => boolean }>();
+  const offersKey = $derived(paramForm?.lacks(KEYS));
   let hasUnsaved = $state(false);
   let disksShown = $state(DISKS_SHOWN);
 
@@ -137,10 +133,10 @@
             {#snippet children(outcome)}
               {#if !outcome.refused.length}<Notice tone="good" text="Nothing. The install can start." />{/if}
               <Causes {outcome} />
-              {#if offersKey || offersUpload}
+              {#if offersKey || lacksMedia}
                 <div class="row">
                   {#if offersKey}<button onclick={() => paramForm?.focus(KEYS)}>Add an SSH key</button>{/if}
-                  {#if offersUpload}<a class="button" href={to(['content'])}>Upload an ISO</a>{/if}
+                  {#if lacksMedia}<a class="button" href={to(['content'])}>Add install media</a>{/if}
                 </div>
               {/if}
             {/snippet}
@@ -152,7 +148,13 @@
       {#if maySetParams}
         <section class="stack">
           <h2>Params</h2>
-          <ParamForm bind:this={paramForm} {names} {needed} bind:isChanged={hasUnsaved} />
+          <ParamForm
+            bind:this={paramForm}
+            {names}
+            needed={['install-disk', KEYS]}
+            bootenv={system}
+            bind:isChanged={hasUnsaved}
+          />
         </section>
       {/if}
       <section class="stack">

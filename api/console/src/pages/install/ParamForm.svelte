@@ -7,7 +7,7 @@
   import { propose } from '../../change/plan.svelte';
   import { findFaults, type Fault } from '../../edit/faults';
   import FieldInput from '../../edit/FieldInput.svelte';
-  import type { Field, Texts } from '../../edit/form';
+  import { textIn, type Field, type Texts } from '../../edit/form';
   import Mistakes from '../../edit/Mistakes.svelte';
   import { DRY } from '../../edit/objects';
   import { schemaOfParam } from '../../edit/params';
@@ -18,22 +18,34 @@
   import { route } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import { count, line } from '../../site/words';
+  import DiskPicker from './DiskPicker.svelte';
   import { namesOneThing } from './disks';
+  import { paramsOf } from './params';
 
   interface Props {
     names: string[];
     /** The params to show first, beside those that have a value. */
     needed: string[];
+    /** With it, only the params of this OS are shown. */
+    bootenv?: Schema['Bootenv'];
     isChanged?: boolean;
   }
 
-  let { names, needed, isChanged = $bindable() }: Props = $props();
+  let { names, needed, bootenv, isChanged = $bindable() }: Props = $props();
   const first = $derived(names[0] ?? '');
   const declared = query(() => () => readAll<Schema['Param']>('/params'), { on: ['param', 'content'] });
   const values = query(() => () => read('/machines/{key}/params', { $: first }), {
     on: ['machine', 'profile', 'param'],
     keeps: true,
   });
+  const readsTemplates = $derived(Boolean(bootenv) && session.may('read', 'templates'));
+  const templates = query(() => readsTemplates && (() => readAll<Schema['Template']>('/templates')), {
+    on: ['template', 'content'],
+  });
+  const used = $derived(
+    bootenv && templates.value && paramsOf(bootenv, templates.value.items, values.value?.items ?? []),
+  );
+  let showsAll = $state(false);
   let texts = $state<Texts>({});
   let isForSite = $state(false);
   let faults = $state.raw<Fault[]>([]);
@@ -47,16 +59,26 @@
     ),
   );
   const changed = $derived(changedFields(fields, texts));
+  // What somebody has typed stays in sight, because it would be saved.
+  const shown = $derived(fields.filter((field) => showsAll || !used || used.has(field.name) || field.id in texts));
+  const layout = $derived(fields.find((field) => field.name === 'install-layout'));
+  const isRaid = $derived(((layout && textIn(texts, layout)) || valueOf('install-layout')?.value) === 'raid1');
+  /** The site's own templates often cannot do without the params that the site declares. */
+  const isOwn = (name: string) =>
+    used?.has(name) && declared.value?.items.some((param) => param.name === name && !param.owned_by);
   // A field does not move while somebody fills in the form.
   let shownFirst = $state.raw<string[]>([]);
   $effect(() => {
-    const wanted = fields.map((it) => it.name).filter((it) => needed.includes(it) || valueOf(it));
+    const wanted = fields.map((it) => it.name).filter((it) => needed.includes(it) || valueOf(it) || isOwn(it));
     if (!changed.length && wanted.join() !== shownFirst.join()) shownFirst = wanted;
     isChanged = changed.length > 0;
   });
   onMount(() => route.guard(() => changed.length > 0));
 
   let form = $state<HTMLFormElement>();
+
+  /** Whether the form has this param, and the first machine has no value for it. */
+  export const lacks = (name: string) => shown.some((field) => field.name === name) && !valueOf(name);
 
   /** Leads to the field of a param. */
   export function focus(name: string) {
@@ -117,16 +139,22 @@
         {/if}
       {/snippet}
     </FieldInput>
+    {#if field.name === 'install-disk' && field.control === 'yaml'}
+      <DiskPicker {names} {isRaid} text={textIn(texts, field)} onchange={(text) => (texts[field.id] = text)} />
+    {/if}
   {/each}
 {/snippet}
 
 <Loaded answer={declared}>
-  {@const others = fields.filter((it) => !shownFirst.includes(it.name))}
+  {@const others = shown.filter((it) => !shownFirst.includes(it.name))}
   <form class="stack" bind:this={form} onsubmit={submit}>
-    {#if shownFirst.length}<div>{@render inputs(fields.filter((it) => shownFirst.includes(it.name)))}</div>{/if}
+    {#if shownFirst.length}<div>{@render inputs(shown.filter((it) => shownFirst.includes(it.name)))}</div>{/if}
     {#if others.length}<details>
         <summary>{count(others.length, 'more param')}</summary>{@render inputs(others)}
       </details>{/if}
+    {#if shown.length < fields.length}
+      <p><button type="button" class="quiet" onclick={() => (showsAll = true)}>Show the site's other params</button></p>
+    {/if}
     {#if !fields.length}<p class="muted">The site declares no params.</p>{/if}
     <Mistakes {faults} {fields} />
     {#if changed.length}
