@@ -36,6 +36,13 @@ export function written(kind: Kind, object: Fields): Fields {
 /** These kinds have commands of their own in place of `create` and `patch`. */
 const APPLIED = ['media', 'content', 'artifacts'];
 
+/** The short command for a machine that has only a name and a MAC. */
+function addCommand({ plural }: Kind, object: Fields): string | undefined {
+  const { name, macs, ...others } = withoutEmpty(object) as Fields;
+  const isPlain = plural === 'machines' && Array.isArray(macs) && macs.length === 1 && !Object.keys(others).length;
+  return isPlain ? command('machines', 'add', line(name), '--mac', line(macs[0])) : undefined;
+}
+
 /** Creates an object, or changes the version `before` unless somebody has changed it since. */
 export function save(kind: Kind, object: Fields, before?: Fields, secureParams: string[] = []): Plan {
   const key = line((before ?? object)[kind.key]);
@@ -43,7 +50,8 @@ export function save(kind: Kind, object: Fields, before?: Fields, secureParams: 
   const applying =
     APPLIED.includes(kind.plural) && withInput(command('apply', '-f', '-'), yaml({ kind: kind.one, ...object }));
   if (!before) {
-    const text = applying || withInput(command(kind.plural, 'create', '-f', '-'), yaml(shown(object)));
+    const text =
+      applying || addCommand(kind, object) || withInput(command(kind.plural, 'create', '-f', '-'), yaml(shown(object)));
     const run = single(key, { method: 'POST', path: `/${kind.plural}`, body: object });
     return { title: `Create ${kind.one} ${key}`, verb: 'Create', command: text, run, takesForce: true };
   }

@@ -112,8 +112,10 @@ class Live {
     if (kind === 'machine') {
       const { name, macs, labels, bootenv, bmc } = object as Machine;
       this.#needsSorting ||= isGone || known?.name !== name;
+      // A rename has no event of the claim.
+      const claim = known?.claim && { ...known.claim, machine: name };
       if (isGone) this.#all.delete(uuid);
-      else this.#all.set(uuid, { ...known, uuid, name, macs, labels, bootenv, bmc, power: bmc && known?.power });
+      else this.#all.set(uuid, { ...known, uuid, name, macs, labels, bootenv, bmc, claim, power: bmc && known?.power });
       if (!isGone) this.#doubtful.add(name);
     } else if (kind === 'install') change(known, { install: isGone ? undefined : (object as Schema['Install']) });
     else if (kind === 'lock') change(known, { locked: isGone ? undefined : (object as Schema['Lock']) });
@@ -132,7 +134,10 @@ class Live {
     }
     if (kind === 'job' || kind === 'run') this.#changed.add(`job ${String(object.job ?? object.id)}`);
     if (known) this.#changed.add(uuid);
-    if (known && kind === 'claim') this.#doubtful.add(known.name);
+    // In proxy mode no lease tells the address.
+    const hasNewAddress =
+      kind === 'step' && object.fact === 'script' && object.address && object.address !== known?.address;
+    if (known && (kind === 'claim' || hasNewAddress)) this.#doubtful.add(known.name);
     this.#note(kind);
   }
 

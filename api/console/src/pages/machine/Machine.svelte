@@ -28,6 +28,7 @@
   import Inventory from './Inventory.svelte';
   import Overview from './Overview.svelte';
   import Params from './Params.svelte';
+  import RenameDialog from './RenameDialog.svelte';
   import Run from './Run.svelte';
 
   const TABS = ['boot', 'files', 'params', 'hardware', 'jobs', 'history', 'edit'];
@@ -36,7 +37,9 @@
   const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'boot');
   const listed = $derived(live.machines?.find((it) => it.name === name));
   const on = (): string[] => [uuid || 'machine', 'bootenv', 'profile', 'param', 'template', 'medium'];
-  const stored = query(() => () => read('/machines/{key}', { $: name }), { on });
+  // The UUID finds the machine after a rename, and the name finds one that was deleted and added again.
+  const key = (): string => (live.machines?.some((known) => known.uuid === uuid) ? uuid : name);
+  const stored = query(() => () => read('/machines/{key}', { $: key() }), { on });
   const uuid = $derived(stored.value?.uuid ?? '');
   const timeline = query(() => uuid && (() => read('/machines/{key}/timeline', { $: uuid })), { on });
   const machine = $derived<Machine | undefined>(
@@ -56,6 +59,11 @@
     machine && !machine.locked && !isOpen(machine) && session.offers('write', 'machines', machine),
   );
   const onboot = $derived(mayBoot ? (bootenv: string) => void (wanted = bootenv) : undefined);
+  let isRenaming = $state(false);
+
+  $effect(() => {
+    if (stored.value && stored.value.name !== name) route.replace(to(['machines', stored.value.name], route.query));
+  });
 </script>
 
 <Heading title={stored.value?.name ?? name} above={['Machines', to(['machines'])]}>
@@ -68,7 +76,12 @@
   {:else if onboot}
     <button onclick={() => onboot('rescue')}>Boot rescue…</button>
   {/if}
+  {#if machine && !machine.locked && session.offers('write', 'machines', machine)}
+    <button onclick={() => (isRenaming = true)}>Rename…</button>
+  {/if}
 </Heading>
+
+{#if isRenaming}<RenameDialog {name} onclose={() => (isRenaming = false)} />{/if}
 
 {#if machine && wanted !== undefined}<BootDialog {machine} {wanted} onclose={() => (wanted = undefined)} />{/if}
 

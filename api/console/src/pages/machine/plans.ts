@@ -1,4 +1,4 @@
-// The plans for what one machine boots, and for its BMC.
+// The plans for what one machine boots, for its BMC, and for its name.
 
 import { path } from '../../api/request';
 import type { Schema } from '../../api/types';
@@ -56,4 +56,11 @@ export const forgetController = (name: string): Plan => ({
   command: command('machines', 'bmc', 'unset', name),
   run: patch(name, { bmc: null }),
   danger: 'Its password is deleted too.',
+});
+
+export const rename = (name: string, newName: string): Plan => ({
+  title: `Rename ${name} to ${newName}`,
+  verb: 'Rename',
+  command: command('machines', 'rename', name, newName),
+  run: single(name, { method: 'POST', path: path`/machines/${name}/rename`, body: { name: newName } }),
 });
