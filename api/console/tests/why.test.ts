@@ -37,7 +37,19 @@ test('a refusal is the cause until the machine comes further', () => {
     ['another node answered', ordered(step('offered', 10)), [refused('no_quorum', 11)], []],
     ['refused after its kernel', ordered(step('kernel', 10)), [refused('no_address', 30)], ['no_address']],
     ['an installer beside a proxy', ordered(step('kernel', 10)), [refused('not_for_proxy', 30)], []],
-    ['no network boot beside a proxy', ordered(), [refused('not_for_proxy', 30)], ['not_for_proxy']],
+    ['no network boot beside a proxy', ordered(), [refused('not_for_proxy', 30)], []],
+    [
+      'the router after a proxy answer',
+      ordered({ ...step('offered', 10), proxy: true }),
+      [refused('foreign_server', 30, 'request')],
+      [],
+    ],
+    [
+      'another server after an offer',
+      ordered(step('offered', 10)),
+      [refused('foreign_server', 30, 'request')],
+      ['foreign_server'],
+    ],
     ['a release', ordered(), [refused('no_quorum', 10, 'release')], []],
     ['long before the order', ordered(), [refused('no_address', -7200)], []],
   ];
@@ -49,6 +61,8 @@ test('any card can be refused, but a spare one of a running system is no cause',
   const cards = [leased, card({ mac: 'b', refusals: [refused('unknown_subnet', 10)] })];
   expect(told(ordered(), cards)).toEqual(['unknown_subnet']);
   expect(told(machine(), cards)).toEqual([]);
+  const besideRouter = machine({ steps: [{ ...step('script', 1, 'local'), address: '10.0.0.9' }] });
+  expect(told(besideRouter, cards.slice(1))).toEqual([]);
 });
 
 test('silence is foreseen only if no subnet would answer', () => {
@@ -64,6 +78,26 @@ test('a held machine says why', () => {
   const tooLong: Plan = { target: 'install', kernel_args_held_by: { grub: 'too long' } };
   expect([told(held, [], tooLong), told(ordered(), [], tooLong)]).toEqual([['too long'], []]);
   expect(stateOf(ordered(step('script', 5, 'hold'), step('script', 15, 'debian')))).toBe('installing');
+});
+
+test('the code of a reason chooses the remedy, and its text does not', () => {
+  const remedy = (reason_code: Plan['reason_code']) =>
+    causesOf(ordered(), [], { target: 'hold', reason: 'run `muster media add x`', reason_code }, START)[0]?.remedy;
+  expect([remedy('no_medium'), remedy('no_bootenv'), remedy('unavailable')]).toEqual(['content', 'boot', 'bootenv']);
+});
+
+test('a machine whose plan is fine says why it was told to wait', () => {
+  const plan: Plan = { target: 'install', last_wait: 'wrong address' };
+  const waiting = ordered(step('script', 5, 'hold'));
+  expect(told(waiting, [], plan)).toEqual(['wrong address']);
+  expect(told(waiting, [], { ...plan, reason: 'no medium' })).toEqual(['no medium']);
+  expect(told(ordered(step('kernel', 9)), [], plan)).toEqual([]);
+});
+
+test('a filter names a state by its word or by its key', () => {
+  const all = [ordered(), machine({ bootenv: 'hold' }), machine()];
+  const found = ['is:pending', 'is:ordered', 'is:waiting', 'is:held'].map((text) => filtered(all, text).map(stateOf));
+  expect(found).toEqual([['ordered'], ['ordered'], ['held'], ['held']]);
 });
 
 test('the title of a cause has the word of the state', () => {

@@ -9,7 +9,7 @@
   import { time } from '../site/clock.svelte';
   import { filtered, labelWord, termsOf } from '../site/filter';
   import { live } from '../site/live.svelte';
-  import { STATES, STEP_WORDS, isOpen, stateOf, type Machine } from '../site/machine';
+  import { STATES, isOpen, stateOf, stepWord, type Machine } from '../site/machine';
   import { route, to } from '../site/route.svelte';
   import { duration } from '../site/words';
   import { laneOf } from './lane';
@@ -18,7 +18,7 @@
   const RACKS_MAX = 12;
   const SCALES_MS = [10, 30, 60, 120, 300, 600, 1200, 1800, 3600].map((it) => it * 1000);
   const LEGEND = {
-    network: 'Address and loader',
+    network: 'DHCP and loader',
     files: 'Script, kernel and files',
     system: 'The OS runs',
     silence: 'No sign',
@@ -103,7 +103,7 @@
         {@const state = stateOf(machine)}
         {@const cause = causeOf(machine)}
         <span role="cell" class="clip"><a class="plain" href={to(['machines', machine.name])}>{machine.name}</a></span>
-        <span role="cell" class="clip"><MachineState {machine} /></span>
+        <span role="cell" class="two-lines"><MachineState {machine} /></span>
         {#if cause}
           {@const text = `${cause.title}: ${cause.text.replaceAll('`', '')}`}
           <span role="cell" class="cause clip" title={text}><Status tone={cause.tone} /> {text}</span>
@@ -113,13 +113,13 @@
               <i
                 class={phase}
                 style:flex-basis="{((end - from) / scale) * 100}%"
-                title="{STEP_WORDS[step.fact]}{step.node ? ` by ${step.node}` : ''}, {duration(end - from)}"
+                title="{stepWord(step)}{step.node ? ` by ${step.node}` : ''}, {duration(end - from)}"
               >
                 {#if phase === 'silence'}No sign for {duration(end - from)}{/if}
               </i>
             {/each}
             {#if state === 'failed' || machine.install?.phase === 'installed'}<i class="end"></i>{/if}
-            <span class="unseen">{lane.map((it) => STEP_WORDS[it.step.fact]).join(', ') || 'No step yet'}</span>
+            <span class="unseen">{lane.map((it) => stepWord(it.step)).join(', ') || 'No step yet'}</span>
           </span>
         {/if}
         <span role="cell" class="wide clip muted">{cause?.request?.node ?? lastNode(machine)}</span>

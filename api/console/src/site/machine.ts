@@ -66,7 +66,7 @@ const OF_RUNS: Partial<Record<Run['phase'], State>> = {
   later: 'queued',
 };
 
-export const STEP_WORDS: Record<Step['fact'], string> = {
+const STEP_WORDS: Record<Step['fact'], string> = {
   offered: 'Offer',
   bound: 'Address',
   loader: 'Loader',
@@ -78,6 +78,16 @@ export const STEP_WORDS: Record<Step['fact'], string> = {
   install: 'End',
   stalled: 'Stalled',
 };
+
+export const stepWord = (step: Step) => (step.proxy ? 'Proxy DHCP' : STEP_WORDS[step.fact]);
+
+/** What the timeline says beside the word of a step. */
+export function stepDetail({ fact, proxy, address, name, path, why, boots, attempt }: Step): string {
+  if (proxy) return 'boot options only; another DHCP server gives the address';
+  if (fact !== 'script') return address ?? name ?? path ?? why ?? '';
+  const answer = boots === 'hold' ? `told to wait${why ? `: ${why}` : ''}` : boots;
+  return [answer, attempt && `attempt ${attempt}`, address && `asked from ${address}`].filter(Boolean).join(', ');
+}
 
 export const isOpen = ({ install }: Machine) => install?.phase === 'armed' || install?.phase === 'open';
 
@@ -128,7 +138,7 @@ export function stateOf(machine: Machine): State {
 export function detailOf(machine: Machine): { text: string; since?: string | null } {
   const { install, run } = machine;
   const last = stepsOf(machine).findLast((it) => it.fact !== 'stalled');
-  const step = last && STEP_WORDS[last.fact].toLowerCase();
+  const step = last && stepWord(last).replace(/^./, (letter) => letter.toLowerCase());
   const job = `job ${run?.job}${run?.name ? `, ${run.name}` : ''}`;
   switch (stateOf(machine)) {
     case 'stuck':

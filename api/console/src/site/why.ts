@@ -12,11 +12,8 @@ const SAME_PACKET_MS = 3000;
 /** A refusal from before an order says little after this time. */
 const RECENT_MS = 3600_000;
 
-/** Reasons that cost a client nothing: it has an address, or asks again at once. */
-const HARMLESS = ['not_holder', 'unknown_client', 'unsupported'];
-
-/** Reasons that are usual where another server gives out the addresses. They matter only before a loader is sent. */
-const OF_OTHER_SERVERS = ['not_for_proxy', 'foreign_server'];
+/** Reasons that cost a client nothing: it has an address, asks again immediately, or gets one from another server. */
+const HARMLESS = ['not_holder', 'unknown_client', 'unsupported', 'not_for_proxy'];
 
 /** Reasons for which all nodes are silent, and not only the one that was asked. */
 const OF_SITE = ['no_address', 'subnet_off', 'ignored'];
@@ -55,11 +52,18 @@ export interface Card {
 
 export type Plan = Pick<
   Schema['BootPlan'],
-  'target' | 'reason' | 'kernel_args_problem' | 'kernel_args_held_by' | 'files_problem'
+  'target' | 'reason' | 'reason_code' | 'last_wait' | 'kernel_args_problem' | 'kernel_args_held_by' | 'files_problem'
 >;
 
 /** Where a person can remove a cause. */
-export type Remedy = 'subnet' | 'addresses' | 'content' | 'params' | 'files' | 'boot';
+export type Remedy = 'subnet' | 'addresses' | 'content' | 'params' | 'files' | 'boot' | 'bootenv';
+
+const REMEDIES: Partial<Record<NonNullable<Plan['reason_code']>, Remedy>> = {
+  held: 'boot',
+  no_bootenv: 'boot',
+  no_medium: 'content',
+  unavailable: 'bootenv',
+};
 
 export interface Cause {
   tone: Tone;
@@ -99,15 +103,14 @@ function refusal(machine: Machine, cards: Card[], now: number): Cause | undefine
   const lastSign = Math.max(0, ...times.map(Date.parse));
   const orderedAt = isOpen(machine) ? Date.parse(machine.install?.ordered_at ?? '') : now;
   const since = Math.max(lastSign + SAME_PACKET_MS, Math.min(orderedAt, now - RECENT_MS));
-  const isBeforeLoader = isOpen(machine) && stepsOf(machine).every((it) => ['offered', 'stalled'].includes(it.fact));
   const matters = ({ type, reason, at }: Card['refusals'][number]) =>
     at > since &&
     (type === 'discover' || type === 'request') &&
     !HARMLESS.includes(reason) &&
-    (isBeforeLoader || !OF_OTHER_SERVERS.includes(reason));
-  // A system that runs asks on all of its cards, also on those in networks of others.
-  const isSpare = (card: Card) =>
-    !isAwaited(machine) && bound.length > 0 && !card.leases.some((it) => bound.includes(it));
+    (reason !== 'foreign_server' || hasOpenOffer(machine));
+  const hasAddress = bound.length > 0 || signs.some((step) => step.fact === 'script' && step.address);
+  // A running OS asks on all of its NICs, also on those in networks of others.
+  const isSpare = (card: Card) => !isAwaited(machine) && hasAddress && !card.leases.some((it) => bound.includes(it));
   const [latest] = cards
     .filter((card) => !isSpare(card))
     .flatMap(({ mac, refusals }) => refusals.filter(matters).map((it) => ({ ...it, mac })))
@@ -115,7 +118,14 @@ function refusal(machine: Machine, cards: Card[], now: number): Cause | undefine
   if (!latest) return undefined;
   const { mac, node, at, reason, why } = latest;
   const remedy = reason === 'unknown_subnet' ? 'subnet' : OF_SITE.includes(reason) ? 'addresses' : undefined;
-  return { tone: 'failed', title: 'It got no address', text: why, remedy, request: { mac, node, at } };
+  const title = reason === 'foreign_server' ? 'It chose another DHCP server' : 'It got no address';
+  return { tone: 'failed', title, text: why, remedy, request: { mac, node, at } };
+}
+
+/** Whether Muster has offered an address for an install, and nothing has followed. A proxy answer offers none. */
+function hasOpenOffer(machine: Machine): boolean {
+  const steps = stepsOf(machine).filter((step) => step.fact !== 'stalled');
+  return isOpen(machine) && steps.length > 0 && steps.every((step) => step.fact === 'offered' && !step.proxy);
 }
 
 /** A node that is not in the network of a client always says so. What another node says tells more. */
@@ -136,19 +146,16 @@ function ofPlan(machine: Machine, plan: Plan): Cause[] {
   }
   // Only some loaders cannot pass the arguments on, and only a machine that is held has shown that it uses one.
   const ofLoaders = isHeld(machine) ? Object.values(plan.kernel_args_held_by ?? {}).map(String) : [];
-  const held = [plan.reason, plan.kernel_args_problem, ...ofLoaders];
   const title = TITLES[stateOf(machine)] ?? 'It cannot boot';
-  const causes = held.flatMap((text): Cause[] =>
-    text ? [{ tone: 'failed', title, text, remedy: remedyOf(text) }] : [],
-  );
-  const text = plan.files_problem;
-  if (text) causes.push({ tone: 'failed', title: 'It lacks a file', text, remedy: remedyOf(text) ?? 'files' });
-  return causes;
+  const causes = [
+    ...failure(title, plan.reason, plan.reason_code ? REMEDIES[plan.reason_code] : 'params'),
+    ...[plan.kernel_args_problem, ...ofLoaders].flatMap((text) => failure(title, text, 'params')),
+    ...failure('It lacks a file', plan.files_problem, 'files'),
+  ];
+  if (causes.length || !plan.last_wait || !isHeld(machine)) return causes;
+  // The plan is fine, so the request was at fault, or the cause has been fixed since.
+  return [{ tone: 'late', title: 'It was told to wait at its last request', text: plan.last_wait }];
 }
 
-/** The page that does what the command in a node's text does. */
-export function remedyOf(text: string): Remedy | undefined {
-  if (/muster (media|content) /.test(text)) return 'content';
-  if (/muster params /.test(text)) return 'params';
-  return undefined;
-}
+const failure = (title: string, text?: string | null, remedy?: Remedy): Cause[] =>
+  text ? [{ tone: 'failed', title, text, remedy }] : [];

@@ -2,11 +2,13 @@
 <script lang="ts">
   import Ago from '../../parts/Ago.svelte';
   import Said from '../../parts/Said.svelte';
-  import type { Card } from '../../site/why';
+  import type { Card, Foreseen, Refused } from '../../site/why';
   import { count } from '../../site/words';
 
   const { cards }: { cards: Card[] } = $props();
-  const refused = $derived(cards.flatMap((card) => card.refusals).length);
+  const isRefusal = ({ reason }: Refused) => reason !== 'not_for_proxy';
+  const isProxy = ({ reason, address }: Foreseen) => reason === 'not_for_proxy' || address === '0.0.0.0';
+  const refused = $derived(cards.flatMap((card) => card.refusals).filter(isRefusal).length);
   const unheard = $derived([...new Set(cards.flatMap((card) => card.unheard))]);
 </script>
 
@@ -26,8 +28,10 @@
         {/each}
         {#each now as it, at (at)}
           <li>
-            In {it.subnets?.join(', ') || 'its network'} it would now get {it.address ?? 'no answer'}.
-            {#if it.why}<Said text="{it.why}." />{/if}
+            In {it.subnets?.join(', ') || 'its network'}
+            {#if isProxy(it)}another DHCP server gives it an address, and Muster tells it what to boot (proxy mode).{:else}it
+              would now get {it.address ?? 'no answer'}.
+              {#if it.why}<Said text="{it.why}." />{/if}{/if}
           </li>
         {:else}
           <li>No subnet that you see would answer it.</li>

@@ -10,7 +10,7 @@
   import { query } from '../../site/query.svelte';
   import { to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
-  import { causesOf, remedyOf, type Cause } from '../../site/why';
+  import { causesOf, type Cause } from '../../site/why';
   import { readCards } from '../stuck.svelte';
   import Dhcp from './Dhcp.svelte';
   import Power from './Power.svelte';
@@ -42,13 +42,10 @@
     isCostly: true,
   });
   const ofBoot = $derived(causesOf(machine, cards.value ?? [], plan.value, cards.readAt));
-  // The reason of a hold repeats the end of a problem.
-  const isTold = (problem: string) => ofBoot.some((it) => it.text.endsWith(problem.replace(/^bootenv `.*?`: /, '')));
-  // A bootenv that comes with a missing medium is missing too.
-  const isImplied = (problem: string) =>
-    ofBoot.length > 0 && plan.value?.target === 'hold' && problem === `bootenv \`${machine.bootenv}\` does not exist`;
-  const causeOf = (text: string): Cause => ({ tone: 'late', title: 'It has a problem', text, remedy: remedyOf(text) });
-  const causes = $derived([...ofBoot, ...problems.filter((it) => !isTold(it) && !isImplied(it)).map(causeOf)]);
+  // The problems then mostly repeat the reason, so they are folded away.
+  const isExplained = $derived(['no_bootenv', 'no_medium', 'unavailable'].includes(plan.value?.reason_code ?? ''));
+  const causeOf = (text: string): Cause => ({ tone: 'late', title: 'It has a problem', text });
+  const causes = $derived(isExplained ? ofBoot : [...ofBoot, ...problems.map(causeOf)]);
   const TARGETS = {
     local: 'Its own disk',
     hold: 'Nothing: it waits',
@@ -58,6 +55,12 @@
 </script>
 
 <Why {machine} {causes} onboot={onboot && (() => onboot('local'))} />
+{#if isExplained && problems.length}
+  <details>
+    <summary>All problems of this machine ({problems.length})</summary>
+    {#each problems as text (text)}<p><Said {text} /></p>{/each}
+  </details>
+{/if}
 {#if state === 'failed' && install}
   <Notice tone="failed">
     <strong>The install of {install.bootenv} failed <Ago time={install.ended_at} />.</strong>

@@ -1,8 +1,9 @@
 <!-- The steps of the latest boot, each with its node, and what is awaited next. -->
 <script lang="ts">
   import Ago from '../../parts/Ago.svelte';
+  import Said from '../../parts/Said.svelte';
   import Status from '../../parts/Status.svelte';
-  import { STEP_WORDS, isOpen, stateOf, type Machine, type Step, type Tone } from '../../site/machine';
+  import { isOpen, stateOf, stepDetail, stepWord, type Machine, type Step, type Tone } from '../../site/machine';
   import { capital, clock, count, exact } from '../../site/words';
   import { latestBoot } from '../lane';
 
@@ -21,7 +22,9 @@
   };
   const last = $derived(latest.findLast((it) => it.fact !== 'stalled'));
   const awaited = $derived(
-    last ? (AWAITED[last.fact] ?? 'the report of its installer') : 'the machine to be powered on or restarted',
+    last
+      ? (AWAITED[last.proxy ? 'bound' : last.fact] ?? 'the report of its installer')
+      : 'the machine to be powered on or restarted',
   );
 
   const toneOf = ({ fact, phase, boots }: Step): Tone =>
@@ -32,25 +35,15 @@
         : phase === 'cancelled'
           ? 'off'
           : 'good';
-  const about = (it: Step) =>
-    it.address ??
-    it.name ??
-    it.path ??
-    it.why ??
-    (it.boots === 'hold'
-      ? 'it was told to wait'
-      : it.boots && `${it.boots}${it.attempt ? `, attempt ${it.attempt}` : ''}`);
 </script>
 
 {#snippet steps(list: Step[])}
   {#each list as step, at (at)}
     <li>
       <time class="muted" datetime={step.at} title={exact(step.at)}>{clock(step.at)}</time>
-      <Status tone={toneOf(step)}
-        ><span class="word">{step.phase ? capital(step.phase) : STEP_WORDS[step.fact]}</span></Status
-      >
+      <Status tone={toneOf(step)}><span class="word">{step.phase ? capital(step.phase) : stepWord(step)}</span></Status>
       <span class="muted"
-        >{about(step) ?? ''}{#if step.times > 1}{about(step) ? ', ' : ''}{step.times} times, last <Ago
+        ><Said text=" {stepDetail(step)}" />{#if step.times > 1}{stepDetail(step) ? ', ' : ''}{step.times} times, last <Ago
             time={step.until}
           />{/if}</span
       >
@@ -93,7 +86,7 @@
 <style>
   .list li {
     display: grid;
-    grid-template-columns: 4rem 5.5rem minmax(0, 1fr) auto;
+    grid-template-columns: 4rem 6.5rem minmax(0, 1fr) auto;
     align-items: baseline;
     gap: 0.75rem;
     padding: 0.375rem 0;

@@ -21,6 +21,12 @@
     subnet: { title: 'Add a subnet', href: to(['objects', 'subnets'], { new: 1 }), verb: 'write', kind: 'subnets' },
     addresses: { title: 'See the subnets', href: to(['addresses']), verb: 'read', kind: 'subnets' },
     content: { title: 'See the install media', href: to(['content']), verb: 'read', kind: 'media' },
+    bootenv: {
+      title: 'See its bootenv',
+      href: to(['objects', 'bootenvs', machine.bootenv]),
+      verb: 'read',
+      kind: 'bootenvs',
+    },
     params: { title: 'See its params', href: route.with({ tab: 'params' }), verb: 'read', kind: 'machines' },
     files: { title: 'See its files', href: route.with({ tab: 'files' }), verb: 'render', kind: 'machines' },
   });
