@@ -39,11 +39,16 @@
     },
     { id: 'subnet', title: 'Subnet', text: (it) => it.subnet, isWide: true },
     { id: 'state', title: 'State', text: (it) => capital(it.state ?? ''), isWide: true },
-    { id: 'expires_at', title: 'Expires', text: (it) => it.expires_at, isTime: true, isWide: true },
+    { id: 'promised_until', title: 'Expires', text: (lease) => lease.promised_until, isTime: true, isWide: true },
     { id: 'bound_at', title: 'Began', text: (it) => it.bound_at, isTime: true, isExtra: true },
     { id: 'client_id', title: 'Client identifier', text: (it) => it.client_id, isMono: true, isExtra: true },
     { id: 'node', title: 'Node', text: (it) => it.node, isExtra: true },
   ];
+  // Bookmarks may have the former name of the column.
+  $effect.pre(() => {
+    const { sort } = route.query;
+    if (sort?.endsWith('expires_at')) route.replace(route.with({ sort: sort.replace('expires_at', 'promised_until') }));
+  });
   const chosen = $derived(STATES.find((it) => it === route.query.state) ?? '');
   const list = searched<Lease>(
     () => ({

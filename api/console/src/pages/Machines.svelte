@@ -20,7 +20,7 @@
   import { route, to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
   import { number } from '../site/words';
-  import { columnsOf, pairsOf } from './machines/columns';
+  import { columnsOf, listedDetail, pairsOf } from './machines/columns';
 
   const site = detailed(() => needsHostNames(route.query.q ?? ''));
   const all = $derived(site.machines ?? []);
@@ -62,7 +62,7 @@
   <a class="plain" class:locked={machine.locked} href={to(['machines', machine.name])}>{machine.name}</a>
   {#if machine.locked}<span class="muted" title={machine.locked.reason}>· locked</span>{/if}
 {/snippet}
-{#snippet stateCell(machine: Detailed)}<MachineState {machine} />{/snippet}
+{#snippet stateCell(machine: Detailed)}<MachineState {machine} detail={listedDetail(machine)} />{/snippet}
 {#snippet since(machine: Detailed)}
   {@const time = detailOf(machine).since}
   <span class="muted"
@@ -91,7 +91,7 @@
 {:else if !all.length}
   <Empty
     text="There are no machines yet. A machine has a name and the MAC that it boots from."
-    command="muster apply -f site.yaml"
+    command="muster machines add NAME --mac MAC"
   >
     {#if session.offers('write', 'machines')}<a class="button primary" href={to(['objects', 'machines'], { new: 1 })}
         >Add a machine</a

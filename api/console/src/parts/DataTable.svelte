@@ -40,7 +40,7 @@
   const rows = $derived(sorted(items, columns, sort));
   const ticked = $derived(selection?.of(items, key).length ?? 0);
   // On a phone the first column has a line of its own, above the others.
-  const widths = $derived(widthsOf(items, shown).slice(isNarrow.current ? 1 : 0));
+  const widths = $derived(widthsOf(items, shown, isNarrow.current).slice(isNarrow.current ? 1 : 0));
   let room = $state(0);
   const tracks = $derived.by(() => {
     const spare = widths.reduce((left, it) => left - it.most - GAP_REM, room / rem - (selection ? PICK_REM : 0));
@@ -150,11 +150,11 @@
           {#each shown as column, at (column.id)}
             <span
               role="cell"
-              class="clip"
+              class={column.wholeText ? 'two-lines' : 'clip'}
               class:first={!at}
               class:name={!at || column.link}
               class:mono={column.isMono}
-              title={column.isTime ? undefined : String(column.text(item) ?? '')}
+              title={column.isTime ? undefined : String((column.wholeText ?? column.text)(item) ?? '')}
               ><bdi dir="ltr">{@render content(column, item)}</bdi></span
             >
           {/each}

@@ -2,9 +2,9 @@
   import { STATES, detailOf, stateOf, type Machine } from '../site/machine';
   import Status from './Status.svelte';
 
-  const { machine }: { machine: Machine } = $props();
+  const { machine, detail }: { machine: Machine; detail?: string } = $props();
   const { tone, word } = $derived(STATES[stateOf(machine)]);
-  const { text } = $derived(detailOf(machine));
+  const text = $derived(detail ?? detailOf(machine).text);
 </script>
 
 <Status {tone}>{word}</Status>

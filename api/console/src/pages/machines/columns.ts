@@ -4,7 +4,7 @@ import type { Snippet } from 'svelte';
 import type { Column } from '../../parts/table';
 import type { Detailed } from '../../site/filter';
 import { joined } from '../../site/hardware';
-import { STATES, detailOf, stateOf } from '../../site/machine';
+import { STATES, detailOf, installedOs, stateOf } from '../../site/machine';
 import { powerOf } from '../../site/power';
 import { CLAIMS } from '../pools/columns';
 
@@ -13,11 +13,14 @@ type Cells = Record<'name' | 'state' | 'since' | 'power' | 'macs' | 'labels', Sn
 /** The room for " · locked", for an age, and for a state with its detail. */
 const LOCKED_WIDTH = 9;
 const SINCE_WIDTH = 8;
-const STATE_WIDTH = 28;
+const STATE_WIDTH = 20;
 const POWER_WIDTH = 20;
 const URGENCY = Object.keys(STATES);
 
 export const pairsOf = ({ labels }: Detailed) => Object.entries(labels ?? {}).map((pair) => pair.join('='));
+
+/** The OS has a column of its own. */
+export const listedDetail = (machine: Detailed) => (stateOf(machine) === 'installed' ? '' : detailOf(machine).text);
 
 const EXTRAS: Column<Detailed>[] = [
   { id: 'description', title: 'Description', text: (it) => it.description },
@@ -50,6 +53,7 @@ export function columnsOf(cells: Cells, { hasPower, hasPools, lockedLength }: Tr
       text: (it) => STATES[stateOf(it)].word,
       order: (it) => URGENCY.indexOf(stateOf(it)),
       cell: cells.state,
+      wholeText: (machine) => joined([STATES[stateOf(machine)].word, listedDetail(machine)], ' · '),
       width: STATE_WIDTH,
     },
     {
@@ -72,6 +76,7 @@ export function columnsOf(cells: Cells, { hasPower, hasPools, lockedLength }: Tr
     },
     { id: 'address', title: 'Address', text: (it) => it.address, isMono: true },
     { id: 'mac', title: 'MAC', text: (it) => it.macs?.join(' '), cell: cells.macs, isMono: true, isWide: true },
+    { id: 'os', title: 'OS', text: installedOs, isWide: true },
     { id: 'bootenv', title: 'Boots', text: (it) => it.bootenv, isWide: true },
     ...(hasPools ? CLAIMS : []),
     ...EXTRAS.map((it) => ({ ...it, isExtra: true })),
