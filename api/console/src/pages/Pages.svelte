@@ -28,6 +28,7 @@
   import ObjectPage from './ObjectPage.svelte';
   import Objects from './Objects.svelte';
   import Pools from './pools/Pools.svelte';
+  import Setup from './setup/Setup.svelte';
   import Sheet from './sheet/Sheet.svelte';
   import Upgrade from './Upgrade.svelte';
 
@@ -47,6 +48,8 @@
     <Pools />
   {:else if page === 'install'}
     <Install />
+  {:else if page === 'setup'}
+    <Setup />
   {:else if page === 'import'}
     <Sheet />
   {:else if page === 'discovered'}

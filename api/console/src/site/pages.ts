@@ -57,6 +57,7 @@ const CONTENT = ['templates', 'params', 'profiles', 'bootenvs', 'media', 'artifa
 /** The entry of the menu to which a path belongs. */
 export function sectionAt(parts: string[]): string | undefined {
   const [first = '', second = ''] = parts;
+  if (first === 'setup') return 'Site';
   if (first === 'objects' && CONTENT.includes(second)) return 'Content';
   if (['install', 'import'].includes(first) || (first === 'objects' && ['machines', 'pools'].includes(second)))
     return 'Machines';

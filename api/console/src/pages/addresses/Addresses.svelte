@@ -35,10 +35,7 @@
 
 <Loaded answer={subnets}>
   {#if !all.length}
-    <Empty
-      text="There are no subnets yet. A subnet is a network in which the nodes answer DHCP."
-      command="muster apply -f site.yaml"
-    >
+    <Empty text="There are no subnets yet. A subnet is a network in which the nodes answer DHCP." command="muster init">
       {#if mayAdd}<a class="button primary" href={to(['objects', 'subnets'], { new: 1 })}>Add a subnet</a>{/if}
     </Empty>
   {:else if session.may('read', 'leases')}
