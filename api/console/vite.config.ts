@@ -50,9 +50,9 @@ function forTheBinary(): Plugin {
       });
       this.emitFile({ type: 'asset', fileName: 'assets/licences.txt', source: texts.join('\n\n') });
     },
-    writeBundle(_, bundle) {
+    writeBundle({ dir = OUT }, bundle) {
       for (const name of Object.keys(bundle).filter((it) => it.startsWith('assets/'))) {
-        writeFileSync(join(OUT, `${name}.gz`), gzipSync(readFileSync(join(OUT, name)), { level: 9 }));
+        writeFileSync(join(dir, `${name}.gz`), gzipSync(readFileSync(join(dir, name)), { level: 9 }));
       }
     },
   };
