@@ -1,8 +1,10 @@
 //! What the API asks of the node that it runs on.
 
 use std::net::Ipv4Addr;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
+use ipnet::Ipv4Net;
 use muster_raft::Error;
 use muster_storage::command::DhcpClient;
 use muster_storage::{Mac, NodeId, Timestamp};
@@ -11,6 +13,9 @@ use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+/// How long a probe for DHCP servers waits inside another request. Clients try the next node after three seconds.
+pub const QUICK_PROBE: Duration = Duration::from_millis(1500);
 
 /// The subject of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +62,19 @@ pub enum Question {
     },
 }
 
+/// A network in which a node serves DHCP.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HostNetwork {
+    /// The interface.
+    pub interface: String,
+    /// The address of the node, with the length of the prefix.
+    pub address: Ipv4Net,
+    /// The host's default gateway, if it is in this network.
+    pub gateway: Option<Ipv4Addr>,
+    /// The host's DNS servers.
+    pub dns_servers: Vec<Ipv4Addr>,
+}
+
 /// The node's other services, as the API uses them.
 pub trait Node: Send + Sync + 'static {
     /// Metrics in the text format of Prometheus.
@@ -90,6 +108,21 @@ pub trait Node: Send + Sync + 'static {
     fn diagnose(&self, probe: bool, forwarders: bool) -> BoxFuture<'_, Diagnosis> {
         let _ = (probe, forwarders);
         Box::pin(async { Diagnosis::default() })
+    }
+
+    /// The networks in which this node serves DHCP.
+    fn networks(&self) -> Vec<HostNetwork> {
+        Vec::new()
+    }
+
+    /// The DHCP servers, other than this cluster's nodes, that answer in a network within this time.
+    fn other_dhcp_servers<'a>(
+        &'a self,
+        network: &'a HostNetwork,
+        wait: Duration,
+    ) -> BoxFuture<'a, std::io::Result<Vec<Ipv4Addr>>> {
+        let _ = (network, wait);
+        Box::pin(async { Ok(Vec::new()) })
     }
 
     /// Asks a node, this one or another.

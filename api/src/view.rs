@@ -252,12 +252,19 @@ pub fn fact(state: &State, fact: &Fact) -> BootStep {
         Step::Offered { address } | Step::Bound { address } => {
             shown.address = Some(address.to_string())
         }
+        Step::ProxyOffered => shown.proxy = Some(true),
+        Step::ExternallyBound { address } => {
+            shown.address = Some(address.to_string());
+            shown.proxy = Some(true);
+        }
         Step::Loader { name } => shown.name = Some(name),
         Step::Script {
             boots,
             revision,
             attempt,
+            why,
         } => {
+            shown.why = why;
             (shown.boots, shown.revision, shown.attempt) = (Some(boots), Some(revision.0), attempt)
         }
         Step::Kernel { path } | Step::Initrd { path } | Step::File { path } => {

@@ -10,7 +10,7 @@ mod node_api;
 mod services;
 mod settings;
 
-use std::io;
+use std::io::{self, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
@@ -119,7 +119,8 @@ pub fn main(data_dir: &Path, options: &ServeOptions) -> u8 {
     match result {
         Ok(()) => 0,
         Err(error) => {
-            eprintln!("muster: {error}");
+            // Nobody may be reading any more.
+            let _ = writeln!(io::stderr(), "muster: {error}");
             error.exit_code()
         }
     }
@@ -245,6 +246,7 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         address = %settings.advertise,
         "serving"
     );
+    api::announce_console(&cluster);
 
     let failure = tokio::select! {
         () = stop_signal.wait() => None,

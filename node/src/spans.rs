@@ -197,12 +197,14 @@ async fn send(exporter: opentelemetry_otlp::SpanExporter, mut waiting: mpsc::Rec
 /// The address, file or reason of a step.
 fn detail(step: &Step) -> Cow<'_, str> {
     match step {
-        Step::Offered { address } | Step::Bound { address } => address.to_string().into(),
+        Step::Offered { address } | Step::Bound { address } | Step::ExternallyBound { address } => {
+            address.to_string().into()
+        }
         Step::Loader { name } => name.into(),
         Step::Script { boots, .. } => boots.into(),
         Step::Kernel { path } | Step::Initrd { path } | Step::File { path } => path.into(),
         Step::Install { why, .. } => why.into(),
-        Step::Reported | Step::Stalled => "".into(),
+        Step::ProxyOffered | Step::Reported | Step::Stalled => "".into(),
     }
 }
 

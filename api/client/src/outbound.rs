@@ -24,10 +24,14 @@ pub fn tls(ca_pem: Option<&str>) -> Result<ClientConfig, String> {
     let builder = match ca_pem {
         Some(pem) => {
             let given = Given::read(pem, Arc::clone(builder.crypto_provider()))?;
-            builder.dangerous().with_custom_certificate_verifier(Arc::new(given))
+            builder
+                .dangerous()
+                .with_custom_certificate_verifier(Arc::new(given))
         }
         None => builder.with_platform_verifier().map_err(|error| {
-            format!("this host trusts no CA ({error}); install the package ca-certificates, or set `ca`")
+            format!(
+                "this host trusts no CA ({error}); install the package ca-certificates, or set `ca`"
+            )
         })?,
     };
     Ok(builder.with_no_client_auth())

@@ -98,6 +98,6 @@ fn text(bytes: &[u8]) -> Result<String, String> {
     Ok(read::text(bytes).map_err(located)?.replace("\r\n", "\n"))
 }
 
-fn located(Fault { line, problem }: Fault) -> String {
+fn located(Fault { line, problem, .. }: Fault) -> String {
     format!("line {line}: {problem}")
 }

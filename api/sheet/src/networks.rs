@@ -91,7 +91,9 @@ pub fn read(rows: &[Row]) -> Option<Result<Sheet, Vec<Fault>>> {
         }
     }
     if rows.is_empty() {
-        faults.push(Fault::of_file("the spreadsheet has a header, but no networks"));
+        faults.push(Fault::of_file(
+            "the spreadsheet has a header, but no networks",
+        ));
     }
     Some(if faults.is_empty() {
         Ok(sheet)

@@ -14,9 +14,10 @@ pub use events::{
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::journal::LeasePeriod;
-use muster_storage::model::{HIDDEN, Lease, Mac, Object, ObjectKind, Record};
+use muster_storage::model::{Fact, HIDDEN, Lease, Mac, Object, ObjectKind, Record, Step};
 use muster_types::fields::{BOOTENV_BY_JOB, INSTALL, OWNED_BY};
 use muster_types::leases;
+use muster_types::machines::BootStep;
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -34,6 +35,20 @@ pub fn all(rights: &Rights, scope: impl Into<Scope>) -> bool {
 /// Whether everything may be read that decides what a machine boots.
 pub fn booted(rights: &Rights) -> bool {
     reads_causes(rights, ObjectKind::Machine)
+}
+
+/// A step of a boot, as far as it may be read.
+pub fn step(rights: &Rights, state: &State, fact: &Fact) -> BootStep {
+    let mut shown = view::fact(state, fact);
+    if hides_reason(rights, &fact.step) {
+        HIDDEN_REASON.clone_into(&mut shown.why);
+    }
+    shown
+}
+
+/// The reason for which a machine waits can name any template, param or medium.
+fn hides_reason(rights: &Rights, step: &Step) -> bool {
+    matches!(step, Step::Script { why, .. } if !why.is_empty()) && !booted(rights)
 }
 
 /// Whether everything about the site may be read, so that no message about it can name something hidden.

@@ -79,7 +79,9 @@ fn is_other_word(word: &str, act: &Act) -> bool {
         ("install", _) => act.kind == "install",
         pair => WORDS_OF_REFUSALS.contains(&pair) || WORDS_OF_REFUSALS.contains(&(pair.1, pair.0)),
     };
-    is_same || act.detail.contains(&format!("the right `{word}`"))
+    // Entries of 0.5.0 and earlier say "right".
+    let names_verb = |noun| act.detail.contains(&format!("the {noun} `{word}`"));
+    is_same || names_verb("permission") || names_verb("right")
 }
 
 /// Whether the path of a request that was not done ends so.

@@ -174,6 +174,31 @@ pub fn reseal(keyring: &Keyring, object: &mut Object) -> Result<(), Problem> {
     Ok(())
 }
 
+/// The secrets of an object, encrypted for another key of it. A secret opens only at the place that it was sealed for.
+pub fn sealed_for_key(
+    keyring: &Keyring,
+    object: &Object,
+    key: &str,
+) -> Result<BTreeMap<String, Sealed>, Problem> {
+    let kind = object.kind();
+    let old = Owner {
+        kind,
+        key: &object.key(),
+    };
+    let new = Owner { kind, key };
+    let mut moved = BTreeMap::new();
+    for (name, sealed) in object.sealed() {
+        let secret = keyring
+            .open_sealed(Purpose::Params, sealed, &old.place(name))
+            .or_problem()?;
+        let sealed = keyring
+            .seal(Purpose::Params, &secret, &new.place(name))
+            .or_problem()?;
+        moved.insert(name.to_owned(), sealed);
+    }
+    Ok(moved)
+}
+
 /// One secret, encrypted again with the newest key.
 pub fn resealed(keyring: &Keyring, sealed: &Sealed, place: &str) -> Result<Sealed, Problem> {
     let secret = keyring

@@ -62,6 +62,9 @@ async fn status(State(app): State<Shared>) -> Json<Cluster> {
         minority_since: app.node.minority_since().map(Into::into),
         nodes: nodes.collect(),
         service_addresses: app.node.service_addresses(),
+        console_url: app
+            .cluster
+            .read(|state| Some(state.member(app.cluster.node_id())?.console_url())),
     })
 }
 

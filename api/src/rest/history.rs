@@ -66,7 +66,7 @@ async fn list(
         items,
         next,
         revision: revision.0,
-        lost: versions.lost().to_vec(),
+        lost: versions.lost(),
     }))
 }
 

@@ -188,6 +188,9 @@ pub fn card(rights: &Rights, state: &State, key: &str) -> Result<Mac, Problem> {
 fn holder(state: &State, address: Ipv4Addr) -> Option<&Machine> {
     let by_uuid = |uuid: Option<_>| state.machine_with_uuid(uuid?);
     let by_mac = |mac: Option<_>| state.machine_with_mac(mac?);
+    if let Some(machine) = by_mac(state.external_client(address)) {
+        return Some(machine);
+    }
     if let Some(lease) = bound(state, address) {
         return by_mac(card_of(lease)).or_else(|| by_uuid(lease.machine));
     }

@@ -7,4 +7,5 @@ pub mod hosts;
 pub mod import;
 pub mod installs;
 pub mod power;
+pub mod rename;
 pub mod secrets;

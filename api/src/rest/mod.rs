@@ -20,6 +20,7 @@ mod objects;
 mod openapi;
 mod page;
 mod request;
+mod setup;
 mod write;
 mod zones;
 
@@ -86,11 +87,13 @@ fn handlers() -> Handlers {
         machines::import::bind,
         machines::installs::bind,
         machines::power::bind,
+        machines::rename::bind,
         machines::secrets::bind,
         objects::bind,
         objects::search::bind,
         openapi::bind,
         page::bind,
+        setup::bind,
         zones::bind,
     ] {
         bind(&mut handlers);

@@ -6,6 +6,7 @@ pub mod in_use;
 pub mod passwords;
 pub mod permit;
 pub mod rejected;
+mod second_server;
 pub mod settle;
 pub mod trial;
 pub mod unreadable;
@@ -121,7 +122,8 @@ impl Caller {
         deleted: &[(ObjectKind, String)],
     ) -> Vec<Warning> {
         let proposed = Proposed::new(written, deleted);
-        let hurts = prepare::hurts(self.rights(), &app.cluster, &proposed).await;
+        let mut hurts = prepare::hurts(self.rights(), &app.cluster, &proposed).await;
+        hurts.extend(second_server::warnings(app, written).await);
         if let Some(dry_run) = &self.dry_run {
             dry_run.would_hurt(&hurts);
         }

@@ -144,7 +144,7 @@ async fn machines_with_the_same_controller_are_not_switched() {
         .post("/api/v1/machines/m1/power", &off)
         .await
         .problem(409);
-    assert!(why.contains("the same controller"), "{why}");
+    assert!(why.contains("the same BMC"), "{why}");
     api.delete("/api/v1/machines/m2").await.expect(204);
     api.post("/api/v1/machines/m1/power", &off)
         .await

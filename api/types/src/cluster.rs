@@ -185,6 +185,8 @@ answers! {
         pub nodes: Vec<ClusterNode>,
         /// The virtual IPs, if the site has any.
         pub service_addresses?: Vec<ServiceAddress>,
+        /// The URL of the web console on the node that answers.
+        pub console_url?: Option<String> = "https://10.77.0.11:8092/",
     }
 
     /// An address that one live node holds.

@@ -42,6 +42,7 @@ pub mod routes;
 pub mod schema;
 pub mod selector;
 pub mod service;
+pub mod setup;
 pub mod uploads;
 pub mod writes;
 pub mod zones;

@@ -29,6 +29,9 @@ endpoints! {
     /// Lock a machine, so that nobody changes, installs or deletes it.
     pub const LOCK_MACHINE: Endpoint<CurrentLock, NewLock> =
         put("/machines/{key}/lock", OfKind(Write)).dry(Dry::Report).conditional();
+    /// Rename a machine. It keeps its UUID and everything else. You need `write` on it under both names.
+    pub const RENAME_MACHINE: Endpoint<RenamedMachine, NewName> =
+        post("/machines/{key}/rename", OfKind(Write)).dry(Dry::Report).conditional();
     /// Unlock a machine.
     pub const UNLOCK_MACHINE: Endpoint<Done> = delete("/machines/{key}/lock", OfKind(Write)).dry(Dry::Report).conditional();
     /// Set labels of a machine. A value of null removes the label.
@@ -128,6 +131,15 @@ pub struct NewLock {
     pub reason: String,
 }
 
+/// A request to rename a machine.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"name": "web2"}))]
+#[serde(deny_unknown_fields)]
+pub struct NewName {
+    /// Its new name.
+    pub name: String,
+}
+
 /// Labels with their new values. A label without a value is removed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(example = json!({"rack": "r2", "owner": null}))]
@@ -165,6 +177,14 @@ words! {
 words! {
     /// What a machine would do when it boots.
     pub enum BootTarget { Bootenv = "bootenv", Install = "install", Local = "local", Hold = "hold" }
+}
+
+words! {
+    /// Why a machine would be told to wait.
+    pub enum WaitReason {
+        Unregistered = "unregistered", Held = "held", NoBootenv = "no_bootenv", NoMedium = "no_medium",
+        Unavailable = "unavailable",
+    }
 }
 
 words! {
@@ -274,6 +294,16 @@ answers! {
         pub by: String = "admin",
     }
 
+    /// A machine after a rename.
+    pub struct RenamedMachine {
+        /// Its new name.
+        pub name: String = "web2",
+        /// Its UUID.
+        pub uuid: String = UUID,
+        /// What still has the old name.
+        pub warnings?: Vec<String> = ["role `web` names this machine as `web1`; change it there too"],
+    }
+
     /// The last report of a machine.
     pub struct LastReport {
         /// When it was stored.
@@ -296,6 +326,8 @@ answers! {
         pub node: Option<String> = "n1",
         /// The address that was offered or bound.
         pub address?: Option<String> = ADDRESS,
+        /// True if another DHCP server hands out the addresses. An offer then has only boot data.
+        pub proxy?: Option<bool>,
         /// The loader that was sent.
         pub name?: Option<String> = "snponly.efi",
         /// What the script boots.
@@ -308,7 +340,7 @@ answers! {
         pub path?: Option<String> = "debian/vmlinuz",
         /// How the install ended.
         pub phase?: Option<Phase>,
-        /// Why the install ended.
+        /// Why the install ended, or why a script told the machine to wait.
         pub why?: String = "cancelled by admin",
     }
 
@@ -347,6 +379,8 @@ answers! {
 
     /// What a machine would boot now, and why.
     pub struct BootPlan {
+        /// The answer in one sentence.
+        pub summary: String = "m1 boots from its disk",
         /// Its MAC.
         pub mac: String = MAC,
         /// Its name, if it is registered.
@@ -357,6 +391,10 @@ answers! {
         pub rule: String = "the bootenv of the machine",
         /// Why it would wait.
         pub reason?: Option<String> = "the machine is not registered",
+        /// The kind of that reason.
+        pub reason_code?: Option<WaitReason>,
+        /// Why it was told to wait when it last asked, unless it has changed or come further since.
+        pub last_wait?: Option<String> = "10.77.0.7 is not an address of this machine",
         /// Its latest install.
         pub install?: Option<Install>,
         /// Its lock.

@@ -49,6 +49,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         objects::ENDPOINTS,
         power::ENDPOINTS,
         service::ENDPOINTS,
+        crate::setup::ENDPOINTS,
         uploads::ENDPOINTS,
         zones::ENDPOINTS,
     ];

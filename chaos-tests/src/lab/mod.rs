@@ -8,6 +8,7 @@ pub mod collector;
 pub mod container;
 pub mod content;
 pub mod controllers;
+pub mod daemon;
 pub mod kubernetes_machine;
 pub mod machine;
 pub mod machine_disk;

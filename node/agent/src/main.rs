@@ -10,6 +10,7 @@ mod nodes;
 mod script;
 mod service;
 
+use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -39,8 +40,8 @@ fn main() -> ExitCode {
     let done: Result<(), Error> =
         match Vec::from_iter(arguments.iter().map(String::as_str)).as_slice() {
             ["hardware"] => serde_json::to_string_pretty(&hardware::read(Path::new("/")))
-                .map(|it| println!("{it}"))
-                .map_err(Error::from),
+                .map_err(Error::from)
+                .and_then(|json| Ok(writeln!(io::stdout(), "{json}")?)),
             ["discover", card] => discover(card),
             ["install"] => install::run(When::Now),
             ["install", "--later"] => install::run(When::Later),

@@ -1,11 +1,11 @@
 //! Reads the arguments of this process, and shows the help or a tip if they ask for it.
 
 use clap::error::ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcommand};
-use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory as _, FromArgMatches as _};
 
 use crate::command::{Cli, Command};
 use crate::connection::Connection;
+use crate::guesses::with_tip;
 use crate::help;
 use crate::hints::Hints;
 
@@ -19,7 +19,7 @@ impl Cli {
             DisplayHelp | DisplayHelpOnMissingArgumentOrSubcommand => {
                 help::command(None).get_matches()
             }
-            _ => with_tip(error).exit(),
+            _ => with_tip(&root, error).exit(),
         });
         let read = Connection::read(&matches).and_then(|connection| {
             let command = Command::from_arg_matches(&matches)?;
@@ -33,24 +33,4 @@ impl Cli {
         });
         read.unwrap_or_else(|error| error.format(&mut Self::command()).exit())
     }
-}
-
-/// Adds Muster's own word to an error about one that people know from other programs.
-fn with_tip(mut error: clap::Error) -> clap::Error {
-    let typed = [ContextKind::InvalidSubcommand, ContextKind::InvalidArg].map(|it| error.get(it));
-    let typed = typed.into_iter().flatten().next().map(ToString::to_string);
-    let tip = match typed.as_deref() {
-        Some("version") => "`muster --version` prints the version",
-        Some("--format" | "--json") => "`-o` chooses the format, as in `-o json`",
-        Some("add" | "new") => {
-            "objects are made from files, by `create -f FILE` or `muster apply -f FILE`"
-        }
-        Some("show" | "describe") => "`get` shows an object",
-        _ => return error,
-    };
-    error.insert(
-        ContextKind::Suggested,
-        ContextValue::StyledStrs(vec![tip.into()]),
-    );
-    error
 }

@@ -20,6 +20,7 @@ use super::events::EventVerb;
 use super::history::{HistoryOptions, RevertOptions, UndeleteOptions};
 use super::host::HostCommand;
 use super::import::ImportOptions;
+use super::init::InitOptions;
 use super::jobs::JobVerb;
 use super::jobs::agent::AgentVerb;
 use super::jobs::exec::ExecOptions;
@@ -59,6 +60,15 @@ pub struct Cli {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Set up a new site: write its first site file, and apply it.
+    ///
+    /// The command looks at the networks of a running node, probes them for DHCP servers, and asks a few questions. Each
+    /// question has a flag. Beside a router or another DHCP server, it chooses proxy mode.
+    Init(InitOptions),
+    /// Show the site at a glance, and what to do next.
+    ///
+    /// The command exits with 5 if there is no quorum.
+    Status,
     /// Log in to a cluster, so that later commands go to it.
     ///
     /// On first contact the command shows the fingerprint of the cluster's CA, and asks before

@@ -14,7 +14,7 @@ use crate::{Cli, Connection};
 /// The groups in their order, each with the commands that it begins with. Its other kinds of objects follow these.
 #[rustfmt::skip]
 const FIRST: &[(HelpGroup, &[&str])] = &[
-    (HelpGroup::GetStarted, &["serve", "login", "context", "whoami", "explain", "completion"]),
+    (HelpGroup::GetStarted, &["serve", "init", "status", "login", "context", "whoami", "explain", "completion"]),
     (HelpGroup::SiteFiles, &["apply", "diff", "export", "sets", "terraform"]),
     (HelpGroup::MoveIn, &["import", "dhcp"]),
     (HelpGroup::AddMachines, &["machines"]),

@@ -31,11 +31,13 @@ mod explain;
 mod fields;
 mod file_text;
 mod files;
+mod guesses;
 mod help;
 mod hints;
 mod history;
 pub mod host;
 mod import;
+mod init;
 mod jobs;
 mod leases;
 mod login;
@@ -54,6 +56,7 @@ mod requests;
 mod resource;
 mod secret_params;
 mod sets;
+mod status;
 mod support;
 mod terraform;
 mod tokens;
@@ -68,7 +71,6 @@ use std::process::ExitCode;
 use clap::CommandFactory as _;
 use muster_client::{Call, Error as ClientError};
 use muster_types::access::WHOAMI;
-use muster_types::machines::{BootQuery, EXPLAIN_BOOT};
 
 use cluster::ClusterCommand;
 use command::BootCommand;
@@ -84,6 +86,7 @@ pub use output::Printer;
 use render::Rendering;
 use resource::kinds::ObjectCommand;
 use support::SupportCommand;
+pub use terminal::tell;
 
 /// Runs the command that the process was started with. The client alone has no `host`.
 pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
@@ -210,6 +213,8 @@ fn execute(
 
 async fn online(context: &Context, command: Command) -> Result<(), Error> {
     match command {
+        Command::Init(options) => init::run(context, &options).await,
+        Command::Status => status::run(context).await,
         Command::Cluster(command) => cluster::run(context, command).await,
         Command::Apply(options) => resource::apply_bundle(context, &options).await,
         Command::Export { dir } => resource::export(context, dir.as_deref()).await,
@@ -238,10 +243,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
             }
         }
         Command::Boot(BootCommand::Explain { machine }) => {
-            // Nodes of older versions read only `mac`.
-            let (mac, machine) = (machine.parse().ok(), Some(machine));
-            let call = Call::to(&EXPLAIN_BOOT, &[]).with(&BootQuery { machine, mac });
-            context.printer.object(&context.client.json(call).await?)
+            machines::explain_boot(context, machine).await
         }
         Command::Machines(verb) => machines::run(context, verb).await,
         Command::Object(ObjectCommand { kind, verb }) => resource::run(context, kind, verb).await,

@@ -1,5 +1,6 @@
 //! `muster machines`: objects, installs, locks, labels, params, secrets and timelines.
 
+mod add;
 mod bmc;
 mod boot;
 mod claim;
@@ -18,7 +19,7 @@ use muster_model::ObjectKind;
 use muster_types::bulk::{BULK_LABEL_MACHINES, LabelAll};
 use muster_types::machines::{
     Boot, CANCEL_INSTALL, GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, GET_REPORT, GET_TIMELINE,
-    LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, UNLOCK_MACHINE,
+    LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, NewName, RENAME_MACHINE, UNLOCK_MACHINE,
 };
 use muster_types::objects::LIST_OBJECTS;
 use muster_types::values::to_json;
@@ -29,6 +30,7 @@ use crate::resource::write::Mode;
 use crate::resource::{Verb, list};
 use crate::{Context, Error, requests};
 use boot::boot;
+pub use boot::explain as explain_boot;
 
 /// What can be done with machines.
 #[derive(Debug, Subcommand)]
@@ -36,6 +38,24 @@ pub enum MachineVerb {
     /// What can be done with objects.
     #[command(flatten)]
     Object(Verb),
+    /// Add a machine by its name and MAC. It boots from its disk until you install it.
+    Add(add::AddOptions),
+    /// Rename a machine. It keeps its UUID, secrets, claim, agent, reservations and history.
+    ///
+    /// An installed OS keeps its host name. If a site file has the machine, change the name there too.
+    Rename {
+        /// Name, UUID, MAC or IP address of the machine.
+        #[arg(value_name = "OLD")]
+        machine: String,
+        /// Its new name.
+        #[arg(value_name = "NEW")]
+        name: String,
+        /// Do not ask first, also if the machine is in use.
+        #[arg(short, long)]
+        yes: bool,
+        #[command(flatten)]
+        mode: Mode,
+    },
     /// Install a machine, or all that meet a condition.
     ///
     /// The machine boots a bootenv with `installs: true` until it reports that it is installed.
@@ -171,6 +191,20 @@ const PARAMS: &[&str] = &["name", "value", "from", "problem"];
 pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
     match verb {
         MachineVerb::Object(verb) => crate::resource::run(context, ObjectKind::Machine, verb).await,
+        MachineVerb::Add(options) => add::run(context, options).await,
+        MachineVerb::Rename {
+            machine,
+            name,
+            yes,
+            mode,
+        } => {
+            let done = format!("{machine} is renamed to {name}");
+            let call = Call::to(&RENAME_MACHINE, &[&machine])
+                .body(&NewName { name })
+                .newer();
+            mode.confirm_use(context, call.clone(), yes).await?;
+            mode.write_briefly(context, call, &done).await
+        }
         MachineVerb::Install(options) => install::run(context, options).await,
         MachineVerb::Power(verb) => power::run(context, verb).await,
         MachineVerb::Enroll(options) => crate::jobs::agent::enroll(context, options).await,

@@ -203,7 +203,8 @@ pub fn shown(name: &str, value: &impl Serialize) -> String {
     };
     style::localise(name, &mut value);
     let text = plain(&value).replace(char::is_control, " ");
-    if text.width() <= CELL_MAX {
+    // A reason usually ends with the command that fixes it.
+    if text.width() <= CELL_MAX || name == "why" {
         return text;
     }
     let mut width = 0;

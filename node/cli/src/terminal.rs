@@ -4,6 +4,7 @@
 //! whole crate.
 
 use std::fmt::{self, Write as _};
+use std::io::{self, Write as _};
 use std::sync::LazyLock;
 
 macro_rules! eprint {
@@ -24,9 +25,9 @@ const ESCAPE: &str = "\x1b";
 static OWN_ESCAPE: LazyLock<String> =
     LazyLock::new(|| format!("{ESCAPE}{:016x}", rand::random::<u64>()));
 
-/// Writes to standard error.
+/// Writes to standard error. Unlike the standard macros, it does not panic if the reader has closed the pipe.
 pub fn tell(words: fmt::Arguments<'_>, end: &str) {
-    std::eprint!("{}{end}", harmless(&words.to_string()));
+    let _ = write!(io::stderr(), "{}{end}", harmless(&words.to_string()));
 }
 
 /// Marks a code for the terminal as our own, so that [`harmless`] lets it through.

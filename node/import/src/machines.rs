@@ -449,8 +449,7 @@ impl Draft {
             password: Some(password),
         } = login
         else {
-            let text =
-                "Its BMC is left out, because it needs an address, a user and a password.";
+            let text = "Its BMC is left out, because it needs an address, a user and a password.";
             return report.left_out(place, name, format!("{text} {how}"));
         };
         let bmc = Bmc {

@@ -11,7 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use muster_raft::Cluster;
 use muster_render::machine_token;
 use muster_storage::command::DiscoveryCommand;
-use muster_storage::model::{DiscoveryReport, Mac, Machine, SubnetMode};
+use muster_storage::model::{DiscoveryReport, Mac, Machine};
 use muster_storage::state::{BootClient, BootTarget, DISCOVERY, Judgement};
 use muster_storage::{Actor, Proposal, State, Timestamp, journal};
 use muster_types::agent::{REPORT_MAX, Reply, Report};
@@ -131,10 +131,7 @@ fn decide(
 
 /// Whether a card has an address: by its lease, or because another DHCP server gives out the addresses there.
 fn holds(state: &State, mac: Mac, address: Ipv4Addr) -> bool {
-    let is_foreign = state
-        .subnet_with(&[address], address)
-        .is_some_and(|it| it.mode == SubnetMode::Proxy);
-    leased_to(state, address.into()).map_or(is_foreign, |holder| holder == mac)
+    leased_to(state, address.into()).map_or(state.is_proxied(address), |holder| holder == mac)
 }
 
 fn restart(why: &str) -> Reply {

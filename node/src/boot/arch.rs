@@ -12,14 +12,14 @@ use super::script::Build;
 /// How long a script waits for the write. With an attempt to open after it, this stays below iPXE's four seconds.
 const COMMIT: Duration = Duration::from_secs(1);
 
-/// Proposes the command from [`State::arch_news`], and waits until this node has applied it. If that fails, the
+/// Proposes what a request has shown about a machine, and waits until this node has applied it. If that fails, the
 /// machine's next request causes another try.
 pub async fn store(cluster: &Cluster, command: Command) {
     let proposal = cluster.own_proposal(command);
     let applied = async {
         match cluster.propose(proposal).await {
             Ok(outcome) => cluster.applied(outcome.revision).await,
-            Err(error) => tracing::debug!(%error, "cannot store the architecture of a machine"),
+            Err(error) => tracing::debug!(%error, "cannot store what a machine has told of itself"),
         }
     };
     let _ = timeout(COMMIT, applied).await;

@@ -144,6 +144,9 @@ impl Recorder {
 
     fn take(&self, machine: Uuid, step: Step, visit: Visit, written: bool) {
         metrics::step(&step);
+        let Some(step) = self.cluster.read(|state| state.storable_step(step)) else {
+            return;
+        };
         let at = self.cluster.now();
         let cluster = self.cluster.cluster_id();
         let (trace, name) = self.cluster.read(|state| {
@@ -180,7 +183,18 @@ impl Recorder {
             Some(state.machine_with_mac(mac)?.uuid)
         };
         let asked = || self.requesters().get(&address).copied();
-        self.cluster.read(leased).or_else(asked)
+        let external = |state: &State| match address.to_canonical() {
+            IpAddr::V4(address) => Some(
+                state
+                    .machine_with_mac(state.external_client(address)?)?
+                    .uuid,
+            ),
+            IpAddr::V6(_) => None,
+        };
+        self.cluster
+            .read(leased)
+            .or_else(asked)
+            .or_else(|| self.cluster.read(external))
     }
 
     /// Remembers which machine asked from this address.
@@ -307,8 +321,15 @@ impl Waiting {
             return false;
         };
         let same = match (last, &seen.step) {
-            (Step::Script { boots, .. }, Step::Script { boots: now, .. }) => boots == now,
-            (Step::Offered { .. } | Step::Bound { .. }, step) => last == step,
+            (
+                Step::Script { boots, why, .. },
+                Step::Script {
+                    boots: now,
+                    why: reason,
+                    ..
+                },
+            ) => boots == now && why == reason,
+            (Step::ProxyOffered | Step::Offered { .. } | Step::Bound { .. }, step) => last == step,
             _ => false,
         };
         same && seen.at.0 < at.0.saturating_add(SAME_MILLIS)
@@ -355,6 +376,7 @@ mod tests {
             boots: "hold".to_owned(),
             revision: Default::default(),
             attempt: None,
+            why: String::new(),
         }
     }
 

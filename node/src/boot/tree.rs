@@ -344,11 +344,15 @@ impl Tree {
     }
 }
 
-/// The MAC of the client that leases an address.
+/// The MAC of the client that leases an address. In proxy mode nobody can be sure of that: leases of this cluster are
+/// outdated there, and those of the other server have no known expiry.
 pub(super) fn leased_to(state: &State, address: IpAddr) -> Option<Mac> {
     let IpAddr::V4(address) = address.to_canonical() else {
         return None;
     };
+    if state.is_proxied(address) {
+        return None;
+    }
     let lease = &state.lease(address)?.object;
     lease.mac.filter(|_| lease.state == LeaseState::Bound)
 }

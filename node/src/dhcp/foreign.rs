@@ -52,18 +52,26 @@ pub fn intruded<'a>(
     server: Ipv4Addr,
     now: Timestamp,
 ) -> Option<&'a Subnet> {
-    let nobody = server.is_unspecified() || server.is_broadcast() || server.is_multicast();
-    // A node that has just started has not registered its addresses yet.
-    let ours = || state.members().any(|member| member.address == server);
-    if nobody || committed(state, server, now) || ours() {
+    if !is_foreign(state, server, now) {
         return None;
     }
     let subnets = || state.subnets_of_link(link);
-    let expected = subnets().any(|subnet| {
-        matches!(subnet.mode, SubnetMode::Proxy | SubnetMode::Off)
-            || subnet.foreign_servers.contains(&server)
-    });
+    let expected = subnets().any(|subnet| is_expected(subnet, server));
     subnets().next().filter(|_| !expected)
+}
+
+/// Whether a server identifier is that of a host outside this cluster.
+pub fn is_foreign(state: &State, server: Ipv4Addr, now: Timestamp) -> bool {
+    let nobody = server.is_unspecified() || server.is_broadcast() || server.is_multicast();
+    // A node that has just started has not registered its addresses yet.
+    let ours = || state.members().any(|member| member.address == server);
+    !(nobody || committed(state, server, now) || ours())
+}
+
+/// Whether another DHCP server belongs in a subnet.
+pub fn is_expected(subnet: &Subnet, server: Ipv4Addr) -> bool {
+    matches!(subnet.mode, SubnetMode::Proxy | SubnetMode::Off)
+        || subnet.foreign_servers.contains(&server)
 }
 
 /// An unexpected DHCP server.

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use muster_api::node::QUICK_PROBE;
 use nix::net::if_::if_nametoindex;
 use serde::{Deserialize, Serialize};
 
@@ -99,7 +100,7 @@ impl Server {
     async fn probe(&self, links: &mut Links) {
         let present = self.options.interfaces.present().unwrap_or_default();
         let asked = present.into_values().map(|interface| async move {
-            let found = search::servers(&interface).await;
+            let found = search::servers(&interface, QUICK_PROBE).await;
             (interface, found)
         });
         for (

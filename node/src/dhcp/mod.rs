@@ -14,6 +14,7 @@ mod inbox;
 pub mod interfaces;
 pub mod links;
 pub mod metrics;
+mod networks;
 pub mod offers;
 mod parameters;
 pub mod rank;

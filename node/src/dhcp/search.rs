@@ -1,7 +1,8 @@
 //! Finds the DHCP servers on a link by acting as a client, because only clients receive their replies.
 //!
-//! It sends only a DISCOVER, from a MAC that no machine has. No address is bound, and the offered ones are free again
-//! within a minute.
+//! It sends an INFORM and a DISCOVER, from a MAC that no machine has. No address is bound, and the offered ones are free
+//! again within a minute. Not every server answers an INFORM. But dnsmasq, which many routers run, answers it
+//! immediately, and a DISCOVER only after it has pinged the address for three seconds.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -21,25 +22,25 @@ use tokio::io::unix::AsyncFd;
 use super::interfaces::Interface;
 use crate::ethernet::frame::link_address;
 
-/// How long to wait for offers. Servers may first check whether an address is in use.
-const OFFER_TIMEOUT: Duration = Duration::from_millis(1500);
-
 /// Largest reply that is read, in bytes.
 const PACKET_MAX: usize = 2048;
 
 /// Length of the UDP header.
 const UDP: usize = 8;
 
-/// The identifiers (option 54) of the servers on a link that offer an address.
+/// The identifiers (option 54) of the servers on a link that answer within this time.
 ///
 /// # Errors
 /// Without `CAP_NET_RAW`, or if the link is down.
-pub async fn servers(interface: &Interface) -> io::Result<BTreeSet<Ipv4Addr>> {
+pub async fn servers(interface: &Interface, wait: Duration) -> io::Result<BTreeSet<Ipv4Addr>> {
     let xid = rand::random();
     let socket = listen_socket(interface.index)?;
-    ask(interface, xid)?;
+    if let Some(own) = interface.addresses.first() {
+        ask(interface, xid, MessageType::Inform, *own)?;
+    }
+    ask(interface, xid, MessageType::Discover, Ipv4Addr::UNSPECIFIED)?;
     let mut found = BTreeSet::new();
-    let end = tokio::time::Instant::now() + OFFER_TIMEOUT;
+    let end = tokio::time::Instant::now() + wait;
     while let Ok(ready) = tokio::time::timeout_at(end, socket.readable()).await {
         let mut ready = ready?;
         let mut buffer = [0; PACKET_MAX];
@@ -56,16 +57,19 @@ pub async fn servers(interface: &Interface) -> io::Result<BTreeSet<Ipv4Addr>> {
     Ok(found)
 }
 
-/// A socket that receives UDP to port 68 on a link, even if a DHCP client on this host is bound to the port.
+/// A socket that receives DHCP replies on a link, even if a DHCP client on this host is bound to port 68.
 fn listen_socket(index: u32) -> io::Result<AsyncFd<Socket>> {
     // With protocol 0, nothing is received until the filter is in place.
     let socket = Socket::new(Domain::PACKET, Type::DGRAM, None)?;
     socket.set_nonblocking(true)?;
     socket.attach_filter(&[
-        // Load the protocol, skip the IP header, and load the port. Accept UDP to port 68, drop the rest.
+        // Load the protocol, skip the IP header, and load the ports. Accept UDP from port 67 or to port 68: dnsmasq
+        // answers an INFORM at the port that sent it.
         SockFilter::new(0x30, 0, 0, 9),
-        SockFilter::new(0x15, 0, 4, 17),
+        SockFilter::new(0x15, 0, 6, 17),
         SockFilter::new(0xb1, 0, 0, 0),
+        SockFilter::new(0x48, 0, 0, 0),
+        SockFilter::new(0x15, 2, 0, u32::from(SERVER_PORT)),
         SockFilter::new(0x48, 0, 0, 2),
         SockFilter::new(0x15, 0, 1, u32::from(CLIENT_PORT)),
         SockFilter::new(0x06, 0, 0, u32::from(u16::MAX)),
@@ -76,7 +80,7 @@ fn listen_socket(index: u32) -> io::Result<AsyncFd<Socket>> {
     Ok(unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?)
 }
 
-fn ask(interface: &Interface, xid: u32) -> io::Result<()> {
+fn ask(interface: &Interface, xid: u32, kind: MessageType, ciaddr: Ipv4Addr) -> io::Result<()> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     socket.set_broadcast(true)?;
     socket.bind_device(Some(interface.name.as_bytes()))?;
@@ -84,10 +88,11 @@ fn ask(interface: &Interface, xid: u32) -> io::Result<()> {
     message
         .set_opcode(Opcode::BootRequest)
         .set_xid(xid)
+        .set_ciaddr(ciaddr)
         .set_flags(Flags::default().set_broadcast())
         .set_chaddr(&SYNTHETIC.0);
     let options = message.opts_mut();
-    options.insert(DhcpOption::MessageType(MessageType::Discover));
+    options.insert(DhcpOption::MessageType(kind));
     options.insert(DhcpOption::ParameterRequestList(vec![
         OptionCode::SubnetMask,
         OptionCode::Router,
@@ -97,7 +102,7 @@ fn ask(interface: &Interface, xid: u32) -> io::Result<()> {
     socket.send_to(&bytes, &everyone.into()).map(drop)
 }
 
-/// The server identifier in an IPv4 packet, if the packet answers our DISCOVER.
+/// The server identifier in an IPv4 packet, if the packet answers one of our requests.
 fn server_in(packet: &[u8], xid: u32) -> Option<Ipv4Addr> {
     let header = usize::from(packet.first()? & 0x0f) * 4;
     let message = Message::from_bytes(packet.get(header + UDP..)?).ok()?;

@@ -575,12 +575,13 @@ impl Service {
 /// The boot step that a reply is, if any. A client that has an address already only renews its lease.
 fn boot_step(request: &Request, reply: &Reply) -> Option<Step> {
     let address = reply.yiaddr;
-    if !request.client.boots || !request.ciaddr.is_unspecified() || address.is_unspecified() {
+    if !request.client.boots || !request.ciaddr.is_unspecified() {
         return None;
     }
     match reply.kind {
+        MessageType::Offer if address.is_unspecified() => Some(Step::ProxyOffered),
         MessageType::Offer => Some(Step::Offered { address }),
-        MessageType::Ack => Some(Step::Bound { address }),
+        MessageType::Ack if !address.is_unspecified() => Some(Step::Bound { address }),
         _ => None,
     }
 }

@@ -21,6 +21,13 @@ pub(super) fn last(state: &State, now: Timestamp, most: usize) -> Vec<Alert> {
         let Subject::Alert(alert) = &change.subject else {
             return None;
         };
+        if let AlertKind::ForeignServer { subnet, server, .. } = &alert.trouble
+            && state
+                .subnet(subnet)
+                .is_some_and(|subnet| crate::dhcp::foreign::is_expected(subnet, *server))
+        {
+            return None;
+        }
         let age_secs = now.secs_since(change.at);
         (age_secs < REPORTED_SECS).then(|| Alert {
             at: change.at.to_string(),

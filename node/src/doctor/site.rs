@@ -115,7 +115,7 @@ impl Inspector {
         self.cluster.read(|state| {
             links.intruders.retain(|intruder| {
                 let subnet = state.subnet(&intruder.subnet);
-                subnet.is_none_or(|it| !it.foreign_servers.contains(&intruder.server))
+                subnet.is_some_and(|subnet| !dhcp::foreign::is_expected(subnet, intruder.server))
             });
         });
         links

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use muster_api::rest;
 use muster_api::server::{self, Serving, SocketFile};
+use muster_storage::model::Subnet;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -20,6 +21,19 @@ pub(super) fn console(cluster: &muster_raft::Cluster) -> axum::Router {
         };
         cluster.read(|state| state.members().map(node).collect())
     })
+}
+
+/// Logs where the console is, and on a new site what to do next.
+pub(super) fn announce_console(cluster: &muster_raft::Cluster) {
+    let Some(url) = cluster.read(|state| Some(state.member(cluster.node_id())?.console_url()))
+    else {
+        return;
+    };
+    if cluster.read(|state| state.all::<Subnet>().next().is_none()) {
+        tracing::info!(%url, "this site has no subnet yet; run `muster init`, or open the web console");
+    } else {
+        tracing::info!(%url, "the web console is ready");
+    }
 }
 
 /// The listeners of the API, up from the first moment.

@@ -1,9 +1,13 @@
 //! What the API needs from this node: its metrics, its log, how it would answer a DHCP client, a diagnosis, and
 //! questions to other nodes.
 
+use std::io;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
 use futures::future::BoxFuture;
 use metrics_exporter_prometheus::PrometheusHandle;
-use muster_api::node::{About, Node, Question};
+use muster_api::node::{About, HostNetwork, Node, Question};
 use muster_raft::{Answerer, Cluster, Error};
 use muster_storage::command::DhcpClient;
 use muster_storage::{NodeId, Timestamp};
@@ -111,6 +115,18 @@ impl Node for NodeApi {
                 unheard: Some(site.unheard.iter().map(Fields::of).collect()),
             }
         })
+    }
+
+    fn networks(&self) -> Vec<HostNetwork> {
+        self.inspector.dhcp.networks()
+    }
+
+    fn other_dhcp_servers<'a>(
+        &'a self,
+        network: &'a HostNetwork,
+        wait: Duration,
+    ) -> BoxFuture<'a, io::Result<Vec<Ipv4Addr>>> {
+        Box::pin(self.inspector.dhcp.other_servers(network, wait))
     }
 
     fn ask(&self, node: NodeId, question: Question) -> BoxFuture<'_, Result<Value, Error>> {

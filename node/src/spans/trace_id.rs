@@ -58,11 +58,15 @@ enum Part {
 fn part(step: &Step) -> Part {
     match step {
         Step::Script { boots, .. } if boots == LOCAL => Part::End,
-        Step::Offered { .. } | Step::Bound { .. } | Step::Loader { .. } | Step::Script { .. } => {
-            Part::Begin
-        }
+        Step::ProxyOffered
+        | Step::Offered { .. }
+        | Step::Bound { .. }
+        | Step::Loader { .. }
+        | Step::Script { .. } => Part::Begin,
         Step::Kernel { .. } | Step::Initrd { .. } | Step::Reported => Part::End,
-        Step::File { .. } | Step::Install { .. } | Step::Stalled => Part::Any,
+        Step::File { .. } | Step::Install { .. } | Step::ExternallyBound { .. } | Step::Stalled => {
+            Part::Any
+        }
     }
 }
 
@@ -79,7 +83,11 @@ fn ended_before(facts: &[Fact], step: &Step, now: Timestamp) -> Option<Timestamp
     // Unless this step is a beginning, the last facts may be of this boot's own end.
     let begins = matches!(
         step,
-        Step::Offered { .. } | Step::Bound { .. } | Step::Loader { .. } | Step::Script { .. }
+        Step::ProxyOffered
+            | Step::Offered { .. }
+            | Step::Bound { .. }
+            | Step::Loader { .. }
+            | Step::Script { .. }
     );
     let mut next = facts.next();
     while next.is_some_and(|fact| !begins && part(&fact.step) == Part::End) {
@@ -130,6 +138,7 @@ mod tests {
             boots: boots.to_owned(),
             revision: Default::default(),
             attempt: None,
+            why: String::new(),
         }
     }
 
@@ -160,6 +169,7 @@ mod tests {
             step: step.clone(),
         });
         let timeline = Timeline {
+            external_leases: Vec::new(),
             arch: None,
             machine: MACHINE,
             facts: facts.collect(),

@@ -12,6 +12,7 @@ mod iso_serving;
 mod iso_tables;
 mod loaders;
 mod metadata;
+mod proxy_mode;
 mod replay;
 mod tftp;
 mod tree;

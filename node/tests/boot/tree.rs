@@ -40,7 +40,8 @@ async fn unknown_machine_is_told_what_to_do() {
         "{script}"
     );
     assert!(
-        script.contains("| muster machines create -f -\n"),
+        script.contains("muster machines add NAME --mac ")
+            && script.contains("muster machines install NAME --bootenv BOOTENV\n"),
         "{script}"
     );
     assert!(script.contains("\nsleep 10 ||\n"), "{script}");

@@ -114,6 +114,7 @@ fn boots_that_come_to_nothing_are_told_of() {
             boots: "live".to_owned(),
             revision: Revision(0),
             attempt: None,
+            why: String::new(),
         },
     }];
     world.apply(Command::Saw { node: LEADER, seen });

@@ -67,7 +67,7 @@ fn each_cause_has_its_own_hint() {
             &own,
             &["users", "token", "admin"],
             1,
-            "lacks the right `admin`",
+            "lacks the permission `admin`",
         ),
         (&boot, &own, list, 5, "does not use TLS"),
         (&peer, &own, list, 5, "the port of the API"),

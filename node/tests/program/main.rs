@@ -20,6 +20,7 @@ mod doctor;
 mod examples;
 mod explain;
 mod files;
+mod first_steps;
 mod folders;
 mod history;
 mod hostile;

@@ -8,7 +8,7 @@ mod outcome;
 
 pub use claims::{ClaimCommand, ClaimOrder};
 pub use jobs::{Admission, JobCommand, JobOrder, Steering, StepReport};
-pub use machines::{Claimant, DiscoveryCommand, PowerCommand};
+pub use machines::{Claimant, DiscoveryCommand, MachineRename, PowerCommand};
 pub use old_lease::OldLease;
 pub use outcome::{Effect, Outcome, Rejection, TokenUse};
 
@@ -20,9 +20,9 @@ use uuid::Uuid;
 
 use crate::journal::{Act, Delivery, JournalFile, Origin};
 use crate::{
-    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, Identity, JoinToken, Lock, Mac, Member,
-    NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Seen, SetName, Sha256,
-    Timestamp, Token, Verdict,
+    Alert, AppliedBootenv, AppliedFields, Arch, Attempt, ExternalLease, Identity, JoinToken, Lock,
+    Mac, Member, NodeId, Object, ObjectKind, Octets, ProviderKeys, Revision, SealedKey, Seen,
+    SetName, Sha256, Timestamp, Token, Verdict,
 };
 
 /// The id of a proposal, by which a retry is recognised. The proposer chooses it at random.
@@ -373,6 +373,15 @@ pub enum Command {
         /// Its architecture.
         arch: Arch,
     },
+    /// Stores the address that a client took from another DHCP server. Since schema 7.
+    SawExternalLease {
+        /// The node that saw the request.
+        node: NodeId,
+        /// The client and its address.
+        lease: ExternalLease,
+    },
+    /// Gives a machine another name. It cannot be part of a `Many`. Since schema 7.
+    RenameMachine(Box<MachineRename>),
     /// Revokes one token. Since schema 4, like all that follow.
     RevokeToken {
         /// Its hash.

@@ -40,14 +40,14 @@ pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
     AppliedFields, Attempt, Batch, Block, BmcCause, BmcIdentity, BmcProblem, BootReport, BootStep,
     Choice, ClaimCreation, ClientKey, Credential, Delegation, Discovered, DiscoveryReport, Disk,
-    DiskChoice, Ended, FACTS_MAX, Fact, Failure, FormerMark, Hardware, HardwareChange,
-    INSTALL_DISK, Identifier, Install, InstallPhase, Inventory, Job, JobPhase, JobStatus, JobStep,
-    JoinToken, Lease, LeaseRule, LeaseState, Lock, Log, MachineClaim, Mark, Member, MemoryModule,
-    NetworkCard, NextAction, Output, OutputValue, Part, PoolPhase, Pooled, Power, PowerAction,
-    PowerOrder, PowerPhase, PowerState, PowerStep, ProviderKeys, Reading, Record, ReturnedFile,
-    Run, RunChange, RunPhase, Sealed, SealedKey, Seen, Served, Session, SetName, Start, Status,
-    Step, StepOutcome, StepResult, Tally, Timeline, Token, Turn, UnderWay, UnerasedMachine,
-    Verdict, Work, printable, real_serial, real_uuid,
+    DiskChoice, Ended, ExternalLease, FACTS_MAX, Fact, Failure, FormerMark, Hardware,
+    HardwareChange, INSTALL_DISK, Identifier, Install, InstallPhase, Inventory, Job, JobPhase,
+    JobStatus, JobStep, JoinToken, Lease, LeaseRule, LeaseState, Lock, Log, MachineClaim, Mark,
+    Member, MemoryModule, NetworkCard, NextAction, Output, OutputValue, Part, PoolPhase, Pooled,
+    Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep, ProviderKeys, Reading,
+    Record, ReturnedFile, Run, RunChange, RunPhase, Sealed, SealedKey, Seen, Served, Session,
+    SetName, Start, Status, Step, StepOutcome, StepResult, Tally, Timeline, Token, Turn, UnderWay,
+    UnerasedMachine, Verdict, Work, printable, real_serial, real_uuid,
 };
 pub use rules::is_host_name;
 pub use state::State;

@@ -49,7 +49,7 @@ pub use power::{
     PowerState, PowerStep, Reading, Turn,
 };
 pub use sealed::{Sealed, SealedKey};
-pub use timeline::{BootStep, FACTS_MAX, Fact, Seen, Step, Timeline, UnderWay};
+pub use timeline::{BootStep, ExternalLease, FACTS_MAX, Fact, Seen, Step, Timeline, UnderWay};
 pub use token::{ProviderKeys, Session, Token};
 
 use serde::{Deserialize, Serialize};

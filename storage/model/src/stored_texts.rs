@@ -1,7 +1,7 @@
 //! Facts that released schemas store only as part of a message. These texts belong to the stored format: rows must be
 //! equal on nodes of two versions, and clients of 0.5.0 parse them. Do not reword them.
 
-use crate::{JobStatus, Rejection};
+use crate::{JobStatus, Rejection, State};
 
 /// Marks a conflict that lasts only until an install has ended.
 pub(crate) const INSTALL_RUNS: &str = "whose install is running";
@@ -21,6 +21,27 @@ pub fn exit_code_in(message: &str) -> Option<u8> {
     let rest = message.strip_prefix(EXIT_CODE)?;
     let digits = rest.split(|letter: char| !letter.is_ascii_digit()).next()?;
     digits.parse().ok()
+}
+
+impl State {
+    /// A part of a message that jobs or power actions may store. It keeps its wording of 0.5.0 for as long as such nodes
+    /// can be in the cluster.
+    pub(crate) fn wording(
+        &self,
+        until_schema_6: &'static str,
+        current: &'static str,
+    ) -> &'static str {
+        if self.schema() <= 6 {
+            until_schema_6
+        } else {
+            current
+        }
+    }
+
+    /// The word for a BMC in such a message.
+    pub(crate) fn bmc_word(&self) -> &'static str {
+        self.wording("controller", "BMC")
+    }
 }
 
 impl Rejection {

@@ -182,6 +182,7 @@ fn script(boots: &str) -> Step {
         boots: boots.into(),
         revision: Revision(0),
         attempt: None,
+        why: String::new(),
     }
 }
 

@@ -77,8 +77,7 @@ impl Redfish {
                 match self.patch(&found, wish, &mut *fence, identity).await {
                     Ok(()) if self.has_kept(&found.path, &system).await? => return Ok(()),
                     Ok(()) => {
-                        "the BMC has not kept the boot from the network"
-                            .clone_into(&mut failure);
+                        "the BMC has not kept the boot from the network".clone_into(&mut failure);
                         break;
                     }
                     Err(NotSet::Failed(why)) => failure = why,

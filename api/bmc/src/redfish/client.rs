@@ -356,12 +356,7 @@ impl Client {
     /// Reads a resource that must be there.
     pub async fn get(&mut self, path: &str) -> Result<Found, BmcProblem> {
         let found = self.find(path).await?;
-        found.ok_or_else(|| {
-            nonsense(format!(
-                "the BMC answered 404 for {}",
-                printable(path)
-            ))
-        })
+        found.ok_or_else(|| nonsense(format!("the BMC answered 404 for {}", printable(path))))
     }
 
     /// The content of a resource. Null if there is no link to it, or the link leads nowhere.

@@ -120,12 +120,8 @@ impl Link {
             })
         };
         match timeout(ANSWER, asked).await {
-            Ok(answer) => answer.map_err(|error| {
-                format!(
-                    "the connection to the BMC broke ({})",
-                    cause(&*error)
-                )
-            }),
+            Ok(answer) => answer
+                .map_err(|error| format!("the connection to the BMC broke ({})", cause(&*error))),
             Err(_) => Err(format!(
                 "the BMC did not answer within {} s",
                 ANSWER.as_secs()

@@ -266,7 +266,8 @@ impl Systems {
         if !self.names().contains(&system) {
             return Err(unknown_system(system, self.names()));
         }
-        let mistake = |why| Refusal::Failed(format!("media.yaml of content pack `{system}`: {why}"));
+        let mistake =
+            |why| Refusal::Failed(format!("media.yaml of content pack `{system}`: {why}"));
         self.read(system).map_err(mistake)
     }
 

@@ -21,7 +21,8 @@ pub(super) fn rights_of(state: &State, job: &Job) -> Option<Rights> {
     }
 }
 
-/// The address of a lease, else of a reservation, else the one from which the machine has reported its hardware.
+/// The address of a lease, else of a reservation, else that from another DHCP server, else the one
+/// from which the machine has reported its hardware.
 pub(super) fn address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
     let is_of_another = |address: Ipv4Addr| {
         let lease = state.lease(address);
@@ -32,10 +33,15 @@ pub(super) fn address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
         (!is_of_another(address)).then_some(address)
     };
     let mut leases = state.leases_on_cards(machine);
-    let leased = leases.find(|it| it.state == LeaseState::Bound);
+    let external = state
+        .external_leases(machine)
+        .next()
+        .map(|lease| lease.address);
+    let leased = leases.find(|lease| external.is_none() || !state.is_proxied(lease.address));
     leased
         .map(|it| it.address)
         .or_else(|| state.kept_for(machine).next())
+        .or(external)
         .or_else(reported)
 }
 

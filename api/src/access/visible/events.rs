@@ -91,7 +91,14 @@ pub fn subject(
         Subject::Run(it) => part(it.machine, JOBS),
         Subject::Discovered(_) => all(rights, Scope::MACHINES),
         Subject::Report(it) => part(it.machine, "report"),
-        Subject::Step(it) => part(it.machine, TIMELINE),
+        Subject::Step(step) => {
+            if let Some(why) = shown.get_mut("why")
+                && super::hides_reason(rights, &step.fact.step)
+            {
+                *why = super::HIDDEN_REASON.into();
+            }
+            part(step.machine, TIMELINE)
+        }
         Subject::Alert(alert) => match &alert.trouble {
             AlertKind::InstallFailed { machine, .. } => part(*machine, INSTALL),
             AlertKind::PowerFailed { machine, .. } => part(*machine, POWER),

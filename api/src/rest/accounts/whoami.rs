@@ -158,7 +158,7 @@ fn decide(
         String::new()
     };
     Err(format!(
-        "user `{user}` does not have the right `{verb}` on {target}{less}"
+        "user `{user}` does not have the permission `{verb}` on {target}{less}"
     ))
 }
 
@@ -176,7 +176,7 @@ fn why_allowed(state: &Remembered, user: &str, verb: Verb, target: &Target<'_>) 
         .find(is_enough)
         .map(|role| format!(" by role `{role}`"));
     format!(
-        "user `{user}` has the right `{verb}` on {target}{}",
+        "user `{user}` has the permission `{verb}` on {target}{}",
         by.unwrap_or_default()
     )
 }

@@ -63,7 +63,7 @@ fn may_read(rights: &Rights, kind: Option<&str>, key: Option<&str>) -> bool {
 fn require_site(rights: &Rights) -> Result<(), Denied> {
     let cluster = Target::all(Scope::Cluster);
     rights.require(Verb::Read, &cluster)?;
-    let why = "the answer can name anything in the site, so you need the right `read` on all of it; ask an \
+    let why = "the answer can name anything in the site, so you need the permission `read` on all of it; ask an \
                administrator for the role `viewer`";
     match visible::site(rights) {
         true => Ok(()),

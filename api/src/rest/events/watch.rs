@@ -135,10 +135,16 @@ fn selector(rights: &Rights, app: &App, asked: &WatchQuery) -> Result<Condition,
     let Some(key) = &asked.machine else {
         return Ok(selector);
     };
-    let name = app
-        .cluster
-        .read(|state| lookup::machine(rights, state, key).map(|it| quoted(&it.name)))?;
-    let one = Condition::parse(Resource::MACHINES, "machine", &format!("name={name}"))?;
+    // The UUID follows a rename, and the name follows a machine that is deleted and created again.
+    let condition = app.cluster.read(|state| {
+        let machine = lookup::machine(rights, state, key)?;
+        Ok::<_, Problem>(format!(
+            "name={} or uuid={}",
+            quoted(&machine.name),
+            quoted(&machine.uuid.to_string())
+        ))
+    })?;
+    let one = Condition::parse(Resource::MACHINES, "machine", &condition)?;
     Ok(Condition::All(vec![one, selector]))
 }
 
@@ -362,7 +368,12 @@ impl Watch {
         let matches = self
             .reader
             .matches(&self.app.cluster, &item, &self.selector);
-        let can_change = || self.selector.fields().iter().any(|it| it.path != "name");
+        let can_change = || {
+            self.selector
+                .fields()
+                .iter()
+                .any(|field| field.path != "name" && field.path != "uuid")
+        };
         let is_unknown = change.revision <= self.selected_at && can_change();
         let matched = self.selected.remove(&machine.uuid) || is_unknown;
         if matches && change.action != Action::Deleted {

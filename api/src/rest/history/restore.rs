@@ -50,7 +50,7 @@ pub async fn revert(
     };
     stored()?;
     let mut stored_by_jobs = BTreeSet::new();
-    let earlier = loop {
+    let mut earlier = loop {
         match versions.next().await? {
             Some(later) if later.revision > Revision(to) => {
                 stored_by_jobs.extend(later.params_stored_by_job())
@@ -70,6 +70,10 @@ pub async fn revert(
             }
         }
     };
+    // A revert does not undo a rename.
+    if let Object::Machine(machine) = &mut earlier.object {
+        machine.name.clone_from(&key);
+    }
     let restore = Restore {
         app: &app,
         caller: &caller,

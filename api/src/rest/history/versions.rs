@@ -93,12 +93,15 @@ impl Version {
 pub struct Versions<'a> {
     cluster: &'a Cluster,
     kind: ObjectKind,
+    /// The key of the next version. It changes where a machine was renamed.
     key: String,
     reader: Reader,
     /// The next version, as far as it is known without its own entry.
     implied: Option<Version>,
     ready: VecDeque<Version>,
     below: Revision,
+    /// What earlier readers had to skip.
+    lost: Vec<String>,
 }
 
 impl<'a> Versions<'a> {
@@ -133,11 +136,20 @@ impl<'a> Versions<'a> {
             implied: present.clone(),
             ready: VecDeque::new(),
             below: Revision(u64::MAX),
+            lost: Vec::new(),
         };
         let newest = match present {
             Some(present) => Some(present),
             None => versions.peek().await?.cloned(),
         };
+        // The history of a renamed machine is under its new name. Under the old one it ends without a deletion.
+        let is_renamed = |version: &Version| {
+            kind == ObjectKind::Machine
+                && version.act.is_some()
+                && version.action() != DELETED
+                && versions.lost().is_empty()
+        };
+        let newest = newest.filter(|version| !is_renamed(version));
         match newest.filter(|it| it.is_visible(cluster, rights)) {
             Some(newest) => Ok((newest, versions)),
             None => {
@@ -155,10 +167,14 @@ impl<'a> Versions<'a> {
         let (revision, entry) = parts.ok_or_else(|| {
             Problem::of_parameter("after", "must be the `next` of the page before")
         })?;
-        self.reader = reader(self.cluster, entry, self.kind, &self.key);
+        // A machine may have had another name at that entry, which only its newer versions can tell.
+        if self.kind != ObjectKind::Machine {
+            self.reader = reader(self.cluster, entry, self.kind, &self.key);
+            self.implied = None;
+        }
         self.below = Revision(revision);
-        self.implied = None;
-        self.ready.clear();
+        self.ready
+            .retain(|version| self.kind == ObjectKind::Machine && version.revision < self.below);
         Ok(())
     }
 
@@ -168,8 +184,8 @@ impl<'a> Versions<'a> {
     }
 
     /// A sentence for each file of the record that had to be skipped so far.
-    pub fn lost(&self) -> &[String] {
-        self.reader.lost()
+    pub fn lost(&self) -> Vec<String> {
+        [&self.lost, self.reader.lost()].concat()
     }
 
     async fn peek(&mut self) -> Result<Option<&Version>, Problem> {
@@ -183,6 +199,13 @@ impl<'a> Versions<'a> {
                 .take()
                 .filter(|it| Some(it.revision) != revision);
             self.implied = recorded.as_ref().and_then(Version::earlier);
+            if let Some(earlier) = &self.implied
+                && earlier.object.key() != self.key
+            {
+                self.key = earlier.object.key();
+                self.lost.extend_from_slice(self.reader.lost());
+                self.reader = reader(self.cluster, earlier.entry, self.kind, &self.key);
+            }
             let found = unrecorded.into_iter().chain(recorded);
             self.ready
                 .extend(found.filter(|it| it.revision < self.below));

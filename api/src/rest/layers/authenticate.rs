@@ -57,7 +57,10 @@ fn writes(method: &Method, path: &str) -> bool {
     let only_shows = |path: &str| {
         path.starts_with(DRY_RUN)
             || method == Method::POST
-                && (matches!(path, "/apply/preview" | "/dhcp/compare") || path.ends_with("/render"))
+                && (matches!(
+                    path,
+                    "/apply/preview" | "/dhcp/compare" | "/setup/site-file"
+                ) || path.ends_with("/render"))
     };
     !method.is_safe() && !path.strip_prefix(ROOT).is_none_or(only_shows)
 }

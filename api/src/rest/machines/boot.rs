@@ -1,6 +1,7 @@
 //! What a machine would get: rendered templates, and what it boots by which rule.
 
 mod explain;
+mod summary;
 
 use std::net::IpAddr;
 
@@ -69,8 +70,10 @@ fn nodes_of(
     machine: impl FnOnce(&muster_storage::State) -> Option<&Machine>,
 ) -> (NodeView, Vec<NodeView>) {
     let address = app.cluster.read(|state| {
-        let lease = state.leases_on_cards(machine(state)?).next()?;
-        Some(IpAddr::V4(lease.address))
+        let machine = machine(state)?;
+        let leased = state.leases_on_cards(machine).map(|lease| lease.address);
+        let external = state.external_leases(machine).map(|lease| lease.address);
+        leased.chain(external).next().map(IpAddr::V4)
     });
     template::nodes_for(&app.cluster, address)
 }

@@ -2,17 +2,17 @@
 
 use axum::Json;
 use axum::extract::State;
-use muster_storage::access::{Target, Verb};
+use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Listed as _, Machine, ObjectKind};
 use muster_storage::{State as Remembered, Timestamp};
 use muster_types::limits::PAGE_DEFAULT;
 use muster_types::machines::{self as api, Boot, BootsQuery};
 use muster_types::values::Page;
 
-use crate::access::Access;
+use crate::Shared;
+use crate::access::{Access, visible};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Params;
-use crate::{Shared, view};
 
 const WITHIN_SECS_DEFAULT: u64 = 3600;
 
@@ -42,7 +42,9 @@ async fn list(
         };
         let machines = records.filter_map(|it| Machine::of(&it.object));
         let booted = machines.filter(|it| state.timeline(it.uuid).is_some());
-        let mut boots = booted.filter(may).filter_map(|it| boot(state, it, since));
+        let mut boots = booted
+            .filter(may)
+            .filter_map(|machine| boot(&access.rights, state, machine, since));
         let mut page = Page::whole(boots.by_ref().take(limit).collect(), state.revision());
         page.next = boots
             .next()
@@ -52,7 +54,7 @@ async fn list(
     }))
 }
 
-fn boot(state: &Remembered, machine: &Machine, since: Timestamp) -> Option<Boot> {
+fn boot(rights: &Rights, state: &Remembered, machine: &Machine, since: Timestamp) -> Option<Boot> {
     let timeline = state.timeline(machine.uuid)?;
     let install = state.install(machine.uuid);
     let install = install.filter(|it| it.ended.as_ref().is_none_or(|end| end.at >= since));
@@ -67,6 +69,9 @@ fn boot(state: &Remembered, machine: &Machine, since: Timestamp) -> Option<Boot>
     (!facts.is_empty()).then(|| Boot {
         machine: machine.name.clone(),
         uuid: machine.uuid.to_string(),
-        steps: facts.into_iter().map(|it| view::fact(state, it)).collect(),
+        steps: facts
+            .into_iter()
+            .map(|fact| visible::step(rights, state, fact))
+            .collect(),
     })
 }

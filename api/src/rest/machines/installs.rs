@@ -14,7 +14,7 @@ use muster_types::values::Page;
 use muster_types::{Code, Problem, fields};
 use uuid::Uuid;
 
-use crate::access::Access;
+use crate::access::{Access, visible};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
@@ -227,7 +227,10 @@ async fn timeline(
             .timeline(uuid)
             .map_or_else(Vec::new, |timeline| timeline.facts.iter().collect());
         facts.sort_by_key(|fact| fact.at);
-        let items = facts.into_iter().map(|it| view::fact(state, it)).collect();
+        let items = facts
+            .into_iter()
+            .map(|fact| visible::step(&access.rights, state, fact))
+            .collect();
         Page::whole(items, state.revision())
     })))
 }

@@ -227,7 +227,9 @@ fn difference(
     change: &Change,
 ) -> Option<Difference> {
     let subject = &change.subject;
-    let (before, after) = (shown(rights, real, subject), shown(rights, copy, subject));
+    let renamed = before_rename(real, change);
+    let before = shown(rights, real, renamed.as_ref().unwrap_or(subject));
+    let after = shown(rights, copy, subject);
     let fields = match (
         stored(real, subject).zip(stored(copy, subject)),
         &before,
@@ -269,6 +271,18 @@ fn difference(
             after: after.map(Fields),
         }),
     })
+}
+
+/// The machine under its old name, if the change is a rename.
+fn before_rename(real: &State, change: &Change) -> Option<Subject> {
+    let (Subject::Object(Object::Machine(new)), Action::Updated) = (&change.subject, change.action)
+    else {
+        return None;
+    };
+    let old = real
+        .machine_with_uuid(new.uuid)
+        .filter(|old| old.name != new.name)?;
+    Some(Subject::Object(Object::Machine(old.clone())))
 }
 
 fn stored<'a>(state: &'a State, subject: &Subject) -> Option<&'a Object> {

@@ -109,7 +109,7 @@ pub fn settle_together(
     let before = sealing.seal(&app.cluster.keyring().or_problem()?, objects)?;
     // The usual refusal could name a hidden object.
     permit::command(app, rights, &Command::Many(before.clone())).map_err(|_| {
-        let why = "to make a param secure you need the right `write` on all that has a value of it; ask an administrator";
+        let why = "to make a param secure you need the permission `write` on all that has a value of it; ask an administrator";
         Denied::because(Verb::Write, &Target::any(ObjectKind::Param), why)
     })?;
     Ok(before)

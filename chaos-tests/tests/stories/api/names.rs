@@ -1,11 +1,12 @@
 //! `dig` gets the names of the site from every node that lives, also without a quorum.
 
 use std::net::Ipv4Addr;
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 
 use anyhow::{Result, ensure};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::daemon::Daemon;
 use muster_chaos::lab::service_address::{self, ADDRESS};
 use muster_chaos::lab::{Host, content, wait_until};
 
@@ -17,34 +18,23 @@ const DESK: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 5);
 const LONG: usize = 2000;
 
 /// A dnsmasq that knows `example.org`, and sends queries for `loop.example` back.
-struct Forwarder(Child);
-
-impl Forwarder {
-    fn start(host: &Host) -> Result<Self> {
-        let mut command = host.command("dnsmasq");
-        command.args([
-            "-d",
-            "-C",
-            "/dev/null",
-            "--no-resolv",
-            "--no-hosts",
-            "--local=/example.org/",
-        ]);
-        command.arg(format!("--server=/loop.example/{ADDRESS}"));
-        command.arg("--host-record=www.example.org,192.0.2.80");
-        command.arg(format!(
-            "--txt-record=long.example.org{}",
-            format!(",{}", "x".repeat(200)).repeat(LONG / 200)
-        ));
-        Ok(Self(command.stderr(Stdio::null()).spawn()?))
-    }
-}
-
-impl Drop for Forwarder {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+fn start_forwarder(host: &Host) -> Result<Daemon> {
+    let mut command = host.command("dnsmasq");
+    command.args([
+        "-d",
+        "-C",
+        "/dev/null",
+        "--no-resolv",
+        "--no-hosts",
+        "--local=/example.org/",
+    ]);
+    command.arg(format!("--server=/loop.example/{ADDRESS}"));
+    command.arg("--host-record=www.example.org,192.0.2.80");
+    command.arg(format!(
+        "--txt-record=long.example.org{}",
+        format!(",{}", "x".repeat(200)).repeat(LONG / 200)
+    ));
+    Daemon::start(command.stderr(Stdio::null()))
 }
 
 fn dig(host: &Host, server: Ipv4Addr, question: &str) -> Result<String> {
@@ -69,7 +59,7 @@ fn every_living_node_answers_dig_once_the_site_has_a_zone() -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
         let desk = cluster.lab().host("desk", Some(DESK))?;
-        let _forwarder = Forwarder::start(&desk)?;
+        let _forwarder = start_forwarder(&desk)?;
         let listens = |index| {
             Ok::<_, anyhow::Error>(
                 !cluster

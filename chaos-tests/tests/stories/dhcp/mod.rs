@@ -1,5 +1,6 @@
 //! DHCP, with simulated and real clients.
 
+mod beside_router;
 mod conflict;
 mod foreign_server;
 mod interfaces;

@@ -11,4 +11,5 @@ mod leader_dies;
 mod loaders;
 mod local_disk;
 mod package;
+mod tutorial;
 mod unknown_machine;

@@ -1,9 +1,9 @@
-//! Gives a machine a bootenv, which may be one of the built-in content.
+//! Explains what a machine boots, and gives it a bootenv, which may be one of the built-in content.
 
 use muster_client::{Call, Error as ClientError};
 use muster_model::state::no_medium;
 use muster_model::{Bootenv, Content, Medium, ObjectKind};
-use muster_types::machines::Phase;
+use muster_types::machines::{BootQuery, EXPLAIN_BOOT, Phase};
 use muster_types::objects::{GET_OBJECT, PATCH_OBJECT, PatchBody};
 use serde_json::json;
 
@@ -96,6 +96,27 @@ impl Foreseen {
         mode.remind();
         Ok(())
     }
+}
+
+/// `muster boot explain`. People get the summary first, and the whole output is still YAML.
+pub async fn explain(context: &Context, machine: String) -> Result<(), Error> {
+    let query = BootQuery {
+        // Nodes of older versions read only `mac`.
+        mac: machine.parse().ok(),
+        machine: Some(machine),
+    };
+    let mut plan = context
+        .client
+        .json(Call::to(&EXPLAIN_BOOT, &[]).with(&query))
+        .await?;
+    if !context.printer.for_programs()
+        && let Some(summary) = plan
+            .as_object_mut()
+            .and_then(|fields| fields.remove("summary"))
+    {
+        context.printer.object(&json!({"summary": summary}))?;
+    }
+    context.printer.object(&plan)
 }
 
 /// `muster machines boot`.

@@ -297,18 +297,16 @@ async fn status(
             all.iter().map(to_json).collect(),
             &["machine", "state", "seen_at", "problem"],
         )?,
-        (false, []) => eprintln!(
-            "muster: no such machine has a BMC; see `muster machines bmc set --help`"
-        ),
+        (false, []) => {
+            eprintln!("muster: no such machine has a BMC; see `muster machines bmc set --help`")
+        }
         (false, _) => context.printer.text(&table(&all))?,
     }
     let failed = Vec::from_iter(all.iter().filter(|it| fresh && it.problem.is_some()));
     match failed.as_slice() {
         [] => Ok(()),
         [one] if all.len() == 1 => Err(Error::Failed(one.problem.clone().unwrap_or_default())),
-        _ if failed.len() == all.len() => {
-            Err(Error::Failed("no BMC can be used".to_owned()))
-        }
+        _ if failed.len() == all.len() => Err(Error::Failed("no BMC can be used".to_owned())),
         _ => Err(Error::PartlyDone(format!(
             "{} of {} BMCs cannot be used",
             failed.len(),

@@ -240,7 +240,9 @@ impl<'a> Destination<'a> {
             .filter(|it| self.systems.content(it).is_some())
         {
             let partly = |error| {
-                Error::PartlyDone(format!("{done}. But its content pack is not installed: {error}"))
+                Error::PartlyDone(format!(
+                    "{done}. But its content pack is not installed: {error}"
+                ))
             };
             content::ensure(self.context, system)
                 .await

@@ -1,6 +1,6 @@
 //! `muster apply` and `muster diff`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -118,13 +118,7 @@ pub async fn apply_kind(
             )));
         }
     }
-    let site = SiteOptions {
-        file,
-        set: None,
-        prune: false,
-        secrets: None,
-    };
-    let options = ApplyOptions { site, mode, yes };
+    let options = ApplyOptions::of_default_set(file, mode, yes);
     let results = options.send(context, &written).await?;
     // Each object would take a request.
     if mode.dry_run || results.len() > muster_model::Command::MANY_MAX {
@@ -139,6 +133,25 @@ pub async fn apply_kind(
 }
 
 impl ApplyOptions {
+    /// As for `muster apply -f FILE`.
+    pub fn of_file(path: &Path, yes: bool) -> Self {
+        let file = FileArgument {
+            choice: files::Choice::of(path),
+            force: false,
+        };
+        Self::of_default_set(file, Mode::default(), yes)
+    }
+
+    fn of_default_set(file: FileArgument, mode: Mode, yes: bool) -> Self {
+        let site = SiteOptions {
+            file,
+            set: None,
+            prune: false,
+            secrets: None,
+        };
+        Self { site, mode, yes }
+    }
+
     /// The result for each object, and a line for each file that the cluster lacks.
     async fn read_and_send(
         &self,

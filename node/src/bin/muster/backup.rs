@@ -39,8 +39,11 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
         }
     })?;
     if has_receivers && !options.without_receivers {
-        eprintln!(
-            "muster: once started, this cluster sends to the webhooks and the syslog server of the old one; for a test, restore with --without-receivers"
+        muster_cli::tell(
+            format_args!(
+                "muster: once started, this cluster sends to the webhooks and the syslog server of the old one; for a test, restore with --without-receivers"
+            ),
+            "\n",
         );
     }
     tell_of_users(users, restored.header.at);
@@ -67,8 +70,11 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
 /// Warns of what waits for a person, and returns its texts.
 pub fn report_pending(pending: &[PendingAction]) -> Vec<String> {
     if !pending.is_empty() {
-        eprintln!(
-            "muster: what could erase machines waits for you, and is listed under `pending`; `muster doctor` says what to do about each"
+        muster_cli::tell(
+            format_args!(
+                "muster: what could erase machines waits for you, and is listed under `pending`; `muster doctor` says what to do about each"
+            ),
+            "\n",
         );
     }
     pending.iter().map(PendingAction::to_string).collect()
@@ -79,10 +85,13 @@ fn tell_of_users(mut users: Vec<String>, at: Timestamp) {
         let more = users.split_off(USERS_NAMED_MAX).len();
         users.push(format!("and {more} more"));
     }
-    eprintln!(
-        "muster: users, their roles and their passwords are back as they were at {at}, also those that were deleted or disabled since; \
+    muster_cli::tell(
+        format_args!(
+            "muster: users, their roles and their passwords are back as they were at {at}, also those that were deleted or disabled since; \
          check `muster users list`. These users are enabled: {}",
-        users.join(", ")
+            users.join(", ")
+        ),
+        "\n",
     );
 }
 
@@ -119,8 +128,11 @@ pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Value, DataError> 
 /// Warns if files of the journal are missing, and returns which entries they had.
 fn report_missing(files: &[JournalFile]) -> Vec<String> {
     if !files.is_empty() {
-        eprintln!(
-            "muster: the backup lacks a part of the journal that no live node had; keep older backups, which may have it"
+        muster_cli::tell(
+            format_args!(
+                "muster: the backup lacks a part of the journal that no live node had; keep older backups, which may have it"
+            ),
+            "\n",
         );
     }
     files.iter().map(journal_file::describe).collect()

@@ -13,7 +13,7 @@ use crate::DataError;
 pub fn run(printer: Printer, dir: &Path, accepted: bool) -> Result<(), DataError> {
     let survivor = Survivor::open(dir)?;
     let loss = survivor.loss()?;
-    eprint!("{}", warning(&loss));
+    muster_cli::tell(format_args!("{}", warning(&loss)), "");
     if !accepted {
         return Err(Error::Usage(
             "nothing was changed; to recover this node, add --i-know-writes-may-be-lost".to_owned(),

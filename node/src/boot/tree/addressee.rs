@@ -10,13 +10,14 @@ use muster_storage::model::{Lease, LeaseState, Machine, Subnet, SubnetMode};
 
 /// Whether an address belongs to the machine: it is leased to it or reserved for it, or it was leased to it and the
 /// machine has no other lease. In a network of another DHCP server, any address counts, unless the machine has a lease
-/// from this cluster.
+/// from this cluster in another network.
 pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
     let IpAddr::V4(address) = address.to_canonical() else {
         let others = !is_link_local(address) && is_foreign_network(state, None);
         return others && !has_lease(state, machine);
     };
     let lease = state.lease(address).map(|record| &record.object);
+    let lease = lease.filter(|_| !state.is_proxied(address));
     match lease.map(|lease| (lease.state, is_held(lease, machine))) {
         Some((LeaseState::Bound, own)) => return own,
         // Loaders do not renew, and may wait for longer than their lease.
@@ -54,9 +55,11 @@ fn is_held(lease: &Lease, machine: &Machine) -> bool {
     lease.machine == Some(machine.uuid) || lease.mac.is_some_and(|mac| machine.macs.contains(&mac))
 }
 
-/// Whether the machine has a lease from this cluster.
+/// Whether the machine has a lease from this cluster. One from before its subnet went into proxy mode does not count.
 fn has_lease(state: &State, machine: &Machine) -> bool {
-    state.leases_on_cards(machine).next().is_some()
+    state
+        .leases_on_cards(machine)
+        .any(|lease| !state.is_proxied(lease.address))
 }
 
 /// Whether another DHCP server manages the network of this address. If a subnet has the address, this is true unless

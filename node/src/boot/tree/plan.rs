@@ -7,7 +7,8 @@ use muster_render::template::trial::{self, Case, Overlay};
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, Step};
 use muster_storage::state::{BootClient, BootTarget, DISCOVERY};
-use muster_storage::{Revision, State, Timestamp};
+use muster_storage::{State, Timestamp};
+use uuid::Uuid;
 
 use super::loader::chained_ipxe;
 use super::{
@@ -145,22 +146,34 @@ impl Tree {
                     }
                 },
                 (Ok(work), machine) => {
+                    let boots = work.boots();
+                    let task = self.task(work).await;
                     if let Some(machine) = machine {
-                        self.recorder.asked(client.address, machine);
-                        let step = work.step(heading.revision);
-                        match attempt {
-                            None => self.recorder.note(machine, step, client.visit),
-                            // It is written with the attempt.
-                            Some(_) => self.recorder.log(machine, step, client.visit),
-                        }
+                        let step = Step::Script {
+                            boots,
+                            revision: heading.revision,
+                            attempt: attempt.map(|attempt| attempt.number),
+                            why: wait_reason(&task),
+                        };
+                        self.record(machine, step, client);
                     }
-                    return self.task(work).await;
+                    return task;
                 }
             }
         }
         Task::Hold {
             lines: vec!["the install request of this machine keeps changing".to_owned()],
             wait_secs: script::RETRY_SECS,
+        }
+    }
+
+    fn record(&self, machine: Uuid, step: Step, client: Requester) {
+        self.recorder.asked(client.address, machine);
+        // Opening an attempt has written this step, but not a reason to wait.
+        if matches!(&step, Step::Script { attempt: Some(_), why, .. } if why.is_empty()) {
+            self.recorder.log(machine, step, client.visit);
+        } else {
+            self.recorder.note(machine, step, client.visit);
         }
     }
 
@@ -234,18 +247,21 @@ enum Work {
 struct Unopened(Box<Install>);
 
 impl Work {
-    /// The timeline step for serving this script.
-    fn step(&self, revision: Revision) -> Step {
-        let boots = match self {
+    /// What the timeline says that the script boots.
+    fn boots(&self) -> String {
+        match self {
             Self::Ready(Task::Local(_)) => LOCAL.to_owned(),
             Self::Kernel { bootenv, .. } => bootenv.clone(),
             Self::Ready(_) => Settings::hold(),
-        };
-        Step::Script {
-            boots,
-            revision,
-            attempt: None,
         }
+    }
+}
+
+/// Why a task tells its machine to wait. Empty if it does not.
+fn wait_reason(task: &Task) -> String {
+    match task {
+        Task::Hold { lines, .. } | Task::Readdress { lines } => lines.join(" "),
+        Task::Identify | Task::Local(_) | Task::Kernel { .. } => String::new(),
     }
 }
 
@@ -283,7 +299,11 @@ fn plan(
                  server",
                 heading.address
             );
-            return Ok(Work::Ready(Task::Readdress { lines: vec![line] }));
+            let advice =
+                "if it has moved, end its old lease: muster leases delete ADDRESS".to_owned();
+            return Ok(Work::Ready(Task::Readdress {
+                lines: vec![line + ";", advice],
+            }));
         }
         BootTarget::Install { install, bootenv } => (bootenv, Some(install)),
         BootTarget::Bootenv(bootenv) => (bootenv, None),

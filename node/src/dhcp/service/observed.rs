@@ -1,9 +1,13 @@
-//! What this node has observed: the architectures of machines, and for `muster doctor` relays and foreign DHCP servers.
+//! What this node has observed: the architectures and external addresses of machines, and for
+//! `muster doctor` relays and foreign DHCP servers.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Instant;
 
+use dhcproto::v4::MessageType;
+use muster_storage::Command;
+use muster_storage::model::ExternalLease;
 use muster_storage::state::State;
 
 use super::{Exchange, Service};
@@ -22,9 +26,30 @@ impl Service {
             return;
         };
         let news = |state: &State| state.arch_news(state.machine_with_mac(mac)?, platform.arch());
-        if let Some(news) = self.cluster.read(news)
-            && let Ok(slot) = Arc::clone(&self.waiting).try_acquire_owned()
+        if let Some(news) = self.cluster.read(news) {
+            self.store(news);
+        }
+    }
+
+    /// Stores the address that a client requests from the DHCP server of a subnet in proxy mode (RFC 2131 §4.3.2). If
+    /// that server refuses it, the client requests another one next.
+    pub(super) fn note_external_lease(&self, state: &State, request: &Request) {
+        let client = &request.client;
+        let (MessageType::Request, Some(mac)) = (request.kind, client.mac) else {
+            return;
+        };
+        let address = client.requested.unwrap_or(request.ciaddr);
+        let lease = ExternalLease { mac, address };
+        if let Some(update) = state.external_lease_update(self.cluster.node_id(), lease)
+            && state.subnet_with(&client.link, address).is_some()
         {
+            self.store(update);
+        }
+    }
+
+    /// Writes in the background, unless too many writes are waiting.
+    fn store(&self, news: Command) {
+        if let Ok(slot) = Arc::clone(&self.waiting).try_acquire_owned() {
             let cluster = self.cluster.clone();
             tokio::spawn(async move {
                 arch::store(&cluster, news).await;

@@ -102,6 +102,7 @@ impl Service {
             .is_retransmission(exchange.hash, exchange.received);
         self.note_choice(&packet, exchange.received);
         self.note_returned(state, exchange);
+        self.note_external_lease(state, request);
         let rank = packet.rank();
         if rank == Some(0) {
             self.alert_intruder(state, cluster_view, exchange);

@@ -85,7 +85,9 @@ fn ending_certificates(access: &Access) -> impl Iterator<Item = Finding> {
             "certificate",
             format!("certificate `{key}` for {} {ends} at {}", it.name, it.until),
             "after that time, clients that trust only the company's CA cannot connect by this name",
-            format!("get a new one, then run `muster certificates set {key} --chain FILE --key FILE`"),
+            format!(
+                "get a new one, then run `muster certificates set {key} --chain FILE --key FILE`"
+            ),
         )
         .about(ObjectKind::Certificate.singular(), key)
     })

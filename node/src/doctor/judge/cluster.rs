@@ -235,8 +235,8 @@ fn alerts(cluster: &ClusterFacts) -> Vec<Finding> {
         let (meaning, next) = match alert.kind.as_str() {
             "foreign_server" => (
                 "a client accepted the offer of a DHCP server that is not a node of this cluster",
-                "find the server by its MAC on the switches and stop it, or add it to the subnet's \
-                 foreign_servers",
+                "if that server should stay, set `mode: proxy` in the subnet, or add it to foreign_servers; otherwise find \
+                 it by its MAC on the switches and stop it",
             ),
             "address_in_use" => (
                 "a device uses an address that no node gave it; the address is quarantined",

@@ -217,8 +217,13 @@ fn links(node: &Node) -> Vec<Finding> {
             ),
             "machines that accept its offers do not boot from Muster, and may get an address that \
              another client has",
-            "find the server by its MAC (`ip neigh`, the switches) and stop it, or add it to the \
-             subnet's foreign_servers if it belongs there",
+            format!(
+                "if that server is your router, or should stay for another reason, run `muster subnets patch {} -p \
+                 'mode: proxy'`, and change your site file likewise. Otherwise find it by its MAC (`ip neigh`, the \
+                 switches) and stop it. If both servers should hand out addresses, add it to the subnet's \
+                 foreign_servers",
+                intruder.subnet
+            ),
         )
         .because(format!("another DHCP server, {}, answers on subnet `{}`", intruder.server, intruder.subnet))
         .about("subnet", &intruder.subnet)

@@ -4,6 +4,7 @@ mod accounts;
 mod claims;
 mod jobs;
 mod objects;
+mod rename;
 mod tenant_isolation;
 
 use std::cell::OnceCell;
@@ -92,7 +93,7 @@ impl Rights {
             ""
         };
         let why = format!(
-            "{token}user `{}` lacks the right `{verb}` on {target}; ask an administrator for a role that has it",
+            "{token}user `{}` lacks the permission `{verb}` on {target}; ask an administrator for a role that has it",
             self.user()
         );
         Denied::because(verb, target, why)
@@ -157,7 +158,7 @@ impl<'a> Check<'a> {
                     return Ok(());
                 }
                 let why = format!(
-                    "to forget set `{set}` you need the right `write` on all of its objects"
+                    "to forget set `{set}` you need the permission `write` on all of its objects"
                 );
                 Err(Denied::because(
                     Verb::Write,
@@ -220,6 +221,7 @@ impl<'a> Check<'a> {
                 machine.labels.extend(set.clone());
                 self.put(&Object::Machine(machine), PutMode::Replace)
             }
+            Command::RenameMachine(rename) => self.rename(rename),
             Command::Power(command) => match **command {
                 PowerCommand::Forget { machine } => {
                     rights.require_by_rule(Verb::Power, &Target::machine(self.machine(machine)?))

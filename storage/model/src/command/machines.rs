@@ -1,11 +1,13 @@
 //! The commands about the power and the discovery of machines. Since schema 5.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::{
     Batch, BmcIdentity, DiscoveryReport, Mac, NodeId, PowerAction, PowerPhase, PowerStep, Reading,
-    Revision, Sha256,
+    Revision, Sealed, Sha256,
 };
 
 /// A write about the power of machines.
@@ -103,4 +105,18 @@ pub enum DiscoveryCommand {
     },
     /// Forgets the machines that have not been seen for long. The leader proposes this by itself.
     Expire,
+}
+
+/// A new name for a machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MachineRename {
+    /// The machine.
+    pub machine: Uuid,
+    /// The revision of the machine from which `sealed` was made.
+    pub read: Revision,
+    /// The new name.
+    pub name: String,
+    /// All of its secrets, encrypted for the new name.
+    pub sealed: BTreeMap<String, Sealed>,
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
-use crate::state::{State, no_medium};
+use crate::state::State;
 
 /// The bootenv that boots a machine's own disk. It is built in.
 pub const LOCAL: &str = "local";
@@ -115,7 +115,7 @@ impl Kind for Bootenv {
             .system
             .iter()
             .filter(|it| state.media_of(it).next().is_none());
-        problems.extend(lacking.map(|system| no_medium(system, None)));
+        problems.extend(lacking.map(|system| state.no_medium(system, None)));
         problems
     }
 

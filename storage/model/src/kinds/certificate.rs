@@ -41,8 +41,7 @@ impl Kind for Certificate {
     const ONE: &'static str = "certificate";
     const MANY: &'static str = "certificates";
     const GROUP: HelpGroup = HelpGroup::Access;
-    const SUMMARY: &'static str =
-        "certificates of the company's own CA for the names of the site";
+    const SUMMARY: &'static str = "certificates of the company's own CA for the names of the site";
     const COLUMNS: &'static [&'static str] =
         &["name", "valid_for", "valid_until", "available", "problems"];
 

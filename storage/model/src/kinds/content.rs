@@ -114,7 +114,8 @@ impl Kind for Content {
     const ONE: &'static str = "content";
     const MANY: &'static str = "content";
     const GROUP: HelpGroup = HelpGroup::Install;
-    const SUMMARY: &'static str = "read-only params, templates and bootenvs that install operating systems";
+    const SUMMARY: &'static str =
+        "read-only params, templates and bootenvs that install operating systems";
     const COLUMNS: &'static [&'static str] = &["name", "version", "requires", "updated_at"];
     const CAN_BE_NEEDED: bool = true;
 

@@ -82,10 +82,11 @@ impl Machine {
     }
 
     /// Says that it has no controller, and how to name one.
-    pub fn lacks_bmc(&self) -> String {
+    pub fn lacks_bmc(&self, state: &State) -> String {
         format!(
-            "machine `{0}` has no controller; run `muster machines bmc set {0} --address HOST --user USER --password-file FILE`",
-            self.name
+            "machine `{0}` has no {1}; run `muster machines bmc set {0} --address HOST --user USER --password-file FILE`",
+            self.name,
+            state.bmc_word()
         )
     }
 

@@ -40,6 +40,14 @@ pub struct Member {
 }
 
 impl Member {
+    /// The URL of its web console.
+    pub fn console_url(&self) -> String {
+        format!(
+            "https://{}/",
+            std::net::SocketAddr::new(self.address, self.api_port)
+        )
+    }
+
     /// An address of the node in a network, if it has one there. Its main address comes
     /// first, because the others may move between nodes.
     pub fn address_in(&self, network: &Ipv4Net) -> Option<Ipv4Addr> {

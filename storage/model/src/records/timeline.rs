@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Arch, InstallPhase, NodeId, Revision, Timestamp};
+use crate::{Arch, InstallPhase, Mac, NodeId, Revision, Timestamp};
 
 /// How many facts are kept for one machine.
 pub const FACTS_MAX: usize = 64;
@@ -24,6 +24,20 @@ pub struct Timeline {
     /// The architecture that its firmware or loader said last. Since schema 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arch: Option<Arch>,
+    /// The addresses that its NICs last took from another DHCP server. Since schema 7.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub external_leases: Vec<ExternalLease>,
+}
+
+/// An address that a NIC took from the DHCP server of a subnet in proxy mode. Nodes see only the client's request, so
+/// they do not know when the lease expires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ExternalLease {
+    /// The NIC.
+    pub mac: Mac,
+    /// The address.
+    pub address: Ipv4Addr,
 }
 
 /// A boot that has not finished: its kernel was not sent yet, or its install has not ended.
@@ -98,6 +112,9 @@ pub enum Step {
         /// The number of the attempt, if this is an install.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<u32>,
+        /// Why the script told the machine to wait, if it did. Since schema 7.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        why: String,
     },
     /// A node sent the whole kernel.
     Kernel {
@@ -126,14 +143,21 @@ pub enum Step {
     },
     /// The boot made no progress for too long.
     Stalled,
+    /// A node in proxy mode told the firmware or a loader what to boot. Since schema 7.
+    ProxyOffered,
+    /// The machine took a new address from another DHCP server. Since schema 7.
+    ExternallyBound {
+        /// The address.
+        address: Ipv4Addr,
+    },
 }
 
 impl Step {
     /// The word for this step in metrics and traces.
     pub fn label(&self) -> &'static str {
         match self {
-            Self::Offered { .. } => "offered",
-            Self::Bound { .. } => "bound",
+            Self::Offered { .. } | Self::ProxyOffered => "offered",
+            Self::Bound { .. } | Self::ExternallyBound { .. } => "bound",
             Self::Loader { .. } => "loader",
             Self::Script { .. } => "script",
             Self::Kernel { .. } => "kernel",

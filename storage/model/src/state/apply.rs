@@ -231,6 +231,10 @@ impl State {
             Command::Claim(command) => self.execute_claim(context, command),
             Command::Saw { node, seen } => self.saw(context, *node, seen),
             Command::SawArch { machine, arch } => Ok(self.saw_arch(*machine, *arch)),
+            Command::SawExternalLease { node, lease } => {
+                Ok(self.saw_external_lease(context, *node, *lease))
+            }
+            Command::RenameMachine(rename) => self.rename_machine(context, rename),
             Command::BootStalled { machine, node } => self.boot_stalled(context, *machine, *node),
         }
     }
@@ -253,6 +257,10 @@ impl State {
             Command::Many(_) => Err(Rejection::Invalid {
                 field: "commands".into(),
                 problem: "a bundle must not contain another bundle".into(),
+            }),
+            Command::RenameMachine(_) => Err(Rejection::Invalid {
+                field: "commands".into(),
+                problem: "a bundle must not contain a rename".into(),
             }),
             single => {
                 let result = self.execute(context, single);

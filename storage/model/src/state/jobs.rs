@@ -259,7 +259,7 @@ impl State {
         }
         let Plan { job, runs, .. } = plan;
         if self.may_not_run(context.actor, &job, runs.iter()) {
-            return Err(lost_on_the_way(context.actor));
+            return Err(lost_on_the_way(self, context.actor));
         }
         let (id, job) = (job.id, Arc::new(job));
         let status = JobStatus {
@@ -453,9 +453,10 @@ fn no_job(job: u64) -> Rejection {
 }
 
 /// For a right that was taken away after a node had checked it.
-fn lost_on_the_way(actor: &Actor) -> Rejection {
+fn lost_on_the_way(state: &State, actor: &Actor) -> Rejection {
     Rejection::Conflict(format!(
-        "user `{}` no longer has the rights for this job; ask an administrator",
-        actor.0
+        "user `{}` no longer has the {} for this job; ask an administrator",
+        actor.0,
+        state.wording("rights", "permissions")
     ))
 }

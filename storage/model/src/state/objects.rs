@@ -5,5 +5,6 @@ pub(super) mod artifacts;
 pub(super) mod content;
 pub(super) mod labels;
 pub(super) mod params;
+mod rename;
 pub(super) mod sets;
 pub(super) mod write;

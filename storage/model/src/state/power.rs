@@ -144,10 +144,11 @@ impl State {
             return Err(Rejection::Conflict(format!("machine `{name}`: {shared}")));
         }
         let refusal = match known.open_order() {
-            _ if machine.bmc.is_none() => machine.lacks_bmc(),
+            _ if machine.bmc.is_none() => machine.lacks_bmc(self),
             _ if self.is_paused() => PAUSED.to_owned(),
             Some(open) => format!(
-                "machine `{name}` has an open power order ({}); wait for it, or run `muster machines power cancel {name}`",
+                "machine `{name}` has {} ({}); wait for it, or run `muster machines power cancel {name}`",
+                self.wording("an open power order", "a pending power action"),
                 open.action
             ),
             None => {
@@ -387,7 +388,7 @@ impl State {
         self.cancel_power(
             context,
             machine,
-            "the controller of the machine was changed",
+            &format!("the {} of the machine was changed", self.bmc_word()),
         );
         let Power { order, turn, .. } = self.power_or_blank(machine);
         self.write_power(

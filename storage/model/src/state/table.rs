@@ -75,6 +75,8 @@ pub struct State {
     pub(super) leases_released: BTreeSet<(Revision, Ipv4Addr)>,
     /// Machines that boot now, in the order of their last progress.
     pub(super) boots_under_way: BTreeSet<(Timestamp, Uuid)>,
+    /// The machines that have addresses from other DHCP servers, by these addresses.
+    pub(super) external_leases: BTreeMap<Ipv4Addr, Uuid>,
     pub(super) pools: Pools,
     pub(super) reservations: Reservations,
     pub(super) host_names: HostNames,

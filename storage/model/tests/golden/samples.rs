@@ -45,6 +45,7 @@ fn steps() -> Vec<Step> {
             boots: "hold".into(),
             revision: Revision(7),
             attempt: None,
+            why: String::new(),
         },
         Step::Kernel { path: path() },
         Step::Initrd { path: path() },
@@ -59,6 +60,7 @@ fn steps() -> Vec<Step> {
             boots: "lab".into(),
             revision: Revision(7),
             attempt: Some(1),
+            why: String::new(),
         },
     ]
 }

@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 mod locks;
 mod orders;
+mod proxy_mode;
 mod timeline;
 
 const M1: Uuid = Uuid::from_u128(0x11);

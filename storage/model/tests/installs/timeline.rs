@@ -71,6 +71,7 @@ fn script(boots: &str) -> Step {
         boots: boots.into(),
         revision: Revision(0),
         attempt: None,
+        why: String::new(),
     }
 }
 

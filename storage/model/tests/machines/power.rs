@@ -178,7 +178,7 @@ fn a_turn_outlives_its_cancelled_order() {
     let (mut world, m1) = world();
     world.run(order(m1, Cycle));
     let first = world.take(world.node(1, m1), PowerStep::Off);
-    world.refuses(order(m1, On), "has an open power order (cycle)");
+    world.refuses(order(m1, On), "has a pending power action (cycle)");
     world.run(PowerCommand::Cancel { machine: m1 });
     world.refuses(take(first, PowerStep::On), "the power action has ended");
     world.run(order(m1, On));

@@ -15,7 +15,7 @@ use muster_types::values::{Fields, to_json};
 use muster_types::{Code, Problem, fields};
 use serde_json::{Map, Value, json};
 
-use super::nodes_of;
+use super::{nodes_of, summary};
 use crate::access::{Access, visible};
 use crate::rest::handlers::Encoded;
 use crate::rest::lookup;
@@ -24,7 +24,9 @@ use crate::rest::write::trial;
 use crate::{App, Shared, auth, view};
 
 /// The parts of the answer that tell nothing about other objects than the machine.
-const OF_MACHINE: [&str; 8] = [
+const OF_MACHINE: [&str; 10] = [
+    "summary",
+    "last_wait",
     "mac",
     "machine",
     "rule",
@@ -54,6 +56,8 @@ pub async fn get(
     })?;
     if !visible::booted(rights) {
         answer.reason = answer.reason.map(|_| visible::HIDDEN_REASON.to_owned());
+        answer.last_wait = answer.last_wait.map(|_| visible::HIDDEN_REASON.to_owned());
+        answer.summary = summary::of(&answer);
         let mut answer = to_json(&answer);
         if let Value::Object(fields) = &mut answer {
             fields.retain(|name, _| OF_MACHINE.contains(&name.as_str()));
@@ -69,6 +73,7 @@ pub async fn get(
             answer.files_problem = trial::problem_of_files(&app, machine).await;
         }
     }
+    answer.summary = summary::of(&answer);
     Ok(Encoded::with((), answer))
 }
 
@@ -178,6 +183,9 @@ fn explain_in(
         mac: mac.to_string(),
         machine: plan.machine.map(|machine| machine.name.clone()),
         rule: plan.rule,
+        last_wait: plan
+            .machine
+            .and_then(|machine| summary::last_wait(state, machine)),
         install: uuid.and_then(|uuid| Some(view::install(state, state.install(uuid)?))),
         locked: uuid.and_then(|uuid| Some(view::lock(state, state.lock(uuid)?))),
         loaders: loaders.collect(),
@@ -195,6 +203,7 @@ fn explain_in(
         BootTarget::Hold { reason } => {
             answer.target = api::BootTarget::Hold;
             answer.reason = Some(reason);
+            answer.reason_code = Some(summary::reason_code(state, plan.machine));
         }
         BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
             let files = loaded(state, bootenv, medium, false);

@@ -228,7 +228,7 @@ impl Row {
                 return Err(if may {
                     PAUSED
                 } else {
-                    "to ask a controller you need the right `power`"
+                    "to ask a BMC you need the permission `power`"
                 }
                 .to_owned());
             }

@@ -27,8 +27,8 @@ pools: [10.77.0.100-10.77.0.199]
 router_advertisement: true
 ";
 
-/// The first page of the docs.
-const DOCS: &str = include_str!("../../../../../docs/README.md");
+/// Its last section has the commands for Debian's installer.
+const DOCS: &str = include_str!("../../../../../docs/operate/tutorial.md");
 
 pub(super) struct Site {
     pub(super) cluster: Cluster,

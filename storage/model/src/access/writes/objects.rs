@@ -290,7 +290,7 @@ impl Check<'_> {
             return Ok(());
         }
         let why = format!(
-            "to change {kind} `{}`, user `{}` needs the right `write` on every machine that uses it; change a copy instead",
+            "to change {kind} `{}`, user `{}` needs the permission `write` on every machine that uses it; change a copy instead",
             object.key(),
             self.rights.user()
         );

@@ -25,7 +25,7 @@ impl Check<'_> {
             return Ok(());
         };
         let why = format!(
-            "{taken} belongs to something on which user `{}` lacks the right `write`; choose another one, or ask an \
+            "{taken} belongs to something on which user `{}` lacks the permission `write`; choose another one, or ask an \
              administrator",
             self.rights.user()
         );
@@ -36,7 +36,8 @@ impl Check<'_> {
         if self.writes_all(Scope::MACHINES) {
             return None;
         }
-        if old.is_none() && self.is_foreign_name(&new.name, &new.macs) {
+        if old.is_none_or(|old| old.name != new.name) && self.is_foreign_name(&new.name, &new.macs)
+        {
             return Some(format!("the host name of `{}`", new.name));
         }
         if let Some(serial) = new.labels.get(Mark::SERIAL_LABEL)

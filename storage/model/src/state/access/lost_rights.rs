@@ -180,8 +180,9 @@ impl State {
             let may = |rights: &Rights| rights.check_steps(self, job, runs.iter().copied()).is_ok();
             if self.has_lost(user, deleted, may) {
                 let why = format!(
-                    "user `{}` no longer has the rights for it; somebody who has them can run `muster jobs resume {id}`",
-                    user.0
+                    "user `{}` no longer has the {} for it; somebody who has them can run `muster jobs resume {id}`",
+                    user.0,
+                    self.wording("rights", "permissions")
                 );
                 lost.push((id, first.machine, why));
             }
@@ -200,7 +201,9 @@ impl State {
             };
             state.has_lost(actor, deleted, may)
         };
-        let why = |actor: &Actor| format!("user `{}` no longer has the right for it", actor.0);
+        let permission = self.wording("right", "permission");
+        let why =
+            |actor: &Actor| format!("user `{}` no longer has the {permission} for it", actor.0);
 
         let inviter = self
             .agents_of(machine)

@@ -13,8 +13,8 @@ use crate::journal::{Act, Body, Ending, LeasePeriod, Proof, Stream};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    AlertKind, Command, Effect, Install, InstallPhase, Job, JobPhase, Lease, LeaseState, Object,
-    ObjectKind, PoolPhase, Pooled, Record, Revision, RunPhase, Token,
+    AlertKind, Command, Effect, Install, InstallPhase, Job, JobPhase, Lease, LeaseState,
+    Listed as _, Machine, Object, ObjectKind, PoolPhase, Pooled, Record, Revision, RunPhase, Token,
 };
 
 /// The first schema with the stream of machines, the params of orders, and an entry for each sign-on by a provider.
@@ -69,8 +69,12 @@ impl State {
         }
         let mut acts = Vec::from_iter(self.act_of_command(context, command));
         let mut tenures = Vec::new();
+        let is_rename = matches!(command, Command::RenameMachine(_));
         for (key, row) in before {
             match row {
+                _ if is_rename && matches!(key, RowKey::Object(ObjectKind::Machine, _)) => {
+                    acts.extend(self.act_of_rename(context, row));
+                }
                 Some(Row::Lease(old)) => tenures.extend(self.ended_tenure(&old.object)),
                 _ => acts.extend(self.act_of_row(context, key, row)),
             }
@@ -430,6 +434,20 @@ impl State {
         let subject = Subject::Pooled(Box::new(pooled.clone()));
         let act = self.act_on_machine(context, action, machine, subject)?;
         Some(Act { detail, ..act })
+    }
+
+    /// A rename deletes one row and creates another. It gets one entry, which comes from the deleted row.
+    fn act_of_rename(&self, context: Context<'_>, before: Option<&Row>) -> Option<Act> {
+        let Row::Object(record) = before? else {
+            return None;
+        };
+        let old = Machine::of(&record.object)?;
+        let new = self.machine_with_uuid(old.uuid)?;
+        Some(Act {
+            fields: vec!["name".to_owned()],
+            detail: format!("renamed from {}", old.name),
+            ..self.act_on_object(context, ObjectKind::Machine, &new.name, Some(record))?
+        })
     }
 
     fn act_on_object(

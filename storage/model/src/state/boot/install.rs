@@ -196,6 +196,7 @@ impl State {
             boots: install.bootenv.clone(),
             revision: context.revision,
             attempt: Some(install.attempt),
+            why: String::new(),
         };
         match action {
             Some(action) => self.write_install(context, action, install.clone()),

@@ -13,6 +13,8 @@ use crate::{
 /// The param that chooses among several media of a system.
 const INSTALL_MEDIUM: &str = "install-medium";
 
+const HOW_TO_ADD: &str = ", which fetches it or says how to import it";
+
 impl State {
     /// The medium from which a machine, or an unknown one, boots a system. It has boot files, and they all exist.
     pub fn medium_for(&self, system: &str, machine: Option<&Machine>) -> Result<&Medium, String> {
@@ -58,7 +60,7 @@ impl State {
             let is_default = it.name == Medium::default_name(system, it.arch);
             (name != running, name != named, it.arch, !is_default)
         });
-        let medium = medium.ok_or_else(|| no_medium(system, arch))?;
+        let medium = medium.ok_or_else(|| self.no_medium(system, arch))?;
         match medium.problems(self).first() {
             Some(problem) => Err(format!(
                 "medium `{}`: {problem}; add or import it again",
@@ -80,6 +82,15 @@ impl State {
         let system = self.bootenv(&machine.bootenv)?.system.as_ref()?;
         let medium = self.medium_for_arch(system, Some(machine), self.arch_of(Some(machine)));
         Some(medium.ok()?.name.clone())
+    }
+
+    /// As [`no_medium`]. Jobs store this text, so it must be the same on all versions that know the schema.
+    pub(crate) fn no_medium(&self, system: &str, arch: Option<Arch>) -> String {
+        missing_medium(
+            system,
+            arch,
+            self.wording(" or `muster media import FILE.iso`", HOW_TO_ADD),
+        )
     }
 
     /// The media that can boot a system.
@@ -185,13 +196,16 @@ fn has_url(text: &str, medium: &str) -> bool {
     rests.any(|rest| !rest.trim_start_matches(".iso").starts_with(in_name))
 }
 
-/// Says that a system has no medium, and how to add one.
+/// Says that an OS has no medium, and how to add one. It does not suggest an ISO, because that of Debian cannot boot
+/// over the network.
 pub fn no_medium(system: &str, arch: Option<Arch>) -> String {
+    missing_medium(system, arch, HOW_TO_ADD)
+}
+
+fn missing_medium(system: &str, arch: Option<Arch>, ending: &str) -> String {
     let (of, flag) = match arch {
         Some(arch) => (format!(" on {arch}"), format!(" --arch {arch}")),
         None => Default::default(),
     };
-    format!(
-        "there is no medium for `{system}`{of}; run `muster media add {system}{flag}` or `muster media import FILE.iso`"
-    )
+    format!("there is no medium for `{system}`{of}; run `muster media add {system}{flag}`{ending}")
 }

@@ -233,7 +233,7 @@ impl State {
 fn unowned(mac: Mac) -> String {
     format!(
         "no machine owns the MAC {mac}; to provision this machine, run on a node:\n\
-         echo '{{name: NAME, macs: [\"{mac}\"], bootenv: BOOTENV}}' \
-         | muster machines create -f -"
+         muster machines add NAME --mac {mac}\n\
+         muster machines install NAME --bootenv BOOTENV"
     )
 }

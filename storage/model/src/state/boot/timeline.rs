@@ -15,7 +15,39 @@ use crate::{
     Timestamp, UnderWay,
 };
 
+/// The first schema whose timelines have the steps of proxy mode, and the reasons for which machines wait.
+pub(in crate::state) const PROXY_SCHEMA: u16 = 7;
+
+/// The most characters of such a reason.
+const REASON_MAX: usize = 300;
+
 impl State {
+    /// A step as the schema of the cluster can store it, if it can.
+    pub fn storable_step(&self, mut step: Step) -> Option<Step> {
+        let is_current = self.schema() >= PROXY_SCHEMA;
+        match &mut step {
+            Step::ProxyOffered if !is_current => return None,
+            Step::Script { why, .. } if !is_current => why.clear(),
+            Step::Script { why, .. } => *why = why.chars().take(REASON_MAX).collect(),
+            _ => {}
+        }
+        Some(step)
+    }
+
+    /// Why a machine was told to wait when it last asked for its script, and when. None if it has come further since.
+    pub fn last_wait(&self, machine: Uuid) -> Option<(&str, Timestamp)> {
+        let seen = |fact: &Fact| fact.until.unwrap_or(fact.at);
+        let facts = self.timeline(machine)?.facts.iter();
+        let decisive = facts.filter(|fact| {
+            matches!(
+                fact.step,
+                Step::Script { .. } | Step::Kernel { .. } | Step::Install { .. }
+            )
+        });
+        let last = decisive.max_by_key(|fact| seen(fact))?;
+        Some((reason(&last.step)?, seen(last)))
+    }
+
     /// The timeline of a machine.
     pub fn timeline(&self, machine: Uuid) -> Option<&Timeline> {
         self.timelines.get(&machine).map(Arc::as_ref)
@@ -161,7 +193,10 @@ impl State {
             Some(last) => {
                 last.times = last.times.saturating_add(1);
                 last.until = Some(at);
-                last.step = step;
+                // An attempt is opened before its script is rendered, so that step cannot repeat the reason.
+                if reason(&step).is_some() || reason(&last.step).is_none() {
+                    last.step = step;
+                }
             }
             None => {
                 let excess = (timeline.facts.len() + 1).saturating_sub(FACTS_MAX);
@@ -285,6 +320,17 @@ impl State {
         if let Some(at) = new.as_ref().and_then(since) {
             self.boots_under_way.insert((at, machine));
         }
+        for lease in self
+            .timelines
+            .get(&machine)
+            .into_iter()
+            .flat_map(|old| &old.external_leases)
+        {
+            self.external_leases.remove(&lease.address);
+        }
+        for lease in new.iter().flat_map(|new| &new.external_leases) {
+            self.external_leases.insert(lease.address, machine);
+        }
         let kept = new.as_ref().and_then(since);
         let old = match new {
             Some(timeline) => self.timelines.insert(machine, timeline),
@@ -302,6 +348,7 @@ pub(in crate::state) fn empty(machine: Uuid) -> Timeline {
         machine,
         facts: Vec::new(),
         arch: None,
+        external_leases: Vec::new(),
         under_way: None,
     }
 }
@@ -310,8 +357,16 @@ pub(in crate::state) fn empty(machine: Uuid) -> Timeline {
 fn is_of_firmware(step: &Step) -> bool {
     matches!(
         step,
-        Step::Offered { .. } | Step::Bound { .. } | Step::Loader { .. }
+        Step::ProxyOffered | Step::Offered { .. } | Step::Bound { .. } | Step::Loader { .. }
     )
+}
+
+/// Why a script told its machine to wait.
+fn reason(step: &Step) -> Option<&str> {
+    match step {
+        Step::Script { why, .. } if !why.is_empty() => Some(why),
+        _ => None,
+    }
 }
 
 /// Whether a step repeats the last one. A script that is read again can have a newer revision.
@@ -324,7 +379,10 @@ fn is_same(last: &Step, step: &Step) -> bool {
                 attempt: present,
                 ..
             },
-        ) => boots == now && attempt == present,
+        ) => {
+            let reasons = reason(last).zip(reason(step));
+            boots == now && attempt == present && reasons.is_none_or(|(old, new)| old == new)
+        }
         _ => last == step,
     }
 }
@@ -345,6 +403,8 @@ fn under_way(before: Option<UnderWay>, step: &Step, now: Timestamp) -> Option<Un
             }))
         }
         Step::Install { .. } => None,
+        // A running OS takes addresses too.
+        Step::ExternallyBound { .. } => before,
         Step::Stalled => before.map(|boot| UnderWay {
             stalled: true,
             ..boot
@@ -355,6 +415,7 @@ fn under_way(before: Option<UnderWay>, step: &Step, now: Timestamp) -> Option<Un
         Step::Offered { .. }
         | Step::Bound { .. }
         | Step::Loader { .. }
+        | Step::ProxyOffered
         | Step::Initrd { .. }
         | Step::File { .. } => before.map(|boot| boot.goes_on(now)),
     }

@@ -227,7 +227,8 @@ impl State {
         }
     }
 
-    /// The best address of a machine that DNS gives. If no zone has any, it is the best of the others.
+    /// The best address of a machine that DNS gives. If no zone has any, it is the best of the others. In proxy mode
+    /// it is the one from the other DHCP server.
     pub fn address_of_machine(&self, machine: &Machine, now: Timestamp) -> Option<Ipv4Addr> {
         let is_served = |address: &Ipv4Addr| {
             let subnet = self.subnet_with(&[*address], *address);
@@ -235,7 +236,13 @@ impl State {
         };
         let addresses = self.addresses_of_machine(machine, now);
         let served = addresses.iter().copied().find(is_served);
-        served.or(addresses.first().copied())
+        let own = served.or(addresses.first().copied());
+        let is_outdated =
+            |address: Ipv4Addr| self.is_proxied(address) && !self.is_reserved(address);
+        match self.external_leases(machine).next() {
+            Some(external) if own.is_none_or(is_outdated) => Some(external.address),
+            _ => own,
+        }
     }
 
     /// The addresses for which the name of a machine stands, the best one first: those that are reserved and leased,

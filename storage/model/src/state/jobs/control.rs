@@ -90,7 +90,7 @@ impl State {
             return Ok(());
         }
         if self.may_not_run(context.actor, job, self.open_runs(job.id)) {
-            return Err(lost_on_the_way(context.actor));
+            return Err(lost_on_the_way(self, context.actor));
         }
         if self.user_of_job(job) != context.actor && !self.has_its_rights(job) {
             self.change_status(job.id, |it| it.taken_by = Some(context.actor.clone()));
@@ -188,7 +188,10 @@ impl State {
         } else if self.is_paused() {
             without("the cluster was restored")
         } else if !self.has_its_rights(job) && self.take_over(context, job).is_err() {
-            without("rights for them are missing")
+            without(self.wording(
+                "rights for them are missing",
+                "permissions for them are missing",
+            ))
         } else {
             self.change_status(job.id, |status| status.is_cancelled = true);
             self.set_job_phase(context, job.id, JobPhase::Running, false, said.to_owned());

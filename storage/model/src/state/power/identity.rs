@@ -24,7 +24,13 @@ impl State {
             .places
             .range((place.clone(), Uuid::nil())..=(place, Uuid::max()));
         if all.any(|(_, other)| *other != machine.uuid) {
-            return Some("another machine has the same controller, so neither is switched; `muster doctor` names them".to_owned());
+            return Some(format!(
+                "another machine has the same {}; `muster doctor` names them",
+                self.wording(
+                    "controller, so neither is switched",
+                    "BMC, so neither is powered on or off"
+                )
+            ));
         }
         let serial = self.mark_of_serial(identity.serial.as_ref()?)?;
         let tables = [&self.discovery.marks, &self.discovery.labelled];
@@ -39,7 +45,8 @@ impl State {
             .flat_map(|it| it.range(serial.all(Uuid::nil(), Uuid::max())))
             .map(|(_, owner)| *owner);
         let why = format!(
-            "its controller says the {} of another machine; correct `bmc.address`",
+            "its {} says the {} of another machine; correct `bmc.address`",
+            self.bmc_word(),
             serial.0
         );
         if !self.knows_shared_marks() {

@@ -37,6 +37,8 @@ pub enum Harm {
     RemovePurpose,
     /// The declaration of its purpose is removed.
     UndeclarePurpose,
+    /// It gets another name, while its purpose knows it by the old one, as Kubernetes does.
+    Rename,
 }
 
 /// A machine in use, and what a command would do to it.
@@ -65,6 +67,9 @@ impl State {
                 .iter()
                 .flat_map(|part| self.risks(part, by))
                 .collect(),
+            Command::RenameMachine(rename) => {
+                of_uuid(rename.machine, Harm::Rename).into_iter().collect()
+            }
             Command::OrderInstall { machine, .. } => Vec::from_iter(of_uuid(*machine, Harm::Erase)),
             Command::Put {
                 object: Object::Machine(new),
@@ -356,7 +361,7 @@ impl Harm {
             (Self::Erase | Self::Delete | Self::BootOther, _) => true,
             (Self::Release | Self::AddPurpose, Claim { .. }) => !is_holder,
             (Self::Release | Self::Offer, Job { id, .. }) => release_job != Some(*id),
-            (Self::Release | Self::Offer | Self::RemovePurpose, Purpose { .. })
+            (Self::Release | Self::Offer | Self::RemovePurpose | Self::Rename, Purpose { .. })
             | (Self::ContinueErase | Self::UndeclarePurpose | Self::RemoveMac, Purpose { .. })
             | (Self::RemoveMac, Claim { .. } | Unerased { .. })
             | (Self::Release | Self::Offer | Self::ContinueErase, Restored(_))
@@ -374,9 +379,10 @@ impl Harm {
             Self::Release => "releases it, and its pool erases it",
             Self::ContinueErase => "continues a job that erases it",
             Self::Delete => "deletes it",
+            Self::Rename => "renames it, but its OS keeps the old host name",
             Self::Offer => "offers it in a pool",
             Self::RemoveMac => "takes a MAC away from it",
-            Self::BootOther => "makes it boot another system",
+            Self::BootOther => "makes it boot another OS",
             Self::BootDisk => "makes it boot its disk",
             Self::AddPurpose => "gives it a purpose",
             Self::RemovePurpose => "removes that mark",

@@ -193,7 +193,10 @@ fn the_binding_follows_repairs_and_ends_with_its_credential() {
 
     let by = world.invite(machine, 2);
     world.run(enroll(machine, by, 2));
-    world.refuses(bind(machine, 1, other.clone()), "has expired or was revoked");
+    world.refuses(
+        bind(machine, 1, other.clone()),
+        "has expired or was revoked",
+    );
     world.run(bind(machine, 2, other));
 }
 

@@ -284,6 +284,7 @@ impl World {
             boots: "ram".into(),
             revision: self.state.revision(),
             attempt: None,
+            why: String::new(),
         };
         let seen = vec![Seen {
             machine,

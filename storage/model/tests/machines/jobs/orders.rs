@@ -84,7 +84,7 @@ fn all_that_stands_against_an_order_is_said_at_once() {
         "m1: it is locked",
         "m2: it is being installed",
         "m3: it has no agent; run `muster machines enroll m3`",
-        "m3: it has no controller",
+        "m3: it has no BMC",
         "m3: the serials of its disks are not known",
         "m1, m2, m3: task `needy` needs param `layout`",
         "task `erase` runs only in memory",

@@ -113,7 +113,10 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
     let (mut kept, mut has_bmc) = (BTreeSet::new(), machine.bmc.is_some());
     for (number, step) in job.steps_of(run) {
         if job.needs_power(number) && !has_bmc {
-            let why = "it has no controller; run `muster machines bmc set MACHINE`";
+            let why = format!(
+                "it has no {}; run `muster machines bmc set MACHINE`",
+                state.bmc_word()
+            );
             found.add_to(number, why);
         }
         let Some(task) = job.task(number) else {

@@ -1,0 +1,144 @@
+//! Renames a machine, and says what still has its old name.
+
+use axum::Json;
+use axum::extract::State;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::command::MachineRename;
+use muster_storage::model::{DelegateTo, Machine, Object, ObjectKind, Role, Workflow};
+use muster_storage::{Command, Revision};
+use muster_types::machines::{NewName, RENAME_MACHINE, RenamedMachine};
+use muster_types::{Code, Problem};
+
+use crate::cluster_error::OrProblem as _;
+use crate::rest::handlers::Handlers;
+use crate::rest::lookup;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::Key;
+use crate::rest::write::conditions::Conditions;
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, write};
+use crate::{App, Shared, prepare};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&RENAME_MACHINE, rename);
+}
+
+async fn rename(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    Key(key): Key,
+    conditions: Conditions,
+    body: Document<NewName>,
+) -> Result<Json<RenamedMachine>, Problem> {
+    let NewName { name } = body.read()?;
+    conditions.check_there()?;
+    // If the first try of this request has succeeded, the old name is gone.
+    let key = if caller.repeats(&app) { &name } else { &key };
+    for _ in 0..ATTEMPTS {
+        match try_rename(&app, &caller, key, &name, conditions.revision).await {
+            Err(problem) if problem.code == Code::Stale && conditions.revision.is_none() => {}
+            answer => return answer.map(Json),
+        }
+    }
+    Err(busy())
+}
+
+async fn try_rename(
+    app: &App,
+    caller: &Caller,
+    key: &str,
+    name: &str,
+    if_match: Option<Revision>,
+) -> Result<RenamedMachine, Problem> {
+    let rights = caller.rights();
+    let (machine, read, mut warnings) = app.cluster.read(|state| {
+        let machine = lookup::machine(rights, state, key)?;
+        let record = state.object(ObjectKind::Machine, &machine.name);
+        let read = record.map(|record| record.revision).unwrap_or_default();
+        Ok::<_, Problem>((
+            machine.clone(),
+            read,
+            stale_references(rights, state, &machine.name, name),
+        ))
+    })?;
+    let uuid = machine.uuid;
+    let keyring = app.cluster.keyring().or_problem()?;
+    let rename = MachineRename {
+        machine: uuid,
+        read: if_match.unwrap_or(read),
+        name: name.to_owned(),
+        sealed: prepare::sealed_for_key(&keyring, &Object::Machine(machine.clone()), name)?,
+    };
+    write(
+        app,
+        caller.clone(),
+        None,
+        Command::RenameMachine(Box::new(rename)),
+    )
+    .await?;
+    if let Some(dry_run) = &caller.dry_run {
+        dry_run.warn(std::mem::take(&mut warnings));
+    } else {
+        let renamed = [Object::Machine(Machine {
+            name: name.to_owned(),
+            ..machine
+        })];
+        let of_object = app
+            .cluster
+            .read(|state| prepare::warnings_for(rights, state, &renamed));
+        warnings.extend(prepare::told(&of_object));
+    }
+    Ok(RenamedMachine {
+        name: name.to_owned(),
+        uuid: uuid.to_string(),
+        warnings,
+    })
+}
+
+/// A warning for each site file, role and workflow that has the old name, as far as the user may read them.
+fn stale_references(
+    rights: &Rights,
+    state: &muster_storage::State,
+    old: &str,
+    new: &str,
+) -> Vec<String> {
+    if old == new {
+        return Vec::new();
+    }
+    let files = state
+        .sets_of(ObjectKind::Machine, old)
+        .map(|applied| match &applied.file {
+            Some(file) => format!("site file `{file}`"),
+            None => format!("a site file of set `{}`", applied.set),
+        });
+    let roles = state.all::<Role>().filter(|role| selects(role, old));
+    let workflows = state
+        .all::<Workflow>()
+        .filter(|workflow| delegates_to(workflow, old));
+    let objects = roles
+        .map(|role| (ObjectKind::Role, &role.name))
+        .chain(workflows.map(|workflow| (ObjectKind::Workflow, &workflow.name)))
+        .filter(|(kind, key)| rights.may(Verb::Read, &Target::named(*kind, key.as_str())))
+        .map(|(kind, key)| format!("{kind} `{key}`"));
+    files
+        .chain(objects)
+        .map(|place| format!("{place} names this machine as `{old}`; change it there too"))
+        .collect()
+}
+
+fn selects(role: &Role, machine: &str) -> bool {
+    let mut names = role
+        .rules
+        .iter()
+        .flat_map(|rule| rule.names.iter().flatten());
+    names.any(|name| name == machine)
+}
+
+fn delegates_to(workflow: &Workflow, machine: &str) -> bool {
+    let mut delegates = workflow
+        .all_steps()
+        .filter_map(|step| step.delegate_to.as_ref());
+    delegates.any(|delegate| match delegate {
+        DelegateTo::Short(name) => name == machine,
+        DelegateTo::Long(delegation) => delegation.on == machine,
+    })
+}

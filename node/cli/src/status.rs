@@ -1,0 +1,263 @@
+//! `muster status`: the site at a glance, and the next step of a new one.
+
+use muster_client::{Call, Error as ClientError};
+use muster_input::params::ssh_keys;
+use muster_model::state::GLOBAL;
+use muster_model::{Bootenv, Medium, ObjectKind, Subnet};
+use muster_types::cluster::{Cluster, DIAGNOSE, GET_CLUSTER, Probe, Severity};
+use serde::Serialize;
+
+use crate::output::{aligned, shown};
+use crate::requests::list_of;
+use crate::resource::{search, stored};
+use crate::{Context, Error, confirm};
+
+/// What the command shows. A part is `None` if the user may not read it.
+#[derive(Serialize)]
+struct SiteStatus {
+    cluster: Option<ClusterStatus>,
+    subnets: Option<Vec<SubnetStatus>>,
+    media: Option<Vec<String>>,
+    machines: Option<MachineCounts>,
+    findings: Option<FindingCounts>,
+    /// The next command, until the first install is requested.
+    next: Option<String>,
+}
+
+#[derive(Serialize)]
+struct ClusterStatus {
+    quorum: bool,
+    nodes: usize,
+    healthy: usize,
+    console: Option<String>,
+}
+
+#[derive(Serialize)]
+struct SubnetStatus {
+    name: String,
+    cidr: String,
+    mode: String,
+}
+
+#[derive(Serialize)]
+struct MachineCounts {
+    total: u64,
+    installed: u64,
+    installing: u64,
+    failed: u64,
+}
+
+#[derive(Serialize)]
+struct FindingCounts {
+    errors: usize,
+    warnings: usize,
+}
+
+pub async fn run(context: &Context) -> Result<(), Error> {
+    let status = SiteStatus {
+        cluster: if_allowed(cluster(context).await)?,
+        subnets: if_allowed(subnets(context).await)?,
+        media: if_allowed(media(context).await)?
+            .map(|media| media.into_iter().map(|medium| medium.name).collect()),
+        machines: if_allowed(machines(context).await)?,
+        findings: if_allowed(findings(context).await)?,
+        next: next_command(context).await?,
+    };
+    if context.printer.for_programs() {
+        context
+            .printer
+            .object(&muster_types::values::to_json(&status))?;
+    } else {
+        context.printer.text(&status.for_people())?;
+    }
+    match status.cluster {
+        Some(ClusterStatus { quorum: false, .. }) => Err(Error::NoQuorum),
+        _ => Ok(()),
+    }
+}
+
+fn if_allowed<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
+    match answer {
+        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+async fn cluster(context: &Context) -> Result<ClusterStatus, Error> {
+    let Cluster {
+        quorum,
+        nodes,
+        console_url,
+        ..
+    } = context.client.ask(Call::to(&GET_CLUSTER, &[])).await?;
+    let healthy = nodes
+        .iter()
+        .filter(|node| node.status.live && node.status.health_reason.is_none());
+    Ok(ClusterStatus {
+        quorum,
+        nodes: nodes.len(),
+        healthy: healthy.count(),
+        console: console_url,
+    })
+}
+
+async fn subnets(context: &Context) -> Result<Vec<SubnetStatus>, Error> {
+    let subnets: Vec<Subnet> = stored::all(context, list_of(ObjectKind::Subnet)).await?;
+    let status = |subnet: Subnet| SubnetStatus {
+        cidr: subnet.cidr.to_string(),
+        mode: shown("mode", &subnet.mode),
+        name: subnet.name,
+    };
+    Ok(subnets.into_iter().map(status).collect())
+}
+
+async fn media(context: &Context) -> Result<Vec<Medium>, Error> {
+    stored::all(context, list_of(ObjectKind::Medium)).await
+}
+
+async fn count(context: &Context, resource: &str, condition: Option<&str>) -> Result<u64, Error> {
+    let call = search(resource, condition)
+        .query("count", "true")
+        .query("limit", "1");
+    Ok(context.client.ask(call).await?.count.unwrap_or_default() as u64)
+}
+
+async fn machines(context: &Context) -> Result<MachineCounts, Error> {
+    Ok(MachineCounts {
+        total: count(context, "machines", None).await?,
+        installed: count(context, "machines", Some("phase = installed")).await?,
+        installing: count(context, "machines", Some("phase in (armed, open)")).await?,
+        failed: count(context, "machines", Some("phase = failed")).await?,
+    })
+}
+
+async fn findings(context: &Context) -> Result<FindingCounts, Error> {
+    let call = Call::to(&DIAGNOSE, &[]).with(&Probe {
+        probe: false,
+        quick: true,
+    });
+    let findings = context.client.ask(call).await?.findings;
+    let count = |severity: Severity| {
+        findings
+            .iter()
+            .filter(|finding| finding.severity == severity)
+            .count()
+    };
+    Ok(FindingCounts {
+        errors: count(Severity::Error),
+        warnings: count(Severity::Warning),
+    })
+}
+
+/// The next command on the way to a site's first install. None once an install was requested.
+pub async fn next_command(context: &Context) -> Result<Option<String>, Error> {
+    Ok(if_allowed(first_missing_step(context).await)?.flatten())
+}
+
+async fn first_missing_step(context: &Context) -> Result<Option<String>, Error> {
+    if count(context, "machines", Some("phase")).await? > 0 {
+        return Ok(None);
+    }
+    if count(context, "subnets", None).await? == 0 {
+        return Ok(Some("muster init".to_owned()));
+    }
+    if site_keys(context).await?.is_empty() {
+        return Ok(Some(format!(
+            "muster params set {} -f KEY.pub",
+            ssh_keys::PARAM
+        )));
+    }
+    let installers = search("bootenvs", Some("installs and available"));
+    let installers: Vec<Bootenv> = stored::all(context, installers).await?;
+    Ok(Some(match installers.first() {
+        None => "muster media add debian-12".to_owned(),
+        Some(_) if count(context, "machines", None).await? == 0 => {
+            "muster machines add NAME --mac MAC".to_owned()
+        }
+        Some(bootenv) => format!("muster machines install NAME --bootenv {}", bootenv.name),
+    }))
+}
+
+/// The SSH keys that the site gives to all machines.
+pub async fn site_keys(context: &Context) -> Result<Vec<String>, Error> {
+    let global = stored::find(context, &["profiles", GLOBAL])
+        .await?
+        .unwrap_or_default();
+    let keys = &global["params"][ssh_keys::PARAM];
+    let texts = keys
+        .as_array()
+        .map_or(std::slice::from_ref(keys), Vec::as_slice);
+    Ok(texts
+        .iter()
+        .filter_map(|text| text.as_str())
+        .map(str::to_owned)
+        .collect())
+}
+
+impl SiteStatus {
+    fn for_people(&self) -> String {
+        let cluster = self.cluster.as_ref();
+        let nodes = cluster.map(
+            |ClusterStatus {
+                 quorum,
+                 nodes,
+                 healthy,
+                 ..
+             }| {
+                let quorum = if *quorum { "" } else { ", NO QUORUM" };
+                format!("{healthy} of {nodes} healthy{quorum}")
+            },
+        );
+        let subnets = self.subnets.as_ref().map(|subnets| {
+            let texts = subnets
+                .iter()
+                .map(|SubnetStatus { name, cidr, mode }| format!("{name} ({cidr}, {mode})"));
+            listed(&texts.collect::<Vec<_>>())
+        });
+        let machines = self.machines.as_ref().map(
+            |MachineCounts {
+                 total,
+                 installed,
+                 installing,
+                 failed,
+             }| {
+                format!("{total} ({installed} installed, {installing} installing, {failed} failed)")
+            },
+        );
+        let findings = self.findings.as_ref().map(|counts| match counts {
+            FindingCounts {
+                errors: 0,
+                warnings: 0,
+            } => "none".to_owned(),
+            FindingCounts { errors, warnings } => {
+                format!("errors: {errors}, warnings: {warnings}; see `muster doctor`")
+            }
+        });
+        let lines = [
+            ("Nodes:", nodes),
+            (
+                "Console:",
+                cluster.and_then(|cluster| cluster.console.clone()),
+            ),
+            ("Subnets:", subnets),
+            ("Media:", self.media.as_deref().map(listed)),
+            ("Machines:", machines),
+            ("Problems:", findings),
+            ("Next:", self.next.clone()),
+        ];
+        aligned(
+            lines
+                .into_iter()
+                .filter_map(|(title, text)| Some(vec![title.to_owned(), text?]))
+                .collect(),
+        )
+    }
+}
+
+fn listed(names: &[String]) -> String {
+    if names.is_empty() {
+        "none".to_owned()
+    } else {
+        confirm::some_of(names)
+    }
+}

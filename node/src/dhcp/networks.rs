@@ -1,0 +1,113 @@
+//! The networks of this host, for the first site file: their prefixes, gateways, DNS servers and DHCP servers.
+
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use std::{fs, io};
+
+use ipnet::Ipv4Net;
+use muster_api::node::HostNetwork;
+use nix::ifaddrs::{InterfaceAddress, getifaddrs};
+
+use super::foreign::is_foreign;
+use super::{Server, search};
+use crate::ethernet::interface_of;
+
+/// Where hosts list their DNS servers. With systemd-resolved, the first file names only a stub on the loopback.
+const RESOLVER_FILES: [&str; 2] = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
+
+impl Server {
+    /// The networks on the interfaces that this node serves, each once.
+    pub fn networks(&self) -> Vec<HostNetwork> {
+        let served = self.options.interfaces.present().unwrap_or_default();
+        let gateways = gateways_in(&fs::read_to_string("/proc/net/route").unwrap_or_default());
+        let dns_servers = dns_servers();
+        let mut networks: Vec<HostNetwork> = Vec::new();
+        for entry in getifaddrs().into_iter().flatten() {
+            let interface = interface_of(&entry);
+            let Some(address) = prefix_of(&entry).filter(|_| served.contains_key(interface)) else {
+                continue;
+            };
+            let is_listed = |known: &HostNetwork| {
+                known.interface == interface && known.address.contains(&address)
+            };
+            if !networks.iter().any(is_listed) {
+                networks.push(HostNetwork {
+                    interface: interface.to_owned(),
+                    address,
+                    gateway: gateways
+                        .iter()
+                        .copied()
+                        .find(|gateway| address.contains(gateway)),
+                    dns_servers: dns_servers.clone(),
+                });
+            }
+        }
+        networks
+    }
+
+    /// The DHCP servers, other than this cluster's nodes, that answer in a network within this time.
+    pub async fn other_servers(
+        &self,
+        network: &HostNetwork,
+        wait: Duration,
+    ) -> io::Result<Vec<Ipv4Addr>> {
+        let interface = self
+            .options
+            .interfaces
+            .present()?
+            .remove(&network.interface);
+        let interface = interface.ok_or(io::ErrorKind::NetworkDown)?;
+        let servers = search::servers(&interface, wait).await?.into_iter();
+        let now = self.cluster.now();
+        Ok(self.cluster.read(|state| {
+            servers
+                .filter(|server| is_foreign(state, *server, now))
+                .collect()
+        }))
+    }
+}
+
+/// An IPv4 address with its prefix, unless it is alone in its network.
+fn prefix_of(entry: &InterfaceAddress) -> Option<Ipv4Net> {
+    let address = entry.address?.as_sockaddr_in()?.ip();
+    let netmask = entry.netmask?.as_sockaddr_in()?.ip();
+    Ipv4Net::with_netmask(address, netmask)
+        .ok()
+        .filter(|prefix| prefix.prefix_len() < 32)
+}
+
+/// The default gateways in the kernel's table of routes. It prints the bytes of an address as one native number.
+fn gateways_in(routes: &str) -> Vec<Ipv4Addr> {
+    let gateway = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [_interface, "00000000", gateway, ..] => u32::from_str_radix(gateway, 16).ok(),
+        _ => None,
+    };
+    routes
+        .lines()
+        .filter_map(gateway)
+        .map(|number| number.to_ne_bytes().into())
+        .collect()
+}
+
+/// The host's DNS servers that other hosts can use too.
+fn dns_servers() -> Vec<Ipv4Addr> {
+    let server = |line: &str| {
+        line.strip_prefix("nameserver")?
+            .split_whitespace()
+            .next()?
+            .parse::<Ipv4Addr>()
+            .ok()
+    };
+    let mut lists = RESOLVER_FILES
+        .iter()
+        .flat_map(fs::read_to_string)
+        .map(|text| {
+            let servers = text.lines().filter_map(server);
+            servers
+                .filter(|address| !address.is_loopback())
+                .collect::<Vec<_>>()
+        });
+    lists
+        .find(|servers| !servers.is_empty())
+        .unwrap_or_default()
+}
