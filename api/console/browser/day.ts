@@ -12,6 +12,7 @@ const PARTS: Record<string, () => Promise<{ chapters: Chapter[] }>> = {
   why: () => import('./day/why'),
   forms: () => import('./day/forms'),
   claims: () => import('./day/claims'),
+  'first-hour': () => import('./day/first-hour'),
   site: () => import('./day/site'),
 };
 

@@ -79,6 +79,13 @@ export async function discover(mac: string, client: Client = {}) {
   await send(packet(mac, client, DISCOVER));
 }
 
+/** Takes the offer of another server, in the hearing of all nodes. */
+export async function takeFrom(server: string, mac: string, address: string) {
+  await send(
+    packet(mac, { pxe: true }, REQUEST, [...option(WANTED, octets(address)), ...option(SERVER, octets(server))]),
+  );
+}
+
 /** Gets a lease, and returns its address. */
 export async function lease(mac: string, client: Client = {}): Promise<string> {
   const offer = await ask(packet(mac, client, DISCOVER), OFFER);

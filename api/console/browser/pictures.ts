@@ -61,6 +61,7 @@ const OTHERS = {
 /** The page of each dialog, and the button that opens it. */
 const DIALOGS = {
   controller: [NORMAL.machine, 'Add BMC…'],
+  rename: [NORMAL.machine, 'Rename…'],
   rescue: [OTHERS['long-name'], 'Boot rescue…'],
   accept: [OTHERS.discovered, 'Accept…'],
   'run-any': [NORMAL.jobs, 'Run…'],
@@ -138,7 +139,7 @@ await withBrowser(async (browser) => {
     await growTo200();
     await takeWholePages(tab, folder);
   } else {
-    await takePictures(tab, 'empty', EVERYWHERE);
+    await takePictures(tab, 'empty', { ...EVERYWHERE, setup: '/console/setup' });
     await addRacks(tab);
     await takePictures(tab, 'normal', NORMAL);
     await addHall(tab);

@@ -19,7 +19,7 @@ export async function importsASheet(tab: Tab) {
   await tab.press('Import a spreadsheet');
   tab.expected = /422.*\/import\/machines/;
   await choose(row(1), row(2, '5,25401E+11'));
-  await tab.sees('may be about the machine or about its controller');
+  await tab.sees('may be about the machine or about its BMC');
   await tab.page.getByText('Say more').click();
   await tab.page.getByLabel('What columns mean').fill('Mgmt IP=bmc.address');
   await tab.page.getByLabel('Accept the certificates').check();
@@ -48,7 +48,7 @@ export async function switchesMachines(tab: Tab) {
   await tab.page.getByLabel('machines at a time').fill('1');
   await tab.isAccessible();
   await tab.press('Review…');
-  await tab.confirms('Power on 2 machines', 'power action to be requested: on', 'has no controller', '--at-once 1');
+  await tab.confirms('Power on 2 machines', 'power action to be requested: on', 'has no BMC', '--at-once 1');
   for (const name of ['r9-1', 'r9-2']) await tab.page.getByRole('row', { name: RegExp(`${name} .* On ·`) }).waitFor();
   assert.equal(running.size, 2);
   await tab.isAccessible();

@@ -24,6 +24,7 @@ const PAGES = [
   'machines/r9-3?tab=hardware',
   'discovered',
   'import',
+  'setup',
   'boots',
   'jobs/1',
   'machines/r9-1?tab=jobs',
@@ -62,15 +63,15 @@ async function signsIn(tab: Tab) {
 
 async function describesTheSite(tab: Tab) {
   const fill = (name: string, text: string) => tab.page.getByLabel(name, { exact: true }).fill(text);
-  await tab.press('Add a subnet');
-  await fill('Name', 'lab');
-  await fill('Network', '10.77.0.0/24');
-  await tab.press('Add a pool');
-  await fill('First address', '10.77.0.100');
-  await fill('Last address', '10.77.0.199');
-  await tab.press('Review…');
-  await tab.confirms('Create', '+ cidr: 10.77.0.0/24', 'muster subnets create -f -');
-  await tab.press('Site');
+  await tab.press('Set up the site');
+  await tab.page.getByRole('radio', { name: /10.77.0.0\/24.*No other DHCP server/ }).check();
+  await tab.page.getByRole('radio', { name: 'full mode', checked: true }).waitFor();
+  await fill('Name of the subnet', 'lab');
+  await fill('Address pool (first-last)', '10.77.0.100-10.77.0.199');
+  await tab.press('Show the site file');
+  await tab.press('Apply…');
+  await tab.confirms('Apply', '+ cidr: 10.77.0.0/24', '10.77.0.100-10.77.0.199', 'muster apply -f site.yaml');
+  await tab.sees('muster media add debian-12');
   await tab.press('Add a machine');
   await tab.press('YAML');
   await tab.page

@@ -61,7 +61,7 @@ test('any card can be refused, but a spare one of a running system is no cause',
   const cards = [leased, card({ mac: 'b', refusals: [refused('unknown_subnet', 10)] })];
   expect(told(ordered(), cards)).toEqual(['unknown_subnet']);
   expect(told(machine(), cards)).toEqual([]);
-  const besideRouter = machine({ steps: [{ ...step('script', 1, 'local'), address: '10.0.0.9' }] });
+  const besideRouter = machine({ steps: [{ ...step('bound', 1), proxy: true, address: '10.0.0.9' }] });
   expect(told(besideRouter, cards.slice(1))).toEqual([]);
 });
 
@@ -92,6 +92,13 @@ test('a machine whose plan is fine says why it was told to wait', () => {
   expect(told(waiting, [], plan)).toEqual(['wrong address']);
   expect(told(waiting, [], { ...plan, reason: 'no medium' })).toEqual(['no medium']);
   expect(told(ordered(step('kernel', 9)), [], plan)).toEqual([]);
+});
+
+test('an address from the router is no boot, and a script with a reason is a wait', () => {
+  const address = { ...step('bound', 9), proxy: true };
+  expect(stateOf(ordered(address))).toBe('ordered');
+  expect(stateOf(ordered({ ...step('offered', 8), proxy: true }, address))).toBe('installing');
+  expect(stateOf(ordered({ ...step('script', 5, 'debian'), why: 'a template fails' }, address))).toBe('held');
 });
 
 test('a filter names a state by its word or by its key', () => {

@@ -45,7 +45,7 @@ async function correctsAllMistakesOfASubnet(tab: Tab) {
   await field(tab.page, 'Routers').fill('10.85.0.1');
   await field(tab.page, 'Last address').fill('10.85.0.199');
   await tab.press('Review…');
-  await tab.confirms('Create', '10.85.0.100-10.85.0.199');
+  await tab.confirms('Create', '10.85.0.100-10.85.0.199', 'muster subnets create -f -');
 }
 
 async function makesARoleAndItsUser(tab: Tab) {

@@ -9,7 +9,7 @@
   import { time } from '../site/clock.svelte';
   import { filtered, labelWord, termsOf } from '../site/filter';
   import { live } from '../site/live.svelte';
-  import { STATES, isOpen, stateOf, stepWord, type Machine } from '../site/machine';
+  import { STATES, isOpen, stateOf, stepWord, stepsOf, type Machine } from '../site/machine';
   import { route, to } from '../site/route.svelte';
   import { duration } from '../site/words';
   import { laneOf } from './lane';
@@ -25,7 +25,7 @@
   };
   const urgency = Object.keys(STATES);
 
-  const all = $derived((live.machines ?? []).filter((it) => it.steps?.length || isOpen(it)));
+  const all = $derived((live.machines ?? []).filter((it) => stepsOf(it).length || isOpen(it)));
   const text = $derived(route.query.q ?? '');
   const isUrgentFirst = $derived(route.query.sort === 'urgent');
   const matching = $derived(filtered(all, text));

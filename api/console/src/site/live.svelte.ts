@@ -6,7 +6,7 @@ import { SvelteMap } from 'svelte/reactivity';
 import { pause, problemOf, readAll } from '../api/request';
 import type { Schema } from '../api/types';
 import { watch } from '../api/watch';
-import { FIELDS, withStep, type Machine, type Step } from './machine';
+import { FIELDS, isForeignLease, withStep, type Machine, type Step } from './machine';
 import { Runs, type ReadJob } from './runs';
 import { session } from './session.svelte';
 import { named } from './words';
@@ -135,8 +135,7 @@ class Live {
     if (kind === 'job' || kind === 'run') this.#changed.add(`job ${String(object.job ?? object.id)}`);
     if (known) this.#changed.add(uuid);
     // In proxy mode no lease tells the address.
-    const hasNewAddress =
-      kind === 'step' && object.fact === 'script' && object.address && object.address !== known?.address;
+    const hasNewAddress = kind === 'step' && isForeignLease(object as Step);
     if (known && (kind === 'claim' || hasNewAddress)) this.#doubtful.add(known.name);
     this.#note(kind);
   }

@@ -79,14 +79,23 @@ const STEP_WORDS: Record<Step['fact'], string> = {
   stalled: 'Stalled',
 };
 
-export const stepWord = (step: Step) => (step.proxy ? 'Proxy DHCP' : STEP_WORDS[step.fact]);
+const isProxyOffer = (step?: Step) => step?.fact === 'offered' && Boolean(step.proxy);
+
+/** Whether the machine took an address from another DHCP server. */
+export const isForeignLease = (step: Step) => step.fact === 'bound' && Boolean(step.proxy);
+
+/** A script also tells a machine to wait if the templates of its bootenv fail. */
+export const isWait = (step?: Step) => step?.fact === 'script' && (step.boots === 'hold' || Boolean(step.why));
+
+export const stepWord = (step: Step) => (isProxyOffer(step) ? 'Proxy DHCP' : STEP_WORDS[step.fact]);
 
 /** What the timeline says beside the word of a step. */
-export function stepDetail({ fact, proxy, address, name, path, why, boots, attempt }: Step): string {
-  if (proxy) return 'boot options only; another DHCP server gives the address';
-  if (fact !== 'script') return address ?? name ?? path ?? why ?? '';
-  const answer = boots === 'hold' ? `told to wait${why ? `: ${why}` : ''}` : boots;
-  return [answer, attempt && `attempt ${attempt}`, address && `asked from ${address}`].filter(Boolean).join(', ');
+export function stepDetail(step: Step): string {
+  const { address, name, path, why, boots, attempt } = step;
+  if (isProxyOffer(step)) return 'boot options only; another DHCP server gives the address';
+  if (isForeignLease(step)) return `${address}, from another DHCP server`;
+  if (isWait(step)) return why ? `told to wait: ${why}` : 'told to wait';
+  return address ?? name ?? path ?? why ?? `${boots ?? ''}${attempt ? `, attempt ${attempt}` : ''}`;
 }
 
 export const isOpen = ({ install }: Machine) => install?.phase === 'armed' || install?.phase === 'open';
@@ -97,7 +106,9 @@ export const installedOs = ({ install }: Machine) => (install?.phase === 'instal
 /** The steps of a machine. Those before the order of an open install belong to something else. */
 export function stepsOf(machine: Machine): Step[] {
   const since = isOpen(machine) ? Date.parse(machine.install?.ordered_at ?? '') : 0;
-  return (machine.steps ?? []).filter((it) => Date.parse(it.until ?? it.at) >= since);
+  const steps = (machine.steps ?? []).filter((it) => Date.parse(it.until ?? it.at) >= since);
+  // A running OS takes addresses from the other server too, and that is no network boot.
+  return steps.filter((step, at) => !isForeignLease(step) || isProxyOffer(steps[at - 1]));
 }
 
 /** Whether it should boot from the network. */
@@ -108,7 +119,7 @@ export const isAwaited = (machine: Machine) =>
 export function isHeld(machine: Machine): boolean {
   if (machine.bootenv === 'hold') return true;
   if (!machine.steps || !isAwaited(machine)) return false;
-  return stepsOf(machine).findLast((it) => it.fact !== 'stalled')?.boots === 'hold';
+  return isWait(stepsOf(machine).findLast((it) => it.fact !== 'stalled'));
 }
 
 /** Who uses a machine. The state names a job by itself, and a free machine of a pool is idle. */

@@ -1,7 +1,17 @@
 // Why a machine does not boot, from what `muster leases why` and `muster boot explain` know.
 
 import type { Schema } from '../api/types';
-import { isAwaited, isHeld, isOpen, stateOf, stepsOf, type Machine, type State, type Tone } from './machine';
+import {
+  isAwaited,
+  isForeignLease,
+  isHeld,
+  isOpen,
+  stateOf,
+  stepsOf,
+  type Machine,
+  type State,
+  type Tone,
+} from './machine';
 
 /** So many cards of a machine are asked for. Each question makes a node look through all leases. */
 export const CARDS_MAX = 8;
@@ -108,7 +118,7 @@ function refusal(machine: Machine, cards: Card[], now: number): Cause | undefine
     (type === 'discover' || type === 'request') &&
     !HARMLESS.includes(reason) &&
     (reason !== 'foreign_server' || hasOpenOffer(machine));
-  const hasAddress = bound.length > 0 || signs.some((step) => step.fact === 'script' && step.address);
+  const hasAddress = bound.length > 0 || signs.some(isForeignLease);
   // A running OS asks on all of its NICs, also on those in networks of others.
   const isSpare = (card: Card) => !isAwaited(machine) && hasAddress && !card.leases.some((it) => bound.includes(it));
   const [latest] = cards
@@ -148,7 +158,7 @@ function ofPlan(machine: Machine, plan: Plan): Cause[] {
   const ofLoaders = isHeld(machine) ? Object.values(plan.kernel_args_held_by ?? {}).map(String) : [];
   const title = TITLES[stateOf(machine)] ?? 'It cannot boot';
   const causes = [
-    ...failure(title, plan.reason, plan.reason_code ? REMEDIES[plan.reason_code] : 'params'),
+    ...failure(title, plan.reason, plan.reason_code && REMEDIES[plan.reason_code]),
     ...[plan.kernel_args_problem, ...ofLoaders].flatMap((text) => failure(title, text, 'params')),
     ...failure('It lacks a file', plan.files_problem, 'files'),
   ];

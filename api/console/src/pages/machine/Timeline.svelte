@@ -3,7 +3,16 @@
   import Ago from '../../parts/Ago.svelte';
   import Said from '../../parts/Said.svelte';
   import Status from '../../parts/Status.svelte';
-  import { isOpen, stateOf, stepDetail, stepWord, type Machine, type Step, type Tone } from '../../site/machine';
+  import {
+    isOpen,
+    isWait,
+    stateOf,
+    stepDetail,
+    stepWord,
+    type Machine,
+    type Step,
+    type Tone,
+  } from '../../site/machine';
   import { capital, clock, count, exact } from '../../site/words';
   import { latestBoot } from '../lane';
 
@@ -11,7 +20,7 @@
   const { machine, isHindered }: { machine: Machine; isHindered: boolean } = $props();
   const all = $derived(machine.steps ?? []);
   const start = $derived(latestBoot(machine)[0]);
-  const cut = $derived(start ? all.indexOf(start) : isOpen(machine) ? all.length : 0);
+  const cut = $derived(start ? all.indexOf(start) : all.length);
   const latest = $derived(all.slice(cut));
 
   const AWAITED: Partial<Record<Step['fact'], string>> = {
@@ -20,21 +29,18 @@
     loader: 'its request for the script',
     script: 'its request for the kernel',
   };
-  const last = $derived(latest.findLast((it) => it.fact !== 'stalled'));
+  const last = $derived(latestBoot(machine).findLast((it) => it.fact !== 'stalled'));
   const awaited = $derived(
     last
       ? (AWAITED[last.proxy ? 'bound' : last.fact] ?? 'the report of its installer')
       : 'the machine to be powered on or restarted',
   );
 
-  const toneOf = ({ fact, phase, boots }: Step): Tone =>
-    fact === 'stalled' || boots === 'hold'
-      ? 'late'
-      : phase === 'failed'
-        ? 'failed'
-        : phase === 'cancelled'
-          ? 'off'
-          : 'good';
+  function toneOf(step: Step): Tone {
+    if (step.fact === 'stalled' || isWait(step)) return 'late';
+    if (step.phase === 'failed') return 'failed';
+    return step.phase === 'cancelled' ? 'off' : 'good';
+  }
 </script>
 
 {#snippet steps(list: Step[])}

@@ -1,0 +1,174 @@
+// The first hour beside a router: the site file, a boot in proxy mode, the disk of an install, and a better name.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { discover, lease, takeFrom } from '../dhcp';
+import { HOME, api, discovering, report, type Tab } from '../lab';
+
+const DESK = '10.77.0.3';
+const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl ana';
+
+const mac = (slot: number) => `52:54:00:87:00:0${slot}`;
+const row = (tab: Tab, name: string) => tab.page.getByRole('row').filter({ hasText: name });
+const steps = (tab: Tab) => tab.page.getByRole('list', { name: 'Steps of the latest boot' });
+
+async function asksForItsScript(slot: number) {
+  const answer = await fetch(`http://${new URL(HOME).hostname}:8091/boot.ipxe?mac=${mac(slot)}`);
+  assert.ok(answer.ok, await answer.text());
+}
+
+/** The lab has no router, so this stands in for the probe. `story.ts` uses the real one. */
+function pretendARouter(tab: Tab) {
+  const suggested = { name: 'office', cidr: '10.87.0.0/24', mode: 'proxy', pool: '10.87.0.100-10.87.0.199' };
+  const network = {
+    interface: 'eth1',
+    dhcp_servers: ['10.87.0.1'],
+    suggested: { ...suggested, protect_in_use: false },
+  };
+  return tab.page.route('**/setup/networks', (route) => route.fulfill({ json: { node: 'n1', networks: [network] } }));
+}
+
+async function setsUpBesideARouter(tab: Tab) {
+  await pretendARouter(tab);
+  await tab.go('/console/setup');
+  await tab.sees('DHCP server found: 10.87.0.1');
+  await tab.page.getByRole('radio', { name: 'full mode' }).check();
+  await tab.page.getByRole('alert').getByText('already has a DHCP server').waitFor();
+  await tab.page.getByLabel('I understand the risk').and(tab.page.locator(':invalid')).check();
+  await tab.press('Show the site file');
+  const file = tab.page.getByRole('region', { name: 'Your site file' });
+  await file.getByText('10.87.0.100-10.87.0.199').waitFor();
+  await tab.isAccessible();
+  await tab.page.getByRole('radio', { name: 'proxy mode' }).check();
+  await file.waitFor({ state: 'detached' });
+
+  tab.expected = /422.*site-file/;
+  const keys = tab.page.getByLabel('SSH public keys');
+  await keys.fill('no key');
+  await tab.press('Show the site file');
+  await keys.and(tab.page.locator('[aria-invalid=true]')).waitFor();
+  await keys.fill(KEY);
+  await tab.press('Show the site file');
+  const [saved] = await Promise.all([tab.page.waitForEvent('download'), tab.press('Download site.yaml')]);
+  assert.equal(readFileSync(await saved.path(), 'utf8'), await file.locator('pre').textContent());
+  await tab.press('Apply…');
+  await tab.confirms('Apply', '+ mode: proxy', KEY);
+  assert.equal((await api<{ mode: string }>('GET', '/subnets/office')).mode, 'proxy');
+  await api('DELETE', '/subnets/office');
+}
+
+async function followsABootInProxyMode(tab: Tab) {
+  await api('POST', '/machines', { name: 'first-proxy', macs: [mac(1)] });
+  await api('POST', '/machines/first-proxy/install', { bootenv: 'lab-install' });
+  await discovering(async () => {
+    await discover(mac(1));
+    await tab.go('/console/machines/first-proxy');
+    await tab.page.getByText('did not answer its DISCOVER').first().waitFor({ state: 'attached' });
+    assert.equal(await tab.page.getByText(/It got no address|refusal/).count(), 0);
+    await discover(mac(1), { pxe: true });
+    await steps(tab).getByText('Proxy DHCP').first().waitFor();
+    await takeFrom('10.77.0.1', mac(1), DESK);
+    await steps(tab).getByText(`${DESK}, from another DHCP server`).waitFor();
+    await asksForItsScript(1);
+    await tab.isAccessible();
+    await tab.go('/console/boots?q=first-proxy');
+    await row(tab, 'first-proxy').getByText('Proxy DHCP, Address, Script').waitFor();
+    await tab.go('/console/machines?q=first-proxy');
+    await row(tab, 'first-proxy').getByText(DESK).waitFor();
+  });
+  await api('DELETE', '/machines/first-proxy/install');
+}
+
+async function learnsThatItAskedFromAWrongAddress(tab: Tab) {
+  await api('POST', '/machines', { name: 'first-astray', macs: [mac(2)] });
+  await api('POST', '/machines/first-astray/install', { bootenv: 'lab-install' });
+  await lease(mac(2), { pxe: true });
+  await asksForItsScript(2);
+  await tab.go('/console/machines/first-astray');
+  await tab.page.getByRole('region', { name: 'Why first-astray does not boot' }).getByText(DESK).waitFor();
+  await steps(tab).getByText('told to wait: ').waitFor();
+  await tab.isAccessible();
+  await tab.go('/console/boots?q=is:waiting');
+  await row(tab, 'first-astray').getByText(DESK).waitFor();
+  await tab.page.setViewportSize({ width: 1024, height: 800 });
+  await tab.go('/console/machines?q=is:held');
+  const state = row(tab, 'first-astray').getByRole('cell', { name: 'Waiting · cannot boot lab-install' });
+  assert.ok(
+    await state.evaluate((cell) => cell.scrollWidth <= cell.clientWidth && cell.scrollHeight <= cell.clientHeight + 2),
+  );
+  await api('DELETE', '/machines/first-astray/install');
+}
+
+async function seesOneExpiryOfALease(tab: Tab) {
+  const address = await lease(mac(3));
+  const { promised_until } = await api<{ promised_until: string }>('GET', `/leases/${address}`);
+  await tab.go(`/console/leases?q=${address}&sort=-expires_at`);
+  await tab.page.locator('[aria-sort=descending]', { hasText: 'Expires' }).waitFor();
+  const listed = await row(tab, address).locator('time').getAttribute('datetime');
+  assert.equal(Date.parse(listed ?? ''), Date.parse(promised_until));
+  await tab.go(`/console/addresses?address=${address}`);
+  assert.equal(await tab.page.locator('dt:text("Expires") + dd time').getAttribute('datetime'), listed);
+}
+
+async function picksTheDisksOfAnInstall(tab: Tab) {
+  await api('POST', '/apply/content', await api('GET', '/built-in/debian-13'));
+  await api('POST', '/params', { name: 'first-unread', default: 'set' });
+  await discovering(async () => {
+    const disks = [
+      { name: 'sda', size_mb: 480_000, model: 'BOSS', serial: '0087' },
+      { name: 'sdb', size_mb: 960_000, model: 'PM893', serial: 'S87B' },
+    ];
+    await report(mac(4), { serial: 'FIRST-4', disks, cards: [{ name: 'eth0', mac: mac(4) }] });
+    await api('POST', `/discovered/${mac(4)}/accept`, { name: 'first-disks' });
+  });
+  const savedDisks = async () =>
+    (await api<{ params: Record<string, unknown> }>('GET', '/machines/first-disks')).params['install-disk'];
+  await tab.go('/console/install?machine=first-disks&bootenv=debian-13');
+  await tab.sees("Show the site's other params");
+  await tab.sees('Add install media');
+  assert.equal(await tab.page.getByLabel(/first-unread|registration/).count(), 0);
+  await tab.page.getByRole('radio', { name: 'sda: 480 GB, BOSS' }).check();
+  await tab.isAccessible();
+  await tab.press('Save 1 param…');
+  await tab.confirms('Save');
+  assert.deepEqual(await savedDisks(), { serial: '0087' });
+  await tab.sees('Set by machine');
+  await tab.page.getByText(/\d+ more params/).click();
+  await tab.page.getByLabel(/install-layout$/).selectOption('raid1');
+  await tab.page.getByRole('checkbox', { name: 'sdb: 960 GB' }).check();
+  await tab.press('Save 2 params…');
+  await tab.confirms('Save');
+  assert.deepEqual(await savedDisks(), [{ serial: '0087' }, { serial: 'S87B' }]);
+  await tab.press("Show the site's other params");
+  await tab.page.getByLabel('first-unread').waitFor();
+}
+
+async function addsAndRenamesAMachine(tab: Tab) {
+  await tab.go('/console/objects/machines?new=1');
+  await tab.page.getByLabel('Name', { exact: true }).fill('first-typo');
+  await tab.page.getByLabel('MAC addresses').fill(mac(5));
+  await tab.press('Review…');
+  await tab.confirms('Create', `muster machines add first-typo --mac ${mac(5)}`);
+  const list = await tab.another(`${HOME}/console/machines?q=${mac(5)}`);
+  await row(list, 'first-typo').waitFor();
+  await tab.press('Rename…');
+  await tab.page.getByLabel('New name').fill('first-web');
+  await tab.isAccessible();
+  await tab.press('Review…');
+  await tab.confirms('Rename', '+ name: first-web', 'muster machines rename first-typo first-web');
+  await tab.page.waitForURL(/machines\/first-web$/);
+  await row(list, 'first-web').waitFor();
+  assert.equal(await row(list, 'first-typo').count(), 0);
+  await tab.settled();
+  await api('POST', '/machines/first-web/rename', { name: 'first-db' });
+  await tab.page.waitForURL(/machines\/first-db$/);
+}
+
+export const chapters = [
+  setsUpBesideARouter,
+  followsABootInProxyMode,
+  learnsThatItAskedFromAWrongAddress,
+  seesOneExpiryOfALease,
+  picksTheDisksOfAnInstall,
+  addsAndRenamesAMachine,
+];
