@@ -49,7 +49,7 @@ test('an OS has the params that its templates and their hooks read', () => {
     { name: 'unread', value: 'other' },
   ];
   expect([...paramsOf(bootenv, templates, values)].sort().join(' ')).toBe(
-    'architecture console install-late install-medium room secure-boot',
+    'architecture console install-disk install-late install-medium room secure-boot',
   );
 });
 

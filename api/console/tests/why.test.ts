@@ -101,6 +101,11 @@ test('an address from the router is no boot, and a script with a reason is a wai
   expect(stateOf(ordered({ ...step('script', 5, 'debian'), why: 'a template fails' }, address))).toBe('held');
 });
 
+test('only an install that has succeeded gives a machine its OS', () => {
+  const all = ['installed', 'failed', 'armed'].map((phase) => machine({ install: { phase, bootenv: 'debian' } }));
+  expect(filtered(all, 'os=debian')).toEqual(all.slice(0, 1));
+});
+
 test('a filter names a state by its word or by its key', () => {
   const all = [ordered(), machine({ bootenv: 'hold' }), machine()];
   const found = ['is:pending', 'is:ordered', 'is:waiting', 'is:held'].map((text) => filtered(all, text).map(stateOf));

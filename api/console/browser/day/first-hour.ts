@@ -72,7 +72,9 @@ async function followsABootInProxyMode(tab: Tab) {
     await asksForItsScript(1);
     await tab.isAccessible();
     await tab.go('/console/boots?q=first-proxy');
-    await row(tab, 'first-proxy').getByText('Proxy DHCP, Address, Script').waitFor();
+    await row(tab, 'first-proxy')
+      .getByText(/Proxy DHCP, Address, .*Script/)
+      .waitFor();
     await tab.go('/console/machines?q=first-proxy');
     await row(tab, 'first-proxy').getByText(DESK).waitFor();
   });

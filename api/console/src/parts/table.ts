@@ -18,7 +18,7 @@ export interface Column<T> {
   cell?: Snippet<[T]>;
   /** In characters, if its cell shows more than its text. */
   width?: number;
-  /** All that its cell shows. With this, the column keeps its room, and a long text takes two lines. */
+  /** All that its cell shows. With this, the column keeps the room to show it in two lines. */
   wholeText?: (item: T) => string;
   /** Its text is a time, and is shown as an age. */
   isTime?: boolean;
@@ -65,7 +65,6 @@ const AGE_WIDTH = 10;
 /** No column takes more, and one that is not the first gives way down to the least. */
 const FIRST_MOST_REM = 44;
 const MOST_REM = 28;
-const WRAPPED_REM = 20;
 const LEAST_REM = 6;
 const MONO_LEAST_REM = 10;
 
@@ -85,10 +84,10 @@ export function widthsOf<T>(items: T[], columns: Column<T>[], isNarrow = false):
     const texts = isTime ? [] : items.map((it) => String((wholeText ?? text)(it) ?? ''));
     const head = remOf([`${title} ↑`]);
     const needed = Math.max(head, remOf(texts, isMono), (width ?? (isTime ? AGE_WIDTH : 0)) * DIGIT_REM);
-    const wrapped = Math.min(needed, WRAPPED_REM);
-    if (wholeText) return { least: isNarrow ? LEAST_REM : wrapped, most: wrapped };
+
     const most = Math.min(needed, at ? MOST_REM : FIRST_MOST_REM);
-    const least = Math.max(head, isMono ? MONO_LEAST_REM : LEAST_REM);
+    const twoLines = wholeText && !isNarrow ? needed / 2 : 0;
+    const least = Math.max(head, twoLines, isMono ? MONO_LEAST_REM : LEAST_REM);
     return { least: at ? Math.min(least, most) : most, most };
   });
 }

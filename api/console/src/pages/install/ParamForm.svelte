@@ -46,6 +46,7 @@
     bootenv && templates.value && paramsOf(bootenv, templates.value.items, values.value?.items ?? []),
   );
   let showsAll = $state(false);
+  let isUnfolded = $state(false);
   let texts = $state<Texts>({});
   let isForSite = $state(false);
   let faults = $state.raw<Fault[]>([]);
@@ -149,11 +150,15 @@
   {@const others = shown.filter((it) => !shownFirst.includes(it.name))}
   <form class="stack" bind:this={form} onsubmit={submit}>
     {#if shownFirst.length}<div>{@render inputs(shown.filter((it) => shownFirst.includes(it.name)))}</div>{/if}
-    {#if others.length}<details>
+    {#if others.length}<details bind:open={isUnfolded}>
         <summary>{count(others.length, 'more param')}</summary>{@render inputs(others)}
       </details>{/if}
     {#if shown.length < fields.length}
-      <p><button type="button" class="quiet" onclick={() => (showsAll = true)}>Show the site's other params</button></p>
+      <p>
+        <button type="button" class="quiet" onclick={() => (showsAll = isUnfolded = true)}
+          >Show the site's other params</button
+        >
+      </p>
     {/if}
     {#if !fields.length}<p class="muted">The site declares no params.</p>{/if}
     <Mistakes {faults} {fields} />

@@ -3,8 +3,8 @@
 import { templatesOf, type Bootenv, type Text } from '../../edit/copy';
 import { diskSize, joined, type Hardware } from '../../site/hardware';
 
-/** Nodes read these themselves, to choose the install media and the boot loader. */
-const READ_BY_NODES = ['architecture', 'secure-boot', 'install-medium'];
+/** Nodes read these themselves, to choose the install media and the boot loader, and to name the erased disks. */
+const READ_BY_NODES = ['architecture', 'secure-boot', 'install-medium', 'install-disk'];
 
 /** `params.name` or `params["name"]` in a template. */
 const PARAM = /\bparams\??(?:\.(\w+)|\[\s*["'`]([^"'`]+))/g;
