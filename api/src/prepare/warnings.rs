@@ -52,7 +52,12 @@ const RULES: &[Rule] = &[
 ];
 
 /// As [`RULES`], but their warnings tell of other objects or of leases.
-const SITE_RULES: &[Rule] = &[dhcp::clashes, dhcp::unknown_classes, has_unfit_media];
+const SITE_RULES: &[Rule] = &[
+    dhcp::clashes,
+    dhcp::unknown_classes,
+    has_unused_reservation,
+    has_unfit_media,
+];
 
 /// Similar names for names that do not exist. Cached, because many objects may use the same wrong name.
 type Meant = BTreeMap<(ObjectKind, String), Option<String>>;
@@ -223,6 +228,30 @@ fn names_nothing(
         }
     });
     texts.collect()
+}
+
+/// The reservation still decides about the machine's address in lists and DNS, because its OS may have it as a static one.
+fn has_unused_reservation(state: &State, object: &Object) -> Vec<String> {
+    let Object::Machine(machine) = object else {
+        return Vec::new();
+    };
+    let taken: Vec<_> = state
+        .external_leases(machine)
+        .map(|lease| lease.address)
+        .collect();
+    let Some(first) = taken.first() else {
+        return Vec::new();
+    };
+    let unused = state
+        .kept_for(machine)
+        .filter(|address| state.is_proxied(*address) && !taken.contains(address));
+    let warning = |address| {
+        format!(
+            "it has taken {first} from another DHCP server, but its reservation says {address}; reserve that address on \
+             the other server too, or run `muster reservations delete {address}`"
+        )
+    };
+    unused.map(warning).collect()
 }
 
 fn has_unfit_media(state: &State, object: &Object) -> Vec<String> {

@@ -123,6 +123,7 @@ fn tag(route: &Route) -> &str {
         "apply" => "sets",
         "import" if route.path.ends_with("/leases") => "leases",
         "dhcp" => "leases",
+        "setup" => "subnets",
         "boot" | "boots" | "discovered" | "hosts" | "import" => "machines",
         "built-in" => "content",
         "pooled" | "pool-usage" => "claims",

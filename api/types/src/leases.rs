@@ -140,6 +140,8 @@ answers! {
     pub struct LeaseStory {
         /// Its present and past leases.
         pub leases: Vec<Lease>,
+        /// In proxy mode: the address that the NIC of a machine last took from the other DHCP server.
+        pub external_address?: Option<String> = "10.77.0.142",
         /// The fields of its reservations.
         pub reservations: Vec<Fields>,
         /// The latest changes of its leases.

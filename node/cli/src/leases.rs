@@ -179,6 +179,12 @@ fn for_people(key: &str, story: &LeaseStory) -> String {
             )
         }
     };
+    if let Some(address) = &story.external_address {
+        let answer = format!(
+            "The machine took {address} from another DHCP server, because its subnet is in proxy mode.\n\n"
+        );
+        text.insert_str(0, &answer);
+    }
     let since = shown("history_since", &story.history_since);
     text += &section(
         &format!("History since {since}"),

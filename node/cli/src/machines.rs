@@ -50,7 +50,7 @@ pub enum MachineVerb {
         /// Its new name.
         #[arg(value_name = "NEW")]
         name: String,
-        /// Do not ask first, also if the machine is in use.
+        /// Do not ask first, also if the machine has a purpose, such as being a Kubernetes member.
         #[arg(short, long)]
         yes: bool,
         #[command(flatten)]

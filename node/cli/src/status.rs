@@ -20,7 +20,7 @@ struct SiteStatus {
     media: Option<Vec<String>>,
     machines: Option<MachineCounts>,
     findings: Option<FindingCounts>,
-    /// The next command, until the first install is requested.
+    /// The next command, while the site has errors or no install yet.
     next: Option<String>,
 }
 
@@ -54,14 +54,19 @@ struct FindingCounts {
 }
 
 pub async fn run(context: &Context) -> Result<(), Error> {
+    let findings = if_allowed(findings(context).await)?;
+    let next = match &findings {
+        Some(FindingCounts { errors: 1.., .. }) => Some("muster doctor".to_owned()),
+        _ => next_command(context).await?,
+    };
     let status = SiteStatus {
         cluster: if_allowed(cluster(context).await)?,
         subnets: if_allowed(subnets(context).await)?,
         media: if_allowed(media(context).await)?
             .map(|media| media.into_iter().map(|medium| medium.name).collect()),
         machines: if_allowed(machines(context).await)?,
-        findings: if_allowed(findings(context).await)?,
-        next: next_command(context).await?,
+        findings,
+        next,
     };
     if context.printer.for_programs() {
         context

@@ -68,7 +68,7 @@ fn a_new_person_logs_in_with_the_printed_password() {
     desk.done(&format!("{} --username eve", site.login));
     desk.check("whoami", 0, "session: password");
     desk.check("tokens create --name cron", 0, "of eve is valid until");
-    desk.check("tokens create admin --name mine", 1, "lacks the right");
+    desk.check("tokens create admin --name mine", 1, "lacks the permission");
 }
 
 #[test]

@@ -34,6 +34,7 @@ pub fn adapt(
     let mut warnings = keep_params(&mut object, present);
     warnings.extend(lost);
     if let (Object::Machine(machine), Some(Object::Machine(present))) = (&mut object, present) {
+        warnings.extend(keep_name(machine, present));
         warnings.extend(keep_purposes(state, machine, present));
     }
     if let Some(present) = present {
@@ -74,6 +75,13 @@ pub fn adapt(
         document: fields.into(),
         warnings,
     })
+}
+
+/// A rename has its own checks, so a revert does not undo it.
+fn keep_name(machine: &mut Machine, present: &Machine) -> Option<String> {
+    let name = &present.name;
+    let earlier = std::mem::replace(&mut machine.name, name.clone());
+    (earlier != *name).then(|| format!("the machine keeps its name; to undo its rename, run `muster machines rename {name} {earlier}`"))
 }
 
 /// A controller cannot be without its password, so it stays as it is now. Returns a warning if it was another one.

@@ -50,7 +50,7 @@ pub async fn revert(
     };
     stored()?;
     let mut stored_by_jobs = BTreeSet::new();
-    let mut earlier = loop {
+    let earlier = loop {
         match versions.next().await? {
             Some(later) if later.revision > Revision(to) => {
                 stored_by_jobs.extend(later.params_stored_by_job())
@@ -70,10 +70,6 @@ pub async fn revert(
             }
         }
     };
-    // A revert does not undo a rename.
-    if let Object::Machine(machine) = &mut earlier.object {
-        machine.name.clone_from(&key);
-    }
     let restore = Restore {
         app: &app,
         caller: &caller,
@@ -164,7 +160,10 @@ impl Restore<'_> {
         })?;
         let _kept = self.secure_bytes().await?;
         let mode = present.map_or(PutMode::Create, |_| PutMode::Replace);
-        let (kind, key) = (earlier.object.kind(), earlier.object.key());
+        let (kind, key) = (
+            earlier.object.kind(),
+            present.unwrap_or(&earlier.object).key(),
+        );
         let answer = put_document(
             app,
             Caller::clone(caller),

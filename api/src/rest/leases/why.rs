@@ -100,6 +100,21 @@ fn leases_of(app: &App, mac: Mac) -> Vec<Arc<Record<Lease>>> {
     }
 }
 
+fn external_address(
+    rights: &Rights,
+    state: &muster_storage::State,
+    about: About,
+) -> Option<String> {
+    let mac = match about {
+        About::Mac(mac) => mac,
+        About::Address(address) => state.external_client(address)?,
+    };
+    let lease = state
+        .external_leases(state.machine_with_mac(mac)?)
+        .find(|lease| lease.mac == mac)?;
+    visible::leases_of(rights, state, Some(mac)).then(|| lease.address.to_string())
+}
+
 fn is_of(lease: &Lease, mac: Mac) -> bool {
     lease.mac == Some(mac) || lease.client == ClientKey::Mac(mac)
 }
@@ -146,6 +161,7 @@ fn story(
         .filter(|it| rights.may(Verb::Read, &Target::object(state, it)))
         .filter_map(|it| visible::object(rights, state, it, view::public_fields(state, it).into()));
     LeaseStory {
+        external_address: external_address(rights, state, about),
         leases: leases
             .iter()
             .filter_map(|it| visible::lease(rights, state, it))

@@ -4,7 +4,9 @@ use axum::Json;
 use axum::extract::State;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::MachineRename;
-use muster_storage::model::{DelegateTo, Machine, Object, ObjectKind, Role, Workflow};
+use muster_storage::model::{
+    DelegateTo, Machine, Object, ObjectKind, RecordValue, Role, Workflow, Zone,
+};
 use muster_storage::{Command, Revision};
 use muster_types::machines::{NewName, RENAME_MACHINE, RenamedMachine};
 use muster_types::{Code, Problem};
@@ -36,6 +38,10 @@ async fn rename(
     for _ in 0..ATTEMPTS {
         match try_rename(&app, &caller, key, &name, conditions.revision).await {
             Err(problem) if problem.code == Code::Stale && conditions.revision.is_none() => {}
+            Err(problem) if problem.code == Code::Exists => {
+                let detail = format!("machine `{name}` exists already; choose another name");
+                return Err(Problem { detail, ..problem });
+            }
             answer => return answer.map(Json),
         }
     }
@@ -94,7 +100,7 @@ async fn try_rename(
     })
 }
 
-/// A warning for each site file, role and workflow that has the old name, as far as the user may read them.
+/// A warning for each site file, role, workflow and zone that has the old name, as far as the user may read them.
 fn stale_references(
     rights: &Rights,
     state: &muster_storage::State,
@@ -114,15 +120,29 @@ fn stale_references(
     let workflows = state
         .all::<Workflow>()
         .filter(|workflow| delegates_to(workflow, old));
+    let zones = state.all::<Zone>().filter(|zone| has_alias_for(zone, old));
     let objects = roles
         .map(|role| (ObjectKind::Role, &role.name))
         .chain(workflows.map(|workflow| (ObjectKind::Workflow, &workflow.name)))
+        .chain(zones.map(|zone| (ObjectKind::Zone, &zone.name)))
         .filter(|(kind, key)| rights.may(Verb::Read, &Target::named(*kind, key.as_str())))
         .map(|(kind, key)| format!("{kind} `{key}`"));
     files
         .chain(objects)
         .map(|place| format!("{place} names this machine as `{old}`; change it there too"))
         .collect()
+}
+
+fn has_alias_for(zone: &Zone, machine: &str) -> bool {
+    let names = [machine.to_owned(), format!("{machine}.{}", zone.name)];
+    zone.records
+        .iter()
+        .any(|record| match record.read(&zone.name) {
+            Ok(RecordValue::Cname(target)) => {
+                names.iter().any(|name| name.eq_ignore_ascii_case(&target))
+            }
+            _ => false,
+        })
 }
 
 fn selects(role: &Role, machine: &str) -> bool {

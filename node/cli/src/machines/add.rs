@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::{Call, Error as ClientError};
 use muster_model::Mac;
+use muster_types::Code;
 use muster_types::objects::{CREATE_OBJECT, ObjectBody};
 use serde_json::json;
 
@@ -53,5 +54,12 @@ pub async fn run(context: &Context, options: AddOptions) -> Result<(), Error> {
     let done = format!(
         "{name} is added; to install it, run `muster machines install {name} --bootenv OS`"
     );
-    mode.write_briefly(context, call, &done).await
+    match mode.write_briefly(context, call, &done).await {
+        Err(Error::Api(ClientError::Problem { code, .. })) if code == Code::Exists.word() => {
+            Err(Error::Conflict(format!(
+                "machine `{name}` exists already; choose another name, or change it with `muster machines edit {name}`"
+            )))
+        }
+        result => result,
+    }
 }

@@ -236,13 +236,8 @@ impl State {
         };
         let addresses = self.addresses_of_machine(machine, now);
         let served = addresses.iter().copied().find(is_served);
-        let own = served.or(addresses.first().copied());
-        let is_outdated =
-            |address: Ipv4Addr| self.is_proxied(address) && !self.is_reserved(address);
-        match self.external_leases(machine).next() {
-            Some(external) if own.is_none_or(is_outdated) => Some(external.address),
-            _ => own,
-        }
+        let external = || Some(self.external_leases(machine).next()?.address);
+        served.or(addresses.first().copied()).or_else(external)
     }
 
     /// The addresses for which the name of a machine stands, the best one first: those that are reserved and leased,
@@ -252,6 +247,9 @@ impl State {
         let leases = self.leases_on_cards(machine);
         let in_use = leases.filter(|it| it.expires_at > now && !self.has_left(it));
         let mut leased = Vec::from_iter(in_use.map(|it| it.address));
+        if self.external_leases(machine).next().is_some() {
+            leased.retain(|address| !self.is_proxied(*address));
+        }
         leased.sort_by_key(|address| !self.is_reserved(*address));
         let has_other_name = |address: &Ipv4Addr| {
             let name = self
