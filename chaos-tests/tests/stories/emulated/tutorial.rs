@@ -41,10 +41,7 @@ fn a_machine_is_installed_beside_a_router_and_reached_by_ssh() -> Result<()> {
         }
         let output = match command.strip_prefix("ssh ") {
             Some(rest) => on_terminal(&host, &format!("{SSH} {rest}"))?,
-            None if command == "muster media add image" => on_terminal(
-                &host,
-                &format!("{command} --disk {}", payload::small_image()?.display()),
-            )?,
+            None if command == "muster media add image" => add_small_image(&host, command)?,
             None => on_terminal(&host, command)?,
         };
         println!("$ {command}\n{output}");
@@ -76,17 +73,12 @@ fn shell(host: &Host, script: &str) -> Result<Command> {
         .parent()
         .context("the binary has no folder")?
         .display();
-    let cache = std::env::var("XDG_CACHE_HOME")
-        .or_else(|_| std::env::var("HOME").map(|real| real + "/.cache"))?;
     let mut shell = host.command("sh");
     node::clean(&mut shell)
         .current_dir(home)
         .args(["-ec", script]);
     shell.env("PATH", format!("{programs}:{}", std::env::var("PATH")?));
-    shell
-        .env("HOME", home)
-        .env("XDG_CACHE_HOME", cache)
-        .env("NO_COLOR", "1");
+    shell.env("HOME", home).env("NO_COLOR", "1");
     shell
         .env("MUSTER_DATA_DIR", home.join("data"))
         .env("MUSTER_NODE_NAME", "n1");
@@ -119,6 +111,18 @@ fn on_terminal(host: &Host, command: &str) -> Result<String> {
         r#"printf '{enter}' | timeout 1200 script --quiet --return --command "$TYPED" /dev/null"#
     );
     lab::run(shell(host, &script)?.env("TYPED", command))
+}
+
+/// The build needs Debian's mirror, so it runs outside the lab's network, and reaches the node by its socket.
+fn add_small_image(host: &Host, command: &str) -> Result<String> {
+    let mut muster = Command::new(node::binary()?);
+    node::clean(&mut muster).env("MUSTER_DATA_DIR", host.lab().dir().join("data"));
+    lab::run(
+        muster
+            .args(command.split(' ').skip(1))
+            .arg("--disk")
+            .arg(payload::small_image()?),
+    )
 }
 
 /// What the reader does at the machine. QEMU ends when the installer restarts it.
