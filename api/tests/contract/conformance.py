@@ -37,6 +37,7 @@ UNRESERVE = ("DELETE", "reservations/10.77.0.50", None)
 UNUSE = ("PUT", "bootenvs/debian", {})
 OFFER = ("POST", "pooled/offer", {"pool": "ci", "machines": ["m1"]})
 CLAIM = ("POST", "claims", {"pool": "ci", "holder": "build-42"})
+WITH_CLAIM = ["release_machines", "finish_claim", "list_claims", "list_pooled"]
 # What must be done before an example can succeed, or has something to show.
 BEFORE = {
     **dict.fromkeys(["get_install", "cancel_install", "explain_boot", "get_machine"], [INSTALL]),
@@ -44,8 +45,8 @@ BEFORE = {
     "cancel_power": [("POST", "machines/m1/power", {"action": "on"})],
     "get_hardware": [("POST", f"discovered/{NEW_MAC}/accept", {"same_as": "m1"})],
     "unlock_machine": [("PUT", "machines/m1/lock", {})],
-    **dict.fromkeys(["claim_machines", "withdraw_machines"], [OFFER]),
-    **dict.fromkeys(["release_machines", "list_claims", "list_pooled"], [OFFER, CLAIM]),
+    "withdraw_machines": [OFFER],
+    **dict.fromkeys(WITH_CLAIM, [CLAIM]),
     "delete_machine": [UNRESERVE],
     "delete_profile": [("PATCH", "machines/m1", {"profiles": []})],
     "delete_param": [("PATCH", "machines/m1", {"params": None})],
@@ -108,6 +109,9 @@ class Tester:
             parameters = self.prepare(operation)
             if name.startswith(("revert_", "undelete_")):
                 body["body"] = self.way_back(operation)
+            if name == "finish_claim":
+                [claim] = self.node.call("GET", f"{API}/claims").json()["items"]
+                body["body"] = {**body["body"], "id": claim["id"]}
             answer = self.send(operation.Case(**parameters, **body))
             assert (answer.status_code >= 400) == (name in REFUSED), f"example: {answer.status_code} {answer.text}"
         if name not in NOT_GENERATED:
@@ -123,6 +127,8 @@ class Tester:
             node.name_controller()
         if name.endswith(("order_job", "exec_job", "_agent")):
             node.enroll()
+        if name in ["claim_machines", *WITH_CLAIM]:
+            node.offer_new_machine()
         for method, path, body in BEFORE.get(re.sub("^(create|undelete)_", "delete_", name), []):
             node.call(method, f"{API}/{path}", json=body)
         if name == "get_report":

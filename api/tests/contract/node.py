@@ -1,6 +1,7 @@
 """A throw-away node on loopback, with the example object of every kind."""
 
 import contextlib
+import itertools
 import os
 import socket
 import subprocess
@@ -13,6 +14,7 @@ START_SECS = 60
 API = "/api/v1"
 # The bytes of the example artifact.
 FILE = b"kernel"
+EXAMPLE_MAC = "52:54:00:00:00:50"
 # The example of a discovered machine.
 NEW_MAC = "52:54:00:00:00:57"
 # A larger upload is refused for its size, whatever room the disk has.
@@ -56,6 +58,7 @@ class Node:
         self.token = created.json()["token"]
         self.session.headers["Authorization"] = f"Bearer {self.token}"
         self.restored_at = None
+        self.machine_numbers = itertools.count()
         self.silent = socket.socket(type=socket.SOCK_DGRAM)
         self.silent.bind(("127.0.0.1", 0))
         # The document has no real key.
@@ -99,6 +102,13 @@ class Node:
         report = {"mac": NEW_MAC, "secret": "any", "hardware": {"disks": [{"name": "sda"}], "cards": [{"mac": NEW_MAC}]}}
         self.call("POST", "/agent/v1/report", json=report)
 
+    def offer_new_machine(self) -> None:
+        """No release succeeds here, so a machine that was claimed once is never free again."""
+        number = next(self.machine_numbers)
+        machine = {"name": f"pooled-{number}", "macs": [f"52:54:00:00:01:{number:02x}"], "labels": {"rack": "r1"}}
+        self.call("POST", f"{API}/machines?force=true", json=machine)
+        self.call("POST", f"{API}/pooled/offer", json={"pool": "ci", "machines": [machine["name"]]})
+
     def name_controller(self):
         """Gives the example machine a controller that never answers, so that an order stays open for some seconds."""
         bmc = {"address": f"ipmi://127.0.0.1:{self.silent.getsockname()[1]}", "user": "root", "password": "any"}
@@ -134,6 +144,7 @@ class Node:
         """Undoes what earlier requests did to the example objects."""
         if self.call("GET", "/healthz").headers["Muster-Revision"] == self.restored_at:
             return
+        self.call("POST", f"{API}/machines/{EXAMPLE_MAC}/rename", json={"name": "m1"}, check=False)
         for job in self.call("GET", f"{API}/jobs?open=true").json()["items"]:
             self.call("POST", f"{API}/jobs/{job['id']}/steer", json={"action": "cancel"})
         for path in ["machines/m1/lock", "machines/m1/install", "machines/m1/power"]:
