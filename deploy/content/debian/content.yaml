@@ -1,4 +1,4 @@
 name: debian
-version: 1.1.1
+version: 1.1.2
 description: The preseed file and the scripts that all releases of Debian share
 requires: [common]

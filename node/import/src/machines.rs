@@ -36,9 +36,10 @@ const LOADERS: &str = "pxelinux grub shim ipxe gpxe undionly elilo yaboot /cblr/
 const OF_LOADERS: [u8; 4] = [SERVER_NAME, 60, 209, 210];
 
 /// The old servers name these releases by word, and Muster's content by number.
-const CODE_NAMES: [(&str, &str); 4] = [
+const CODE_NAMES: [(&str, &str); 5] = [
     ("jammy", "22.04"),
     ("noble", "24.04"),
+    ("resolute", "26.04"),
     ("bookworm", "12"),
     ("trixie", "13"),
 ];

@@ -127,3 +127,45 @@ fn a_disk_is_taken_only_if_there_is_no_doubt() {
         assert!(report.contains(part), "{part}: {report}");
     }
 }
+
+/// Only `blkid` knows the members, as in Muster's image installer.
+const INTEL_RAID: &str = "disk sdb 480 serial=A; disk sdc 480 serial=B; intel_raid sdb sdc";
+const DDF_AND_DATA: &str = "disk sdb 480; udev sdb ID_FS_TYPE=ddf_raid_member; disk sdc 960";
+const SOFTWARE_RAID: &str = "disk sdb 480; udev sdb ID_FS_TYPE=linux_raid_member";
+
+/// No multipath daemon runs, as in Debian's installer.
+const FREE_PATHS: &str = "for name in sdb sdc; do disk $name 480 serial=LUN wwid=naa.60a1; done";
+const HELD_PATHS: &str =
+    "for name in sdb sdc; do disk $name 480 serial=LUN; udev $name ID_FS_TYPE=mpath_member; done";
+const ONE_PATH: &str = "disk sdb 480 wwid=naa.60a1; udev sdb ID_FS_TYPE=mpath_member";
+const SAME_WWN: &str = "for name in sdb sdc; do disk $name 480 serial=$name wwid=eui.01; done";
+
+#[test]
+#[ignore = "needs the lab"]
+fn raid_members_and_paths_are_not_taken_for_plain_disks() {
+    let site = Site::start();
+    for (disks, wanted, words) in [
+        (INTEL_RAID, "null", "model= (firmware RAID member)"),
+        (INTEL_RAID, "serial: A", "sdb is a member of a firmware"),
+        (INTEL_RAID, "[serial: A, serial: B]", "delete the array"),
+        (DDF_AND_DATA, "null", "has 2 disks"),
+        (DDF_AND_DATA, "size: smallest", "sdb is a member"),
+        (DDF_AND_DATA, "[/dev/sdc, /dev/sdb]", "sdb is a member"),
+        (FREE_PATHS, "null", "model= (multipath)"),
+        (FREE_PATHS, "serial: LUN", "leave only one path"),
+        (FREE_PATHS, "[/dev/sdb, /dev/sdc]", "paths to the same"),
+        (HELD_PATHS, "/dev/sdb", "sdb is only one path"),
+    ] {
+        let report = choose(&site, disks, wanted).unwrap_err();
+        assert!(report.contains(words), "{wanted}: {report}");
+    }
+    for (disks, wanted, expected) in [
+        (DDF_AND_DATA, "/dev/sdc", "sdc"),
+        (SOFTWARE_RAID, "null", "sdb"),
+        (FREE_PATHS, "/dev/sdb", "sdb"),
+        (ONE_PATH, "null", "sdb"),
+        (SAME_WWN, "[/dev/sdb, /dev/sdc]", "sdb sdc"),
+    ] {
+        assert_eq!(choose(&site, disks, wanted).unwrap(), expected, "{disks}");
+    }
+}

@@ -110,6 +110,7 @@ fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
     user.done("--data-dir new restore backup --passphrase-file passphrase");
     let dir = user.path("new");
     let _node = started(&mut serve(&dir), &dir);
+    user.done("--data-dir new content upgrade --yes");
     user.check(
         "--data-dir new content install kubernetes",
         0,

@@ -1,4 +1,5 @@
 {% include "common/disk-facts.sh" %}
+{% include "common/disk-members.sh" %}
 # muster_disks_with KEY [VALUE [UP_TO]]: the names of the disks that fit. Only a serial or a WWN finds a removable
 # disk, because a stick or the virtual drive of a BMC can have any size, and can be sda.
 muster_disks_with() (
@@ -28,8 +29,20 @@ muster_disks_with() (
 
 # muster_no_disk REASON: lists all disks on the console and in a report of failure.
 muster_no_disk() (
-    text="$1. Nothing was erased. Name the disk: muster params set install-disk '{serial: \"SERIAL\"}' --machine "{{ machine.name | shell }}"
-$(muster_list_disks)"
+    list=$(muster_list_marked_disks)
+    text="$1. Nothing was erased."
+    if echo "$list" | grep -qv '(firmware RAID member)$\|(multipath)$'; then
+        text="$text Name the disk: muster params set install-disk '{serial: \"SERIAL\"}' --machine "{{ machine.name | shell }}
+    fi
+    case $list in *'(firmware RAID member)'*) text="$text
+Muster does not install on firmware RAID. To use its disks and lose their data, delete the array in the firmware setup, \
+or run 'wipefs --all' on each member in the bootenv rescue." ;;
+    esac
+    case $list in *'(multipath)'*) text="$text
+Muster does not set up multipath. To use such a disk, leave only one path to it during the install." ;;
+    esac
+    text="$text
+$list"
     printf '%s\n' "$text" >&2
     muster_report failed "$text" >&2
 )
@@ -75,5 +88,12 @@ muster_disks() (
     {%- endif %}
     chosen="$chosen $*"
 {%- endfor %}
-    printf '/dev/%s\n' $chosen
+    # Members and paths have counted as disks so far. Otherwise a data disk beside an array would be the only disk.
+    set -- $chosen
+    reason=$(muster_why_unusable "$@")
+    if [ -n "$reason" ]; then
+        muster_no_disk "$reason"
+        exit 1
+    fi
+    printf '/dev/%s\n' "$@"
 )

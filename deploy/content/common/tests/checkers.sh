@@ -74,3 +74,14 @@ check_failure() {
     inside "$2" >said 2>&1
     [[ $(grep -c Bearer "$root/reports") = 1 && $(tail -n 1 "$root/reports") = *status=failed ]]
 }
+
+# check_causes HANDLER WORDS…: the handler of errors reports each of these texts, and nothing that is marked SECRET.
+check_causes() {
+    local words
+    rm -f "$root"/{reports,{tmp,run}/muster/{failed,stopped}}
+    inside "$1" >&2
+    for words in "${@:2}"; do grep -qF "$words" "$root/reports" || { cat "$root/reports" >&2; false; }; done
+    check_unreported SECRET
+}
+
+check_unreported() { if grep -F "$1" "$root/reports" >&2; then false; fi; }

@@ -28,6 +28,7 @@ chown() { :; }
 restorecon() { :; }
 sync() { :; }
 sleep() { [ "$1" -lt 3600 ] || { : >/waits; return 1; }; }
+journalctl() { cat /files/journal; }
 lvm() { cat /files/volumes; }
 for tool in wipefs blockdev udevadm dmsetup mdadm; do eval "$tool() { echo $tool \"\$@\" >>/commands; }"; done
 ip() { [ -e /files/no-router ] || echo default via 192.0.2.1; }
@@ -44,6 +45,19 @@ disk() {
     : >"$root/dev/$1"
     for pair in ro=0 removable=0 "dev=8:$1" "size=$((($2 * 1000000 + 511) / 512))" "${@:3}"; do
         printf '%b\n' "${pair#*=}" >"$root/sys/$place/${pair%%=*}"
+    done
+}
+
+# udev NAME KEY=VALUE: adds to what udev knows of a disk.
+udev() { echo "E:$2" >>"$root/run/udev/data/b8:$1"; }
+
+# intel_raid NAME…: writes the signature of Intel's firmware RAID on disks, and gives the machine the real blkid.
+intel_raid() {
+    local name
+    { echo /sbin/blkid; ldd /sbin/blkid | grep -o '/[^ ]*'; } | xargs cp -L --parents -t "$root"
+    for name; do
+        printf 'Intel Raid ISM Cfg Sig. 1.1.00' | dd "of=$root/dev/$name" seek=8190 status=none
+        truncate -s $((8192 * 512)) "$root/dev/$name"
     done
 }
 

@@ -12,12 +12,16 @@ stop() {
     done
 }
 
-# report_failure TEXT: reports the first failure, with the end of the log. Lines with the token are left out.
+# report_failure TEXT: reports the first failure, with apt's last error and the end of the log.
+# Lines with the token are left out.
 report_failure() {
     [ ! -e $files/stopped ] || return 0
     touch $files/stopped
     muster_report failed "$1
-$(tail -n 100 /var/log/syslog | grep -v '/t/\|DEBUG\| kernel: ' | tail -n 7 | cut -c 17-146)"
+$({
+    grep ' in-target: E: ' /var/log/syslog | grep -v '/t/\|://[^ ]*[@?]' | tail -n 1
+    tail -n 100 /var/log/syslog | grep -v '/t/\|DEBUG\| kernel: ' | tail -n 7
+} | cut -c 17-146)"
 }
 
 fail() {
@@ -46,11 +50,11 @@ stage_watch() {
     tail -f /var/log/syslog | while read -r line; do
         case $line in
             *choose-mirror*"mirror does not support"*)
-                report_failure "The mirror does not answer, or lacks this release. Check the params mirror and http-proxy." ;;
+                report_failure "The mirror does not answer, or lacks this release. Check the params mirror and http-proxy. Mirror: $(cat $files/mirror)" ;;
             *anna*"no packages matching running kernel"*)
                 report_failure "The mirror has no modules for this installer. Run: muster media add "{{ medium.system | shell }} ;;
             *anna*"bad d-i Packages file"* | *anna*"package retrieval failed"*)
-                report_failure "The installer cannot load its parts from the mirror." ;;
+                report_failure "The installer cannot load its parts from the mirror. Mirror: $(cat $files/mirror)" ;;
             *main-menu*"Menu item "*" failed"*)
                 report_failure "A step of the installer has failed." ;;
         esac

@@ -51,5 +51,6 @@ stage_start() {
     plan done /usr/lib/finish-install.d/96muster
     mirror=mirror/$(debconf-get mirror/protocol)
     mirror=$(debconf-get "$mirror/hostname")$(debconf-get "$mirror/directory")
+    echo "$(debconf-get mirror/protocol)://${mirror##*@}" >$files/mirror
     muster_report "" "The installer of Debian $(cat /etc/default-release) has started on $(uname -m), with the mirror $mirror" || true
 }

@@ -7,4 +7,16 @@ for rendering; do
     DEBCONF_SYSTEMRC=debconf.conf LC_ALL=C debconf-set-selections -c "$rendering/preseed.cfg" 2>&1 | tee said >&2
     [ ! -s said ]
 done
+
+# The watcher of the log reports the mirror, and an error of apt that is no longer among the last lines.
+machine_for "$1" bios
+mkdir -p "$root"/{usr/share/debconf,var/log,tmp/muster}
+cat >"$root/usr/share/debconf/confmodule" <<'END'
+tail() { if [ "$1" = -f ]; then cat "$2"; else busybox tail "$@"; fi; }
+END
+echo http://example.org/debian >"$root/tmp/muster/mirror"
+printf 'Jan  1 10:00:00 %s\n' 'in-target: E: Unable to locate package htop' {1..9} \
+    'choose-mirror[1]: mirror does not support the release' >"$root/var/log/syslog"
+echo 'set -- watch; . /files/install.sh' >watch
+check_causes watch 'Unable to locate package htop' 'Mirror: http://example.org/debian'
 echo '`debconf-set-selections`'

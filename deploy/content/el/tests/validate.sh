@@ -47,7 +47,24 @@ for rendering; do
         [ -e "$root/waits" ]
     fi
 
+    if [[ $rendering = *-full || $rendering = *-mirror ]]; then
+        cp "${BASH_SOURCE[0]%/*}/missing-package.txt" "$root/tmp/anaconda.log"
+        echo 'INF Status code: 404 for http://ana:SECRET@example.org/repodata/repomd.xml' >"$root/tmp/packaging.log"
+        check_causes onerror 'missing packages: htop' NonInteractiveError '404 for http://example.org/repodata'
+        case $rendering in
+            *-full) check_unreported seven-green-herons ;;
+            *-mirror) grep -q '^mirror: .*http://packages.example.org/linux/' "$root/reports" ;;
+        esac
+        rm "$root"/tmp/{anaconda,packaging}.log
+    fi
+
     [[ $rendering = *-full ]] || continue
+    machine_for "$rendering" bios
+    udev sda ID_FS_TYPE=isw_raid_member
+    mkdir -p "$root/sys/block/sda/holders/md126"
+    check_failure pre onerror 'sda is a member of a firmware RAID'
+    rm -r "$root/sys/block/sda/holders"
+    [ "$(<"$root/commands")" = 'udevadm settle' ]
     machine_for "$rendering" bios
     mkdir -p "$root/tmp/muster/disks.ks"
     check_failure pre onerror 'could not be prepared'

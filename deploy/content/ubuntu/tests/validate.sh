@@ -28,7 +28,18 @@ json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
     check_cloud_config first-boot
     for file in "$root"/target/etc/netplan/*; do check_netplan "$file"; done
 
+    [[ $rendering != *-mirror ]] || check_causes error 'mirror: http://packages.example.org/linux'
+
     [[ $rendering = *-full ]] || continue
+    printf 'Jan 01 10:00:00 host subiquity_log.12[34]: %s\n' 'E: Unable to locate package htop' 'OSError: no room' >"$root/files/journal"
+    check_causes error 'Unable to locate package htop' 'OSError: no room'
+    install -D "${BASH_SOURCE[0]%/*}/curtin-failure.txt" "$root/var/log/installer/curtin-install.log"
+    check_causes error 'mkfs.ext4: Input/output error' 'http://mirror.example.org/pool/a.deb'
+    check_unreported seven-green-herons
+    rm "$root/var/log/installer/curtin-install.log"
+    machine_for "$rendering" bios
+    udev sda ID_FS_TYPE=ddf_raid_member
+    check_failure early error 'sda is a member of a firmware RAID'
     machine_for "$rendering" bios
     : >"$root/files/no-router"
     check_failure early error 'default route'

@@ -20,6 +20,7 @@ const KNOWN: &[(&str, &str, &str, &str)] = &[
     ("Fedora-S-dvd-x86_64-42", EL_BOOT, "fedora", "42"),
     ("Ubuntu-Server 22.04.5 LTS arm64", CASPER, "ubuntu-22.04-arm64", "22.04.5"),
     ("Ubuntu-Server 24.04.3 LTS amd64", CASPER, "ubuntu-24.04", "24.04.3"),
+    ("Ubuntu-Server 26.04.1 LTS amd64", CASPER, "ubuntu-26.04", "26.04.1"),
     ("Debian 12.5.0 amd64 n", "install.amd/vmlinuz install.amd/initrd.gz", "debian-12-amd64-cd", "12.5.0"),
     ("Debian 13.1.0 arm64 1", "install.a64/vmlinuz install.a64/initrd.gz", "debian-13-arm64-cd", "13.1.0"),
 ];

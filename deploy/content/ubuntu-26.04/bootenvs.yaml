@@ -1,0 +1,10 @@
+kind: bootenv
+name: ubuntu-26.04
+description: Installs Ubuntu Server 26.04
+system: ubuntu-26.04
+installs: true
+checks: ubuntu/checks
+kernel_args: '{% include "ubuntu/kernel-args" %}'
+files:
+  - {path: user-data, template: ubuntu/user-data}
+  - {path: passphrase, template: common/passphrase, https_only: true}

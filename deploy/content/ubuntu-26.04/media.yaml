@@ -1,0 +1,2 @@
+like: ubuntu
+vars: {release: "26.04"}
