@@ -129,6 +129,7 @@ fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
         ],
         ObjectKind::Settings => &["dhcp", "dns_forwarders", "protect_in_use"],
         ObjectKind::Param => &["purpose"],
+        ObjectKind::MachinePool => &["claim_params"],
         _ => &[],
     }
 }
@@ -143,7 +144,8 @@ pub fn keep_nothing(
         let empty = match stored.get(*name) {
             None => continue,
             Some(Value::Bool(_)) => json!(false),
-            Some(Value::Array(_)) => json!([]),
+            // An empty `claim_params` would allow no params instead of all.
+            Some(Value::Array(_)) if *name != "claim_params" => json!([]),
             Some(Value::Object(_)) if *name != "bmc" => json!({}),
             Some(_) => Value::Null,
         };

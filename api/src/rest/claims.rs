@@ -189,5 +189,6 @@ fn page<'a>(
     PooledMachinePage {
         page: Page::whole(items, state.revision()),
         warnings: Vec::new(),
+        release_problems: Vec::new(),
     }
 }

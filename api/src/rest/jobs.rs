@@ -5,7 +5,7 @@ pub mod files;
 pub mod logs;
 pub mod order;
 mod tokens;
-mod trial;
+pub mod trial;
 
 use std::sync::Arc;
 

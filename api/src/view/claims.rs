@@ -15,8 +15,17 @@ pub fn pooled(state: &State, pooled: &Pooled) -> PooledMachine {
         holder: pooled.holder.clone(),
         user: pooled.user.as_ref().map(|it| it.0.clone()),
         job: pooled.job,
-        why: Some(pooled.why.clone()).filter(|why| !why.is_empty()),
+        why: why(pooled),
         restored: state.is_restored(pooled).then_some(true),
+    }
+}
+
+fn why(pooled: &Pooled) -> Option<String> {
+    match &pooled.failed_install {
+        Some(bootenv) if pooled.is_set_aside() => Some(format!(
+            "set aside and claimed last, because its install of `{bootenv}` has failed; fix the cause, and offer it again"
+        )),
+        _ => Some(pooled.why.clone()).filter(|why| !why.is_empty()),
     }
 }
 

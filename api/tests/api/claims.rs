@@ -319,3 +319,106 @@ async fn a_locked_machine_is_not_released_and_the_record_has_the_claim() {
     let actions = column(&record.expect(200).json(), "action");
     assert!(actions.starts_with("offered claimed"), "{actions}");
 }
+
+#[tokio::test]
+async fn a_param_of_a_claim_can_become_secure_and_the_claim_can_come_again() {
+    let api = site(1).await;
+    let brings = json!({"params": {"pin": "classified"}});
+    claim(&api, "a", brings.clone()).await.expect(200);
+    let param = json!({"kind": "param", "name": "pin", "secure": true});
+    api.apply(&json!([param])).await.expect(200);
+    let shown = claim(&api, "a", brings).await.expect(200).json();
+    assert_eq!(shown["params"], json!({"pin": "<secure>"}));
+}
+
+#[tokio::test]
+async fn a_pool_lists_the_params_of_claims_and_an_older_client_keeps_the_list() {
+    let api = site(1).await;
+    for pool in [
+        json!({"name": "ci", "claim_params": ["motd"]}),
+        json!({"name": "ci"}),
+    ] {
+        api.put("/api/v1/pools/ci", &pool).await.expect(200);
+    }
+    let unlisted = json!({"params": {"other": 1, "secret": "classified"}});
+    let (_, detail) = claim(&api, "a", unlisted).await.problem(422);
+    assert!(detail.contains("`other`, `secret`"), "{detail}");
+    let listed = json!({"ssh_keys": [KEY], "user_data": "#!/bin/sh", "params": {"motd": "hi"}});
+    claim(&api, "a", listed).await.expect(200);
+}
+
+#[tokio::test]
+async fn an_offer_says_if_the_release_could_not_run() {
+    let api = site(1).await;
+    let offer = json!({"pool": "ci", "machines": ["m2"]});
+    for (step, is_told) in [
+        (json!({"approve": "Clean?"}), false),
+        (json!({"power": "off"}), true),
+    ] {
+        let workflow = json!({"kind": "workflow", "name": "release", "steps": [step]});
+        api.apply(&json!([workflow])).await.expect(200);
+        let answer = api.post("/api/v1/pooled/offer", &offer).await.expect(200);
+        assert_eq!(
+            answer.text.contains("cannot run"),
+            is_told,
+            "{}",
+            answer.text
+        );
+    }
+}
+
+#[tokio::test]
+async fn deleting_a_user_names_its_claims() {
+    let api = site(1).await;
+    let ana = claimer(&api, "ana").await;
+    api.by(&ana, "POST /claims", order("web", json!({})))
+        .await
+        .expect(200);
+    let answer = api.delete("/api/v1/dry-run/users/ana").await.expect(200);
+    let hurts = answer.json()["hurts"].to_string();
+    assert!(hurts.contains("the claim `web` on pool `ci`"), "{hurts}");
+}
+
+/// The provider tells by this whether a claim that it cannot see has ended.
+#[tokio::test]
+async fn a_colleague_is_denied_a_release_only_for_a_claim_that_exists() {
+    let api = site(1).await;
+    let bob = claimer(&api, "bob").await;
+    let held = claim(&api, "a", json!({})).await.expect(200).json();
+    for (id, status) in [(held["id"].clone(), 403), (json!(1), 200)] {
+        let release = json!({"holder": "a", "claim": id});
+        api.by(&bob, "POST /dry-run/claims/release", release)
+            .await
+            .expect(status);
+    }
+}
+
+#[tokio::test]
+async fn scripts_carry_neither_a_claim_to_an_operator_nor_a_secret_of_the_site_to_a_holder() {
+    let api = site(1).await;
+    let script = "#!/bin/sh\necho {{ params.motd }} {{ params.secret is defined }}";
+    let objects = json!([
+        {"kind": "profile", "name": "global", "params": {"motd": "site", "secret": "classified"}},
+        {"kind": "task", "name": "say", "script": script},
+        {"kind": "workflow", "name": "w", "steps": [{"install": "deb"}, {"task": "say"}]},
+    ]);
+    api.apply(&objects).await.expect(200);
+    api.change("m1", json!({"params": {"install-agent": true}}))
+        .await;
+    let rules = json!([{"verbs": ["claim", "run"], "kinds": ["pools"]}, {"verbs": ["read", "use"], "kinds": ["*"]}]);
+    let (ana, admin) = (api.robot("ana", rules).await, api.token("admin").await);
+    let brings = order("a", json!({"params": {"motd": "tenant"}}));
+    api.by(&ana, "POST /claims", brings).await.expect(200);
+    for (user, line) in [(&ana, "echo tenant false"), (&admin, "echo site true")] {
+        let job = json!({"run": "w", "machines": ["m1"]});
+        let answer = api.by(user, "POST /dry-run/jobs", job).await.expect(200);
+        assert!(answer.text.contains(line), "{}", answer.text);
+    }
+    let task = json!({"kind": "task", "name": "say", "script": script, "needs": ["secret"]});
+    api.apply(&json!([task])).await.expect(200);
+    for (user, lacks) in [(&ana, true), (&admin, false)] {
+        let job = json!({"run": "w", "machines": ["m1"]});
+        let text = api.by(user, "POST /dry-run/jobs", job).await.text;
+        assert_eq!(text.contains("needs param `secret`"), lacks, "{text}");
+    }
+}

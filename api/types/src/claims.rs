@@ -151,6 +151,8 @@ answers! {
         pub page: Page<PooledMachine>,
         /// After an offer or a release, which of them were in use.
         pub warnings?: Vec<String> = [IN_USE],
+        /// After an offer, why their release could not run now.
+        pub release_problems?: Vec<String> = ["`release` cannot run: bootenv `rescue` does not exist"],
     }
 
     /// The machines that a holder has from one pool.

@@ -218,7 +218,7 @@ answers! {
         pub user: Option<String> = "deploy",
         /// The job of its release.
         pub job: Option<u64> = 7,
-        /// Why its release has failed, or why it was withdrawn.
+        /// Why its release has failed, or why it was withdrawn or set aside.
         pub why: Option<String> = "the job was cancelled",
         /// True if this is from before a restore, so that the machine may have a new holder.
         pub restored?: Option<bool>,

@@ -98,7 +98,7 @@ fn proxy(state: &State, job: &Job, run: &Run, nodes: &[NodeView]) -> Option<Prox
     let worker = state.machine_with_uuid(run.worker());
     let param = |name: &str| {
         let ordered = step.params.get(name).or(job.params.get(name));
-        ordered.or_else(|| state.plain_param(worker, name))
+        ordered.or_else(|| state.plain_param_in_job(job, worker, name))
     };
     let url = param(PROXY)?.as_str().filter(|it| !it.is_empty())?;
     let of_nodes = nodes.iter().map(|it| it.address);

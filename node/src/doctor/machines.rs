@@ -27,10 +27,21 @@ pub struct Machines {
     pub short_budgets: Vec<Budget>,
     /// The machines of pools whose release has failed, each with the reason.
     pub failed_releases: Vec<(String, String)>,
+    /// The machines that are set aside after a failed install, each with its pool.
+    pub set_aside: Vec<(String, String)>,
     /// What waits for a person since a restore.
     pub pending_after_restore: Vec<PendingAction>,
     /// How many machines are in use while the setting `protect_in_use` is off, and could be turned on.
     pub unprotected: usize,
+}
+
+fn set_aside(state: &State) -> Vec<(String, String)> {
+    let all = state.all_pooled().filter(|pooled| pooled.is_set_aside());
+    let named = all.filter_map(|pooled| {
+        let machine = state.machine_with_uuid(pooled.machine)?;
+        Some((machine.name.clone(), pooled.pool.clone()))
+    });
+    named.collect()
 }
 
 impl Machines {
@@ -86,6 +97,7 @@ impl Machines {
                 .filter(|(_, it)| it.phase == JobPhase::Paused)
                 .map(|(job, it)| (job.id, it.why.clone()))
                 .collect(),
+            set_aside: set_aside(state),
             failed_releases: state
                 .all_pooled()
                 .filter(|it| {

@@ -206,6 +206,13 @@ impl Instances {
                      the same claim. Destroy it as that user. If it is another claim, remove the instance with `tofu state rm`"
                 ));
             }
+            Holding::Hidden => {
+                return Err(format!(
+                    "you may not release the claim of `{holder}`, so its machine would stay claimed. Destroy it as the user \
+                     who has made the claim, or as one who may read the machine and write its pool. If the claim has ended, \
+                     remove the instance with `tofu state rm`"
+                ));
+            }
             Holding::Ended => {}
         }
         self.until_free(client, holder, uuid, deadline).await?;

@@ -459,3 +459,55 @@ async fn the_user_data_of_a_claim_is_served_and_the_keys_become_vendor_data() {
     let own = site.get(&path(&token, "vendor-data")).await.ok_text();
     assert!(own.contains("ssh-ed25519") && own.contains("m1"), "{own}");
 }
+
+#[tokio::test]
+async fn a_machine_in_a_pool_gets_a_secret_of_global_only_in_a_file_that_uses_it() {
+    let site = site().await;
+    let keyring = site.cluster.keyring().unwrap();
+    let sealed = keyring.seal(
+        Purpose::Params,
+        br#""classified""#,
+        "profile global param vault",
+    );
+    for object in [
+        json!({"machine_pool": {"name": "ci"}}),
+        json!({"param": {"name": "vault", "secure": true}}),
+        json!({"profile": {"name": "global", "sealed": {"vault": sealed.unwrap()}}}),
+        json!({"template": {"name": "secret", "contents": "{{ params.vault }}"}}),
+    ] {
+        site.apply(&object.to_string()).await;
+    }
+    let offer = ClaimCommand::Offer {
+        pool: "ci".to_owned(),
+        machines: vec![UUID.parse().unwrap()],
+    };
+    let claim = ClaimCommand::Claim(ClaimOrder {
+        pool: "ci".to_owned(),
+        holder: "db".to_owned(),
+        count: 1,
+        ..ClaimOrder::default()
+    });
+    let release = ClaimCommand::Release {
+        machines: Vec::new(),
+        holder: Some("db".to_owned()),
+        claim: None,
+    };
+    let withdraw = ClaimCommand::Withdraw {
+        machines: vec![UUID.parse().unwrap()],
+    };
+    for (command, is_listed) in [
+        (offer.clone(), false),
+        (withdraw, true),
+        (offer, false),
+        (claim, false),
+        (release, false),
+    ] {
+        site.propose(command.into()).await.result.unwrap();
+        let token = token(&site).await.unwrap();
+        let params = site.get(&path(&token, "params.json")).await.ok_text();
+        assert_eq!(params.contains("classified"), is_listed, "{params}");
+        assert!(params.contains("hunter2"), "{params}");
+        let file = site.get(&path(&token, "secret")).await.ok_text();
+        assert_eq!(file, "classified");
+    }
+}

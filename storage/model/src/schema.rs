@@ -18,6 +18,7 @@
 //!    right has started ends with it. Agents are bound to their hosts. Budgets of memory, the journal's stream of
 //!    machines, PTR records, and further MACs, groups and classes of reservations.
 //! 7. Purposes and the protection of machines in use, claims with an identity, and ranges in the selectors of workflows.
+//!    Claims stay apart from the site, and a machine whose install has failed is set aside.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -12,8 +12,9 @@ const namesOf = (items: Pooled[]) => items.map((it) => it.machine);
 
 /** One write for all machines or none. */
 async function changePool(path: string, body: Schema['Offer'] | Schema['Withdrawal'], how: Run) {
-  const { items, warnings = [] } = await post<Schema['PooledMachinePage']>(path, body, how);
-  const done = new Set(namesOf(items));
+  const answer = await post<Schema['PooledMachinePage']>(path, body, how);
+  const warnings = [...(answer.warnings ?? []), ...(answer.release_problems ?? [])];
+  const done = new Set(namesOf(answer.items));
   return { ...nothing(), warnings, done: [...done], unchanged: body.machines.filter((it) => !done.has(it)) };
 }
 

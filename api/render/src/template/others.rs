@@ -8,7 +8,7 @@ use muster_storage::model::{Job, LeaseState, Machine, ObjectKind, Selector};
 use serde_json::{Map, Value, json};
 
 use super::context::harmless;
-use super::readable_params;
+use super::reader::only_readable;
 
 /// The rights on which a job runs. None if its user is gone.
 pub(super) fn rights_of(state: &State, job: &Job) -> Option<Rights> {
@@ -48,6 +48,7 @@ pub(super) fn address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
 /// Describes machines for one script.
 pub(super) struct Others<'a> {
     pub state: &'a State,
+    pub job: &'a Job,
     pub rights: Option<&'a Rights>,
     /// Whether the script asks for params. They are large, and so is the hardware.
     pub has_params: bool,
@@ -110,7 +111,8 @@ impl<'a> Others<'a> {
         let Some(rights) = self.rights else {
             return Map::new();
         };
-        readable_params(rights, self.state, machine)
+        let params = self.state.params_in_job(self.job, Some(machine));
+        only_readable(rights, machine, params)
             .into_iter()
             .filter(|(name, _)| !self.state.is_secure(name))
             .filter_map(|(name, it)| Some((name.to_owned(), it.value.plain()?.clone())))

@@ -19,8 +19,16 @@ pub fn readable_params<'a>(
     state: &'a State,
     machine: &'a Machine,
 ) -> BTreeMap<&'a str, ParamValue<'a>> {
+    only_readable(rights, machine, state.params(Some(machine)))
+}
+
+/// Those of these params of a machine that may be read.
+pub(super) fn only_readable<'a>(
+    rights: &Rights,
+    machine: &Machine,
+    mut params: BTreeMap<&'a str, ParamValue<'a>>,
+) -> BTreeMap<&'a str, ParamValue<'a>> {
     let on_machine = |field: &str| rights.may(Verb::Read, &Target::machine(machine).field(field));
-    let mut params = state.params(Some(machine));
     params.retain(|name, ParamValue { from, .. }| {
         let on_owner =
             |field: &str| rights.may(Verb::Read, &Target::named(from.kind, from.key).field(field));

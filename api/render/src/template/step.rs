@@ -99,6 +99,7 @@ impl StepScript<'_> {
             script: self,
             others: Others {
                 state,
+                job: self.job,
                 rights,
                 has_params: texts.have_field(PARAMS),
                 has_hardware: texts.have_field("hardware"),
@@ -125,7 +126,7 @@ impl StepScript<'_> {
         let (job, run) = (self.job, self.run);
         let of_step = job.steps.get(run.step).map(|it| &it.params);
         let given = BTreeMap::from_iter(job.params.iter().chain(of_step.into_iter().flatten()));
-        let mut values = state.params(context.machine);
+        let mut values = state.params_in_job(job, context.machine);
         if let Some(profile) = run.profile(run.step).and_then(|it| state.profile(it)) {
             let from = Owner {
                 kind: ObjectKind::Profile,

@@ -38,11 +38,15 @@ pub fn claim(
         .params
         .iter()
         .map(|(name, value)| (name.clone(), value.clone()));
+    // A param may have become secure during the claim.
+    let secured = claim.params.keys().filter(|name| state.is_secure(name));
     let sealed = claim
         .sealed
         .keys()
+        .chain(secured)
         .map(|name| (name.clone(), Value::from(HIDDEN)));
-    let mut params: Map<String, Value> = plain.chain(sealed).collect();
+    let mut params: Map<String, Value> = plain.collect();
+    params.extend(sealed);
     params.retain(|name, _| field(rights, &target, &format!("params.{name}")));
     let keys = params
         .remove(MachineClaim::SSH_KEYS)

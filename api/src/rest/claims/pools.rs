@@ -4,21 +4,27 @@ use axum::Json;
 use axum::extract::State;
 use muster_storage::Command;
 use muster_storage::access::Target;
-use muster_storage::command::{ClaimCommand, PutMode};
+use muster_storage::command::{ClaimCommand, JobOrder, PutMode};
 use muster_storage::model::{MachinePool, Object, ObjectKind};
+use muster_storage::state::Plan;
 use muster_types::Problem;
 use muster_types::claims::{
     self as api, ClaimsQuery, Offer, PoolState, PoolUsage, PooledMachinePage, Withdrawal,
 };
 use muster_types::values::Page;
+use uuid::Uuid;
 
 use super::{changed, is_meant, named, page};
 use crate::access::{Access, visible};
 use crate::rest::handlers::Handlers;
+use crate::rest::jobs::trial::{Doubts, try_bootenvs};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Params;
-use crate::rest::write::{AuthenticatedCaller, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, write};
 use crate::{Shared, view};
+
+/// For how many machines of an offer the release is planned. Writes wait meanwhile.
+const PLANNED_MAX: usize = 1000;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::OFFER_MACHINES, offer);
@@ -43,15 +49,53 @@ async fn offer(
         .read(|state| state.get::<MachinePool>(&pool).is_none())
     {
         let object = Object::MachinePool(MachinePool {
-            name: pool,
-            description: None,
-            release_workflow: None,
+            name: pool.clone(),
+            ..MachinePool::default()
         });
         let mode = PutMode::Create;
         command = Command::Many(vec![Command::Put { object, mode }, command]);
     }
     write(&app, caller.clone(), None, command).await?;
-    Ok(Json(changed(&app, &caller, &machines)))
+    let mut answer = changed(&app, &caller, &machines);
+    for power in [true, false] {
+        let plan = app
+            .cluster
+            .read(|state| plan_release(state, &caller, &pool, &machines, power));
+        if let Some(mut plan) = plan {
+            // The offer is written, so a node that is too busy to render must not fail it.
+            let _ = try_bootenvs(&app, &caller, &mut plan, &mut Doubts::new()).await;
+            answer.release_problems.extend(plan.refusal());
+        }
+    }
+    answer.release_problems.dedup();
+    Ok(Json(answer))
+}
+
+/// Plans the release of the idle machines that have a BMC, or without `power` of those that have none.
+fn plan_release(
+    state: &muster_storage::State,
+    caller: &Caller,
+    pool: &str,
+    machines: &[Uuid],
+    power: bool,
+) -> Option<Plan> {
+    let is_planned = |uuid: &Uuid| {
+        let machine = state.machine_with_uuid(*uuid);
+        machine.is_some_and(|machine| machine.bmc.is_some() == power)
+            && state.claim_of(*uuid).is_none()
+            && state.open_run(*uuid).is_none()
+            && state.active_install(*uuid).is_none()
+    };
+    let planned = machines.iter().copied().filter(is_planned);
+    let pool = state.get::<MachinePool>(pool);
+    let workflow = pool.map_or(MachinePool::DEFAULT_WORKFLOW, MachinePool::workflow);
+    let order = JobOrder {
+        name: workflow.to_owned(),
+        machines: planned.take(PLANNED_MAX).collect(),
+        power,
+        ..JobOrder::default()
+    };
+    (!order.machines.is_empty()).then(|| state.plan(&order, &caller.access.actor, state.time()))
 }
 
 async fn withdraw(

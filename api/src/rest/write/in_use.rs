@@ -9,6 +9,7 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
 use muster_storage::access::{Rights, Target};
+use muster_storage::model::ObjectKind;
 use muster_storage::state::Risk;
 use muster_storage::{Command, State};
 use muster_types::{Code, Problem, fields};
@@ -54,8 +55,12 @@ pub struct Assessment {
 impl Assessment {
     pub fn of(caller: &Caller, rights: &Rights, state: &State, command: &Command) -> Self {
         let risks = state.risks(command, &caller.access.actor);
+        let orphaned = orphaned_claims(rights, state, command);
         if risks.is_empty() {
-            return Self::default();
+            return Self {
+                warnings: orphaned,
+                ..Self::default()
+            };
         }
         let named = caller.override_in_use.as_deref().unwrap_or_default();
         let named = BTreeSet::from_iter(named.split(',').map(str::trim));
@@ -70,11 +75,35 @@ impl Assessment {
             protected.iter().copied().partition(is_named);
         let describe = |risk: &Risk| describe(rights, state, risk);
         Self {
-            warnings: risks.iter().map(describe).collect(),
+            warnings: risks.iter().map(describe).chain(orphaned).collect(),
             overridden: overridden.iter().map(|risk| risk.machine).collect(),
             refusal: (!refused.is_empty())
                 .then(|| refusal(refused.into_iter().map(describe).collect(), &protected)),
         }
+    }
+}
+
+/// A warning for each claim of the users that a command deletes.
+fn orphaned_claims(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+    match command {
+        Command::Many(parts) => parts
+            .iter()
+            .flat_map(|part| orphaned_claims(rights, state, part))
+            .collect(),
+        Command::Delete {
+            kind: ObjectKind::User,
+            key,
+        } => {
+            let warnings = state.held_by_user(key).map(|pooled| match &pooled.holder {
+                Some(holder) if visible::pooled(rights, state, pooled) => format!(
+                    "user `{key}` has the claim `{holder}` on pool `{}`, whose machines stay claimed; to erase and free them, run `muster machines release --holder {holder}`",
+                    pooled.pool
+                ),
+                _ => format!("user `{key}` holds machines that you may not read; they stay claimed"),
+            });
+            Vec::from_iter(BTreeSet::from_iter(warnings))
+        }
+        _ => Vec::new(),
     }
 }
 

@@ -176,3 +176,24 @@ fn a_machine_keeps_the_params_of_others_and_the_bootenv_of_its_release() -> Resu
         Ok(())
     })
 }
+
+#[test]
+#[ignore = "needs the lab"]
+fn the_destroy_of_a_colleague_fails_and_keeps_the_instance() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        create(site)?;
+        desk.write(
+            "role.yaml",
+            "{kind: role, name: tenant, rules: [{verbs: [claim], kinds: [pools], names: [lab]}]}",
+        )?;
+        desk.run("muster apply -f role.yaml; muster users add ben --robot --roles tenant; muster tokens create ben --name own >ben.token")?;
+        desk.run_in_vain(
+            "MUSTER_TOKEN=$(cat ben.token) tofu destroy",
+            "you may not release",
+        )?;
+        desk.plans(&[])?;
+        desk.run("tofu destroy")?;
+        site.check_all_free()
+    })
+}

@@ -87,12 +87,25 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
             confirm::require("Continue?")?;
         }
     }
-    let (offered, answer) = context.client.ask_with_json(many.mode.of(call)).await?;
+    let (offered, answer) = context
+        .client
+        .ask_with_json(many.mode.of(call.clone()))
+        .await?;
     warn(&offered.warnings);
     if !many.mode.dry_run
         && let Err(error) = provide_workflow(context, &offer.pool).await
     {
         eprintln!("muster: warning: the pool may lack its workflow for releases: {error}");
+    }
+    let mut problems = offered.release_problems;
+    // The workflow may have been installed only now.
+    if !problems.is_empty()
+        && let Ok(again) = context.client.ask(call.dry_run()).await
+    {
+        problems = again.release_problems;
+    }
+    for problem in problems {
+        eprintln!("muster: warning: a release would fail now: {problem}");
     }
     print(context, answer, many.mode)
 }

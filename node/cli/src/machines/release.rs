@@ -50,7 +50,7 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
     if !options.yes && !mode.dry_run && confirm::can_ask() {
         ask(&context.client.ask(call.clone().dry_run()).await?)?;
     }
-    let (PooledMachinePage { page, warnings }, json) =
+    let (PooledMachinePage { page, warnings, .. }, json) =
         context.client.ask_with_json(mode.of(call)).await?;
     warn(&warnings);
     if page.items.is_empty() {
@@ -81,6 +81,7 @@ fn ask(
     PooledMachinePage {
         page: foreseen,
         warnings,
+        ..
     }: &PooledMachinePage,
 ) -> Result<(), Error> {
     warn(warnings);

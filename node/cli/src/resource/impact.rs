@@ -43,7 +43,8 @@ impl Said {
 
     /// Prints whom the write of one object would hurt.
     pub async fn before(context: &Context, resource: &str, write: &Call) -> Result<Self, Error> {
-        if !can_hurt(resource) {
+        // A user who is deleted may leave claims behind.
+        if !can_hurt(resource) && resource != ObjectKind::User.plural() {
             return Ok(Self::default());
         }
         let answer = preview(context, write.clone().rehearsed()).await?;

@@ -102,11 +102,14 @@ impl Tree {
             }
             let Some((bootenv, file)) = file_of(state, machine, path) else {
                 let mut params = template::params(state, machine, keyring);
-                if !is_https && path.ends_with(metadata::PARAMS) {
+                let has_all = path.ends_with(metadata::PARAMS);
+                if has_all {
+                    withhold_from_tenant(state, machine, &mut params);
+                }
+                if has_all && !is_https {
                     withhold_secrets(state, machine, &mut params);
                 }
                 let text = metadata::text(state, machine, &params, path)?;
-                let has_all = path.ends_with(metadata::PARAMS);
                 let given = params.keys().filter(|it| has_all || *it == ssh_keys::PARAM);
                 let mut secrets = Vec::from_iter(given.filter(|it| state.is_secure(it)).cloned());
                 if (has_all || path.ends_with("user-data"))
@@ -147,6 +150,19 @@ impl Tree {
             let provenance = Provenance::of(state, Some(machine), Some(bootenv), [template]);
             Some((found, provenance))
         })
+    }
+}
+
+/// Removes the site-wide secrets for a machine in a pool. A free one counts too, because its last holder may still have
+/// a token of its boot. Those that an install uses are in the files of its bootenv.
+fn withhold_from_tenant(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
+    if !state.knows_uses() || state.pooled(machine.uuid).is_none() {
+        return;
+    }
+    for (name, found) in state.params(Some(machine)) {
+        if found.from.is_site_wide() && (found.value.plain().is_none() || state.is_secure(name)) {
+            params.remove(name);
+        }
     }
 }
 

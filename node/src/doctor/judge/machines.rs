@@ -115,6 +115,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(jobs)
         .chain(budgets)
         .chain(facts.failed_releases.iter().take(MANY).map(of_release))
+        .chain(facts.set_aside.iter().take(MANY).map(of_set_aside))
         .chain(facts.pending_after_restore.iter().map(of_pending))
         .chain(of_protection(facts.unprotected))
         .collect()
@@ -149,6 +150,13 @@ fn of_protection(unprotected: usize) -> Option<Finding> {
             "run `muster settings patch cluster -p 'protect_in_use: true'`; see docs/operate/machines-in-use.md",
         )
     })
+}
+
+fn of_set_aside((machine, pool): &(String, String)) -> Finding {
+    let finding = format!("machine `{machine}` is set aside, because its install has failed");
+    let meaning = "a claim gets it only if no other fitting machine is free";
+    let next = format!("fix the cause, then run `muster machines offer {machine} --pool {pool}`");
+    found(Severity::Warning, "claims", finding, meaning, next).about("machine", machine)
 }
 
 fn of_release((machine, why): &(String, String)) -> Finding {

@@ -1,10 +1,14 @@
 //! Finds the claim of an instance. A holder's name is not enough: another state or person may use it too.
 
+use std::time::Instant;
+
 use muster_client::{Call, Client, Error};
 use muster_types::access::WHOAMI;
 use muster_types::claims::{
     Claim, ClaimedMachine, ClaimsQuery, CreationPhase, FINISH_CLAIM, FinishedClaim, LIST_CLAIMS,
+    LIST_POOLED, PooledMachine, RELEASE_MACHINES, Release,
 };
+use muster_types::objects::GET_OBJECT;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
@@ -19,6 +23,8 @@ pub enum Holding {
     Own(Box<Claim>, Box<ClaimedMachine>),
     /// The state is from 0.5.0, which has no id, and this other user has made the claim.
     OtherUser(String),
+    /// This user may not read the claim, so it does not count as ended.
+    Hidden,
     /// Nobody's, or a later claim with the same holder.
     Ended,
 }
@@ -27,7 +33,7 @@ pub enum Holding {
 pub async fn holding(client: &Client, instance: &Value) -> Result<Holding, String> {
     let page = site::read(client, &claims_of(text(instance, "holder"))).await?;
     let Some((claim, machine)) = with_machine(items(page)?, text(instance, "uuid")) else {
-        return Ok(Holding::Ended);
+        return unlisted(client, instance).await;
     };
     let is_own = match claim_id(instance) {
         Some(id) => id == claim.id,
@@ -47,6 +53,59 @@ pub async fn holding(client: &Client, instance: &Value) -> Result<Holding, Strin
     })
 }
 
+/// A claim that is not listed has ended, or is a colleague's. Then a dry run of its release is denied.
+async fn unlisted(client: &Client, instance: &Value) -> Result<Holding, String> {
+    let uuid = text(instance, "uuid");
+    let is_its_machine = |pooled: &PooledMachine| pooled.uuid == uuid;
+    let mut order = Release {
+        machines: Vec::new(),
+        holder: Some(text(instance, "holder").to_owned()),
+        claim: claim_id(instance),
+    };
+    let deadline = Instant::now() + site::PATIENCE;
+    loop {
+        let call = Call::to(&RELEASE_MACHINES, &[]).newer().body(&order);
+        match client.ask(call.dry_run()).await {
+            Err(error) if order.claim.is_some() && site::lacks_field(&error, "claim") => {
+                order.claim = None
+            }
+            Err(Error::Problem {
+                status: 403 | 404, ..
+            }) => break,
+            // The permission `write` on a pool allows a release, but does not show the claim.
+            Ok(released) if released.page.items.iter().any(is_its_machine) => break,
+            Err(Error::Problem {
+                status: 409 | 423, ..
+            }) if order.claim.is_some() => break,
+            // Without an id, such a conflict is about other machines of the holder.
+            Ok(_)
+            | Err(Error::Problem {
+                status: 409 | 423, ..
+            }) => return Ok(Holding::Ended),
+            Err(error) => {
+                let failure = site::Failure::from(error);
+                if !failure.may_pass || Instant::now() >= deadline {
+                    return Err(failure.text);
+                }
+                tokio::time::sleep(site::PAUSE).await;
+            }
+        }
+    }
+    // A user who may only read is denied any release, but would have seen a claim on a machine that they see.
+    let call: Call = Call::to(&LIST_POOLED, &[]).newer().cast();
+    let listed: Vec<PooledMachine> = items(site::read(client, &call).await?)?;
+    if listed.iter().any(is_its_machine) {
+        return Ok(Holding::Ended);
+    }
+    // A machine that was released and withdrawn has no row in a pool.
+    let call: Call = Call::to(&GET_OBJECT, &["machines", uuid]).cast();
+    match site::read(client, &call).await {
+        Ok(Some(_)) => Ok(Holding::Ended),
+        Err(failure) if failure.may_pass => Err(failure.text),
+        Ok(None) | Err(_) => Ok(Holding::Hidden),
+    }
+}
+
 /// The instance as it is now. Null if its claim has ended.
 pub async fn read(client: &Client, instance: &Value) -> Result<ResourceState, String> {
     Ok(ResourceState::of(match holding(client, instance).await? {
@@ -55,7 +114,7 @@ pub async fn read(client: &Client, instance: &Value) -> Result<ResourceState, St
             let _ = finish(client, &claim).await;
             plan::with_machine(instance, claim.id, &machine)
         }
-        Holding::OtherUser(_) => instance.clone(),
+        Holding::OtherUser(_) | Holding::Hidden => instance.clone(),
         Holding::Ended => Value::Null,
     }))
 }

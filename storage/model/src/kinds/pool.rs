@@ -2,6 +2,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind, ObjectKind, Reference, Workflow};
+use crate::MachineClaim;
 use crate::state::State;
 
 /// Machines that people and programs can claim. `muster machines offer` puts them into it.
@@ -20,11 +21,22 @@ pub struct MachinePool {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["retire"]))]
     pub release_workflow: Option<String>,
+    /// The params that claims may set, besides SSH keys and user data. Default: any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [["timezone", "packages"]]))]
+    pub claim_params: Option<Vec<String>>,
 }
 
 impl MachinePool {
     /// The workflow of a pool that names none.
     pub const DEFAULT_WORKFLOW: &str = "release";
+
+    /// Whether a claim may set this param.
+    pub fn allows_param(&self, name: &str) -> bool {
+        let is_listed = |listed: &Vec<String>| listed.iter().any(|allowed| allowed == name);
+        [MachineClaim::SSH_KEYS, MachineClaim::USER_DATA].contains(&name)
+            || self.claim_params.as_ref().is_none_or(is_listed)
+    }
 
     /// The name of the workflow for a release.
     pub fn workflow(&self) -> &str {

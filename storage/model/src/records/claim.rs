@@ -37,12 +37,16 @@ pub struct Pooled {
     pub first_job: u64,
     /// The params that jobs have added to the machine during its claim.
     pub kept: BTreeSet<String>,
-    /// Whether its offer, claim or release is from before a restore. Since schema 7, as is the next field.
+    /// Whether its offer, claim or release is from before a restore. Since schema 7, as are the next fields.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restored: bool,
     /// While it is free: the bootenv that a step of its release has given it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left_in: Option<String>,
+    /// The bootenv whose install had failed when a claim ended.
+    /// An offer clears it, as does a later claim that ends installed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_install: Option<String>,
 }
 
 /// A machine that was deleted before its release had succeeded. If it comes back, its row in the pool does too. Since
@@ -113,6 +117,11 @@ impl Pooled {
     /// Whether a claim has it.
     pub fn is_held(&self) -> bool {
         self.phase == PoolPhase::Held
+    }
+
+    /// Whether it is free, but a claim gets it only if no other machine fits.
+    pub fn is_set_aside(&self) -> bool {
+        self.phase == PoolPhase::Free && !self.is_withdrawn && self.failed_install.is_some()
     }
 
     /// Its phase for people, or `withdrawn`.

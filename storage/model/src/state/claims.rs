@@ -156,6 +156,7 @@ impl State {
         let machine = self.named_machine(uuid)?;
         let known = self.pooled(uuid);
         if self.is_offered_in(pool, uuid) {
+            self.end_set_aside(context, uuid);
             return Ok(());
         }
         self.check_not_held(machine)?;
@@ -166,7 +167,13 @@ impl State {
                 is_withdrawn: false,
                 ..unclean.clone()
             },
-            None => free(context, pool, uuid),
+            // The offer that follows a restore says nothing about a repair.
+            None => Pooled {
+                failed_install: known
+                    .filter(|pooled| pooled.is_withdrawn)
+                    .and_then(|pooled| pooled.failed_install.clone()),
+                ..free(context, pool, uuid)
+            },
         };
         self.check_room(
             Budget::Claims,
@@ -175,6 +182,16 @@ impl State {
         )?;
         self.write_pooled(context, offered);
         Ok(())
+    }
+
+    fn end_set_aside(&mut self, context: Context<'_>, machine: Uuid) {
+        if let Some(known) = self.pooled(machine).filter(|pooled| pooled.is_set_aside()) {
+            let returned = Pooled {
+                left_in: known.left_in.clone(),
+                ..free(context, &known.pool, machine)
+            };
+            self.write_pooled(context, returned);
+        }
     }
 
     fn withdraw_machine(&mut self, context: Context<'_>, uuid: Uuid) -> Result<(), Rejection> {

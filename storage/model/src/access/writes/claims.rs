@@ -5,7 +5,7 @@ use uuid::Uuid;
 use super::{Check, Denied};
 use crate::access::{Scope, Target, Verb};
 use crate::command::{ClaimCommand, ClaimOrder};
-use crate::{Object, Reference};
+use crate::{Object, Reference, Revision};
 
 impl Check<'_> {
     pub(super) fn claim(&self, command: &ClaimCommand) -> Result<(), Denied> {
@@ -23,8 +23,10 @@ impl Check<'_> {
                 .try_for_each(|machine| self.manages_pool_of(*machine)),
             ClaimCommand::Claim(order) => self.claim_order(order),
             ClaimCommand::Release {
-                machines, holder, ..
-            } => self.release(machines, holder.as_deref()),
+                machines,
+                holder,
+                claim,
+            } => self.release(machines, holder.as_deref(), *claim),
             ClaimCommand::Finish { holder, pool, .. } => {
                 let claim = self.state.claim(holder, pool);
                 match claim.is_none_or(|claim| claim.user.0 == self.rights.user()) {
@@ -93,7 +95,12 @@ impl Check<'_> {
         self.hooks_in(order.params.values().collect())
     }
 
-    fn release(&self, machines: &[Uuid], holder: Option<&str>) -> Result<(), Denied> {
+    fn release(
+        &self,
+        machines: &[Uuid],
+        holder: Option<&str>,
+        claim: Option<Revision>,
+    ) -> Result<(), Denied> {
         let any = Target::any(Scope::POOLS);
         if !self.rights.may(Verb::Write, &any) {
             self.rights.require(Verb::Claim, &any)?;
@@ -109,7 +116,7 @@ impl Check<'_> {
         }
         let meant = self
             .state
-            .meant_by_release(machines, holder, None)
+            .meant_by_release(machines, holder, claim)
             .into_iter();
         let mut others = meant.filter(|it| it.is_held() && !self.rights.may_release(it));
         others.try_for_each(|it| self.manages(&it.pool))

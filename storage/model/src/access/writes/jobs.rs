@@ -8,7 +8,7 @@ use super::{Check, Denied};
 use crate::access::texts::texts_in;
 use crate::access::{JOBS, Rights, Scope, Target, Verb};
 use crate::command::{Actor, JobCommand, Steering};
-use crate::{Job, Object, ObjectKind, Profile, Reference, Run, State, Task, Work};
+use crate::{Job, MachinePool, Object, ObjectKind, Profile, Reference, Run, State, Task, Work};
 
 impl Rights {
     /// Decides whether a job may do its steps on these machines.
@@ -31,7 +31,8 @@ impl Check<'_> {
                     .machines
                     .iter()
                     .try_for_each(|it| self.machine(*it).map(drop))?;
-                let plan = state.plan(order, &Actor(String::new()), state.time());
+                // The steps can depend on the user, because a claim steers only the jobs of its own.
+                let plan = state.plan(order, &Actor(rights.user().to_owned()), state.time());
                 for name in &plan.workflows {
                     self.names(&Reference::needed(ObjectKind::Workflow, name))?;
                 }
@@ -188,13 +189,21 @@ impl Check<'_> {
                     .require(Verb::Write, &machine.field("bootenv"))?;
             }
         }
-        // A holder could have given any param to the claim.
-        if !self.rights.holds(&run.name) {
+        if !self.could_claim_params(job, run) {
             self.writes_params(job, &machine)?;
         }
         verbs
             .into_iter()
             .try_for_each(|verb| self.rights.require(verb, &machine))
+    }
+
+    /// Whether the user holds the machine, and could have given the params of the job to the claim.
+    fn could_claim_params(&self, job: &Job, run: &Run) -> bool {
+        let pooled = self.state.pooled(run.machine);
+        let pool = pooled.and_then(|pooled| self.state.get::<MachinePool>(&pooled.pool));
+        let mut names = job.params.keys().chain(job.sealed.keys());
+        self.rights.holds(&run.name)
+            && pool.is_none_or(|pool| names.all(|name| pool.allows_param(name)))
     }
 
     /// A param can decide what a script does.

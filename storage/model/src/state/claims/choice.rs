@@ -31,12 +31,23 @@ impl State {
         if self.is_paused() {
             return Err(Rejection::Conflict(PAUSED.to_owned()));
         }
+        self.check_claim_params(order)?;
         self.check_claim_limit(order, by, missing)?;
-        let mut fitting = self.fitting_machines(order, missing)?;
+        let set_aside_since = |machine: &Machine| {
+            let pooled = self.pooled(machine.uuid)?;
+            pooled.is_set_aside().then_some(pooled.since)
+        };
+        let (mut sound, mut set_aside): (Vec<&Machine>, Vec<&Machine>) = self
+            .fitting_machines(order, missing)?
+            .into_iter()
+            .partition(|machine| set_aside_since(machine).is_none());
+        set_aside.sort_by_key(|machine| set_aside_since(machine));
         if let Some(label) = &order.spread {
-            fitting = spread(label, &held, fitting);
+            sound = spread(label, &held, sound);
         }
-        Ok(fitting.iter().take(missing).map(|it| it.uuid).collect())
+        // These come last instead of never, or failing installs could drain a pool.
+        let chosen = sound.iter().chain(&set_aside).take(missing);
+        Ok(chosen.map(|machine| machine.uuid).collect())
     }
 
     /// Why no claim can get a machine now, in words that follow a number of machines. None if it is free.
@@ -102,9 +113,7 @@ impl State {
         }
         let brings_nothing =
             order.bootenv.is_none() && order.params.is_empty() && order.sealed.is_empty();
-        let brings_the_same = order.bootenv == claim.bootenv
-            && order.params == claim.params
-            && order.sealed.keys().eq(claim.sealed.keys());
+        let brings_the_same = order.bootenv == claim.bootenv && self.has_same_params(order, claim);
         if brings_nothing || brings_the_same {
             return Ok(());
         }
@@ -112,6 +121,38 @@ impl State {
             "`{holder}` has claimed with another OS or other params; choose another holder, or run \
              `muster machines release --holder {holder}` first"
         )))
+    }
+
+    /// Since schema 7, a param can become secure during a claim, or stop being so. Secrets are compared by name only.
+    fn has_same_params(&self, order: &ClaimOrder, claim: &MachineClaim) -> bool {
+        if !self.knows_uses() {
+            return order.params == claim.params && order.sealed.keys().eq(claim.sealed.keys());
+        }
+        let asked = BTreeSet::from_iter(order.params.keys().chain(order.sealed.keys()));
+        let stored = BTreeSet::from_iter(claim.params.keys().chain(claim.sealed.keys()));
+        let mut plain = order.params.iter();
+        asked == stored
+            && plain.all(|(name, value)| claim.params.get(name).is_none_or(|known| known == value))
+    }
+
+    /// A claim from before the pool's list keeps its machines, but its params must fit for it to get more.
+    fn check_claim_params(&self, order: &ClaimOrder) -> Result<(), Rejection> {
+        let pool = self.named_pool(&order.pool)?;
+        let (plain, sealed) = match self.claim(&order.holder, &order.pool) {
+            Some(claim) => (&claim.params, &claim.sealed),
+            None => (&order.params, &order.sealed),
+        };
+        let names = plain.keys().chain(sealed.keys()).map(String::as_str);
+        let refused = Vec::from_iter(names.filter(|name| !pool.allows_param(name)));
+        if refused.is_empty() {
+            return Ok(());
+        }
+        let problem = format!(
+            "pool `{}` does not let claims set `{}`; claim without that, or ask an operator to extend the pool's `claim_params`",
+            pool.name,
+            refused.join("`, `")
+        );
+        Err(invalid("params", &problem))
     }
 
     /// The roles of the user are asked again, because they may have changed since a node checked them.

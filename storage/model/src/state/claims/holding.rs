@@ -44,6 +44,9 @@ impl State {
                 holder: Some(claim.holder.clone()),
                 user: Some(claim.user.clone()),
                 first_job: self.next_job(),
+                failed_install: self
+                    .pooled(machine)
+                    .and_then(|pooled| pooled.failed_install.clone()),
                 ..super::free(context, &claim.pool, machine)
             };
             self.write_pooled(context, held);
@@ -212,11 +215,15 @@ impl State {
         }
     }
 
-    /// A claim that has a param, as messages name it.
+    /// A claim whose param blocks a change of its declaration, as messages name it. Since schema 7 none does: the value
+    /// stays as it was stored, encrypted or not.
     pub(in crate::state) fn claim_with(
         &self,
         has: impl Fn(&MachineClaim) -> bool,
     ) -> Option<String> {
+        if self.knows_uses() {
+            return None;
+        }
         let claim = self.claims().find(|it| has(it))?;
         Some(format!("the claim of `{}`", claim.holder))
     }

@@ -11,7 +11,8 @@ use crate::state::PAUSED;
 use crate::state::row::RowKey;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, LOCAL, MachineClaim, MachinePool, Object, PoolPhase, Pooled, Revision, RunPhase, Work,
+    Actor, InstallPhase, LOCAL, MachineClaim, MachinePool, Object, PoolPhase, Pooled, Revision,
+    RunPhase, Work,
 };
 
 impl State {
@@ -104,6 +105,7 @@ impl State {
     /// The claim ends even if the job cannot be ordered. The release has failed then, and can be tried again.
     fn begin_release(&mut self, context: Context<'_>, pooled: Pooled) -> Result<(), Rejection> {
         let machine = pooled.machine;
+        let failed_install = self.failed_install_of(&pooled);
         self.stop_work(context, machine)?;
         self.take_from_claim(context, &pooled)?;
         let (phase, job, why) = match self.order_release(context, &pooled) {
@@ -118,6 +120,7 @@ impl State {
             revision: context.revision,
             kept: BTreeSet::new(),
             is_restored: false,
+            failed_install,
             ..pooled
         };
         self.write_pooled(context, released.clone());
@@ -126,6 +129,19 @@ impl State {
             self.follow_release(context, job, released);
         }
         Ok(())
+    }
+
+    /// The bootenv of the last install of a claim, if it has failed. Only a success clears an earlier answer.
+    fn failed_install_of(&self, pooled: &Pooled) -> Option<String> {
+        if !self.knows_uses() || !pooled.is_held() {
+            return pooled.failed_install.clone();
+        }
+        let install = self.install(pooled.machine);
+        match install.filter(|install| install.order >= pooled.revision) {
+            Some(install) if install.phase == InstallPhase::Failed => Some(install.bootenv.clone()),
+            Some(install) if install.phase == InstallPhase::Installed => None,
+            _ => pooled.failed_install.clone(),
+        }
     }
 
     /// Ends all that was ordered for a machine, and deletes what its last holder's boots have left.
@@ -274,6 +290,7 @@ impl State {
             machine.filter(|machine| self.knows_uses() && self.has_bootenv_by_job(machine));
         let freed = Pooled {
             revision: pooled.revision,
+            failed_install: pooled.failed_install.clone(),
             left_in: by_step.map(|machine| machine.bootenv.clone()),
             ..super::free(context, &pooled.pool, pooled.machine)
         };

@@ -91,14 +91,17 @@ impl<'a> Variables<'a> {
         let profile = self.profile.and_then(|it| state.profile(it));
         let is_secret = job.sealed.contains_key(name)
             || profile.is_some_and(|it| it.sealed.contains_key(name))
-            || state.is_secure(name) && state.params(Some(self.machine)).contains_key(name);
+            || state.is_secure(name)
+                && state
+                    .params_in_job(job, Some(self.machine))
+                    .contains_key(name);
         if is_secret {
             return Known::Secret;
         }
         let value = (self.params.get(name))
             .or(job.params.get(name))
             .or_else(|| profile?.params.get(name))
-            .or_else(|| state.plain_param(Some(self.machine), name));
+            .or_else(|| state.plain_param_in_job(job, Some(self.machine), name));
         value.cloned().map_or(Known::Undefined, Known::Value)
     }
 

@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use crate::access::{ADMIN, Rights, Target, Verb};
 use crate::command::Rejection;
 use crate::state::table::State;
-use crate::{Machine, Object, ObjectKind, Param, Params, Profile, Record, Sealed};
+use crate::{Job, Machine, Object, ObjectKind, Param, Params, Profile, Record, Sealed};
 
 /// The name of the profile that applies to all machines.
 pub const GLOBAL: &str = "global";
@@ -29,6 +30,11 @@ impl<'a> Owner<'a> {
             kind: ObjectKind::MachinePool,
             key: holder,
         }
+    }
+
+    /// Whether its values are for all machines: it is the profile `global`, or the declaration of a param.
+    pub fn is_site_wide(&self) -> bool {
+        self.kind == ObjectKind::Param || self.kind == ObjectKind::Profile && self.key == GLOBAL
     }
 
     /// The name of the place where this object has the value of a param. A secret is encrypted for this place, and
@@ -107,7 +113,68 @@ impl State {
     ) -> Option<&'a Value> {
         let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
         let claimed = claim.and_then(|claim| claim.params.get(name));
-        let own = claimed.or_else(|| machine?.params.get(name));
+        claimed.or_else(|| self.plain_param_without_claim(machine, name))
+    }
+
+    /// Whether a job was ordered by the user who has claimed this machine.
+    fn is_job_of_holder(&self, job: &Job, machine: Option<&Machine>) -> bool {
+        let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
+        claim.is_some_and(|claim| claim.user == job.ordered_by)
+    }
+
+    /// A claim steers only the jobs of its own user, and those that were ordered before schema 7.
+    fn claim_steers(&self, job: &Job, machine: Option<&Machine>) -> bool {
+        job.schema.is_none() || self.is_job_of_holder(job, machine)
+    }
+
+    /// The params that the scripts, conditions and `needs` of a job see. Since schema 7, a holder's job lacks the
+    /// site-wide secrets that the holder may not read, and any other job lacks the params of the claim.
+    pub fn params_in_job<'a>(
+        &'a self,
+        job: &Job,
+        machine: Option<&'a Machine>,
+    ) -> BTreeMap<&'a str, ParamValue<'a>> {
+        if !self.claim_steers(job, machine) {
+            return resolve(machine, |name| self.profile(name), self.declared());
+        }
+        let mut params = self.params(machine);
+        let is_site_secret =
+            |found: &ParamValue<'_>| found.from.is_site_wide() && found.value.plain().is_none();
+        // The holder stays root on the machine, so the rights of whoever resumes the job do not count.
+        let holder = job.ordered_by.0.as_str();
+        if job.schema.is_some() && holder != ADMIN && params.values().any(is_site_secret) {
+            let rights = Rights::of_user(self, holder);
+            params.retain(|_, found| {
+                let owner = Target::named(found.from.kind, found.from.key);
+                !is_site_secret(found)
+                    || rights
+                        .as_ref()
+                        .is_some_and(|rights| rights.may(Verb::Secrets, &owner))
+            });
+        }
+        params
+    }
+
+    /// As [`State::plain_param`], but without the params of a claim that may not steer this job.
+    pub fn plain_param_in_job<'a>(
+        &'a self,
+        job: &Job,
+        machine: Option<&'a Machine>,
+        name: &str,
+    ) -> Option<&'a Value> {
+        if self.claim_steers(job, machine) {
+            self.plain_param(machine, name)
+        } else {
+            self.plain_param_without_claim(machine, name)
+        }
+    }
+
+    fn plain_param_without_claim<'a>(
+        &'a self,
+        machine: Option<&'a Machine>,
+        name: &str,
+    ) -> Option<&'a Value> {
+        let own = machine.and_then(|machine| machine.params.get(name));
         own.or_else(|| {
             self.profiles_of(machine)
                 .find_map(|profile| profile.params.get(name))

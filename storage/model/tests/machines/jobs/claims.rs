@@ -1,7 +1,9 @@
 //! No machine has two holders, and none is free before its release has succeeded.
 
 use muster_model::command::{ClaimCommand, ClaimOrder, DiscoveryCommand, JobCommand, Steering};
-use muster_model::{Command, Effect, Machine, ObjectKind, Octets, PowerAction, Sealed, Work};
+use muster_model::{
+    Command, Effect, Machine, ObjectKind, Octets, PowerAction, Sealed, Status, Work,
+};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -367,7 +369,7 @@ fn the_secrets_of_a_claim_stay_secret_and_get_new_keys() {
     world.run(claim_with("a", 1, |it| {
         it.sealed = [("pin".into(), secret(1))].into()
     }));
-    world.refuses(put("param", json!({"name": "pin"})), "the claim of `a`");
+    world.run(put("param", json!({"name": "pin"})));
     assert_eq!(world.state.claims_sealed_below(2).count(), 1);
     world.run(ClaimCommand::Reseal {
         holder: "a".into(),
@@ -393,4 +395,35 @@ fn a_rule_offers_only_new_machines_without_data() {
     world.delete_machine(&name);
     world.boot(&server(1)).unwrap_err();
     assert_eq!(world.state.all_pooled().count(), 0);
+}
+
+#[test]
+fn a_machine_whose_install_has_failed_is_claimed_last_until_a_success_or_an_offer() {
+    let mut world = lab(2);
+    world.workflow("twice", json!([{"approve": "Clean?"}]));
+    let rounds = [
+        ("m1", Some(Status::Failed), true),
+        ("m2", None, false),
+        ("m2", Some(Status::Failed), true),
+        ("m1", None, true),
+        ("m2", Some(Status::Done), false),
+    ];
+    for (round, (name, status, is_set_aside)) in rounds.into_iter().enumerate() {
+        world.pass(1);
+        let machine = world.uuid(name);
+        let order = claim_with("a", 1, |order| order.bootenv = Some("deb".into()));
+        assert_eq!(world.gets(order), name, "{round}");
+        if let Some(status) = status {
+            let attempt = world.begin_install(machine);
+            world.end_install(machine, attempt, status);
+        }
+        world.run(release("a"));
+        world.steer(Steering::Approve, &[]);
+        world.reload();
+        let pooled = world.state.pooled(machine).unwrap();
+        assert_eq!(pooled.is_set_aside(), is_set_aside, "{round}");
+    }
+    let machine = world.uuid("m1");
+    world.run(offer(vec![machine]));
+    assert_eq!(world.gets(claim("b", 1)), "m1");
 }

@@ -1,7 +1,7 @@
 //! What the verb `claim` allows, and what it does not.
 
 use muster_model::access::{Rights, Scope, Target, Verb};
-use muster_model::command::{ClaimCommand, PowerCommand};
+use muster_model::command::{ClaimCommand, JobOrder, PowerCommand};
 use muster_model::{Actor, Command, Effect, ObjectKind, Rejection, Revision, Role};
 use serde_json::{Value, json};
 
@@ -162,5 +162,42 @@ fn rules_with_a_star_neither_claim_nor_manage_pools_unless_they_allow_everything
         for verb in [Verb::Claim, Verb::Write, Verb::Delete] {
             assert_eq!(world.rights("ann").may(verb, &pool), may, "{verb}");
         }
+    }
+}
+
+#[test]
+fn a_claim_steers_only_the_jobs_of_its_user() {
+    for (user, disk) in [("ann", "OTHER"), ("bob", "D1")] {
+        let mut world = tenants(up_to(1));
+        world.workflow("wipe", json!([{"boot": "ram"}, {"task": "erase"}]));
+        let params = [("erase-disks".into(), json!(["OTHER"]))].into();
+        world
+            .try_as("ann", claim_with("a", 1, |order| order.params = params))
+            .unwrap();
+        let order = JobOrder {
+            name: "wipe".into(),
+            machines: vec![world.uuid("m1")],
+            ..JobOrder::default()
+        };
+        let plan = world
+            .state
+            .plan(&order, &Actor(user.into()), world.state.time());
+        assert_eq!(plan.runs[0].disks, [disk], "{user}");
+    }
+}
+
+#[test]
+fn the_list_of_a_pool_also_limits_the_params_of_a_holders_job() {
+    let mut world = tenants(
+        json!([{"verbs": ["claim", "run"], "kinds": ["pools"]}, {"verbs": ["use"], "kinds": ["tasks"]}]),
+    );
+    world.put("pool", json!({"name": "lab", "claim_params": ["motd"]}));
+    world.try_as("ann", claim("a", 1)).unwrap();
+    for (name, is_allowed) in [("motd", true), ("erase-disks", false)] {
+        let order = world.order_with("once", |order| {
+            order.machines = vec![world.uuid("m1")];
+            order.params = [(name.into(), json!(1))].into();
+        });
+        assert_eq!(world.allows("ann", order), is_allowed, "{name}");
     }
 }

@@ -369,7 +369,7 @@ impl State {
         match job
             .params
             .get(ERASE_DISKS)
-            .or_else(|| self.plain_param(Some(machine), ERASE_DISKS))
+            .or_else(|| self.plain_param_in_job(job, Some(machine), ERASE_DISKS))
         {
             Some(Value::Array(serials)) => serials
                 .iter()

@@ -55,7 +55,8 @@ pub(super) fn obstacles(
 fn of_machine(state: &State, plan: &Plan, machine: &Machine, found: &mut PreflightErrors) {
     let unordered = plan.step_params.iter();
     for name in unordered.filter(|it| !plan.job.params.contains_key(*it)) {
-        if state.plain_param(Some(machine), name) != state.plain_param(None, name) {
+        if state.plain_param_in_job(&plan.job, Some(machine), name) != state.plain_param(None, name)
+        {
             found.add(format!("it has its own value of param `{name}`, but all machines of a job have the same steps; add --param {name}=NAME"));
         }
     }
@@ -109,7 +110,7 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
 
 /// Looks whether each step has its controller, its params and its disks.
 fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut PreflightErrors) {
-    let params = state.params(Some(machine));
+    let params = state.params_in_job(job, Some(machine));
     let (mut kept, mut has_bmc) = (BTreeSet::new(), machine.bmc.is_some());
     for (number, step) in job.steps_of(run) {
         if job.needs_power(number) && !has_bmc {
