@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use muster_api::{App, Shared, audit};
 use muster_raft::{Cluster, Error};
-use muster_storage::model::{Seen, Step};
+use muster_storage::model::{Bootenv, Seen, Step};
 use muster_storage::{Command, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::mpsc;
@@ -335,6 +335,15 @@ impl Waiting {
         same && seen.at.0 < at.0.saturating_add(SAME_MILLIS)
     }
 
+    /// Drops the first facts, which may be written already: a missing fact is better than one that is there twice. But a
+    /// booted agent cannot enroll without the fact of its script, so those are tried again.
+    fn drop_in_doubt(&mut self, count: usize) {
+        let later = self.facts.split_off(count.min(self.facts.len()));
+        self.facts.retain(|seen| matches!(&seen.step, Step::Script { boots, attempt: None, .. } if !Bootenv::is_built_in(boots)));
+        metrics::facts_dropped(count.saturating_sub(self.facts.len()));
+        self.facts.extend(later);
+    }
+
     async fn write(&mut self, cluster: &Cluster) {
         while !self.facts.is_empty() {
             let count = self.facts.len().min(Command::SEEN_MAX);
@@ -344,12 +353,7 @@ impl Waiting {
             });
             match cluster.propose(proposal).await {
                 Ok(_) => drop(self.facts.drain(..count)),
-                // They may be written already. A fact that is missing is better than one that is
-                // there twice.
-                Err(Error::Timeout) => {
-                    self.facts.drain(..count);
-                    metrics::facts_dropped(count);
-                }
+                Err(Error::Timeout) => return self.drop_in_doubt(count),
                 Err(problem) => {
                     tracing::debug!(error = %problem, waiting = self.facts.len(), "cannot write timeline facts yet");
                     return;
@@ -414,6 +418,27 @@ mod tests {
             waiting.take(noted(seen(1, at, kernel())));
         }
         assert_eq!(waiting.facts.len(), 6, "each kernel counts");
+    }
+
+    #[test]
+    fn the_script_that_admits_an_agent_outlasts_a_write_in_doubt() {
+        let rescue = Step::Script {
+            boots: "rescue".to_owned(),
+            revision: Default::default(),
+            attempt: None,
+            why: String::new(),
+        };
+        let mut waiting = Waiting::default();
+        for (machine, step) in (1..).zip([hold(), rescue, kernel(), kernel()]) {
+            waiting.take(noted(seen(machine, 0, step)));
+        }
+        waiting.drop_in_doubt(3);
+        let machines: Vec<u128> = waiting
+            .facts
+            .iter()
+            .map(|seen| seen.machine.as_u128())
+            .collect();
+        assert_eq!(machines, [2, 4]);
     }
 
     #[test]
