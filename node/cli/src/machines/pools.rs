@@ -98,6 +98,16 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
         eprintln!("muster: warning: the pool may lack its workflow for releases: {error}");
     }
     let mut problems = offered.release_problems;
+    if many.mode.dry_run
+        && lacks_default_workflow(context, &offer.pool)
+            .await
+            .unwrap_or(false)
+    {
+        eprintln!(
+            "muster: the offer installs the workflow for releases, which can be checked only then"
+        );
+        problems.clear();
+    }
     // The workflow may have been installed only now.
     if !problems.is_empty()
         && let Ok(again) = context.client.ask(call.dry_run()).await
@@ -112,20 +122,25 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
 
 /// Installs the built-in content with the default workflow, if the pool needs that and the cluster lacks it.
 async fn provide_workflow(context: &Context, pool: &str) -> Result<(), Error> {
-    let call = Call::to(&GET_OBJECT, &["pools", pool]);
-    let pool = context.client.json(call).await?;
+    if lacks_default_workflow(context, pool).await? {
+        content::ensure(context, CONTENT).await?;
+    }
+    Ok(())
+}
+
+/// Whether a pool, which need not exist yet, uses the default workflow, and the site does not have that.
+async fn lacks_default_workflow(context: &Context, pool: &str) -> Result<bool, Error> {
+    let pool = stored::find(context, &["pools", pool])
+        .await?
+        .unwrap_or_default();
     let default = MachinePool::DEFAULT_WORKFLOW;
     let is_needed = pool["release_workflow"]
         .as_str()
         .is_none_or(|name| name == default);
-    if is_needed
+    Ok(is_needed
         && stored::find(context, &["workflows", default])
             .await?
-            .is_none()
-    {
-        content::ensure(context, CONTENT).await?;
-    }
-    Ok(())
+            .is_none())
 }
 
 pub async fn withdraw(context: &Context, options: WithdrawOptions) -> Result<(), Error> {
