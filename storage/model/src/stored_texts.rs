@@ -4,10 +4,10 @@
 use crate::{JobStatus, Rejection, State};
 
 /// Marks a conflict that lasts only until an install has ended.
-pub(crate) const INSTALL_RUNS: &str = "whose install is running";
+pub const INSTALL_RUNS: &str = "whose install is running";
 
 /// Precedes the failure of an `always` step in the status of a job.
-pub(crate) const IN_CLEANUP: &str = "in the clean-up, ";
+pub const IN_CLEANUP: &str = "in the clean-up, ";
 
 const EXIT_CODE: &str = "exit code ";
 
@@ -55,19 +55,5 @@ impl JobStatus {
     /// Whether it already names a failed `always` step.
     pub(crate) fn names_failed_cleanup(&self) -> bool {
         self.why.contains(IN_CLEANUP)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_texts_are_those_of_0_5_0() {
-        assert_eq!(INSTALL_RUNS, "whose install is running");
-        assert_eq!(IN_CLEANUP, "in the clean-up, ");
-        assert_eq!(exit_message(127), "exit code 127");
-        assert_eq!(exit_code_in("exit code 127: no such file"), Some(127));
-        assert_eq!(exit_code_in("signal 9"), None);
     }
 }

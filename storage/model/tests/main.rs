@@ -25,6 +25,7 @@ mod params;
 mod promises;
 mod reserved_cards;
 mod rules;
+mod stored_texts;
 mod upgrade;
 mod values;
 
