@@ -24,6 +24,13 @@ fn busy() -> Duration {
     Duration::from_millis(ticks * 10)
 }
 
+/// The share of a core that this process uses during the next seconds.
+async fn load_during(secs: u64) -> f64 {
+    let (before, start) = (busy(), Instant::now());
+    tokio::time::sleep(Duration::from_secs(secs)).await;
+    (busy() - before).as_secs_f64() / start.elapsed().as_secs_f64()
+}
+
 /// Starts itself again in a process of its own, so that the processor time of other tests is not counted.
 #[test]
 fn an_idle_leader_does_not_chase_a_dead_follower() {
@@ -41,6 +48,8 @@ fn an_idle_leader_does_not_chase_a_dead_follower() {
 #[tokio::main]
 async fn measure() {
     let mut three = Three::start().await;
+    // What idle nodes cost depends on the host, so the same run measures that first.
+    let healthy = load_during(3).await;
     let leader = three.nodes.remove(three.leader());
     let mut others = three.nodes;
     let dead = others.pop().unwrap();
@@ -60,19 +69,18 @@ async fn measure() {
         }
     });
     tokio::time::sleep(Duration::from_secs(1)).await;
-    let (knocks_before, busy_before, start) =
-        (knocks.load(Ordering::Relaxed), busy(), Instant::now());
-    tokio::time::sleep(Duration::from_secs(5)).await;
+    let (knocks_before, start) = (knocks.load(Ordering::Relaxed), Instant::now());
+    let share = load_during(5).await;
     let seconds = start.elapsed().as_secs_f64();
     let per_second = f64::from(knocks.load(Ordering::Relaxed) - knocks_before) / seconds;
-    let share = (busy() - busy_before).as_secs_f64() / seconds;
     println!(
-        "two nodes knock {per_second:.1} times a second and use {:.1} % of a core",
-        share * 100.0
+        "two nodes knock {per_second:.1} times a second and use {:.1} % of a core; three healthy ones use {:.1} %",
+        share * 100.0,
+        healthy * 100.0
     );
     // Leader and follower both knock, and both are in this process.
     assert!(per_second < 10.0);
-    assert!(share < 0.10);
+    assert!(share < 1.5 * healthy);
     counting.abort();
     assert!(leader.has_quorum());
     leader.stop().await;
