@@ -1,6 +1,7 @@
 //! Tries out a write before it is made, so that it does not break templates of machines unnoticed.
 
 pub mod insight;
+mod own_input;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -118,7 +119,7 @@ pub async fn before_write(
         return Ok(None);
     }
     let mut tried = try_out(cases).await;
-    insight::conceal(rights, &explained, &mut tried);
+    insight::conceal(rights, &explained, |_| None, &mut tried);
     let failing: BTreeSet<&str> = tried
         .failures
         .iter()
@@ -264,6 +265,7 @@ pub async fn try_bootenv(
     insight::conceal(
         rights,
         &BTreeSet::from_iter(explains.then(|| machine.clone())),
+        |line| own_input::shown(line, params),
         &mut tried,
     );
     let has_checks = |state: &State| state.bootenv(bootenv).is_some_and(|it| it.checks.is_some());

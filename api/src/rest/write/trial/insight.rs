@@ -53,13 +53,26 @@ pub fn sees_texts(rights: &Rights, state: &State, machine: &Machine) -> bool {
 }
 
 /// Leaves reasons and warnings only for these machines, and secrets only for who may read them.
-pub fn conceal(rights: &Rights, explained: &BTreeSet<String>, tried: &mut Tried) {
-    tried
-        .warnings
-        .retain(|(machine, _)| explained.contains(machine));
+/// For other machines, `own_line` gives what the user may see of a line that the checks have printed.
+pub fn conceal(
+    rights: &Rights,
+    explained: &BTreeSet<String>,
+    own_line: impl Fn(&str) -> Option<String>,
+    tried: &mut Tried,
+) {
+    for (machine, line) in std::mem::take(&mut tried.warnings) {
+        if explained.contains(&machine) {
+            tried.warnings.push((machine, line));
+        } else if let Some(shown) = own_line(&line) {
+            tried.warnings.push((machine, shown));
+        }
+    }
     for failure in &mut tried.failures {
         if !explained.contains(&failure.machine) {
-            failure.withhold();
+            match failure.printed_line().and_then(&own_line) {
+                Some(shown) => failure.problem.message = shown,
+                None => failure.withhold(),
+            }
         } else if !reads_secrets(rights) {
             failure.problem = failure.problem.clone().told_to_all(failure.has_secrets);
         }
