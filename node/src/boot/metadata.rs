@@ -2,6 +2,8 @@
 //! (`meta-data`, `user-data`, `vendor-data`, `network-config`), Ignition (`ignition.json`), and its params
 //! (`params.json`).
 
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
 use muster_input::options;
 use muster_storage::State;
 use muster_storage::model::{Machine, MachineClaim};
@@ -52,7 +54,7 @@ pub fn text(
         "vendor-data" if claimed.is_some() => cloud_config(own_config(state, machine, params)),
         "vendor-data" => cloud_config(json!({})),
         "network-config" => document(&network(state, machine, on_disk.is_some())),
-        "ignition.json" => document(&ignition(machine, ssh_keys(params))),
+        "ignition.json" => document(&ignition(machine, ssh_keys(params), claimed)),
         PARAMS => document(&Value::Object(params.clone())),
         _ => return None,
     })
@@ -70,6 +72,19 @@ pub fn user_data<'a>(
         .get(MachineClaim::USER_DATA)
         .filter(|_| is_brought)?
         .as_str()
+}
+
+/// Whether the file at a path has this user data in it.
+pub fn shows_user_data(path: &str, user_data: &str) -> bool {
+    match path.strip_prefix(ON_DISK).unwrap_or(path) {
+        "user-data" | PARAMS => true,
+        "ignition.json" => is_ignition(user_data),
+        _ => false,
+    }
+}
+
+fn is_ignition(user_data: &str) -> bool {
+    serde_json::from_str::<Value>(user_data).is_ok_and(|config| config["ignition"].is_object())
 }
 
 /// The host name and the keys, for cloud-init.
@@ -134,8 +149,13 @@ fn network(state: &State, machine: &Machine, on_disk: bool) -> Value {
     json!({"version": 2, "ethernets": cards.collect::<Map<_, _>>()})
 }
 
-fn ignition(machine: &Machine, keys: Vec<String>) -> Value {
+fn ignition(machine: &Machine, keys: Vec<String>, user_data: Option<&str>) -> Value {
     let mut config = json!({"ignition": {"version": "3.3.0"}});
+    // The values of a merged config win.
+    if let Some(text) = user_data.filter(|text| is_ignition(text)) {
+        let source = format!("data:;base64,{}", BASE64_STANDARD.encode(text));
+        config["ignition"]["config"] = json!({"merge": [{"source": source}]});
+    }
     if let Some(name) = host_name(machine) {
         config["storage"] = json!({"files": [{
             "path": "/etc/hostname",
@@ -214,6 +234,16 @@ mod tests {
         let params = json!({"a": {"b": 1}});
         assert_eq!(parsed("m1", &params, "params.json"), params);
         assert_eq!(parsed("m1", &none, "vendor-data"), json!({}));
+    }
+
+    #[test]
+    fn only_an_ignition_config_is_merged_into_the_default_one() {
+        let merged = json!({"merge": [{"source": "data:;base64,eyJpZ25pdGlvbiI6e319"}]});
+        for (data, expected) in [(r#"{"ignition":{}}"#, merged), ("#!/bin/sh", Value::Null)] {
+            let config = ignition(&machine("m1"), Vec::new(), Some(data));
+            assert_eq!(config["ignition"]["config"], expected);
+            assert_eq!(shows_user_data("ignition.json", data), expected.is_object());
+        }
     }
 
     #[test]

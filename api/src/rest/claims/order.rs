@@ -29,6 +29,7 @@ use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, trial, write};
+use crate::user_data::UserData;
 use crate::{App, Shared};
 
 /// The most bytes in the params of a claim, with its keys and its user data. Clouds allow 16 to 256 KiB of user data.
@@ -64,15 +65,18 @@ async fn claim(
         ..ClaimOrder::default()
     };
     permit::command(&app, caller.rights(), &command(&order))?;
-    let values = values(&app, &new)?;
+    let mut values = given_values(&new)?;
+    let mut warnings = unpack_user_data(&mut values)?;
+    let values = typed_values(&app, values)?;
     add_values(&app, &mut order, &values)?;
     if let Some(condition) = &new.r#where {
         order.among = Some(matching(&app, caller.rights(), &new.pool, condition).await?);
     }
     order.creation = new.creation.map(|id| creation(&app, id, &new, &values));
-    let mut warnings = app
+    let misspelt = app
         .cluster
         .read(|state| misspelt_params(caller.rights(), state, values.keys()));
+    warnings.extend(misspelt);
     if !caller.repeats(&app) {
         warnings.extend(try_out(&app, &caller, &order, &values, force).await?);
     }
@@ -123,8 +127,8 @@ fn explained(order: &ClaimOrder, mut problem: Problem) -> Problem {
     problem
 }
 
-/// The params, the keys and the user data as params that fit their schemas.
-fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
+/// The params, the keys and the user data as params.
+fn given_values(new: &NewClaim) -> Result<Values, Problem> {
     let mut values = new.params.clone();
     let keys = (!new.ssh_keys.is_empty()).then(|| Value::from(new.ssh_keys.clone()));
     let user_data = new.user_data.clone().map(Value::from);
@@ -141,12 +145,7 @@ fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
             ));
         }
     }
-    if json_len(&values) > PARAMS_MAX {
-        let why = format!(
-            "can have at most {PARAMS_MAX} bytes with the keys and the user data; upload large files as artifacts"
-        );
-        return Err(Problem::invalid("params", why));
-    }
+    check_size(&values)?;
     if let Some(keys) = values.get_mut(MachineClaim::SSH_KEYS) {
         if let Some(wrong) = ssh_keys::problem(keys) {
             return Err(Problem::invalid("ssh_keys", wrong.to_string()));
@@ -157,11 +156,38 @@ fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
             *keys = ssh_keys::one_by_one(texts).into();
         }
     }
-    match values.get_mut(MachineClaim::USER_DATA) {
-        Some(Value::String(text)) => *text = as_on_linux(text),
-        Some(_) => return Err(Problem::invalid("user_data", "must be a text")),
-        None => {}
+    Ok(values)
+}
+
+fn check_size(values: &Values) -> Result<(), Problem> {
+    if json_len(values) > PARAMS_MAX {
+        let why = format!(
+            "can have at most {PARAMS_MAX} bytes with the keys and the user data; upload large files as artifacts"
+        );
+        return Err(Problem::invalid("params", why));
     }
+    Ok(())
+}
+
+/// Replaces the user data with what the machine will get, and returns the warnings about it.
+fn unpack_user_data(values: &mut Values) -> Result<Vec<String>, Problem> {
+    let text = match values.get_mut(MachineClaim::USER_DATA) {
+        Some(Value::String(text)) => text,
+        Some(_) => return Err(Problem::invalid("user_data", "must be a text")),
+        None => return Ok(Vec::new()),
+    };
+    let data = UserData::read(text, PARAMS_MAX)
+        .map_err(|error| Problem::invalid("user_data", error.to_string()))?;
+    *text = data.text;
+    check_size(values)?;
+    let warnings = data.warnings.iter();
+    Ok(warnings
+        .map(|warning| format!("user data: {warning}"))
+        .collect())
+}
+
+/// The params, with values that fit their schemas.
+fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
     let schemas = app.cluster.read(Declared::of).schemas();
     let typed = values.into_iter().map(|(name, value)| {
         if value == HIDDEN {
@@ -173,15 +199,6 @@ fn values(app: &App, new: &NewClaim) -> Result<Values, Problem> {
         }
     });
     typed.collect()
-}
-
-/// A text without what editors on Windows add. cloud-init and the kernel would not know its first line.
-fn as_on_linux(text: &str) -> String {
-    let text = text.trim_start_matches('\u{feff}');
-    match text.split_once('\n') {
-        Some((first, _)) if first.ends_with('\r') => text.replace("\r\n", "\n"),
-        _ => text.to_owned(),
-    }
 }
 
 /// Gives the order its params. The secure ones and the user data are encrypted.

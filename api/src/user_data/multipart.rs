@@ -1,0 +1,95 @@
+//! User data as a MIME message (RFC 2046 §5.1). It stays as it was given, unless cloud-init would misread a part.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use mailparse::ParsedMail;
+use muster_input::read::Fault;
+
+use super::part::{self, CLOUD_CONFIG, SCRIPT};
+use super::{UserData, UserDataError, encoding};
+
+/// Each part is parsed, and can have warnings.
+const PARTS_MAX: usize = 100;
+
+const BOUNDARY: &str = "user-part";
+const TRANSFER_ENCODING: &str = "Content-Transfer-Encoding";
+const PLAIN: &str = "text/plain";
+
+pub fn is_mime(text: &str) -> bool {
+    part::begins_with(text, "content-type:") || part::begins_with(text, "mime-version:")
+}
+
+pub fn read(text: &str) -> Result<UserData, UserDataError> {
+    let message = mailparse::parse_mail(text.as_bytes())?;
+    let parts = Vec::from_iter(message.parts().filter(|part| part.subparts.is_empty()));
+    if parts.len() > PARTS_MAX {
+        return Err(UserDataError::TooManyParts(PARTS_MAX));
+    }
+    let mut data = UserData::unchanged(text);
+    // Cloud-init garbles all but ASCII unless it is in base64, and Terraform does not encode it.
+    let mut needs_repair = !text.is_ascii();
+    let mut repaired = String::new();
+    for (number, part) in (1..).zip(parts) {
+        if part.ctype.mimetype.starts_with("multipart/") {
+            return Err(UserDataError::NoParts);
+        }
+        let mut body = part.get_body_raw()?;
+        let checked = read_body(&part.ctype.mimetype, &body);
+        if let Some(checked) = checked.map_err(|fault| UserDataError::Part(number, fault))? {
+            for warning in checked.warnings {
+                data.warnings.push(format!("part {number}, {warning}"));
+            }
+            needs_repair |= checked.text.as_bytes() != body.as_slice();
+            body = checked.text.into_bytes();
+        }
+        repaired.push_str(&in_base64(part, &body));
+    }
+    if needs_repair {
+        data.text = format!(
+            "Content-Type: multipart/mixed; boundary=\"{BOUNDARY}\"\nMIME-Version: 1.0\n\n{repaired}--{BOUNDARY}--\n"
+        );
+    }
+    Ok(data)
+}
+
+/// None for a part that is not text.
+fn read_body(declared: &str, body: &[u8]) -> Result<Option<UserData>, Fault> {
+    let text = match encoding::linux_text(body) {
+        Ok(text) if declared.starts_with("text/") => text,
+        Err(fault) if declared == CLOUD_CONFIG => return Err(fault),
+        _ => return Ok(None),
+    };
+    // Cloud-init looks at the first line only for these two types.
+    let by_first_line = part::type_of(&text);
+    let used = match declared {
+        PLAIN | SCRIPT => by_first_line,
+        other => Some(other),
+    };
+    let mut data = part::read(&text, used)?;
+    if used.is_none() && !text.trim().is_empty() {
+        let warning =
+            "line 1: cloud-init will not use this part; begin it with `#cloud-config` or `#!`";
+        data.warnings.push(warning.to_owned());
+    }
+    if by_first_line == Some(part::JINJA) && used != by_first_line {
+        let warning =
+            "line 1: cloud-init will not render this template; give it the type `text/jinja2`";
+        data.warnings.push(warning.to_owned());
+    }
+    Ok(Some(data))
+}
+
+/// A part with its headers and a new body.
+fn in_base64(part: &ParsedMail<'_>, body: &[u8]) -> String {
+    let mut lines = vec![format!("--{BOUNDARY}")];
+    for header in &part.headers {
+        let name = header.get_key();
+        if !name.eq_ignore_ascii_case(TRANSFER_ENCODING) {
+            let value = String::from_utf8_lossy(header.get_value_raw());
+            lines.push(format!("{name}: {}", value.trim_end()));
+        }
+    }
+    let body = BASE64_STANDARD.encode(body);
+    lines.push(format!("{TRANSFER_ENCODING}: base64\n\n{body}\n"));
+    lines.join("\n")
+}

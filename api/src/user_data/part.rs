@@ -1,0 +1,151 @@
+//! Checks one document for cloud-init: the whole user data, or one part of a MIME message.
+
+use muster_input::read::{self, Content, Fault, Field, Node};
+use serde_json::Value;
+
+use super::UserData;
+
+pub const CLOUD_CONFIG: &str = "text/cloud-config";
+pub const SCRIPT: &str = "text/x-shellscript";
+pub const JINJA: &str = "text/jinja2";
+const ARCHIVE: &str = "text/cloud-config-archive";
+const JSON_PATCH: &str = "text/cloud-config-jsonp";
+
+/// How cloud-init recognises a type. The first match counts.
+const FIRST_LINES: [(&str, &str); 8] = [
+    ("#cloud-config-archive", ARCHIVE),
+    ("#cloud-config-jsonp", JSON_PATCH),
+    ("#cloud-config", CLOUD_CONFIG),
+    ("#!", SCRIPT),
+    ("## template: jinja", JINJA),
+    ("#include", "text/x-include-url"),
+    ("#cloud-boothook", "text/cloud-boothook"),
+    ("#part-handler", "text/part-handler"),
+];
+
+/// The lists to which Muster adds. Cloud-init drops the additions if the user's value is not a list.
+const SHARED_LISTS: [&str; 5] = [
+    "bootcmd",
+    "packages",
+    "ssh_authorized_keys",
+    "users",
+    "write_files",
+];
+
+/// The time that libyaml needs grows with the square of the open brackets.
+const BRACKETS_MAX: usize = 500;
+
+pub fn begins_with(text: &str, prefix: &str) -> bool {
+    let start = text.trim_start().get(..prefix.len());
+    start.is_some_and(|start| start.eq_ignore_ascii_case(prefix))
+}
+
+/// The MIME type that the first line stands for.
+pub fn type_of(text: &str) -> Option<&'static str> {
+    FIRST_LINES
+        .into_iter()
+        .find_map(|(prefix, mime_type)| begins_with(text, prefix).then_some(mime_type))
+}
+
+pub fn read(text: &str, mime_type: Option<&str>) -> Result<UserData, Fault> {
+    let checked = match mime_type {
+        Some(CLOUD_CONFIG) => cloud_config(text),
+        Some(ARCHIVE | JSON_PATCH) => document(text).map(|_| UserData::unchanged(text)),
+        _ => Ok(UserData::unchanged(text)),
+    };
+    let mut data = match checked {
+        Err(fault) if is_tolerated(text) => UserData {
+            text: text.to_owned(),
+            warnings: vec![fault.to_string()],
+        },
+        other => other?,
+    };
+    // A script does not run, and a template is not rendered, if anything comes before the first line.
+    if type_of(text).is_some() {
+        data.text = data.text.trim_start().to_owned();
+    }
+    Ok(data)
+}
+
+/// Whether cloud-init can read a cloud-config that is not strict YAML. Like libyaml, it allows repeated keys, and any
+/// indentation within brackets and quotes.
+fn is_tolerated(text: &str) -> bool {
+    let is_name = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);
+    // Aliases could expand to gigabytes.
+    let may_have_alias = text
+        .split('*')
+        .skip(1)
+        .any(|rest| rest.starts_with(is_name));
+    !may_have_alias
+        && text.matches(['[', '{']).count() <= BRACKETS_MAX
+        && serde_yaml_ng::from_str::<Value>(text).is_ok_and(|config| config.is_object())
+}
+
+fn cloud_config(text: &str) -> Result<UserData, Fault> {
+    let Some(root) = document(text)? else {
+        return Ok(UserData::unchanged(text));
+    };
+    let Content::Map(fields) = root.content else {
+        return Err(fault(root.line, "write a cloud-config as `key: value`"));
+    };
+    let mut lines = Vec::from_iter(text.split('\n'));
+    let mut warnings = Vec::new();
+    for Field { name, line, value } in &fields {
+        if !SHARED_LISTS.contains(&name.as_str()) || matches!(value.content, Content::List(_)) {
+            continue;
+        }
+        match lines.get_mut(line.saturating_sub(1)) {
+            // A loop over nothing in a Terraform template leaves such a key.
+            Some(written) if value.is_nothing() && written.trim() == format!("{name}:") => *written = "",
+            _ => warnings.push(format!(
+                "line {line}: `{name}` is not a list, so Muster cannot add its own entries; write it as a list"
+            )),
+        }
+    }
+    warnings.extend(lockout_warning(&fields));
+    let text = lines.join("\n");
+    document(&text)?;
+    Ok(UserData { text, warnings })
+}
+
+fn lockout_warning(fields: &[Field]) -> Option<String> {
+    let named = |name: &str| fields.iter().find(|field| field.name == name);
+    let field = named("disable_root")?;
+    let is_on = matches!(&field.value.content, Content::Plain { value, .. } if value.as_bool() == Some(true));
+    (is_on && named("users").or(named("user")).is_none()).then(|| {
+        format!(
+            "line {}: `disable_root` locks you out unless there is another user; add `users: [default]`",
+            field.line
+        )
+    })
+}
+
+/// The only YAML document of a text. None if it is empty.
+fn document(text: &str) -> Result<Option<Node>, Fault> {
+    let is_forbidden = |letter: char| letter.is_control() && !letter.is_ascii_whitespace();
+    if let Some(index) = text.lines().position(|line| line.contains(is_forbidden)) {
+        return Err(fault(
+            index + 1,
+            "YAML cannot have control characters; remove them",
+        ));
+    }
+    let mut documents = match read::documents_within(text.as_bytes(), read::SMALL_ROOM) {
+        Ok(documents) => documents,
+        Err(faults) => return faults.into_iter().next().map_or(Ok(None), Err),
+    };
+    if let Some(second) = documents.get(1) {
+        return Err(fault(
+            second.line,
+            "cloud-init reads only one YAML document; remove the `---` before this",
+        ));
+    }
+    Ok(documents.pop().filter(|root| !root.is_nothing()))
+}
+
+fn fault(line: usize, problem: &str) -> Fault {
+    Fault {
+        line,
+        problem: problem.to_owned(),
+        may_be_windows_1252: false,
+    }
+}
