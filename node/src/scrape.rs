@@ -105,6 +105,10 @@ const CLAIM_START: Family = (
     "muster_claim_start_timestamp_seconds",
     "When a claim was made, by pool, holder and user, for the 2,000 largest claims; the same on every node",
 );
+const CLAIM_EXPIRY: Family = (
+    "muster_claim_expiry_timestamp_seconds",
+    "When a claim expires, by pool, holder and user, for those of the 2,000 largest claims that do; the same on every node",
+);
 
 const BUDGET_SPENT: Family = (
     "muster_budget_spent_bytes",
@@ -116,12 +120,13 @@ const BUDGET_SIZE: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 23] = [
+const FAMILIES: [Family; 24] = [
     HEALTHY,
     HEALTH_STATE,
     POOL_MACHINES,
     CLAIM_MACHINES,
     CLAIM_START,
+    CLAIM_EXPIRY,
     BUDGET_SPENT,
     BUDGET_SIZE,
     ADDRESS_HELD,
@@ -276,6 +281,10 @@ fn of_claims(text: &mut String, state: &State) {
         .iter()
         .map(|(claim, _)| (labels_of(claim), claim.since.0 / 1000));
     family(text, CLAIM_START, starts);
+    let expiries = claims
+        .iter()
+        .filter_map(|(claim, _)| Some((labels_of(claim), claim.expiry?.at.0 / 1000)));
+    family(text, CLAIM_EXPIRY, expiries);
 }
 
 fn labels_of(claim: &MachineClaim) -> [(&str, &str); 3] {

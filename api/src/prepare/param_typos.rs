@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use muster_content::Catalog;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
-use muster_storage::model::{Bootenv, Object, ObjectKind, Task, Template, Workflow};
+use muster_storage::model::{Bootenv, MachinePool, Object, ObjectKind, Task, Template, Workflow};
 use muster_types::nearest::is_misspelling;
 
 /// The params of the built-in content. People set them before that is installed.
@@ -46,9 +46,10 @@ impl<'a> ParamTypos<'a> {
         }
     }
 
-    /// The warnings about the params of a machine, a profile or the steps of a workflow.
+    /// The warnings about the params of a machine, a profile, a pool or the steps of a workflow.
     pub fn of_object(&mut self, object: &Object) -> Vec<String> {
         let names: Vec<&String> = match object {
+            Object::MachinePool(pool) => return self.of_pool(pool),
             Object::Workflow(workflow) => workflow
                 .all_steps()
                 .flat_map(|step| step.params.keys())
@@ -63,6 +64,19 @@ impl<'a> ParamTypos<'a> {
             .into_iter()
             .filter_map(|name| self.of_name(name))
             .collect()
+    }
+
+    /// A misspelt name in `claim_params` refuses the claims that it was meant to allow.
+    fn of_pool(&self, pool: &MachinePool) -> Vec<String> {
+        let listed = pool.claim_params.iter().flatten();
+        let undeclared = listed.filter(|name| self.state.param(name).is_none());
+        let warnings = undeclared.filter_map(|name| {
+            let meant = self.look_up(name)?;
+            Some(format!(
+                "claim_params: nothing declares or uses `{name}`; did you mean `{meant}`?"
+            ))
+        });
+        warnings.collect()
     }
 
     fn of_name(&mut self, name: &str) -> Option<String> {

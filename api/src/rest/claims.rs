@@ -1,5 +1,6 @@
 //! Who holds which machines, and their releases.
 
+mod changes;
 pub mod order;
 pub mod pools;
 
@@ -34,6 +35,8 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_CLAIMS, list);
     handlers.on(&api::RELEASE_MACHINES, release);
     handlers.on(&api::FINISH_CLAIM, finish);
+    handlers.on(&api::EXTEND_CLAIM, changes::extend);
+    handlers.on(&api::TRANSFER_CLAIMS, changes::transfer);
 }
 
 async fn list(
@@ -77,7 +80,7 @@ async fn release(
     let command = match caller.repeats(&app) {
         // The first try has ended the rights on the machines. The cluster answers with its outcome.
         true => Command::Many(Vec::new()),
-        false => release_command(&app, caller.rights(), body.read()?)?,
+        false => release_command(&app, &caller, body.read()?)?,
     };
     let released = match write(&app, caller.clone(), None, command).await?.result {
         Ok(Effect::Claimed(released)) => released,
@@ -86,7 +89,7 @@ async fn release(
     Ok(Json(changed(&app, &caller, &released)))
 }
 
-fn release_command(app: &App, rights: &Rights, release: Release) -> Result<Command, Problem> {
+fn release_command(app: &App, caller: &Caller, release: Release) -> Result<Command, Problem> {
     let Release {
         machines,
         holder,
@@ -100,9 +103,14 @@ fn release_command(app: &App, rights: &Rights, release: Release) -> Result<Comma
             ));
         }
         (true, Some(_)) => (Vec::new(), claim.map(Revision)),
-        (false, _) => (named(app, rights, &machines)?, claim.map(Revision)),
+        (false, _) => (named(app, caller.rights(), &machines)?, claim.map(Revision)),
     };
     Ok(app.cluster.read(|state| {
+        let meant = state.meant_by_release(&machines, holder.as_deref(), claim);
+        // Whoever knows the id of a claim may learn that it has ended. The provider asks this when it sees no claim.
+        if caller.dry_run.is_some() && claim.is_some() && meant.is_empty() {
+            return Command::Many(Vec::new());
+        }
         if claim.is_none() || state.knows_uses() {
             return ClaimCommand::Release {
                 machines,
@@ -112,7 +120,6 @@ fn release_command(app: &App, rights: &Rights, release: Release) -> Result<Comma
             .into();
         }
         // The commands of older schemas cannot name a claim, so this node looks for its machines.
-        let meant = state.meant_by_release(&machines, holder.as_deref(), claim);
         match Vec::from_iter(meant.iter().map(|pooled| pooled.machine)) {
             none if none.is_empty() => Command::Many(Vec::new()),
             machines => ClaimCommand::Release {
@@ -142,7 +149,7 @@ async fn finish(
     Ok(DONE)
 }
 
-/// The answer to an offer or a release of these machines.
+/// The answer to a change of these machines.
 fn changed(app: &App, caller: &Caller, machines: &[Uuid]) -> PooledMachinePage {
     PooledMachinePage {
         warnings: caller.use_warnings.take(),

@@ -6,6 +6,9 @@ use muster_types::claims::{PoolUsage, PooledMachine};
 
 /// Where a machine stands in its pool.
 pub fn pooled(state: &State, pooled: &Pooled) -> PooledMachine {
+    // The row of an old event may be about an earlier claim.
+    let is_present = state.tenancy(pooled.machine) == Some(pooled.revision);
+    let claim = state.claim_of(pooled.machine).filter(|_| is_present);
     PooledMachine {
         machine: super::machine_name(state, pooled.machine),
         uuid: pooled.machine.to_string(),
@@ -17,6 +20,10 @@ pub fn pooled(state: &State, pooled: &Pooled) -> PooledMachine {
         job: pooled.job,
         why: why(pooled),
         restored: state.is_restored(pooled).then_some(true),
+        expires_at: claim
+            .and_then(|claim| claim.expiry)
+            .map(|expiry| expiry.at.into()),
+        set_aside: pooled.is_set_aside().then_some(true),
     }
 }
 

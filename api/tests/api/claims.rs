@@ -385,11 +385,15 @@ async fn a_colleague_is_denied_a_release_only_for_a_claim_that_exists() {
     let api = site(1).await;
     let bob = claimer(&api, "bob").await;
     let held = claim(&api, "a", json!({})).await.expect(200).json();
+    let rules = json!([{"verbs": ["read"], "kinds": ["machines"], "fields": ["labels"]}, {"verbs": ["read"], "kinds": ["pools"]}]);
+    let reader = api.robot("reader", rules).await;
     for (id, status) in [(held["id"].clone(), 403), (json!(1), 200)] {
         let release = json!({"holder": "a", "claim": id});
-        api.by(&bob, "POST /dry-run/claims/release", release)
-            .await
-            .expect(status);
+        for user in [&bob, &reader] {
+            api.by(user, "POST /dry-run/claims/release", release.clone())
+                .await
+                .expect(status);
+        }
     }
 }
 
@@ -421,4 +425,76 @@ async fn scripts_carry_neither_a_claim_to_an_operator_nor_a_secret_of_the_site_t
         let text = api.by(user, "POST /dry-run/jobs", job).await.text;
         assert_eq!(text.contains("needs param `secret`"), lacks, "{text}");
     }
+}
+
+#[tokio::test]
+async fn a_claim_is_extended_and_transferred_and_the_audit_log_says_so() {
+    let api = site(1).await;
+    let (ana, bob) = (claimer(&api, "ana").await, claimer(&api, "bob").await);
+    let made = api
+        .by(&ana, "POST /claims", order("a", json!({"ttl_secs": 7200})))
+        .await;
+    assert!(made.expect(200).json()["expires_at"].is_string());
+    api.by(&ana, "POST /claims/extend", order("a", json!({})))
+        .await
+        .expect(422);
+    let shorter = api
+        .by(
+            &ana,
+            "POST /claims/extend",
+            order("a", json!({"ttl_secs": 3600})),
+        )
+        .await;
+    assert!(shorter.expect(200).text.contains("shortens"));
+
+    let transfer = json!({"holder": "a", "user": "bob", "ssh_keys": [KEY]});
+    let moved = api.post("/api/v1/claims/transfer", &transfer).await;
+    assert!(moved.expect(200).text.contains("held by `a` of user `ana`"));
+    for (user, status) in [(&ana, 403), (&bob, 200)] {
+        api.by(
+            user,
+            "POST /claims/extend",
+            order("a", json!({"never": true})),
+        )
+        .await
+        .expect(status);
+    }
+    let claims = api.get("/api/v1/claims").await.json();
+    assert_eq!(claims["items"][0]["ssh_keys"], json!([KEY]));
+    assert!(claims["items"][0]["expires_at"].is_null());
+    let record = api.get("/api/v1/audit?kind=claim&order=oldest").await;
+    let actions = column(&record.expect(200).json(), "action");
+    assert!(
+        actions.contains("extended transferred extended"),
+        "{actions}"
+    );
+}
+
+#[tokio::test]
+async fn a_withdrawal_revives_no_token_from_before_the_offer() {
+    let api = site(1).await;
+    let (keyring, now) = (api.cluster.keyring().unwrap(), api.cluster.now());
+    let uuid = api.cluster.read(|state| state.machine("m2").unwrap().uuid);
+    let token = api
+        .cluster
+        .read(|state| machine_token::issue(state, &keyring, uuid, now))
+        .unwrap();
+    api.post(
+        "/api/v1/pooled/offer",
+        &json!({"pool": "ci", "machines": ["m2"]}),
+    )
+    .await
+    .expect(200);
+    api.post("/api/v1/pooled/withdraw", &json!({"machines": ["m2"]}))
+        .await
+        .expect(200);
+    assert!(!machine_token::is_good(&api.cluster, uuid, &token));
+}
+
+#[tokio::test]
+async fn a_misspelt_name_in_the_params_of_a_pool_gets_a_warning() {
+    let api = site(1).await;
+    let pool = json!({"kind": "pool", "name": "ci", "claim_params": ["install_disk"]});
+    let text = api.apply(&json!([pool])).await.expect(200).text;
+    assert!(text.contains("did you mean `install-disk`"), "{text}");
 }

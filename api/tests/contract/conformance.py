@@ -37,7 +37,7 @@ UNRESERVE = ("DELETE", "reservations/10.77.0.50", None)
 UNUSE = ("PUT", "bootenvs/debian", {})
 OFFER = ("POST", "pooled/offer", {"pool": "ci", "machines": ["m1"]})
 CLAIM = ("POST", "claims", {"pool": "ci", "holder": "build-42"})
-WITH_CLAIM = ["release_machines", "finish_claim", "list_claims", "list_pooled"]
+WITH_CLAIM = ["release_machines", "finish_claim", "extend_claim", "transfer_claims", "list_claims", "list_pooled"]
 # What must be done before an example can succeed, or has something to show.
 BEFORE = {
     **dict.fromkeys(["get_install", "cancel_install", "explain_boot", "get_machine"], [INSTALL]),

@@ -22,6 +22,12 @@ endpoints! {
     /// Say that a claim with `creation` is stored by its program, so that no other creation takes it over.
     pub const FINISH_CLAIM: Endpoint<Done, FinishedClaim> =
         post("/claims/finish", Right(Verb::Claim, Scope::POOLS)).dry(Dry::Report);
+    /// Set when a claim expires. Needs `claim` on the pool, or `write` for those of others and beyond the pool's limit.
+    pub const EXTEND_CLAIM: Endpoint<PooledMachinePage, ClaimExtension> =
+        post("/claims/extend", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[404]);
+    /// Give the claims of a holder to another user, without erasing their machines. The claims get a new `id`.
+    pub const TRANSFER_CLAIMS: Endpoint<PooledMachinePage, ClaimTransfer> =
+        post("/claims/transfer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Who holds which machines, and since when.
     pub const LIST_CLAIMS: Endpoint<Page<Claim>, (), ClaimsQuery> = get("/claims", Anywhere(Verb::Read));
     /// Give machines back, which runs the workflow of their pool. Needs `claim` on the pool, or `write` for those of others.
@@ -87,6 +93,43 @@ pub struct NewClaim {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [UUID]))]
     pub creation: Option<uuid::Uuid>,
+    /// After how many seconds a new claim expires, which releases its machines. Default: the pool's `claim_ttl_secs`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ttl_secs: Option<u64>,
+}
+
+/// When a claim expires. Give either `ttl_secs` or `never`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"pool": "ci", "holder": "build-42", "ttl_secs": 86_400}))]
+#[serde(deny_unknown_fields)]
+pub struct ClaimExtension {
+    /// Its pool.
+    pub pool: String,
+    /// Its holder.
+    pub holder: String,
+    /// It expires so many seconds from now, even if that is sooner than before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ttl_secs: Option<u64>,
+    /// It no longer expires.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub never: bool,
+    /// Only if it has this `id`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim: Option<u64>,
+}
+
+/// Who gets the claims of a holder.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"holder": "build-42", "user": "admin"}))]
+#[serde(deny_unknown_fields)]
+pub struct ClaimTransfer {
+    /// The holder.
+    pub holder: String,
+    /// The new user. Naming the present one confirms the claims after a restore.
+    pub user: String,
+    /// Public SSH keys that replace those of the claims, for later installs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ssh_keys: Vec<String>,
 }
 
 /// A claim whose creation has ended.
@@ -149,7 +192,7 @@ answers! {
         /// The machines.
         #[serde(flatten)]
         pub page: Page<PooledMachine>,
-        /// After an offer or a release, which of them were in use.
+        /// After a change, which of them were in use, and what else to know.
         pub warnings?: Vec<String> = [IN_USE],
         /// After an offer, why their release could not run now.
         pub release_problems?: Vec<String> = ["`release` cannot run: bootenv `rescue` does not exist"],
@@ -163,12 +206,14 @@ answers! {
         pub pool: String = "ci",
         /// The user who has claimed them.
         pub user: String = "deploy",
-        /// Its identity. A later claim of the same holder has another one, and so does a claim that was taken over.
+        /// Its identity. A later claim of the same holder has another one, and so does one that was taken over or transferred.
         pub id: u64 = REVISION,
         /// If it was made with `creation`: whether another creation can still take it over.
         pub creation?: Option<CreationPhase>,
         /// When it was made.
         pub since: Time,
+        /// When it expires at the earliest.
+        pub expires_at?: Option<Time>,
         /// The bootenv that it has brought.
         pub bootenv: Option<String> = "debian",
         /// The SSH keys that it has brought, unless their param is secure.

@@ -28,6 +28,10 @@ pub(super) fn last(state: &State, now: Timestamp, most: usize) -> Vec<Alert> {
         {
             return None;
         }
+        // A claim has a finding of its own until it is extended or has ended.
+        if matches!(alert.trouble, AlertKind::ClaimExpiring { .. }) {
+            return None;
+        }
         let age_secs = now.secs_since(change.at);
         (age_secs < REPORTED_SECS).then(|| Alert {
             at: change.at.to_string(),
@@ -73,6 +77,7 @@ fn present(state: &State, trouble: &AlertKind, age_secs: u64) -> Option<String> 
         | AlertKind::InstallFailed { .. }
         | AlertKind::BootStalled { .. }
         | AlertKind::PowerFailed { .. }
+        | AlertKind::ClaimExpiring { .. }
         | AlertKind::JobPaused { .. } => None,
     }
 }
@@ -86,6 +91,7 @@ fn object(state: &State, trouble: &AlertKind) -> Option<(String, String)> {
         AlertKind::InstallFailed { machine, .. }
         | AlertKind::BootStalled { machine, .. }
         | AlertKind::PowerFailed { machine, .. }
+        | AlertKind::ClaimExpiring { machine, .. }
         | AlertKind::WrongHost { machine, .. } => {
             let machine = state.machine_with_uuid(*machine)?;
             Some(("machine".to_owned(), machine.name.clone()))

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use muster_storage::State;
 use muster_storage::model::{BmcCause, DiscoveryRule, JobPhase, Machine, PoolPhase, Subnet};
 use muster_storage::state::{Budget, DISCOVERY, PendingAction};
+use muster_storage::{State, Timestamp};
 
 /// What the state says about controllers, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,10 +29,40 @@ pub struct Machines {
     pub failed_releases: Vec<(String, String)>,
     /// The machines that are set aside after a failed install, each with its pool.
     pub set_aside: Vec<(String, String)>,
+    /// The claims whose expiry was announced.
+    pub expiring: Vec<ExpiringClaim>,
     /// What waits for a person since a restore.
     pub pending_after_restore: Vec<PendingAction>,
     /// How many machines are in use while the setting `protect_in_use` is off, and could be turned on.
     pub unprotected: usize,
+}
+
+/// A claim whose expiry was announced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExpiringClaim {
+    /// Its holder.
+    pub holder: String,
+    /// Its pool.
+    pub pool: String,
+    /// When it expires.
+    pub at: Timestamp,
+    /// Why it could not expire now.
+    pub obstacle: Option<String>,
+}
+
+/// The earliest first.
+fn expiring(state: &State) -> Vec<ExpiringClaim> {
+    let mut claims = Vec::from_iter(state.claims().filter_map(|claim| {
+        let expiry = claim.expiry.filter(|expiry| expiry.is_warned)?;
+        Some(ExpiringClaim {
+            holder: claim.holder.clone(),
+            pool: claim.pool.clone(),
+            at: expiry.at,
+            obstacle: state.expiry_obstacle(claim),
+        })
+    }));
+    claims.sort_by_key(|claim| claim.at);
+    claims
 }
 
 fn set_aside(state: &State) -> Vec<(String, String)> {
@@ -98,6 +128,7 @@ impl Machines {
                 .map(|(job, it)| (job.id, it.why.clone()))
                 .collect(),
             set_aside: set_aside(state),
+            expiring: expiring(state),
             failed_releases: state
                 .all_pooled()
                 .filter(|it| {

@@ -1,6 +1,8 @@
 //! The leader's housekeeping: the writes that nobody requests, but that become due with time or when all members have
 //! caught up.
 
+pub mod claims;
+
 use std::time::Duration;
 
 use muster_raft::{Cluster, VouchedByAll};
@@ -75,7 +77,16 @@ pub fn plan(state: &State, leader: NodeId, view: LeaderView) -> Vec<Command> {
         .collect()
 }
 
-/// Proposes the commands of [`plan`] every second, while this node leads.
+fn of_claims(cluster: &Cluster, led: Duration) -> Vec<Command> {
+    let (node, now) = (cluster.node_id(), cluster.now());
+    let mut commands = cluster.read(|state| claims::expiries(state, node, now, led.as_secs()));
+    if let Ok(keyring) = cluster.keyring() {
+        commands.extend(cluster.read(|state| claims::encryptions(state, &keyring)));
+    }
+    commands
+}
+
+/// Proposes the commands of [`plan`] and of [`claims`] every second, while this node leads.
 pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -96,7 +107,8 @@ pub async fn run(cluster: Cluster, shutdown: CancellationToken) {
             binaries_sure: cluster.binaries_unsure().is_none(),
             is_steady: led_since.elapsed() >= STEADY,
         };
-        let commands = cluster.read(|state| plan(state, cluster.node_id(), view));
+        let mut commands = cluster.read(|state| plan(state, cluster.node_id(), view));
+        commands.extend(of_claims(&cluster, led_since.elapsed()));
         for command in commands {
             let proposal = cluster.own_proposal(command);
             if let Err(problem) = cluster.propose(proposal).await {

@@ -38,7 +38,7 @@ pub fn claim(
         .params
         .iter()
         .map(|(name, value)| (name.clone(), value.clone()));
-    // A param may have become secure during the claim.
+    // A param may have become secure a moment ago.
     let secured = claim.params.keys().filter(|name| state.is_secure(name));
     let sealed = claim
         .sealed
@@ -62,6 +62,7 @@ pub fn claim(
             false => CreationPhase::Finished,
         }),
         since: claim.since.into(),
+        expires_at: claim.expiry.map(|expiry| expiry.at.into()),
         bootenv: claim.bootenv.clone(),
         ssh_keys: keys.map(texts).unwrap_or_default(),
         has_user_data,

@@ -105,6 +105,7 @@ pub fn subject(
             AlertKind::JobPaused { machine, .. } | AlertKind::WrongHost { machine, .. } => {
                 part(*machine, JOBS)
             }
+            AlertKind::ClaimExpiring { machine, .. } => part(*machine, CLAIM),
             AlertKind::BootStalled { machine, .. } => part(*machine, TIMELINE),
             // They name clients.
             AlertKind::ForeignServer { .. } | AlertKind::AddressInUse { .. } => {
@@ -212,6 +213,7 @@ pub fn machine_of(subject: &Subject) -> Option<Uuid> {
             | AlertKind::BootStalled { machine, .. }
             | AlertKind::JobPaused { machine, .. }
             | AlertKind::WrongHost { machine, .. }
+            | AlertKind::ClaimExpiring { machine, .. }
             | AlertKind::PowerFailed { machine, .. } => Some(machine),
             _ => None,
         },

@@ -55,7 +55,11 @@ async fn offer(
         let mode = PutMode::Create;
         command = Command::Many(vec![Command::Put { object, mode }, command]);
     }
+    let cleared = app
+        .cluster
+        .read(|state| set_aside_warnings(state, &pool, &machines));
     write(&app, caller.clone(), None, command).await?;
+    caller.use_warnings.add(cleared);
     let mut answer = changed(&app, &caller, &machines);
     for power in [true, false] {
         let plan = app
@@ -69,6 +73,20 @@ async fn offer(
     }
     answer.release_problems.dedup();
     Ok(Json(answer))
+}
+
+/// A warning for each machine that an offer in this pool no longer leaves set aside.
+fn set_aside_warnings(state: &muster_storage::State, pool: &str, machines: &[Uuid]) -> Vec<String> {
+    machines
+        .iter()
+        .filter_map(|uuid| state.pooled(*uuid))
+        .filter(|pooled| pooled.pool == pool && pooled.is_set_aside())
+        .filter_map(|pooled| state.machine_with_uuid(pooled.machine))
+        .map(|machine| {
+            let name = &machine.name;
+            format!("machine `{name}` is set aside; this request clears that mark")
+        })
+        .collect()
 }
 
 /// Plans the release of the idle machines that have a BMC, or without `power` of those that have none.

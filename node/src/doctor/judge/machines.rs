@@ -3,7 +3,7 @@
 use muster_storage::model::BmcCause;
 use muster_storage::state::{DISCOVERED_MAX, PendingAction};
 
-use super::super::machines::Machines;
+use super::super::machines::{ExpiringClaim, Machines};
 use super::cluster::MANY;
 use super::{Finding, Severity, found};
 
@@ -116,6 +116,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(budgets)
         .chain(facts.failed_releases.iter().take(MANY).map(of_release))
         .chain(facts.set_aside.iter().take(MANY).map(of_set_aside))
+        .chain(facts.expiring.iter().take(MANY).map(of_expiring))
         .chain(facts.pending_after_restore.iter().map(of_pending))
         .chain(of_protection(facts.unprotected))
         .collect()
@@ -152,10 +153,36 @@ fn of_protection(unprotected: usize) -> Option<Finding> {
     })
 }
 
+fn of_expiring(claim: &ExpiringClaim) -> Finding {
+    let ExpiringClaim {
+        holder,
+        pool,
+        at,
+        obstacle,
+    } = claim;
+    let due = format!("the claim of `{holder}` on pool `{pool}` is set to expire at {at}");
+    let extend = format!("`muster machines extend --pool {pool} --holder {holder} --ttl TIME`");
+    let (finding, meaning, next) = match obstacle {
+        None => (
+            due,
+            "its machines are released and erased then",
+            format!("to keep them, run {extend}"),
+        ),
+        Some(obstacle) => (
+            format!("{due}, but {obstacle}"),
+            "its machines stay claimed while this lasts",
+            format!("find out who uses them, then release them or run {extend}"),
+        ),
+    };
+    found(Severity::Warning, "claims", finding, meaning, next).about("pool", pool)
+}
+
 fn of_set_aside((machine, pool): &(String, String)) -> Finding {
     let finding = format!("machine `{machine}` is set aside, because its install has failed");
     let meaning = "a claim gets it only if no other fitting machine is free";
-    let next = format!("fix the cause, then run `muster machines offer {machine} --pool {pool}`");
+    let next = format!(
+        "see `muster machines report {machine}`, fix the cause, then run `muster machines offer {machine} --pool {pool}`"
+    );
     found(Severity::Warning, "claims", finding, meaning, next).about("machine", machine)
 }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::{ClaimCreation, Revision, Sealed};
+use crate::{ClaimCreation, NodeId, Revision, Sealed};
 
 /// A write about machines in pools. Each is carried out for all of its machines or for none, and twice is the same as once.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -56,6 +56,48 @@ pub enum ClaimCommand {
         /// All of its secrets.
         sealed: BTreeMap<String, Sealed>,
     },
+    /// Sets when a claim expires. Since schema 7, as are the next commands.
+    Extend {
+        /// Its holder.
+        holder: String,
+        /// Its pool.
+        pool: String,
+        /// Its lifetime from now. None if it never expires.
+        ttl_secs: Option<u64>,
+        /// If set, any other claim is refused.
+        id: Option<Revision>,
+    },
+    /// Warns that a claim expires, or releases its machines. Nothing changes if neither is due.
+    Expire {
+        /// Its holder.
+        holder: String,
+        /// Its pool.
+        pool: String,
+        /// The leader.
+        node: NodeId,
+        /// For how long it has led a quorum without a break.
+        led_secs: u64,
+    },
+    /// Gives all claims of a holder to a user.
+    Transfer {
+        /// The holder.
+        holder: String,
+        /// The name of the user.
+        user: String,
+        /// Unless empty, these replace the SSH keys of the claims.
+        ssh_keys: Vec<String>,
+    },
+    /// Encrypts the params of a claim that have become secure. Nothing changes if the claim has ended.
+    Seal {
+        /// Its holder.
+        holder: String,
+        /// Its pool.
+        pool: String,
+        /// Its id.
+        id: Revision,
+        /// The encrypted values of those params.
+        sealed: BTreeMap<String, Sealed>,
+    },
 }
 
 /// What somebody claims.
@@ -85,4 +127,7 @@ pub struct ClaimOrder {
     /// If set, the holder must have no claim on the pool, or an unfinished one with the same inputs. Since schema 7.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub creation: Option<ClaimCreation>,
+    /// The lifetime of a new claim, instead of that of its pool. Since schema 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ttl_secs: Option<u64>,
 }

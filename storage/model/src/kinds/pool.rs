@@ -2,8 +2,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind, ObjectKind, Reference, Workflow};
-use crate::MachineClaim;
+use crate::command::Rejection;
+use crate::rules::{check_name, invalid};
 use crate::state::State;
+use crate::{ClaimExpiry, MachineClaim};
 
 /// Machines that people and programs can claim. `muster machines offer` puts them into it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -25,6 +27,11 @@ pub struct MachinePool {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [["timezone", "packages"]]))]
     pub claim_params: Option<Vec<String>>,
+    /// After how many seconds a new claim expires, which releases its machines. Holders can extend a claim up to this
+    /// time from now, as often as they like. Default: a claim expires only if it asks to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [604_800]))]
+    pub claim_ttl_secs: Option<u32>,
 }
 
 impl MachinePool {
@@ -36,6 +43,11 @@ impl MachinePool {
         let is_listed = |listed: &Vec<String>| listed.iter().any(|allowed| allowed == name);
         [MachineClaim::SSH_KEYS, MachineClaim::USER_DATA].contains(&name)
             || self.claim_params.as_ref().is_none_or(is_listed)
+    }
+
+    /// The longest lifetime that a holder can ask for.
+    pub fn ttl_secs(&self) -> Option<u64> {
+        self.claim_ttl_secs.map(u64::from)
     }
 
     /// The name of the workflow for a release.
@@ -61,6 +73,13 @@ impl Kind for MachinePool {
     fn references(&self) -> impl Iterator<Item = Reference<'_>> {
         let named = self.release_workflow.iter();
         named.map(|name| Reference::needed(ObjectKind::Workflow, name))
+    }
+
+    fn against(&self, _: &State) -> Vec<Rejection> {
+        let mut reasons = Vec::from_iter(check_name("name", &self.name).err());
+        let problem = self.ttl_secs().and_then(ClaimExpiry::ttl_problem);
+        reasons.extend(problem.map(|problem| invalid("claim_ttl_secs", problem)));
+        reasons
     }
 
     fn problems(&self, state: &State) -> Vec<String> {

@@ -111,11 +111,24 @@ pub enum AlertKind {
         /// Why, for people.
         why: String,
     },
+    /// A claim expires soon, and its machines are released then. Since schema 7.
+    ClaimExpiring {
+        /// The first of its machines.
+        machine: Uuid,
+        /// Its holder.
+        holder: String,
+        /// Its pool.
+        pool: String,
+        /// Its user.
+        user: String,
+        /// When it expires.
+        at: Timestamp,
+    },
 }
 
 impl AlertKind {
     /// All words that [`AlertKind::label`] returns.
-    pub const LABELS: [&str; 10] = [
+    pub const LABELS: [&str; 11] = [
         "foreign_server",
         "address_in_use",
         "minority",
@@ -126,6 +139,7 @@ impl AlertKind {
         "power_failed",
         "job_paused",
         "wrong_host",
+        "claim_expiring",
     ];
 
     /// The word for this problem. It is also the key of the event.
@@ -141,6 +155,7 @@ impl AlertKind {
             Self::PowerFailed { .. } => "power_failed",
             Self::JobPaused { .. } => "job_paused",
             Self::WrongHost { .. } => "wrong_host",
+            Self::ClaimExpiring { .. } => "claim_expiring",
         }
     }
 }

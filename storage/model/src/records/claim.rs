@@ -1,6 +1,7 @@
 //! Machines in pools, and the claims that hold them. Since schema 6.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -8,6 +9,11 @@ use uuid::Uuid;
 
 use crate::state::Owner;
 use crate::{Actor, Mac, Revision, Sealed, Timestamp};
+
+const DAY_SECS: u64 = 24 * 3600;
+
+/// The least time between the warning about a claim and its expiry.
+const WARNING_SECS_MIN: u64 = 300;
 
 /// A machine that was offered. It has one such row, so it has at most one holder (invariant 18).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,7 +27,7 @@ pub struct Pooled {
     pub phase: PoolPhase,
     /// Since when it has this phase.
     pub since: Timestamp,
-    /// The revision of its offer, of its claim, or of the start of its release.
+    /// The revision of its offer, of its claim or the transfer of that, or of the start of its release.
     pub revision: Revision,
     /// For whom it was claimed. This stays until it is free.
     pub holder: Option<String>,
@@ -95,7 +101,7 @@ pub struct MachineClaim {
     pub pool: String,
     /// The user who has made it.
     pub user: Actor,
-    /// Its identity: the revision at which it was made, or at which a creation has taken it over.
+    /// Its identity: the revision at which it was made, transferred, or taken over by a creation.
     pub id: Revision,
     /// When it was made.
     pub since: Timestamp,
@@ -111,6 +117,51 @@ pub struct MachineClaim {
     /// Whether that creation has not said yet that it has stored the claim. Until then another one can take it over.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unfinished: bool,
+    /// When it ends by itself. Since schema 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expiry: Option<ClaimExpiry>,
+}
+
+/// When a claim expires. Since schema 7.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ClaimExpiry {
+    /// The earliest time of its release.
+    pub at: Timestamp,
+    /// How long before the release the warning comes.
+    pub warning_secs: u64,
+    /// Whether an alert has announced this time.
+    pub is_warned: bool,
+}
+
+impl ClaimExpiry {
+    /// The lifetimes that a claim can have. A shorter one would leave no time to react to the warning.
+    pub const TTL_SECS: RangeInclusive<u64> = 600..=366 * DAY_SECS;
+
+    /// The expiry of a claim that lasts so long from now.
+    pub fn after(now: Timestamp, ttl_secs: u64) -> Self {
+        Self {
+            at: now.plus_secs(ttl_secs),
+            warning_secs: (ttl_secs / 4).clamp(WARNING_SECS_MIN, DAY_SECS),
+            is_warned: false,
+        }
+    }
+
+    /// What is wrong with a lifetime, if anything.
+    pub fn ttl_problem(ttl_secs: u64) -> Option<&'static str> {
+        (!Self::TTL_SECS.contains(&ttl_secs)).then_some("must be between 10 minutes and 366 days")
+    }
+}
+
+/// A machine that has left its pool. Without this row, boot tokens from before its offer would be valid again, and a
+/// holder may have found one on the machine. Since schema 7.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PoolExit {
+    /// The machine. This is the key.
+    pub machine: Uuid,
+    /// The revision at which it last left a pool.
+    pub revision: Revision,
 }
 
 impl Pooled {
@@ -122,6 +173,11 @@ impl Pooled {
     /// Whether it is free, but a claim gets it only if no other machine fits.
     pub fn is_set_aside(&self) -> bool {
         self.phase == PoolPhase::Free && !self.is_withdrawn && self.failed_install.is_some()
+    }
+
+    /// Whether the machine keeps the report of its failed install, so that an operator can find the cause.
+    pub fn keeps_report(&self) -> bool {
+        self.failed_install.is_some() && !self.is_held()
     }
 
     /// Its phase for people, or `withdrawn`.

@@ -3,11 +3,14 @@
 //!
 //! Here machines come into pools and leave them. `choice` says which ones a claim gets, `holding` gives them to it,
 //! `release` takes them back, and `unerased` remembers those that were deleted before they were erased.
+//! `expiry` ends claims whose time is up, and `transfer` gives them to other users.
 
 mod choice;
+mod expiry;
 mod holding;
 mod release;
 mod table;
+mod transfer;
 mod unerased;
 
 pub(super) use table::ClaimTables;
@@ -22,8 +25,11 @@ use super::table::{Context, State};
 use crate::access::{ADMIN, Rights};
 use crate::command::{ClaimCommand, Effect, Rejection};
 use crate::event::{Action, Subject};
+use crate::journal::Act;
 use crate::rules::not_found;
-use crate::{Actor, Machine, MachineClaim, MachinePool, ObjectKind, PoolPhase, Pooled, Revision};
+use crate::{
+    Actor, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit, PoolPhase, Pooled, Revision,
+};
 
 impl State {
     /// The row of a machine that was offered.
@@ -80,9 +86,10 @@ impl State {
         self.claim(pooled.holder.as_ref()?, &pooled.pool)
     }
 
-    /// A number that changes with each claim and each release of a machine. None if it is in no pool.
+    /// A number that changes with each claim, transfer, release and withdrawal of a machine. None if it was in no pool.
     pub fn tenancy(&self, machine: Uuid) -> Option<Revision> {
-        self.pooled(machine).map(|it| it.revision)
+        let exit = self.claims.exits.get(&machine).map(|exit| exit.revision);
+        self.pooled(machine).map(|pooled| pooled.revision).or(exit)
     }
 
     /// The claims with secrets that are encrypted with a key older than this one.
@@ -126,6 +133,29 @@ impl State {
                 id,
                 sealed,
             } => self.reseal_claim((holder, pool), *id, sealed)?,
+            ClaimCommand::Extend {
+                holder,
+                pool,
+                ttl_secs,
+                id,
+            } => self.extend_claim(context, (holder, pool), *id, *ttl_secs)?,
+            ClaimCommand::Expire {
+                holder,
+                pool,
+                node,
+                led_secs,
+            } => self.expire_claim(context, (holder, pool), *node, *led_secs)?,
+            ClaimCommand::Transfer {
+                holder,
+                user,
+                ssh_keys,
+            } => self.transfer_claims(context, holder, user, ssh_keys)?,
+            ClaimCommand::Seal {
+                holder,
+                pool,
+                id,
+                sealed,
+            } => self.seal_claim((holder, pool), *id, sealed),
         }
         Ok(Effect::Done)
     }
@@ -167,11 +197,9 @@ impl State {
                 is_withdrawn: false,
                 ..unclean.clone()
             },
-            // The offer that follows a restore says nothing about a repair.
+            // An offer after a restore or in another pool says nothing about a repair.
             None => Pooled {
-                failed_install: known
-                    .filter(|pooled| pooled.is_withdrawn)
-                    .and_then(|pooled| pooled.failed_install.clone()),
+                failed_install: known.and_then(|pooled| pooled.failed_install.clone()),
                 ..free(context, pool, uuid)
             },
         };
@@ -205,7 +233,7 @@ impl State {
                 };
                 self.write_pooled(context, withdrawn);
             }
-            None => self.forget_pooled(context, uuid),
+            None => self.leave_pool(context, uuid),
         }
         Ok(())
     }
@@ -228,6 +256,44 @@ impl State {
         Some(format!(
             "machine `{name}` (`muster machines withdraw {name}`)"
         ))
+    }
+
+    /// Takes a free machine out of its pool, and ends all of its boot tokens.
+    fn leave_pool(&mut self, context: Context<'_>, machine: Uuid) {
+        if self.knows_uses() && self.pooled(machine).is_some() {
+            let exit = PoolExit {
+                machine,
+                revision: context.revision,
+            };
+            self.put(RowKey::PoolExit(machine), Some(Row::PoolExit(exit)));
+        }
+        self.forget_pooled(context, machine);
+    }
+
+    /// The rows of the machines that a claim holds.
+    fn rows_of_claim(&self, claim: &MachineClaim) -> Vec<Pooled> {
+        let held = self.held_by(&claim.holder);
+        held.filter(|pooled| pooled.pool == claim.pool)
+            .cloned()
+            .collect()
+    }
+
+    /// Writes an entry into the audit log for each machine of a claim.
+    fn audit_claim(
+        &mut self,
+        context: Context<'_>,
+        claim: &MachineClaim,
+        action: &str,
+        detail: &str,
+    ) {
+        for pooled in self.rows_of_claim(claim) {
+            let machine = pooled.machine;
+            let subject = Subject::Pooled(Box::new(pooled));
+            if let Some(act) = self.act_on_machine(context, action, machine, subject) {
+                let detail = format!("pool {}, holder {}: {detail}", claim.pool, claim.holder);
+                self.append_act(context, Act { detail, ..act });
+            }
+        }
     }
 
     /// Deletes the row of a machine, if it has one.

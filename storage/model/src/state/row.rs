@@ -17,8 +17,8 @@ use crate::schema::{self, Corrupt};
 use crate::{
     Agents, Applied, BootReport, Discovered, FormerMark, Identifier, Install, Inventory, Job,
     JobStatus, JoinToken, Lease, Lock, Mac, MachineClaim, Mark, Member, NodeId, Object, ObjectKind,
-    Output, Pooled, Power, ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline, Token,
-    UnerasedMachine,
+    Output, PoolExit, Pooled, Power, ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline,
+    Token, UnerasedMachine,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.
@@ -90,6 +90,8 @@ pub enum RowKey {
     Claim(String, String),
     /// A machine that was deleted before it was erased, by the UUID that it had. Since schema 7.
     Unerased(Uuid),
+    /// A machine that has left its pool. Since schema 7.
+    PoolExit(Uuid),
 }
 
 /// The value of a row.
@@ -162,6 +164,8 @@ pub enum Row {
     Claim(Arc<MachineClaim>),
     /// See [`RowKey::Unerased`].
     Unerased(Arc<UnerasedMachine>),
+    /// See [`RowKey::PoolExit`].
+    PoolExit(PoolExit),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -223,6 +227,7 @@ impl RowKey {
             Self::Pooled(machine) => table(30, machine.as_bytes()),
             Self::Claim(holder, pool) => table(31, format!("{holder}\0{pool}").as_bytes()),
             Self::Unerased(machine) => table(32, machine.as_bytes()),
+            Self::PoolExit(machine) => table(33, machine.as_bytes()),
         }
     }
 }
@@ -263,6 +268,7 @@ impl Row {
             Self::Pooled(pooled) => RowKey::Pooled(pooled.machine),
             Self::Claim(claim) => RowKey::Claim(claim.holder.clone(), claim.pool.clone()),
             Self::Unerased(unerased) => RowKey::Unerased(unerased.pooled.machine),
+            Self::PoolExit(exit) => RowKey::PoolExit(exit.machine),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

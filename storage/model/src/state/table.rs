@@ -523,9 +523,10 @@ impl State {
                 | RowKey::Agents(_),
                 row,
             ) => self.jobs.index(key, row),
-            (RowKey::Pooled(_) | RowKey::Claim(..) | RowKey::Unerased(_), row) => {
-                self.claims.index(key, row)
-            }
+            (
+                RowKey::Pooled(_) | RowKey::Claim(..) | RowKey::Unerased(_) | RowKey::PoolExit(_),
+                row,
+            ) => self.claims.index(key, row),
             (RowKey::Applied(kind, key), row) => {
                 let table = self.applied.entry(*kind).or_default();
                 let old = match row {

@@ -5,7 +5,7 @@ use uuid::Uuid;
 use super::{Check, Denied};
 use crate::access::{Scope, Target, Verb};
 use crate::command::{ClaimCommand, ClaimOrder};
-use crate::{Object, Reference, Revision};
+use crate::{Job, MachinePool, Object, Reference, Revision, Run};
 
 impl Check<'_> {
     pub(super) fn claim(&self, command: &ClaimCommand) -> Result<(), Denied> {
@@ -36,7 +36,23 @@ impl Check<'_> {
                     false => self.manages(pool),
                 }
             }
-            ClaimCommand::Reseal { .. } => self
+            ClaimCommand::Extend {
+                holder,
+                pool,
+                ttl_secs,
+                ..
+            } => self.extension(holder, pool, *ttl_secs),
+            ClaimCommand::Transfer { holder, .. } => {
+                self.rights
+                    .require(Verb::Write, &Target::any(Scope::POOLS))?;
+                self.state.held_by(holder).try_for_each(|pooled| {
+                    self.manages(&pooled.pool)?;
+                    self.gives_away(pooled.machine)
+                })
+            }
+            ClaimCommand::Expire { .. }
+            | ClaimCommand::Seal { .. }
+            | ClaimCommand::Reseal { .. } => self
                 .rights
                 .require(Verb::Admin, &Target::all(Scope::Cluster)),
         }
@@ -93,6 +109,47 @@ impl Check<'_> {
             self.names(&bootenv)?;
         }
         self.hooks_in(order.params.values().collect())
+    }
+
+    /// The user of a claim extends it within the limit of its pool. Whoever manages the pool has no limit.
+    fn extension(&self, holder: &str, pool: &str, ttl_secs: Option<u64>) -> Result<(), Denied> {
+        let target = Target::named(Scope::POOLS, pool);
+        let claim = self.state.claim(holder, pool);
+        let is_foreign = claim.is_some_and(|claim| claim.user.0 != self.rights.user());
+        if is_foreign || self.rights.may(Verb::Write, &target) {
+            return self.manages(pool);
+        }
+        self.rights.require(Verb::Claim, &target)?;
+        match self
+            .state
+            .get::<MachinePool>(pool)
+            .and_then(MachinePool::ttl_secs)
+        {
+            Some(longest) if ttl_secs.is_none_or(|asked| asked > longest) => {
+                let why = format!(
+                    "pool `{pool}` allows at most {longest} seconds from now; ask for less, or ask an operator"
+                );
+                Err(Denied::because(Verb::Write, &target, why))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Explains to a holder why a job may not have its params. The missing permission is not what to ask for.
+    pub(super) fn unlisted_job_param(&self, job: &Job, run: &Run) -> Option<Denied> {
+        let pooled = self.state.pooled(run.machine)?;
+        let pool = self.state.get::<MachinePool>(&pooled.pool)?;
+        let name = job
+            .params
+            .keys()
+            .chain(job.sealed.keys())
+            .find(|name| !pool.allows_param(name))?;
+        let why = format!(
+            "pool `{}` does not let holders set `{name}`; leave it out, or ask an operator to extend the pool's `claim_params`",
+            pool.name
+        );
+        let target = Target::named(Scope::POOLS, pool.name.as_str());
+        Some(Denied::because(Verb::Write, &target, why))
     }
 
     fn release(

@@ -261,6 +261,7 @@ impl State {
                 | AlertKind::BootStalled { machine, .. }
                 | AlertKind::JobPaused { machine, .. }
                 | AlertKind::WrongHost { machine, .. }
+                | AlertKind::ClaimExpiring { machine, .. }
                 | AlertKind::PowerFailed { machine, .. } => {
                     self.act_on_machine(context, alert.trouble.label(), machine, subject.clone())
                 }
@@ -497,7 +498,7 @@ impl State {
         object.without_secrets(is_secret)
     }
 
-    fn act_on_machine(
+    pub(in crate::state) fn act_on_machine(
         &self,
         context: Context<'_>,
         action: &str,
@@ -559,6 +560,8 @@ fn pool_action(old: Option<&Pooled>, new: Option<&Pooled>) -> Option<&'static st
         _ if new.is_withdrawn && !old.is_withdrawn => "withdrawn",
         _ if new.is_withdrawn != old.is_withdrawn || new.pool != old.pool => "offered",
         _ if (new.phase, new.revision) == (old.phase, old.revision) => return None,
+        // A transfer writes its own entry.
+        PoolPhase::Held if old.is_held() && new.since == old.since => return None,
         PoolPhase::Held => "claimed",
         PoolPhase::Free => "freed",
         PoolPhase::Failed if !old.is_held() => "failed",

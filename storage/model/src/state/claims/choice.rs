@@ -16,6 +16,9 @@ impl State {
     pub fn choose(&self, order: &ClaimOrder, by: &Actor) -> Result<Vec<Uuid>, Rejection> {
         self.check_claim_order(order)?;
         self.check_same_claim(order, by)?;
+        if self.claim(&order.holder, &order.pool).is_none() {
+            self.ttl_of_order(order)?;
+        }
         let held = self.machines_of_claim(&order.holder, &order.pool);
         let Some(missing) = (order.count as usize).checked_sub(held.len()) else {
             return Err(Rejection::Conflict(format!(
@@ -97,7 +100,7 @@ impl State {
         self.check_sealed_params(&order.params, &order.sealed)
     }
 
-    /// A holder is one user's, and its claim never changes. So a claim that comes again installs nothing again.
+    /// A holder is one user's, and no order changes its claim. So a claim that comes again installs nothing again.
     fn check_same_claim(&self, order: &ClaimOrder, by: &Actor) -> Result<(), Rejection> {
         let holder = &order.holder;
         if self.held_by(holder).any(|it| it.user.as_ref() != Some(by)) {

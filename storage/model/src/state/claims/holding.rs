@@ -7,9 +7,11 @@ use uuid::Uuid;
 use crate::command::{ClaimOrder, Rejection};
 use crate::rules::invalid;
 use crate::state::budgets::{Budget, row_cost, too_costly};
+use crate::state::row::RowKey;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, Disk, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction, Revision, Sealed,
+    Actor, ClaimExpiry, Disk, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction, Revision,
+    Sealed,
 };
 
 impl State {
@@ -30,6 +32,7 @@ impl State {
                 let adopted = MachineClaim {
                     id: context.revision,
                     creation: order.creation,
+                    expiry: self.expiry_of_order(context, order)?,
                     ..known
                 };
                 self.put_claim(adopted.clone());
@@ -38,7 +41,14 @@ impl State {
             Some(known) => known,
             None => self.add_claim(context, order)?,
         };
+        if !chosen.is_empty() {
+            self.forget_warning(&order.holder, &order.pool);
+        }
         for machine in chosen {
+            // The report of a former holder's failed install is not for this one.
+            if self.knows_uses() && self.reports.contains_key(&machine) {
+                self.put(RowKey::Report(machine), None);
+            }
             let held = Pooled {
                 phase: PoolPhase::Held,
                 holder: Some(claim.holder.clone()),
@@ -72,14 +82,30 @@ impl State {
             sealed: order.sealed.clone(),
             creation: order.creation,
             is_unfinished: order.creation.is_some(),
+            expiry: self.expiry_of_order(context, order)?,
         };
-        let cost = row_cost(&claim);
+        self.check_claim_cost(&claim)?;
+        self.put_claim(claim.clone());
+        Ok(claim)
+    }
+
+    fn expiry_of_order(
+        &self,
+        context: Context<'_>,
+        order: &ClaimOrder,
+    ) -> Result<Option<ClaimExpiry>, Rejection> {
+        let ttl_secs = self.ttl_of_order(order)?;
+        Ok(ttl_secs.map(|secs| ClaimExpiry::after(context.at, secs)))
+    }
+
+    /// Refuses a new or changed claim for which there is no room.
+    pub(super) fn check_claim_cost(&self, claim: &MachineClaim) -> Result<(), Rejection> {
+        let cost = row_cost(claim);
         if cost > MachineClaim::COST_MAX {
             return Err(invalid("params", &too_costly(cost, MachineClaim::COST_MAX)));
         }
-        self.check_room(Budget::Claims, 0, cost)?;
-        self.put_claim(claim.clone());
-        Ok(claim)
+        let known = self.claim(&claim.holder, &claim.pool);
+        self.check_room(Budget::Claims, known.map_or(0, row_cost), cost)
     }
 
     /// Orders the install and the power that a claim brings.
@@ -145,6 +171,33 @@ impl State {
         };
         self.put_claim(resealed);
         Ok(())
+    }
+
+    pub(super) fn seal_claim(
+        &mut self,
+        (holder, pool): (&String, &String),
+        id: Revision,
+        sealed: &BTreeMap<String, Sealed>,
+    ) {
+        let Some(mut claim) = self
+            .claim(holder, pool)
+            .filter(|claim| claim.id == id)
+            .cloned()
+        else {
+            return;
+        };
+        // A rotation may have deleted an older key meanwhile. The leader then tries again.
+        let keys = self
+            .cluster()
+            .into_iter()
+            .flat_map(|cluster| &cluster.keyring);
+        let newest = keys.map(|key| key.id).max().unwrap_or(0);
+        for (name, secret) in sealed {
+            if secret.key >= newest && claim.params.remove(name).is_some() {
+                claim.sealed.insert(name.clone(), secret.clone());
+            }
+        }
+        self.put_claim(claim);
     }
 
     /// Of the params that a job of this user writes into a machine, those that go with its claim. The holder's jobs
@@ -215,8 +268,8 @@ impl State {
         }
     }
 
-    /// A claim whose param blocks a change of its declaration, as messages name it. Since schema 7 none does: the value
-    /// stays as it was stored, encrypted or not.
+    /// A claim whose param blocks a change of its declaration, as messages name it. Since schema 7 none does: the
+    /// leader encrypts a value whose param has become secure.
     pub(in crate::state) fn claim_with(
         &self,
         has: impl Fn(&MachineClaim) -> bool,

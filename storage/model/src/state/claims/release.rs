@@ -8,7 +8,7 @@ use uuid::Uuid;
 use crate::command::{JobCommand, JobOrder, Rejection, Steering};
 use crate::event::Subject;
 use crate::state::PAUSED;
-use crate::state::row::RowKey;
+use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
     Actor, InstallPhase, LOCAL, MachineClaim, MachinePool, Object, PoolPhase, Pooled, Revision,
@@ -103,10 +103,18 @@ impl State {
     }
 
     /// The claim ends even if the job cannot be ordered. The release has failed then, and can be tried again.
-    fn begin_release(&mut self, context: Context<'_>, pooled: Pooled) -> Result<(), Rejection> {
+    pub(super) fn begin_release(
+        &mut self,
+        context: Context<'_>,
+        pooled: Pooled,
+    ) -> Result<(), Rejection> {
         let machine = pooled.machine;
         let failed_install = self.failed_install_of(&pooled);
+        let report = self.reports.get(&machine).cloned();
         self.stop_work(context, machine)?;
+        if let Some(report) = report.filter(|_| failed_install.is_some()) {
+            self.put(RowKey::Report(machine), Some(Row::Report(report)));
+        }
         self.take_from_claim(context, &pooled)?;
         let (phase, job, why) = match self.order_release(context, &pooled) {
             Ok(job) => (PoolPhase::Releasing, Some(job), String::new()),
@@ -283,7 +291,7 @@ impl State {
     fn end_release(&mut self, context: Context<'_>, pooled: &Pooled) {
         self.dismiss_before(pooled.machine, pooled.revision);
         if pooled.is_withdrawn {
-            return self.forget_pooled(context, pooled.machine);
+            return self.leave_pool(context, pooled.machine);
         }
         let machine = self.machine_with_uuid(pooled.machine);
         let by_step =

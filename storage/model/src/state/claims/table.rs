@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::state::indexes::update;
 use crate::state::row::{Row, RowKey};
-use crate::{Mac, MachineClaim, Pooled, UnerasedMachine};
+use crate::{Mac, MachineClaim, PoolExit, Pooled, UnerasedMachine};
 
 /// Machines by a name.
 pub(super) type Index = BTreeSet<(String, Uuid)>;
@@ -23,6 +23,7 @@ pub(in crate::state) struct ClaimTables {
     /// By the UUID that the machine had.
     pub(super) unerased: BTreeMap<Uuid, Arc<UnerasedMachine>>,
     unerased_by_mac: BTreeSet<(Mac, Uuid)>,
+    pub(super) exits: BTreeMap<Uuid, PoolExit>,
 }
 
 impl ClaimTables {
@@ -39,6 +40,13 @@ impl ClaimTables {
                 };
                 old.map(Row::Claim)
             }
+            RowKey::PoolExit(machine) => {
+                let old = match row {
+                    Some(Row::PoolExit(new)) => self.exits.insert(*machine, new),
+                    _ => self.exits.remove(machine),
+                };
+                old.map(Row::PoolExit)
+            }
             _ => None,
         }
     }
@@ -47,7 +55,8 @@ impl ClaimTables {
         let pooled = self.pooled.values().cloned().map(Row::Pooled);
         let claims = self.claims.values().cloned().map(Row::Claim);
         let unerased = self.unerased.values().cloned().map(Row::Unerased);
-        pooled.chain(claims).chain(unerased)
+        let exits = self.exits.values().copied().map(Row::PoolExit);
+        pooled.chain(claims).chain(unerased).chain(exits)
     }
 
     /// The deleted machine that had this MAC and was not erased.

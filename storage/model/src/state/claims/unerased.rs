@@ -17,6 +17,9 @@ impl State {
             self.put(RowKey::Unerased(machine.uuid), Some(row));
         }
         self.forget_pooled(context, machine.uuid);
+        if self.claims.exits.contains_key(&machine.uuid) {
+            self.put(RowKey::PoolExit(machine.uuid), None);
+        }
     }
 
     /// Marks the deleted machines of a restored cluster. The old cluster may have got them back, and handed them out.

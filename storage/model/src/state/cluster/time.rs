@@ -17,7 +17,7 @@ impl State {
         self.meta.set_back.unwrap_or_default()
     }
 
-    /// Sets the time of the state forward. All leases, held addresses, turns and steps end later by the same amount.
+    /// Sets the time of the state forward. All leases, held addresses, claims, turns and steps end later by the same amount.
     pub(in crate::state) fn correct_time(&mut self, context: Context<'_>, to: Timestamp) -> Effect {
         let Some(by) = to.0.checked_sub(context.at.0).filter(|by| *by > 0) else {
             return Effect::Done;
@@ -28,6 +28,7 @@ impl State {
             later(&mut meta.no_reclaim_until);
         }
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.shift_expiries(later);
         let held = self.leases.values().filter(|record| !record.object.free);
         for record in held.cloned().collect::<Vec<_>>() {
             let mut record = Arc::unwrap_or_clone(record);
@@ -70,6 +71,7 @@ impl State {
         since.chain([&mut meta.no_reclaim_until]).for_each(earlier);
         meta.no_reclaim_until = meta.no_reclaim_until.max(to.plus_secs(NO_RECLAIM_SECS));
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.shift_expiries(earlier);
         let rows: Vec<Row> = (self.leases.values().cloned().map(Row::Lease))
             .chain(self.tokens.values().cloned().map(Row::Token))
             .chain(self.join_tokens.values().cloned().map(Row::JoinToken))

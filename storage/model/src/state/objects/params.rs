@@ -9,7 +9,9 @@ use serde_json::Value;
 use crate::access::{ADMIN, Rights, Target, Verb};
 use crate::command::Rejection;
 use crate::state::table::State;
-use crate::{Job, Machine, Object, ObjectKind, Param, Params, Profile, Record, Sealed};
+use crate::{
+    Job, LOCAL, Machine, MachineClaim, Object, ObjectKind, Param, Params, Profile, Record, Sealed,
+};
 
 /// The name of the profile that applies to all machines.
 pub const GLOBAL: &str = "global";
@@ -99,10 +101,23 @@ impl State {
         &'a self,
         machine: Option<&Machine>,
     ) -> impl Iterator<Item = (&'a str, ParamValue<'a>)> + use<'a> {
-        let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
+        let claim = machine.and_then(|machine| self.claim_with_params(machine));
         claim
             .into_iter()
             .flat_map(|claim| values(Owner::of_claim(&claim.holder), &claim.params, &claim.sealed))
+    }
+
+    /// The claim whose params a machine has now. It has none while a `boot` step of another user's job has chosen its
+    /// bootenv, or the holder's keys and hooks would get into the OS that runs the scripts of that job.
+    fn claim_with_params(&self, machine: &Machine) -> Option<&MachineClaim> {
+        let claim = self.claim_of(machine.uuid)?;
+        let job = self
+            .open_run(machine.uuid)
+            .and_then(|run| self.job(run.job));
+        let is_booted_by_other = job.is_some_and(|(job, _)| !self.claim_steers(job, Some(machine)))
+            && machine.bootenv != LOCAL
+            && self.has_bootenv_by_job(machine);
+        (!is_booted_by_other).then_some(claim)
     }
 
     /// The value of one param that is not secure, by the same rule.
@@ -111,7 +126,7 @@ impl State {
         machine: Option<&'a Machine>,
         name: &str,
     ) -> Option<&'a Value> {
-        let claim = machine.and_then(|machine| self.claim_of(machine.uuid));
+        let claim = machine.and_then(|machine| self.claim_with_params(machine));
         let claimed = claim.and_then(|claim| claim.params.get(name));
         claimed.or_else(|| self.plain_param_without_claim(machine, name))
     }

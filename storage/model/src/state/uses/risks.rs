@@ -21,6 +21,10 @@ pub enum Harm {
     Release,
     /// A job goes on that erases it.
     ContinueErase,
+    /// Its claim expires sooner than before.
+    Expire,
+    /// Its claim goes to another user, with what is on its disks.
+    Transfer,
     /// The site forgets it.
     Delete,
     /// It is put into a pool.
@@ -176,7 +180,7 @@ impl State {
             .collect()
     }
 
-    /// The machines that an offer or a release changes.
+    /// The machines that a command about claims hands on or has erased.
     fn handed_on(&self, command: &ClaimCommand) -> (Vec<Uuid>, Harm) {
         match command {
             ClaimCommand::Offer { pool, machines } => {
@@ -197,8 +201,29 @@ impl State {
                     .filter(|pooled| matches!(pooled.phase, PoolPhase::Held | PoolPhase::Failed));
                 (due.map(|pooled| pooled.machine).collect(), Harm::Release)
             }
-            // A claim gets only machines that have no use but their pool.
+            ClaimCommand::Extend {
+                holder,
+                pool,
+                ttl_secs,
+                ..
+            } => {
+                let old = self.claim(holder, pool).and_then(|claim| claim.expiry);
+                let new = ttl_secs.map(|secs| self.time().plus_secs(secs));
+                let is_sooner = new.is_some_and(|new| old.is_none_or(|old| new < old.at));
+                let held = self
+                    .held_by(holder)
+                    .filter(|pooled| is_sooner && pooled.pool == *pool);
+                (held.map(|pooled| pooled.machine).collect(), Harm::Expire)
+            }
+            ClaimCommand::Transfer { holder, .. } => {
+                let held = self.held_by(holder).map(|pooled| pooled.machine);
+                (held.collect(), Harm::Transfer)
+            }
+            // A claim gets only machines that have no use but their pool. It expires only after a warning, and only
+            // while they have no other use.
             ClaimCommand::Claim(_)
+            | ClaimCommand::Expire { .. }
+            | ClaimCommand::Seal { .. }
             | ClaimCommand::Finish { .. }
             | ClaimCommand::Withdraw { .. }
             | ClaimCommand::Reseal { .. } => (Vec::new(), Harm::Offer),
@@ -359,13 +384,16 @@ impl Harm {
         use MachineUse::{Claim, Job, Pool, Purpose, Restored, Unerased};
         match (self, used) {
             (Self::Erase | Self::Delete | Self::BootOther, _) => true,
-            (Self::Release | Self::AddPurpose, Claim { .. }) => !is_holder,
+            (Self::Release | Self::AddPurpose | Self::Expire | Self::Transfer, Claim { .. }) => {
+                !is_holder
+            }
             (Self::Release | Self::Offer, Job { id, .. }) => release_job != Some(*id),
             (Self::Release | Self::Offer | Self::RemovePurpose | Self::Rename, Purpose { .. })
             | (Self::ContinueErase | Self::UndeclarePurpose | Self::RemoveMac, Purpose { .. })
             | (Self::RemoveMac, Claim { .. } | Unerased { .. })
             | (Self::Release | Self::Offer | Self::ContinueErase, Restored(_))
             | (Self::Offer | Self::BootDisk | Self::AddPurpose, Unerased { .. })
+            | (Self::Transfer, Purpose { .. } | Restored(_))
             | (Self::BootDisk, Job { .. })
             | (Self::AddPurpose, Pool(_)) => true,
             _ => false,
@@ -378,6 +406,8 @@ impl Harm {
             Self::Erase => "overwrites its disk",
             Self::Release => "releases it, and its pool erases it",
             Self::ContinueErase => "continues a job that erases it",
+            Self::Expire => "makes its claim expire sooner, and its pool then erases it",
+            Self::Transfer => "transfers its claim, with the data on its disks",
             Self::Delete => "deletes it",
             Self::Rename => "renames it, but its OS keeps the old host name",
             Self::Offer => "offers it in a pool",

@@ -33,7 +33,7 @@ impl World {
     }
 
     /// The verbs that a user has on a machine.
-    fn verbs_on(&self, user: &str, machine: &str) -> String {
+    pub(super) fn verbs_on(&self, user: &str, machine: &str) -> String {
         let rights = self.rights(user);
         let target = Target::machine(self.state.machine(machine).unwrap());
         let verbs = Verb::ALL.into_iter().filter(|it| rights.may(*it, &target));
@@ -42,7 +42,7 @@ impl World {
 }
 
 /// `ann` and `bob` have a role with these rules.
-fn tenants(rules: Value) -> World {
+pub(super) fn tenants(rules: Value) -> World {
     let mut world = lab(4);
     world.put("role", json!({"name": "tenant", "rules": rules}));
     for name in ["ann", "bob"] {
@@ -51,7 +51,7 @@ fn tenants(rules: Value) -> World {
     world
 }
 
-fn up_to(limit: u32) -> Value {
+pub(super) fn up_to(limit: u32) -> Value {
     json!([{"verbs": ["claim"], "kinds": ["pools"], "names": ["lab"], "limit": limit}])
 }
 
@@ -198,6 +198,10 @@ fn the_list_of_a_pool_also_limits_the_params_of_a_holders_job() {
             order.machines = vec![world.uuid("m1")];
             order.params = [(name.into(), json!(1))].into();
         });
-        assert_eq!(world.allows("ann", order), is_allowed, "{name}");
+        let checked = world.rights("ann").check(&world.state, &order.into());
+        assert_eq!(checked.is_ok(), is_allowed, "{name}");
+        if let Err(denied) = checked {
+            has(denied, "`claim_params`");
+        }
     }
 }

@@ -1,0 +1,111 @@
+//! Extends and transfers claims.
+
+use axum::Json;
+use axum::extract::State;
+use muster_input::params::ssh_keys;
+use muster_storage::Revision;
+use muster_storage::command::ClaimCommand;
+use muster_types::Problem;
+use muster_types::claims::{Claim, ClaimExtension, ClaimTransfer, NewClaim, PooledMachinePage};
+use serde_json::json;
+
+use super::changed;
+use crate::rest::request::body::Document;
+use crate::rest::write::{AuthenticatedCaller, Caller, write};
+use crate::{App, Shared};
+
+/// The most SSH keys of a transfer. They go into the log before the size of the claim is checked.
+const KEYS_MAX: usize = 100;
+
+pub(super) async fn extend(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    body: Document<ClaimExtension>,
+) -> Result<Json<PooledMachinePage>, Problem> {
+    let ClaimExtension {
+        pool,
+        holder,
+        ttl_secs,
+        never,
+        claim,
+    } = body.read()?;
+    if never == ttl_secs.is_some() {
+        return Err(Problem::invalid("ttl_secs", "give either this or `never`"));
+    }
+    let expiry = |state: &muster_storage::State| Some(state.claim(&holder, &pool)?.expiry?.at);
+    let before = app.cluster.read(expiry);
+    let command = ClaimCommand::Extend {
+        holder: holder.clone(),
+        pool: pool.clone(),
+        ttl_secs,
+        id: claim.map(Revision),
+    };
+    write(&app, caller.clone(), None, command.into()).await?;
+    let mut answer = held(&app, &caller, &holder, Some(pool.as_str()));
+    if let Some((before, after)) = before.zip(caller.read_written(&app, expiry))
+        && after < before
+    {
+        answer.warnings.push(format!(
+            "this shortens the claim, which was to expire at {before}"
+        ));
+    }
+    Ok(Json(answer))
+}
+
+pub(super) async fn transfer(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    body: Document<ClaimTransfer>,
+) -> Result<Json<PooledMachinePage>, Problem> {
+    let asked: ClaimTransfer = body.read()?;
+    if !asked.ssh_keys.is_empty()
+        && let Some(wrong) = ssh_keys::problem(&json!(asked.ssh_keys))
+    {
+        return Err(Problem::invalid("ssh_keys", wrong.to_string()));
+    }
+    let keys = ssh_keys::one_by_one(asked.ssh_keys);
+    Problem::if_too_many("ssh_keys", keys.len(), KEYS_MAX)?;
+    let former = app.cluster.read(|state| {
+        state
+            .held_by(&asked.holder)
+            .find_map(|pooled| pooled.user.clone())
+    });
+    let command = ClaimCommand::Transfer {
+        holder: asked.holder.clone(),
+        user: asked.user.clone(),
+        ssh_keys: keys,
+    };
+    write(&app, caller.clone(), None, command.into()).await?;
+    let mut answer = held(&app, &caller, &asked.holder, None);
+    if let Some(former) = former.filter(|former| former.0 != asked.user) {
+        answer.warnings.push(format!(
+            "the transfer cancels the pending installs and power actions of user `{}`, whose logins on the machines stay; user `{}` gets the claim's user data and secrets",
+            former.0, asked.user
+        ));
+    }
+    Ok(Json(answer))
+}
+
+/// The machines of a holder after a write, from one pool or from all.
+fn held(app: &App, caller: &Caller, holder: &str, pool: Option<&str>) -> PooledMachinePage {
+    let machines = caller.read_written(app, |state| {
+        let meant = state
+            .held_by(holder)
+            .filter(|pooled| pool.is_none_or(|name| name == pooled.pool));
+        Vec::from_iter(meant.map(|pooled| pooled.machine))
+    });
+    changed(app, caller, &machines)
+}
+
+/// Says so if a claim expires although its request did not ask for that, or the other way round.
+pub(super) fn expiry_warning(new: &NewClaim, claim: &Claim) -> Option<String> {
+    let fact = match (new.ttl_secs, &claim.expires_at) {
+        (None, Some(at)) => format!("the claim expires at {at}, and its machines are erased then"),
+        (Some(_), None) => "the claim exists already, and does not expire".to_owned(),
+        (None, None) | (Some(_), Some(_)) => return None,
+    };
+    Some(format!(
+        "{fact}; to change that, run `muster machines extend --pool {} --holder {} --ttl TIME`",
+        claim.pool, claim.holder
+    ))
+}
