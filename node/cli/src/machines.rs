@@ -4,6 +4,7 @@ mod add;
 mod bmc;
 mod boot;
 mod claim;
+mod claim_changes;
 mod discovered;
 mod import;
 mod install;
@@ -89,6 +90,12 @@ pub enum MachineVerb {
     /// The same command again gives the same machines, and installs nothing. A higher count adds machines. The keys,
     /// the user data and the params belong to the claim, and end with it.
     Claim(Box<claim::ClaimOptions>),
+    /// Set when a claim expires, counted from now.
+    Extend(claim_changes::ExtendOptions),
+    /// Give the claims of a holder to another user, without erasing the machines.
+    ///
+    /// The former user's pending installs and power actions are cancelled. Logins on the machines stay as they are.
+    Transfer(claim_changes::TransferOptions),
     /// Give claimed machines back to their pools.
     ///
     /// This runs the workflow of the pool, which by default erases all disks. A machine is free again when that has
@@ -214,6 +221,8 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Offer(options) => pools::offer(context, options).await,
         MachineVerb::Withdraw(options) => pools::withdraw(context, options).await,
         MachineVerb::Claim(options) => claim::run(context, *options).await,
+        MachineVerb::Extend(options) => claim_changes::extend(context, options).await,
+        MachineVerb::Transfer(options) => claim_changes::transfer(context, options).await,
         MachineVerb::Release(options) => release::run(context, options).await,
         MachineVerb::Claims(options) => pools::claims(context, options).await,
         MachineVerb::Pools => pools::usage(context).await,

@@ -90,12 +90,14 @@ impl Instances {
         Ok(())
     }
 
-    /// Claims or releases the machine.
+    /// Claims the machine, extends its claim, or releases it.
     pub async fn apply(&self, client: &Client, change: &Change) -> Result<Applied, String> {
         if change.prior.state.is_null() {
             self.create(client, &change.planned).await
         } else if change.planned.is_null() {
             self.destroy(client, &change.prior.state).await
+        } else if change.planned.get("ttl") != change.prior.state.get("ttl") {
+            claims::extend(client, &change.planned).await
         } else {
             Ok(Applied::to(ResourceState::of(change.planned.clone())))
         }
@@ -124,7 +126,7 @@ impl Instances {
             )),
         }
         Ok(Applied {
-            kept: ResourceState::of(plan::with_machine(planned, claim.id, &machine)),
+            kept: ResourceState::of(plan::with_claim(planned, &claim, &machine)),
             warnings,
             error: ready.err(),
         })

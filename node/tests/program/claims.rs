@@ -61,6 +61,26 @@ fn machines_are_claimed_released_and_withdrawn() {
 }
 
 #[test]
+fn a_claim_gets_an_expiry_and_another_user() {
+    let (user, _site) = offered();
+    user.done("machines claim --pool ci --holder db --ttl 8h");
+    user.check("machines claims", 0, "EXPIRES");
+    user.check(
+        "machines extend --pool ci --holder db --ttl 1h",
+        0,
+        "shortens",
+    );
+    assert!(
+        !user
+            .done("machines extend --pool ci --holder db --never")
+            .contains("EXPIRES")
+    );
+    user.done("users add ben --robot --roles admin");
+    user.done("machines transfer --holder db --to ben");
+    user.check("machines claims --holder db", 0, "ben");
+}
+
+#[test]
 fn metrics_count_the_machines_of_pools_and_claims() {
     let (user, site) = offered();
     let claim = "machines claim --pool ci --holder db --count 2 --power";

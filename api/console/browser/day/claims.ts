@@ -112,4 +112,29 @@ async function claimsWithNoOtherRight(tab: Tab) {
   await row(tab, 'shared-1').getByRole('cell', { name: 'Being released' }).waitFor();
 }
 
-export const chapters = [lendsAMachineAndGetsItBack, releasesOnlyForTheHolderOfTheReview, claimsWithNoOtherRight];
+async function extendsAndTransfersAClaim(tab: Tab) {
+  await prepare('timed', ['timed-1']);
+  await api('POST', '/pooled/offer', { pool: 'timed', machines: ['timed-1'] });
+  await api('POST', '/claims', { pool: 'timed', holder: 'demo' });
+  await addUser('heir', ['admin']);
+  await tab.go('/console/machines/timed-1');
+  await tab.press('Extend…');
+  await fills(tab, 'Hours from now', '48');
+  await tab.isAccessible();
+  await tab.press('Review…');
+  await tab.confirms('Extend', 'muster machines extend --pool timed --holder demo --ttl 48h');
+  await tab.sees('The claim is due to expire');
+
+  await tab.press('Transfer…');
+  await fills(tab, 'New user', 'heir');
+  await tab.press('Review…');
+  await tab.confirms('Transfer', 'muster machines transfer --holder demo --to heir');
+  await tab.sees('Its user is heir');
+}
+
+export const chapters = [
+  extendsAndTransfersAClaim,
+  lendsAMachineAndGetsItBack,
+  releasesOnlyForTheHolderOfTheReview,
+  claimsWithNoOtherRight,
+];

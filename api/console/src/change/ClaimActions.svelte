@@ -7,6 +7,7 @@
   import { release, withdraw } from './claims';
   import OfferDialog from './OfferDialog.svelte';
   import { propose } from './plan.svelte';
+  import PooledActions from './PooledActions.svelte';
 
   const { machines }: { machines: Machine[] } = $props();
   const may = (verb: 'write' | 'claim', { pool }: Pooled) => session.offers(verb, 'pools', { name: pool });
@@ -30,6 +31,7 @@
   <button onclick={() => (offering = outside)}>Offer…</button>
 {/if}
 {#if pool}<button onclick={() => (claiming = { pool, names: namesOf(free) })}>Claim…</button>{/if}
+<PooledActions items={machines.flatMap(pooledOf)} />
 {#if releasable.length}<button onclick={() => propose(release(namesOf(releasable)))}>Release…</button>{/if}
 {#if withdrawable.length}<button onclick={() => propose(withdraw(namesOf(withdrawable)))}>Withdraw…</button>{/if}
 

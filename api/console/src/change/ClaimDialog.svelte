@@ -5,7 +5,7 @@
   import { query } from '../site/query.svelte';
   import { session } from '../site/session.svelte';
   import { named } from '../site/words';
-  import { claim } from './claims';
+  import { claim, HOUR_SECS } from './claims';
   import { propose } from './plan.svelte';
 
   const { pool, names, onclose }: { pool: string; names?: string[]; onclose: () => void } = $props();
@@ -18,6 +18,7 @@
   let bootenv = $state('');
   let keys = $state('');
   let userData = $state('');
+  let hours = $state<number | null>(null);
   let power = $state(false);
 
   function review() {
@@ -25,7 +26,8 @@
       ? { count: names.length, where: named(names) }
       : { count, where: where.trim() || undefined, spread: spread.trim() || undefined };
     const system = bootenv ? { bootenv, ssh_keys: keys.match(/\S.*/g) ?? [], user_data: userData || undefined } : {};
-    propose({ ...claim({ pool, holder: holder.trim(), power, ...which, ...system }), after: onclose });
+    const expiry = hours ? { ttl_secs: hours * HOUR_SECS } : {};
+    propose({ ...claim({ pool, holder: holder.trim(), power, ...which, ...system, ...expiry }), after: onclose });
   }
 </script>
 
@@ -65,6 +67,10 @@
       <textarea bind:value={userData} rows="3" spellcheck="false" placeholder="#cloud-config"></textarea>
     </label>
   {/if}
+  <label class="field">
+    <span>Hours until it expires</span>
+    <input type="number" min="1" bind:value={hours} placeholder="As the pool says" />
+  </label>
   <label class="choice"><input type="checkbox" bind:checked={power} /> Power them on through their BMCs</label>
   {#snippet buttons()}<button class="primary">Review…</button>{/snippet}
 </Dialog>

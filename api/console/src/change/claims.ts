@@ -39,12 +39,44 @@ export const withdraw = (machines: string[]): Plan => ({
   },
 });
 
+export const HOUR_SECS = 3600;
+const ttlFlag = (secs: number) => `${secs / HOUR_SECS}h`;
+
+async function changeClaim(path: string, body: Schema['ClaimExtension'] | Schema['ClaimTransfer'], how: Run) {
+  const { items, warnings = [] } = await post<Schema['PooledMachinePage']>(path, body, how);
+  const done = namesOf(items);
+  return { ...nothing(), warnings, done, notes: [`\`${body.holder}\` holds ${some(done)}.`] };
+}
+
+/** Without `ttlSecs`, the claim no longer expires. */
+export function extend(pool: string, holder: string, ttlSecs?: number): Plan {
+  const flags = ttlSecs ? ['--ttl', ttlFlag(ttlSecs)] : ['--never'];
+  return {
+    title: `Extend the claim of ${holder}`,
+    verb: 'Extend',
+    command: command('machines', 'extend', '--pool', pool, '--holder', holder, ...flags),
+    run: (how) => changeClaim('/claims/extend', { pool, holder, ttl_secs: ttlSecs, never: !ttlSecs }, how),
+  };
+}
+
+export function transfer(holder: string, user: string, keys: string[]): Plan {
+  const flags = keys.length ? ['--ssh-key-file', 'keys.pub'] : [];
+  return {
+    title: `Transfer the claims of ${holder} to ${user}`,
+    verb: 'Transfer',
+    command: command('machines', 'transfer', '--holder', holder, '--to', user, ...flags),
+    run: (how) => changeClaim('/claims/transfer', { holder, user, ssh_keys: keys }, how),
+    danger: `A transfer erases nothing. ${user} gets what is on the disks now, and may destroy it.`,
+  };
+}
+
 function claimCommand(body: Schema['NewClaim']): string {
   const flags = {
     '--count': (body.count ?? 1) > 1 && String(body.count),
     '--where': body.where,
     '--spread': body.spread,
     '--bootenv': body.bootenv,
+    '--ttl': body.ttl_secs ? ttlFlag(body.ttl_secs) : undefined,
     '--ssh-key-file': Boolean(body.ssh_keys?.length) && 'keys.pub',
     '--user-data-file': body.user_data && 'user-data',
   };

@@ -26,3 +26,11 @@ export const holderOf = (pooled?: Pooled | null) => (pooled?.phase === 'held' ? 
 export const poolOf = (pooled?: Pooled | null) => (pooled?.phase === 'withdrawn' ? undefined : pooled?.pool);
 
 export const isReleasable = ({ phase }: Pooled) => phase === 'held' || phase === 'release_failed';
+
+/** The claim that holds the claimed ones of these machines, if there is exactly one. */
+export function onlyClaim(items: Pooled[]) {
+  const [first, ...others] = items.filter(holderOf);
+  if (!first?.holder) return undefined;
+  const { pool, holder, user } = first;
+  return others.every((other) => other.pool === pool && other.holder === holder) ? { pool, holder, user } : undefined;
+}

@@ -197,3 +197,28 @@ fn the_destroy_of_a_colleague_fails_and_keeps_the_instance() -> Result<()> {
         site.check_all_free()
     })
 }
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_ttl_changes_in_place_and_a_transferred_claim_survives_the_old_state() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        create(site)?;
+        desk.write(
+            "override.tf",
+            "resource \"muster_instance\" \"web\" {\n  ttl = \"8h\"\n}\n",
+        )?;
+        desk.plans(&["update muster_instance.web"])?;
+        desk.run("tofu apply; muster machines claims -o json >claims.json")?;
+        ensure!(
+            desk.read("claims.json")?.contains("expires_at"),
+            "the claim does not expire"
+        );
+        desk.plans(&[])?;
+        site.muster("users add ben --robot --roles admin")?;
+        site.muster("machines transfer --holder web --to ben --yes")?;
+        desk.run("tofu destroy -refresh=false")?;
+        ensure!(site.held()?.contains_key("web"), "the claim was released");
+        site.check_totals(1, 0)
+    })
+}

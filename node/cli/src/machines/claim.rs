@@ -1,6 +1,7 @@
 //! `muster machines claim`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
@@ -13,7 +14,7 @@ use muster_types::machines::Phase;
 use muster_types::power::Progress;
 use serde_json::{Value, json};
 
-use crate::duration::Timeout;
+use crate::duration::{Timeout, duration};
 use crate::jobs::params::Params;
 use crate::requests::{forced, items, read};
 use crate::resource::{Mode, Selector, until};
@@ -50,6 +51,9 @@ pub struct ClaimOptions {
     user_data_file: Option<PathBuf>,
     #[command(flatten)]
     params: Params,
+    /// Let the claim expire after this time, such as 8h, which erases its machines. Default: as the pool says.
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    ttl: Option<Duration>,
     /// Power on the machines that have BMCs. With --bootenv, they boot from the network.
     #[arg(long)]
     power: bool,
@@ -82,6 +86,7 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
         user_data: user_data.transpose()?,
         params: options.params.read(context).await?,
         power: options.power,
+        ttl_secs: options.ttl.map(|ttl| ttl.as_secs()),
     };
     let order = forced(
         Call::to(&CLAIM_MACHINES, &[]).body(&new).newer(),
@@ -103,7 +108,7 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
     verdict(&read(&answer)?)
 }
 
-fn keys_in(files: &[PathBuf]) -> Result<Vec<String>, Error> {
+pub fn keys_in(files: &[PathBuf]) -> Result<Vec<String>, Error> {
     let mut keys = Vec::new();
     for file in files {
         let found = ssh_keys::read(&file_text::text(file)?);

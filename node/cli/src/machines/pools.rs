@@ -17,9 +17,12 @@ use crate::{Context, Error, confirm, content};
 /// The built-in content that has the default workflow of a release.
 const CONTENT: &str = "pools";
 
+/// A column that is shown only if a claim expires.
+const EXPIRES_AT: &str = "expires_at";
+
 /// What a table shows of the machines of pools.
 const COLUMNS: &[&str] = &[
-    "machine", "pool", "phase", "holder", "user", "since", "job", "why",
+    "machine", "pool", "phase", "holder", "user", "since", EXPIRES_AT, "job", "why",
 ];
 
 /// What `offer` takes.
@@ -67,7 +70,10 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
         many,
     } = options;
     let machines = match many.selects() {
-        true => many.keys(context, "machines").await?,
+        true => {
+            let selected = many.keys(context, "machines").await?;
+            without_set_aside(context, &pool, selected).await?
+        }
         false => machine,
     };
     if machines.is_empty() {
@@ -118,6 +124,29 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
         eprintln!("muster: warning: a release would fail now: {problem}");
     }
     print(context, answer, many.mode)
+}
+
+/// Leaves out the machines that are set aside in this pool. Only an offer by name says that one was repaired.
+async fn without_set_aside(
+    context: &Context,
+    pool: &str,
+    mut machines: Vec<String>,
+) -> Result<Vec<String>, Error> {
+    let query = ClaimsQuery {
+        holder: None,
+        pool: Some(pool.to_owned()),
+    };
+    let call = Call::to(&LIST_POOLED, &[]).with(&query).newer();
+    for pooled in context.client.ask(call).await?.page.items {
+        let name = pooled.machine;
+        if pooled.set_aside == Some(true) && machines.contains(&name) {
+            eprintln!(
+                "muster: {name} stays set aside; to clear that, run `muster machines offer {name} --pool {pool}`"
+            );
+            machines.retain(|other| *other != name);
+        }
+    }
+    Ok(machines)
 }
 
 /// Installs the built-in content with the default workflow, if the pool needs that and the cluster lacks it.
@@ -177,7 +206,15 @@ pub async fn usage(context: &Context) -> Result<(), Error> {
 
 /// Prints a page of the machines of pools.
 pub fn print(context: &Context, page: Value, mode: Mode) -> Result<(), Error> {
-    context.printer.list(items(page), COLUMNS)?;
+    let machines = items(page);
+    let mut columns = COLUMNS.to_vec();
+    if !machines
+        .iter()
+        .any(|machine| machine[EXPIRES_AT].is_string())
+    {
+        columns.retain(|column| *column != EXPIRES_AT);
+    }
+    context.printer.list(machines, &columns)?;
     mode.remind();
     Ok(())
 }

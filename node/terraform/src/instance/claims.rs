@@ -5,15 +5,15 @@ use std::time::Instant;
 use muster_client::{Call, Client, Error};
 use muster_types::access::WHOAMI;
 use muster_types::claims::{
-    Claim, ClaimedMachine, ClaimsQuery, CreationPhase, FINISH_CLAIM, FinishedClaim, LIST_CLAIMS,
-    LIST_POOLED, PooledMachine, RELEASE_MACHINES, Release,
+    Claim, ClaimExtension, ClaimedMachine, ClaimsQuery, CreationPhase, EXTEND_CLAIM, FINISH_CLAIM,
+    FinishedClaim, LIST_CLAIMS, LIST_POOLED, PooledMachine, RELEASE_MACHINES, Release,
 };
 use muster_types::objects::GET_OBJECT;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::plan::{self, claim_id, text};
-use crate::change::ResourceState;
+use crate::change::{Applied, ResourceState};
 use crate::site;
 use crate::value::Value;
 
@@ -91,7 +91,11 @@ async fn unlisted(client: &Client, instance: &Value) -> Result<Holding, String> 
             }
         }
     }
-    // A user who may only read is denied any release, but would have seen a claim on a machine that they see.
+    // With an id, a node refuses the dry run only if that claim exists.
+    if order.claim.is_some() {
+        return Ok(Holding::Hidden);
+    }
+    // Without it, a user who may only read is denied any release, but would have seen a claim on a machine that they see.
     let call: Call = Call::to(&LIST_POOLED, &[]).newer().cast();
     let listed: Vec<PooledMachine> = items(site::read(client, &call).await?)?;
     if listed.iter().any(is_its_machine) {
@@ -112,7 +116,7 @@ pub async fn read(client: &Client, instance: &Value) -> Result<ResourceState, St
         Holding::Own(claim, machine) => {
             // Its create could not say so. A user who may only read cannot either, and the next read tries again.
             let _ = finish(client, &claim).await;
-            plan::with_machine(instance, claim.id, &machine)
+            plan::with_claim(instance, &claim, &machine)
         }
         Holding::OtherUser(_) | Holding::Hidden => instance.clone(),
         Holding::Ended => Value::Null,
@@ -131,6 +135,36 @@ pub async fn finish(client: &Client, claim: &Claim) -> Result<(), Error> {
     };
     let call = Call::to(&FINISH_CLAIM, &[]).newer().body(&finished);
     client.json(call).await.map(drop)
+}
+
+/// Lets the claim of an instance expire as its new `ttl` says.
+pub async fn extend(client: &Client, planned: &Value) -> Result<Applied, String> {
+    let holder = text(planned, "holder");
+    let Holding::Own(claim, _) = holding(client, planned).await? else {
+        return Err(format!(
+            "the claim of `{holder}` has ended or is another user's, so its `ttl` cannot change"
+        ));
+    };
+    let ttl_secs = plan::ttl_secs(planned)?;
+    let extension = ClaimExtension {
+        pool: claim.pool.clone(),
+        holder: holder.to_owned(),
+        ttl_secs,
+        never: ttl_secs.is_none(),
+        claim: Some(claim.id),
+    };
+    let call = Call::to(&EXTEND_CLAIM, &[]).newer().body(&extension);
+    let extended = client.ask(call).await.map_err(site::told)?;
+    let at = extended
+        .page
+        .items
+        .first()
+        .and_then(|machine| machine.expires_at.as_ref());
+    Ok(Applied {
+        kept: ResourceState::of(plan::with_expiry(planned, at)),
+        warnings: extended.warnings,
+        error: None,
+    })
 }
 
 /// The instance of a holder.

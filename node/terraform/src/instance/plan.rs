@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 
 use muster_input::params::ssh_keys;
-use muster_model::HIDDEN;
+use muster_model::{ClaimExpiry, HIDDEN};
 use muster_types::claims::{Claim, ClaimedMachine, NewClaim};
+use muster_types::duration::duration;
 use muster_types::selector::{label_field, quoted};
+use muster_types::values::Time;
 use serde_json::{Value as Json, json};
 
 use super::timeouts::{self, TIMEOUTS, Wait};
@@ -49,7 +51,14 @@ pub fn attributes() -> Vec<Attribute> {
         given("user_data", Type::Text, "For cloud-init.").sensitive(),
         given("params", Type::Any, "Params of the claim.").sensitive(),
         given("power", Type::Bool, "Power it on. Default: true."),
+        Attribute::new(
+            "ttl",
+            Type::Text,
+            Role::Optional,
+            "How long the claim lasts, such as 8h. A change counts from then.",
+        ),
         timeouts::attribute(),
+        got("expires_at", Type::Text, "When the claim expires."),
         got("id", Type::Text, "The holder."),
         got("claim_id", Type::Number, "The id of its claim."),
         got("name", Type::Text, "The name of the machine."),
@@ -74,6 +83,28 @@ pub fn claim_id(instance: &Value) -> Option<u64> {
     instance.get("claim_id").json().as_u64()
 }
 
+/// The lifetime that an instance asks for.
+pub fn ttl_secs(instance: &Value) -> Result<Option<u64>, String> {
+    let Some(given) = instance.get("ttl").text() else {
+        return Ok(None);
+    };
+    let secs = duration(given)
+        .map_err(|why| format!("ttl: {why}"))?
+        .as_secs();
+    match ClaimExpiry::ttl_problem(secs) {
+        Some(problem) => Err(format!("ttl: {problem}")),
+        None => Ok(Some(secs)),
+    }
+}
+
+/// The instance with the time at which its claim expires.
+pub fn with_expiry(instance: &Value, at: Option<&Time>) -> Value {
+    Value::object(&attributes(), |attribute| match attribute.name.as_str() {
+        "expires_at" => Value::of(&json!(at), &attribute.kind),
+        name => instance.get(name).clone(),
+    })
+}
+
 /// Whether an instance exists, and its configuration has other conditions, all of which are known.
 pub fn has_other_conditions(prior: &Value, config: &Value) -> bool {
     !prior.is_null()
@@ -86,6 +117,8 @@ pub fn planned(prior: &Value, config: &Value, still_fits: bool) -> Result<Plan, 
     for wait in Wait::ALL {
         wait.of(config)?;
     }
+    ttl_secs(config)?;
+    let is_extended = prior.get("ttl") != config.get("ttl");
     let params = config.get("params").json();
     if !params.is_null() && !params.is_object() {
         return Err("params: must be an object, as in { timezone = \"UTC\" }".to_owned());
@@ -95,6 +128,8 @@ pub fn planned(prior: &Value, config: &Value, still_fits: bool) -> Result<Plan, 
         let (before, given) = (prior.get(&it.name), config.get(&it.name));
         match it.role {
             Role::Computed if prior.is_null() => Value::Unknown,
+            Role::Computed if is_extended && it.name == "expires_at" => Value::Unknown,
+            Role::Optional => given.clone(),
             Role::Computed => before.clone(),
             // A plan must not have null where the configuration has a value.
             _ if stays(&it.name) && !before.is_null() => before.clone(),
@@ -193,12 +228,20 @@ pub fn order(planned: &Value) -> NewClaim {
         user_data: given("user_data"),
         params: serde_json::from_value(planned.get("params").json()).unwrap_or_default(),
         power: *planned.get("power") == Value::Bool(true),
+        ttl_secs: ttl_secs(planned).ok().flatten(),
         ..NewClaim::default()
     }
 }
 
-/// The instance with what the cluster says of its machine.
-pub fn with_machine(instance: &Value, claim_id: u64, machine: &ClaimedMachine) -> Value {
+/// The instance with what the cluster says of its claim and its machine.
+pub fn with_claim(instance: &Value, claim: &Claim, machine: &ClaimedMachine) -> Value {
+    with_expiry(
+        &with_machine(instance, claim.id, machine),
+        claim.expires_at.as_ref(),
+    )
+}
+
+fn with_machine(instance: &Value, claim_id: u64, machine: &ClaimedMachine) -> Value {
     let mut shown = json!(machine);
     // A lease expires while its machine is off. Without the address, all that refers to it would be replaced.
     for name in ["address", "addresses"]
@@ -222,9 +265,9 @@ pub fn imported(claim: &Claim, machine: &ClaimedMachine) -> Value {
         "pool": claim.pool, "holder": claim.holder, "where": IMPORTED, "bootenv": claim.bootenv,
         "ssh_keys": claim.ssh_keys, "user_data": user_data, "params": claim.params, "power": true, "timeouts": {},
     });
-    with_machine(
+    with_claim(
         &Value::of(&known, &Type::Object(attributes())),
-        claim.id,
+        claim,
         machine,
     )
 }
@@ -276,6 +319,20 @@ mod tests {
         let plan = planned(&created(), &config(more)).unwrap();
         assert!(plan.replaced_by.is_empty());
         assert_eq!(Wait::DELETE.of(&plan.state).unwrap().as_secs(), 9 * 3600);
+    }
+
+    #[test]
+    fn another_ttl_extends_the_claim_in_place() {
+        let plan = planned(&created(), &config(json!({"ttl": "8h"}))).unwrap();
+        assert!(plan.replaced_by.is_empty());
+        assert_eq!(*plan.state.get("expires_at"), Value::Unknown);
+        assert_eq!(order(&plan.state).ttl_secs, Some(8 * 3600));
+        for wrong in ["8", "soon", "400d"] {
+            assert!(
+                planned(&created(), &config(json!({"ttl": wrong}))).is_err(),
+                "{wrong}"
+            );
+        }
     }
 
     #[test]

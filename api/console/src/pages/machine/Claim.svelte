@@ -15,6 +15,7 @@
   <strong>{word}{holder ? ` by ${holder}` : ''}</strong>
   in pool <a href={to(['pools'], { q: claim.pool })}>{claim.pool}</a>, since <Ago time={claim.since} />.
   {#if claim.user}{holder ? 'Its user is' : 'Its last user was'} {claim.user}.{/if}
+  {#if claim.expires_at}The claim is due to expire <Ago time={claim.expires_at} />.{/if}
   {#if claim.why}<Said text={claim.why.replace(/\w$/, '$&.')} />{/if}
   {#if claim.restored}This is from before a restore. Check who uses the machine before you release it.{/if}
   {#if claim.job && claim.phase === 'release_failed'}

@@ -3,6 +3,7 @@
   import { read } from '../../api/request';
   import { release } from '../../change/claims';
   import { propose } from '../../change/plan.svelte';
+  import PooledActions from '../../change/PooledActions.svelte';
   import Chosen from '../../parts/Chosen.svelte';
   import DataTable from '../../parts/DataTable.svelte';
   import Empty from '../../parts/Empty.svelte';
@@ -73,6 +74,7 @@
 </Loaded>
 {#if chosen.length}
   <Chosen many={chosen.length} onclear={() => selection.clear()}>
+    <PooledActions items={chosen} />
     {#if mayRelease && releasable.length}<button onclick={review}>Release…</button>{/if}
   </Chosen>
 {/if}

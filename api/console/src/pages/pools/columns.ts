@@ -16,6 +16,7 @@ export const POOLED: Column<Pooled>[] = [
   { id: 'holder', title: 'Holder', text: (it) => it.holder },
   { id: 'user', title: 'User', text: (it) => it.user, isWide: true },
   { id: 'since', title: 'Since', text: (it) => it.since, isTime: true },
+  { id: 'expires', title: 'Expires', text: (item) => item.expires_at, isTime: true, isWide: true },
   { id: 'why', title: 'Reason', text: (it) => it.why, isWide: true },
 ];
 

@@ -28,6 +28,7 @@ const ALERTS: Record<string, string> = {
   node_copied: 'A copy of a node was refused by',
   power_failed: 'Power action failed',
   job_paused: 'A job paused at',
+  claim_expiring: 'A claim expires soon on',
   wrong_host: 'An agent on the wrong host was refused',
 };
 

@@ -1,0 +1,82 @@
+//! `muster machines extend` and `transfer`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use muster_client::Call;
+use muster_types::claims::{ClaimExtension, ClaimTransfer, EXTEND_CLAIM, TRANSFER_CLAIMS};
+
+use super::{claim, pools};
+use crate::duration::duration;
+use crate::requests::warn;
+use crate::resource::Mode;
+use crate::{Context, Error, confirm};
+
+/// What `extend` takes.
+#[derive(Debug, Args)]
+pub struct ExtendOptions {
+    /// The pool of the claim.
+    #[arg(long, value_name = "POOL")]
+    pool: String,
+    /// The holder of the claim.
+    #[arg(long, value_name = "NAME")]
+    holder: String,
+    /// Let the claim expire this long from now, such as 8h or 7d.
+    #[arg(long, value_name = "TIME", value_parser = duration, required_unless_present = "never")]
+    ttl: Option<Duration>,
+    /// Remove the expiry.
+    #[arg(long, conflicts_with = "ttl")]
+    never: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+/// What `transfer` takes.
+#[derive(Debug, Args)]
+pub struct TransferOptions {
+    /// Transfer all claims of this holder.
+    #[arg(long, value_name = "NAME")]
+    holder: String,
+    /// Give them to this user.
+    #[arg(long, value_name = "USER")]
+    to: String,
+    /// Use the public SSH keys in this file for later installs, instead of the claim's. Repeat the flag for several.
+    #[arg(long = "ssh-key-file", value_name = "FILE")]
+    ssh_key_files: Vec<PathBuf>,
+    /// Do not ask first.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+pub async fn extend(context: &Context, options: ExtendOptions) -> Result<(), Error> {
+    let extension = ClaimExtension {
+        pool: options.pool,
+        holder: options.holder,
+        ttl_secs: options.ttl.map(|ttl| ttl.as_secs()),
+        never: options.never,
+        claim: None,
+    };
+    let call = Call::to(&EXTEND_CLAIM, &[]).body(&extension).newer();
+    let (extended, answer) = context.client.ask_with_json(options.mode.of(call)).await?;
+    warn(&extended.warnings);
+    pools::print(context, answer, options.mode)
+}
+
+pub async fn transfer(context: &Context, options: TransferOptions) -> Result<(), Error> {
+    let transfer = ClaimTransfer {
+        holder: options.holder,
+        user: options.to,
+        ssh_keys: claim::keys_in(&options.ssh_key_files)?,
+    };
+    let call = Call::to(&TRANSFER_CLAIMS, &[]).body(&transfer).newer();
+    if !options.yes && !options.mode.dry_run && confirm::can_ask() {
+        warn(&context.client.ask(call.clone().dry_run()).await?.warnings);
+        confirm::require("Continue?")?;
+    }
+    let (transferred, answer) = context.client.ask_with_json(options.mode.of(call)).await?;
+    warn(&transferred.warnings);
+    pools::print(context, answer, options.mode)
+}
