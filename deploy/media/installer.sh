@@ -21,6 +21,8 @@
 #   muster.seed=A,B      rendered files for cloud-init. They go to a new partition CIDATA at the end of the disk.
 #   muster.script=PATH   a rendered shell script that runs before anything is written. If it sets $wanted, that
 #                        replaces muster.disk. It may add to $labels: no other disk may have such a file system.
+#   muster.allow-duplicates=A,B  labels and UUIDs of the image that other disks may have too
+# and those in network-arguments.sh.
 #
 # A disk does not boot without the first mebibyte of the image. So this part is written last, when the rest is on the
 # disk and the SHA-256 is right. It is erased again if the files cannot be written. After an error the console shows
@@ -30,20 +32,25 @@ set -euo pipefail
 
 package=linux-image-amd64
 [ "${1:-}" != --virtual ] || { package=linux-image-cloud-amd64; shift; }
-begin "${1:-$cache/installer}" $package "${@:2}" "$(cat "$(dirname "$0")/netboot.sh")"
+begin "${1:-$cache/installer}" $package "${@:2}" "$(cat "$(dirname "$0")"/{netboot,network-arguments,installer-checks}.sh)"
 begin_initramfs $package
 . "$(dirname "$0")/netboot.sh"
 
 add_network "${@:2}"
 add_disk_drivers ext4 crc32c_generic vfat nls_{cp437,ascii}
-# busybox cannot change a GPT, finds only the first file system with a label, and unpacks slowly.
-unpack "$work/tools" fdisk util-linux pigz $(LC_ALL=C apt-cache depends fdisk | sed -n '/libc6/d; s/^ *Depends: lib/lib/p')
-add_programs $(find "$work/tools" -path '*bin/sfdisk' -o -path '*bin/blkid' -o -path '*bin/pigz')
+add_modules bonding 8021q
+cp "$(dirname "$0")"/{network-arguments,installer-checks}.sh "$root/etc/"
+# busybox cannot change a GPT, finds only the first file system with a label, makes only FAT32, and unpacks slowly.
+unpack "$work/tools" fdisk util-linux dosfstools pigz \
+    $(LC_ALL=C apt-cache depends fdisk | sed -n '/libc6/d; s/^ *Depends: lib/lib/p')
+add_programs $(find "$work/tools" -regextype egrep -regex '.*bin/(sfdisk|blkid|partx|mkfs.fat|pigz)')
 
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
 . /etc/start.sh
 . /etc/fetch.sh
+. /etc/network-arguments.sh
+. /etc/installer-checks.sh
 
 image=$(argument muster.image)
 bases=$(argument muster.urls | tr , ' ')
@@ -52,8 +59,9 @@ wanted=$(argument muster.disk)
 files=$(argument muster.files | tr , ' ')
 seed=$(argument muster.seed | tr , ' ')
 script=$(argument muster.script)
+allowed_duplicates=$(arguments muster.allow-duplicates | paste -s -d ,)
 
-# The length of the partition for cloud-init, in sectors. FAT32 needs at least 34 MiB.
+# The length of the partition for cloud-init, in units of 512 bytes.
 SEED=$((34 * 2048))
 
 partial=
@@ -113,19 +121,9 @@ choose_disk() {
         *[0-9]) part=${disk}p ;;
         *) part=$disk ;;
     esac
-    [ "$(cat "/sys/block/${disk#/dev/}/queue/logical_block_size")" = 512 ] ||
-        fail "$disk does not have sectors of 512 bytes; images work only with this size"
+    sector_size=$(cat "/sys/block/${disk#/dev/}/queue/logical_block_size")
+    # The kernel counts in units of 512 bytes, whatever the sector size is.
     sectors=$(cat "/sys/block/${disk#/dev/}/size")
-}
-
-# check_labels: the installed system finds its file systems by label, so it could take those of another disk.
-check_labels() {
-    for label in $labels; do
-        for other in $(/sbin/blkid -c /dev/null -t "LABEL=$label" -o device); do
-            case $other in "$disk" | "$part"[0-9]*) continue ;; esac
-            fail "$other has the label $label, which the system on $disk needs; erase $other or change its label"
-        done
-    done
 }
 
 # erase: erases the first and the last mebibyte of the disk: partition tables and RAID keep copies at the end.
@@ -135,10 +133,14 @@ erase() {
     done
 }
 
+decompress() {
+    case ${image%%\?*} in *.gz) /sbin/pigz -d -p 1 ;; *) cat ;; esac
+}
+
 # write: unpacks stdin to the disk, but keeps the first mebibyte in /tmp/first. `iflag=fullblock` joins short reads
 # from the pipe, so that each block lands at its place.
 write() {
-    case ${image%%\?*} in *.gz) /sbin/pigz -d -p 1 ;; *) cat ;; esac | {
+    decompress | {
         dd of=/tmp/first bs=1M count=1 iflag=fullblock 2>/dev/null && [ -s /tmp/first ] && erase &&
             dd of="$disk" bs=1M seek=1 iflag=fullblock conv=fsync status=none 2>/tmp/unwritten
     }
@@ -159,23 +161,26 @@ add_files() {
     umount /mnt || fail "cannot unmount $partition"
 }
 
+# seed_start END: prints where the partition for cloud-init starts on a disk of this length, in units of 512 bytes.
+seed_start() { echo $((($1 / 2048 - 1) * 2048 - SEED)); }
+
 # add_seed: puts the files of muster.seed on a partition of their own, so the image may have any file systems. It is
 # at the end of the disk, so that the root partition can grow.
 add_seed() {
-    end=$sectors
+    end=$sectors units=$((sector_size / 512))
     if /sbin/sfdisk --dump "$disk" 2>/dev/null | grep -x 'label: gpt' >/dev/null; then
         type=EBD0A0A2-B9E5-4433-87C0-68B6B72699C7
         said=$(/sbin/sfdisk --quiet --relocate gpt-bak-std "$disk" 2>&1) || fail "cannot extend the GPT of $disk:" $said
     else
         # An MBR counts sectors with 32 bits.
-        type=c end=$((end < 1 << 32 ? end : 1 << 32))
+        type=c end=$((end < units << 32 ? end : units << 32))
     fi
-    start=$(((end / 2048 - 1) * 2048 - SEED))
-    said=$(echo "$start,$SEED,$type" | /sbin/sfdisk --quiet --append --wipe-partitions always "$disk" 2>&1) ||
+    start=$(($(seed_start "$end") / units))
+    said=$(echo "$start,$((SEED / units)),$type" | /sbin/sfdisk --quiet --append --wipe-partitions always "$disk" 2>&1) ||
         fail "cannot add a partition for cloud-init to $disk, which needs 36 MiB after the image:" $said
     partition=$(/sbin/sfdisk --dump "$disk" | sed -n "s/ : start= *$start,.*//p")
-    until_there "$partition" && mkdosfs -n CIDATA "$partition" && mount -t vfat "$partition" /mnt ||
-        fail "cannot make the file system for cloud-init on $disk"
+    until_there "$partition" && said=$(/sbin/mkfs.fat -n CIDATA "$partition" 2>&1) && mount -t vfat "$partition" /mnt ||
+        fail "cannot make the file system for cloud-init on $disk" $said
     for file in $seed; do
         cat "/tmp/files/$file" >"/mnt/${file##*/}" || fail "cannot write the file $file"
         echo "MUSTER-SEED ${file##*/} on $partition"
@@ -184,7 +189,7 @@ add_seed() {
 }
 
 [ -n "$bases" ] || again "the kernel argument muster.urls is missing; add it to the bootenv"
-network_up || again "the network does not work"
+connect || again "the network does not work"
 [ -n "$image" ] || fail "the kernel argument muster.image is missing; add it to the bootenv"
 # The rendered files are fetched first: if one is not available, nothing has been overwritten yet.
 for file in $files $seed $script; do
@@ -195,9 +200,10 @@ done
 wait_for_disks
 [ -z "$script" ] || . "/tmp/files/$script"
 choose_disk
-check_labels
+cd /tmp
+check_image
 
-echo "MUSTER-INSTALL $image to $disk"
+echo "MUSTER-INSTALL ${image%%\?*} to $disk"
 if ! fetch write; then
     ! grep -qs 'No space left' /tmp/unwritten || fail "the image is larger than the disk $there; choose a larger one"
     again "cannot fetch the whole image or cannot write to $disk" $(cat /tmp/unwritten 2>/dev/null)
@@ -205,7 +211,7 @@ fi
 [ "$sum" = "$expected" ] || fail "the image is damaged: its SHA-256 is $sum, expected $expected"
 partial=yes
 dd if=/tmp/first of="$disk" bs=1M conv=fsync 2>/dev/null || fail "cannot write to $disk"
-echo "MUSTER-WRITTEN $image, SHA-256 $sum"
+echo "MUSTER-WRITTEN ${image%%\?*}, SHA-256 $sum"
 
 mkdir /mnt
 [ -z "$files" ] || add_files

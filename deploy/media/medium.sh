@@ -109,5 +109,7 @@ else
     mv "$out/debian.img.gz" "$out/disk.img.gz"
     printf 'version: Debian 12 of %s\nsuite: bookworm\n' "$made" >"$out/about.txt"
 fi
+# Older media lack this line, and ignore the arguments in network-arguments.sh.
+[ "$recipe" = discovery ] || echo "network: dracut" >>"$out/about.txt"
 [ "$recipe" != disk ] || build installer '' "${firmware[@]}"
 add_signed_loaders

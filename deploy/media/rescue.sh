@@ -10,6 +10,7 @@
 #   muster.image=PATH    root.squashfs: an artifact, or /media/NAME/FILE
 #   muster.script=PATH   a rendered shell script that runs when the system is up. Nobody can log in before it has set
 #                        a key or a password.
+# and those in network-arguments.sh.
 #
 # The system mounts no disk, and starts no RAID and no volume group, because all of that can write.
 set -euo pipefail
@@ -25,7 +26,7 @@ packages=(
     procps lsof less nano vim-tiny tmux zstd xz-utils
     "${@:2}"
 )
-begin "${1:-$cache/rescue}" "${packages[@]}" "${MIRROR:-}" "$(cat "$here"/{bootstrap,netboot}.sh)"
+begin "${1:-$cache/rescue}" "${packages[@]}" "${MIRROR:-}" "$(cat "$here"/{bootstrap,netboot,network-arguments}.sh)"
 . "$here/bootstrap.sh"
 system=$work/system
 bootstrap "$system" "${packages[@]}"
@@ -33,13 +34,15 @@ bootstrap "$system" "${packages[@]}"
 begin_initramfs linux-image-amd64
 . "$here/netboot.sh"
 add_network
-add_modules loop squashfs overlay
+add_modules loop squashfs overlay bonding 8021q
+cp "$here/network-arguments.sh" "$root/etc/"
 [ ! -d "$system/lib/firmware" ] || cp -r "$system/lib/firmware" "$root/lib/"
 
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
 . /etc/start.sh
 . /etc/fetch.sh
+. /etc/network-arguments.sh
 
 image=$(argument muster.image)
 bases=$(argument muster.urls | tr , ' ')
@@ -51,7 +54,7 @@ again() {
     reboot -f
 }
 
-network_up || again "the network does not work"
+connect || again "the network does not work"
 anywhere "$(argument muster.script)?token=$(argument muster.token)" || again "cannot fetch the file in muster.script"
 mkdir /memory /lower /system
 mount -t tmpfs -o size=80% memory /memory
@@ -64,7 +67,8 @@ mount -t squashfs -o loop,ro /memory/root.squashfs /lower &&
     again "cannot mount $image"
 
 (umask 077 && cat /tmp/answer >/system/etc/rescue/machine.sh)
-echo "::respawn:/bin/busybox udhcpc -f -i $card -s /etc/rescue/lease" >>/system/etc/inittab
+arguments nameserver | sed 's/^/nameserver /' >/system/etc/resolv.conf
+[ -z "$card" ] || echo "::respawn:/bin/busybox udhcpc -f -i $card -s /etc/rescue/lease" >>/system/etc/inittab
 for console in tty1 $(tr ' ' '\n' </sys/class/tty/console/active | grep -v '^tty[0-9]'); do
     echo "::respawn:/sbin/agetty --noclear --local-line --keep-baud $console" >>/system/etc/inittab
 done
@@ -126,6 +130,7 @@ ip address replace "$ip/${mask:-24}" dev "$interface"
 {
     [ -z "$domain" ] || echo "search $domain"
     for server in $dns; do echo "nameserver $server"; done
+    tr ' ' '\n' </proc/cmdline | sed -n 's/^nameserver=/nameserver /p'
 } >/etc/resolv.conf
 LEASE
 

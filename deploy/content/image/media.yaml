@@ -6,4 +6,6 @@ forms:
     facts:
       # Only the Debian that Muster builds has this.
       suite: {file: about.txt, find: '(?m)^suite: ([a-z]+)$'}
+      # Older media lack this, and cannot use a bond or a VLAN.
+      network: {file: about.txt, find: '(?m)^network: ([a-z]+)$'}
 fetch: {build: disk}

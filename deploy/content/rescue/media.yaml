@@ -3,4 +3,7 @@ forms:
   - has: {root.squashfs: [], about.txt: []}
     boot: {kernel: vmlinuz, initrds: [initrd.img], shim: shim.efi, grub: grub.efi}
     version: [{file: about.txt, find: '(?m)^version: (.+)$'}]
+    facts:
+      # Older media lack this, and cannot use a bond or a VLAN.
+      network: {file: about.txt, find: '(?m)^network: ([a-z]+)$'}
 fetch: {build: live}

@@ -1,1 +1,1 @@
-facts: {suite: bookworm}
+facts: {suite: bookworm, network: dracut}

@@ -26,8 +26,10 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "debian.sh",
     "discovery.sh",
     "image.sh",
+    "installer-checks.sh",
     "installer.sh",
     "netboot.sh",
+    "network-arguments.sh",
     "rescue.sh"
 ];
 

@@ -1,9 +1,11 @@
 //! The systems `image`, `rescue` and `memtest`, with the commands of `docs/operate/install-images-or-rescue.md`.
 
+mod checks;
 mod debian;
 mod memtest;
 mod own;
 mod rescue;
+mod user_data;
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -19,6 +21,9 @@ use crate::{MAC, with_logs};
 
 /// For each step. On a busy host, an emulated machine needs many minutes to write a gigabyte.
 const STEP: Duration = Duration::from_secs(1800);
+
+/// In the last message of cloud-init.
+const SET_UP: &str = "Datasource DataSourceNoCloud";
 
 /// Three nodes, the machine `web1`, and an operator whose SSH key the site has.
 struct Site {
@@ -97,7 +102,8 @@ impl Site {
         ))
     }
 
-    /// Makes an empty NVMe disk. Its serial is also the name of its file.
+    /// Makes an empty NVMe disk. Its serial is also the name of its file. A serial that ends in `-4kn` gives it
+    /// 4096-byte sectors.
     fn disk(&self, serial: &str, mebibytes: u64) -> Result<()> {
         Ok(File::create(self.file(serial))?.set_len(mebibytes << 20)?)
     }
@@ -107,11 +113,13 @@ impl Site {
         let mut arguments = vec!["-m".to_owned(), "1024".to_owned()];
         for (place, serial) in (2..).zip(disks) {
             let file = self.file(serial);
+            let size = if serial.ends_with("-4kn") { 4096 } else { 512 };
+            let sectors = format!("logical_block_size={size},physical_block_size={size}");
             arguments.extend([
                 "-drive".to_owned(),
                 format!("file={},format=raw,if=none,id={serial}", file.display()),
                 "-device".to_owned(),
-                format!("nvme,drive={serial},serial={serial},bootindex={place}"),
+                format!("nvme,drive={serial},serial={serial},bootindex={place},{sectors}"),
             ]);
         }
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
@@ -121,6 +129,11 @@ impl Site {
     /// Orders an install, which has to end in `phase`. Returns its report.
     fn install(&self, firmware: Firmware, disks: &[&str], phase: &str) -> Result<String> {
         self.muster("machines install web1 --bootenv image")?;
+        self.run_installer(firmware, disks, phase)
+    }
+
+    /// Boots `web1` for an install that has been ordered.
+    fn run_installer(&self, firmware: Firmware, disks: &[&str], phase: &str) -> Result<String> {
         let mut machine = self.start(firmware, disks)?;
         machine.wait_off(STEP)?;
         let web1: Value = self.cluster.cli(&["machines", "get", "web1"])?.json()?;

@@ -3,14 +3,23 @@
 
 use anyhow::{Result, ensure};
 use muster_chaos::lab::machine::Firmware;
+use serde_json::json;
 
 use super::{Site, has_all};
+use crate::MAC;
 
 /// A qcow2 of 8 MiB with a GPT, numbered as in cloud images. Its partitions have nothing that could be mounted.
 const IMAGE: &str = "
 head -c 8M /dev/urandom >raw
 printf 'label: gpt\nraw15: start=2048,size=2048,type=U\nraw1: start=4096,size=8192\n' | sfdisk --quiet raw
 qemu-img convert -f raw -O qcow2 raw cloud.img";
+
+/// An image for 4096-byte sectors, and a disk with an old root file system of the same label.
+const IMAGE_4KN: &str = "
+truncate -s 16M raw old
+printf 'g\nn\n1\n256\n+8M\nw\n' | fdisk --sector-size 4096 raw
+mke2fs -qF -b 4096 -L cloudimg-rootfs -E offset=1048576 raw 8M
+mke2fs -qF -L cloudimg-rootfs old";
 
 #[test]
 #[ignore = "needs the lab"]
@@ -86,6 +95,32 @@ mod long {
 
     #[test]
     #[ignore = "needs the lab"]
+    fn a_4kn_image_is_written_over_a_bond_once_its_label_is_unique() -> Result<()> {
+        Site::run(|site| {
+            site.shell(IMAGE_4KN)?;
+            site.add(&format!("image --disk {}", site.file("raw").display()))?;
+            site.disk("new-4kn", 128)?;
+            site.set("install-disk", "{serial: new-4kn}")?;
+            let network = json!({
+                "version": 2,
+                "ethernets": {"left": {"match": {"macaddress": MAC}}},
+                "bonds": {"bond0": {"interfaces": ["left"], "dhcp4": true, "parameters": {"mode": "active-backup"}}},
+            });
+            site.set("network", &network.to_string())?;
+            site.set("install-interface", "bond0")?;
+            let install = |phase| site.install(Firmware::Bios, &["new-4kn", "old"], phase);
+            has_all(&install("failed")?, &["has the label cloudimg-rootfs"])?;
+            site.shell("cmp -n 128M new-4kn /dev/zero; e2label old data")?;
+
+            install("installed")?;
+            let found =
+                site.shell("cmp -i 1M -n 8M raw new-4kn; blkid --probe --offset 93M new-4kn")?;
+            has_all(&found, &[" LABEL=\"CIDATA\"", "BLOCK_SIZE=\"4096\""])
+        })
+    }
+
+    #[test]
+    #[ignore = "needs the lab"]
     fn the_report_says_why_no_disk_fits() -> Result<()> {
         Site::run(|site| {
             add(site)?;
@@ -101,7 +136,8 @@ mod long {
             site.shell("cmp -n 4M tiny /dev/zero; cmp -n 40M tight /dev/zero")?;
             has_all(&fails(&["tiny"])?, &["larger than the disk"])?;
             has_all(&fails(&["tight"])?, &["needs 36 MiB"])?;
-            site.shell("cmp -n 1M tight /dev/zero").map(drop)
+            site.shell("cmp -n 4M tiny /dev/zero; cmp -n 40M tight /dev/zero")
+                .map(drop)
         })
     }
 }

@@ -1,0 +1,1 @@
+facts: {network: dracut}
