@@ -129,7 +129,8 @@ fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
         ],
         ObjectKind::Settings => &["dhcp", "dns_forwarders", "protect_in_use"],
         ObjectKind::Param => &["purpose"],
-        ObjectKind::MachinePool => &["claim_params"],
+        ObjectKind::Task => &["locks_profile"],
+        ObjectKind::MachinePool => &["claim_params", "claim_ttl_secs"],
         _ => &[],
     }
 }

@@ -70,3 +70,46 @@ async fn a_command_needs_both_rights_and_is_in_the_record() {
     assert_eq!(entry["object"]["params"]["command line"], "echo '{{'");
     api.get("/api/v1/tasks/exec").await.expect(404);
 }
+
+#[tokio::test]
+async fn a_command_is_accepted_for_a_machine_whose_step_has_failed() {
+    let api = site().await;
+    // No delegate meets the condition, so the step fails at once.
+    let delegate = json!({"on": "m2", "when": "machine.name == 'm9'"});
+    let task = json!({"name": "t", "script": "true"});
+    let workflow = json!({"name": "w", "steps": [{"task": "t", "delegate_to": delegate}]});
+    api.post("/api/v1/tasks", &task).await.expect(201);
+    api.post("/api/v1/workflows", &workflow).await.expect(201);
+    let job = json!({"run": "w", "machines": ["m1"]});
+    let job = api.post("/api/v1/jobs", &job).await.json();
+    assert_eq!(job["counts"]["failed"], 1, "{job}");
+
+    api.post("/api/v1/exec", &order(&["uptime"]))
+        .await
+        .expect(200);
+    let retry = json!({"action": "retry"});
+    let answer = api.post("/api/v1/jobs/1/steer", &retry).await;
+    assert!(
+        answer.text.contains("a command in job 2"),
+        "{}",
+        answer.text
+    );
+}
+
+#[tokio::test]
+async fn a_script_sees_the_reservations_of_the_addresses_in_its_params() {
+    let api = site().await;
+    let script =
+        "{% for found in reservations %}{{ found.address }}={{ found.machine }};{% endfor %}";
+    let objects = json!([
+        {"kind": "task", "name": "t", "script": script},
+        {"kind": "reservation", "address": "10.77.0.8", "machine": "m1"},
+        {"kind": "reservation", "address": "10.77.0.9", "machine": "m2"},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let params = json!({"taken": "10.77.0.9", "free": "10.77.0.10"});
+    let job = json!({"run": "t", "machines": ["m1"], "params": params});
+    let job = api.post("/api/v1/dry-run/jobs", &job).await.json();
+    let script = job["preview"][0]["steps"][0]["script"].as_str();
+    assert_eq!(script.map(str::trim), Some("10.77.0.9=m2;"), "{job}");
+}

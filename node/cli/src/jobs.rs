@@ -61,7 +61,7 @@ pub enum JobVerb {
     Cancel(SomeMachines),
     /// Run the step again that has failed or was interrupted.
     Retry(SomeMachines),
-    /// Go on without the step that has failed or was interrupted.
+    /// Go on without a step that has failed, was interrupted, or waits for the agent of a machine that you name.
     Skip(SomeMachines),
     /// Say yes to the question of a step `approve`.
     Approve(SomeMachines),

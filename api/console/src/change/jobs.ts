@@ -2,7 +2,7 @@
 
 import { call, path, readAll, type Request } from '../api/request';
 import type { Schema } from '../api/types';
-import { FITS, type Job, type JobMachine, type Steering } from '../site/jobs';
+import { FITS, FITS_ONE, type Job, type JobMachine, type Steering } from '../site/jobs';
 import { command, groupBy, line, some } from '../site/words';
 import { whom } from './machines';
 import { SECRET, as, nothing, type Plan } from './plan.svelte';
@@ -77,7 +77,8 @@ const DECISIONS: Record<Steering, { verb: string; about: string }> = {
 export function steer(job: Job, action: Steering, machine?: string): Plan {
   const { verb, about } = DECISIONS[action];
   const start = `/jobs/${job.id}`;
-  const phases = action === 'pause' || action === 'resume' || action === 'cancel' ? undefined : FITS[action];
+  const fits = machine ? FITS_ONE : FITS;
+  const phases = action === 'pause' || action === 'resume' || action === 'cancel' ? undefined : fits[action];
   let meant: JobMachine[] = [];
   return {
     title: `${verb} ${phases ? 'a step of ' : ''}job ${job.id}${machine ? ` for ${machine}` : ''}`,

@@ -67,6 +67,9 @@ export const FITS: Record<Exclude<Steering, 'pause' | 'resume'>, Phase[]> = {
 export const tallyOf = ({ counts }: Pick<Job, 'counts'>) =>
   RANKS.flat().flatMap((phase) => (counts[phase] ? [{ phase, many: counts[phase], ...LOOKS[phase] }] : []));
 
+/** The phases in which a decision fits a machine that is named. Its step can also be skipped before it has begun. */
+export const FITS_ONE: typeof FITS = { ...FITS, skip: [...FITS.skip, 'ready'] };
+
 /** What can be said about a whole job now. */
 export function decisionsOf(job: Pick<Job, 'phase' | 'counts'>): Steering[] {
   if (job.phase !== 'running' && job.phase !== 'paused') return [];

@@ -1,10 +1,11 @@
 //! What a script sees of other machines and of the site: only what the user of its job may read, and never a secure param.
 
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use muster_storage::State;
 use muster_storage::access::{ADMIN, Rights, Target, Verb};
-use muster_storage::model::{Job, LeaseState, Machine, ObjectKind, Selector};
+use muster_storage::model::{Job, LeaseState, Machine, ObjectKind, Reservation, Selector};
 use serde_json::{Map, Value, json};
 
 use super::context::harmless;
@@ -82,6 +83,35 @@ impl<'a> Others<'a> {
         };
         let pools = self.state.pools().filter(|it| may_read(it.subnet));
         pools.map(|it| it.pool.to_string()).collect()
+    }
+
+    /// The readable reservations of the addresses that are values of these params. All of a site would be too many.
+    pub fn reservations(&self, params: &Value) -> Vec<Value> {
+        let values = params.as_object().into_iter().flat_map(Map::values);
+        let texts = BTreeSet::from_iter(values.filter_map(Value::as_str));
+        let found = texts.into_iter().filter_map(|text| self.reservation(text));
+        found.collect()
+    }
+
+    fn reservation(&self, address: &str) -> Option<Value> {
+        let state = self.state;
+        let record = state.object(ObjectKind::Reservation, address)?;
+        if !self
+            .rights?
+            .may(Verb::Read, &Target::object(state, &record.object))
+        {
+            return None;
+        }
+        let reservation = state.get::<Reservation>(address)?;
+        let machine = match reservation.machine {
+            Some(uuid) => state.machine_with_uuid(uuid),
+            None => reservation.mac.and_then(|mac| state.machine_with_mac(mac)),
+        };
+        let owner = machine
+            .filter(|machine| self.may_read(machine, "name"))
+            .map(|machine| machine.name.clone())
+            .or_else(|| reservation.mac.map(|mac| mac.to_string()));
+        Some(json!({"address": address, "machine": owner.unwrap_or_default()}))
     }
 
     /// A machine on which the job runs scripts. Such a script could find out the address anyway.

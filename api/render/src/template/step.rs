@@ -176,6 +176,9 @@ const MACHINES: &str = "job.machines";
 /// The variable with the pools of the site.
 const POOLS: &str = "pools";
 
+/// The variable with the reservations of the addresses in params.
+const RESERVATIONS: &str = "reservations";
+
 /// The most machines in all groups of a script. They are described while writes wait. Kubernetes has the same limit.
 const GROUPED_MAX: usize = 5000;
 
@@ -189,6 +192,9 @@ pub fn kinds_shown_to(state: &State, task: &Task) -> Vec<ObjectKind> {
     let texts = Texts::of(&task.script, &sources).with_computed(&sources);
     if texts.have_variable(POOLS) {
         kinds.push(ObjectKind::Subnet);
+    }
+    if texts.have_variable(RESERVATIONS) {
+        kinds.extend([ObjectKind::Reservation, ObjectKind::Machine]);
     }
     kinds
 }
@@ -273,6 +279,10 @@ impl JobView<'_> {
         variables["job"]["machines"] = self.machines().into();
         if self.texts.have_variable(POOLS) {
             variables[POOLS] = self.others.pools().into();
+        }
+        if self.texts.have_variable(RESERVATIONS) {
+            let reservations = self.others.reservations(&variables[PARAMS]);
+            variables[RESERVATIONS] = reservations.into();
         }
         let Some(machine) = machine else {
             return Ok(());

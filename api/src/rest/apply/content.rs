@@ -34,7 +34,11 @@ async fn install(
     let ContentOrder { mut content } = body.parse()?;
     let left_out = match app.cluster.read(State::knows_uses) {
         true => Vec::new(),
-        false => content.iter_mut().filter_map(remove_purposes).collect(),
+        false => content
+            .iter_mut()
+            .flat_map(|pack| [remove_purposes(pack), remove_profile_locks(pack)])
+            .flatten()
+            .collect(),
     };
     let mut objects: Vec<_> = content
         .into_iter()
@@ -91,6 +95,20 @@ fn remove_purposes(content: &mut Content) -> Option<String> {
     (removed.count() > 0).then(|| {
         format!(
             "content pack `{}` cannot mark machines as in use yet; run `muster cluster finalize`, then `muster content upgrade`",
+            content.name
+        )
+    })
+}
+
+/// Makes content fit a cluster whose schema has no `locks_profile`. Returns a warning if a task had it.
+fn remove_profile_locks(content: &mut Content) -> Option<String> {
+    let mut had_locks = false;
+    for task in &mut content.tasks {
+        had_locks |= std::mem::take(&mut task.locks_profile);
+    }
+    had_locks.then(|| {
+        format!(
+            "content pack `{}` cannot lock profiles yet, so run its jobs one at a time; run `muster cluster finalize`, then `muster content upgrade`",
             content.name
         )
     })

@@ -24,7 +24,7 @@ pub fn check(rights: &Rights, state: &State, job: &Job) -> Result<(), Problem> {
         });
         if hides_some {
             let why = format!(
-                "by `groups` or `pools`, this job sees each {kind} that your user may read, but your token may read less; use a token that may read them all"
+                "by `groups`, `pools` or `reservations`, this job sees each {kind} that your user may read, but your token may read less; use a token that may read them all"
             );
             return Err(Problem::new(Code::Forbidden, why));
         }

@@ -68,6 +68,10 @@ pub struct Task {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["rack-{{ machine.labels.rack }}"]))]
     pub profile: Option<String>,
+    /// Whether a job with this task locks `profile` until the job ends. Other jobs that would lock it are refused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub locks_profile: bool,
     /// Selectors of other machines. The script sees those of each as `groups.NAME`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("examples" = [{"databases": "role=database"}]))]
@@ -164,6 +168,8 @@ impl Kind for Task {
                 .is_empty()
                 .then(|| invalid("script", "must not be empty")),
             check_timeout("timeout_secs", self.timeout_secs).err(),
+            (self.locks_profile && self.profile.is_none())
+                .then(|| invalid("locks_profile", "needs `profile`")),
         ];
         let keeps = self.keeps.iter().filter(|it| !Output::is_name(it));
         let keeps = keeps.map(|it| invalid("keeps", &is_no_output(it)));

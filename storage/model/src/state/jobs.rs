@@ -19,6 +19,7 @@
 //! | *begin*, `Ready`, `Running` | the step fails, or the agent never calls | `Failed`, or `Dropped` within `tolerate` |
 //! | `Running` | the result is unknown | `Interrupted`, which still accepts a late result |
 //! | `Failed`, `Interrupted` | a user retries; skips | *begin*; *next* |
+//! | `Ready` | a user skips this machine by name | *next* |
 //! | any open phase | a user cancels | `Cancelled` |
 //!
 //! A machine runs its `always` steps before it becomes `Failed`, `Dropped` or `Cancelled` (`cleanup`).
@@ -30,6 +31,7 @@ mod control;
 mod delegates;
 mod enroll;
 mod flow;
+mod inspection;
 mod orders;
 mod plan;
 mod reports;
@@ -57,6 +59,10 @@ use crate::{
 
 /// The first schema in which a step with `at_once` is one place, and `one` is chosen when its turn comes.
 const PLACES: u16 = 6;
+
+/// The first schema in which a command can inspect a failed machine, a step that waits for its agent can be skipped, and
+/// a delegate that has declined or failed a step is avoided.
+const RECOVERY: u16 = 7;
 
 /// For how long a job is kept after its end, in seconds.
 const KEPT_SECS: u64 = 30 * 24 * 3600;
@@ -117,14 +123,15 @@ impl State {
         self.jobs.running.len()
     }
 
-    /// The job that a machine is in.
+    /// The job that a machine is in. While a command inspects a failed machine, it is the job of that command.
     pub fn open_run(&self, machine: Uuid) -> Option<&Run> {
-        let (_, job) = self
-            .jobs
-            .job_of
-            .range((machine, 0)..=(machine, u64::MAX))
-            .next()?;
-        self.run_of(*job, machine).map(Arc::as_ref)
+        self.open_runs_of(machine).next_back()
+    }
+
+    /// The job that a machine is in, and then that of a command that inspects it.
+    pub(super) fn open_runs_of(&self, machine: Uuid) -> impl DoubleEndedIterator<Item = &Run> {
+        let jobs = self.jobs.job_of.range((machine, 0)..=(machine, u64::MAX));
+        jobs.filter_map(move |(_, job)| self.run_of(*job, machine).map(Arc::as_ref))
     }
 
     /// The outputs that a machine has left in a job. For the nil UUID, the newest of each name.
@@ -174,6 +181,11 @@ impl State {
     /// Whether the schema of the cluster has the rules of [`PLACES`].
     fn has_slot_rules(&self) -> bool {
         self.schema() >= PLACES
+    }
+
+    /// Whether the schema of the cluster has the rules of [`RECOVERY`].
+    fn has_recovery_rules(&self) -> bool {
+        self.schema() >= RECOVERY
     }
 
     /// The number of the next job.

@@ -73,10 +73,10 @@ impl State {
             );
         }
         uses.extend(self.purposes_of(machine));
-        let job = self
-            .open_run(machine.uuid)
-            .and_then(|run| self.job(run.job));
-        uses.extend(job.map(|(job, _)| MachineUse::Job {
+        let jobs = self
+            .open_runs_of(machine.uuid)
+            .filter_map(|run| self.job(run.job));
+        uses.extend(jobs.map(|(job, _)| MachineUse::Job {
             id: job.id,
             name: job.name.clone(),
         }));
@@ -139,7 +139,7 @@ impl State {
     pub fn pending_loss_of_purpose(&self, machine: &Machine) -> Option<String> {
         let mut purposes = Vec::from_iter(self.purposes_of(machine));
         purposes.first()?;
-        let pending = match self.open_run(machine.uuid) {
+        let pending = match self.open_runs_of(machine.uuid).next() {
             Some(run) => {
                 let (job, _) = self.job(run.job).filter(|_| self.may_still_erase(run))?;
                 let own = self.purposes_served_by(job);

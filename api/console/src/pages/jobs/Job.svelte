@@ -11,7 +11,7 @@
   import Said from '../../parts/Said.svelte';
   import Status from '../../parts/Status.svelte';
   import Table from '../../parts/Table.svelte';
-  import { FITS, cellOf, decisionsOf, gridPage, lookOf, tallyOf } from '../../site/jobs';
+  import { FITS_ONE, cellOf, decisionsOf, gridPage, lookOf, tallyOf } from '../../site/jobs';
   import { query } from '../../site/query.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
@@ -122,7 +122,7 @@
                       <Ago time={run.since} /></span
                     >
                     {#each OF_MACHINE as [action, word] (action)}
-                      {#if maySteer && FITS[action].includes(run.phase)}
+                      {#if maySteer && FITS_ONE[action].includes(run.phase)}
                         <button class="quiet" onclick={() => propose(steer(job, action, run.machine))}>{word}…</button>
                       {/if}
                     {/each}

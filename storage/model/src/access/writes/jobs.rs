@@ -8,7 +8,7 @@ use super::{Check, Denied};
 use crate::access::texts::texts_in;
 use crate::access::{JOBS, Rights, Scope, Target, Verb};
 use crate::command::{Actor, JobCommand, Steering};
-use crate::{Job, MachinePool, Object, ObjectKind, Profile, Reference, Run, State, Task, Work};
+use crate::{Job, Object, ObjectKind, Profile, Reference, Run, State, Task, Work};
 
 impl Rights {
     /// Decides whether a job may do its steps on these machines.
@@ -100,15 +100,15 @@ impl Check<'_> {
     fn steps<'r>(&self, job: &Job, runs: impl Iterator<Item = &'r Run>) -> Result<(), Denied> {
         self.named_in(job)?;
         let mut lists = BTreeSet::new();
-        // For each profile, whether a task keeps something in it.
+        // For each profile, whether a task locks it or keeps something in it.
         let mut profiles = BTreeMap::<&str, bool>::new();
         for run in runs {
             self.steps_of(job, run)?;
             for (step, _) in job.steps_of(run) {
                 lists.extend(run.delegates.get(&step));
                 if let Some(profile) = run.profile(step) {
-                    let keeps = job.task(step).is_some_and(|it| it.kept().next().is_some());
-                    *profiles.entry(profile).or_default() |= keeps;
+                    let writes = |task: &Task| task.locks_profile || task.kept().next().is_some();
+                    *profiles.entry(profile).or_default() |= job.task(step).is_some_and(writes);
                 }
             }
         }
@@ -124,13 +124,13 @@ impl Check<'_> {
         }
         profiles
             .into_iter()
-            .try_for_each(|(name, keeps)| self.profile_of_task(name, keeps))
+            .try_for_each(|(name, writes)| self.profile_of_task(name, writes))
     }
 
     /// A script sees the secrets of its profile, as one on a machine with that profile does.
-    fn profile_of_task(&self, name: &str, keeps: bool) -> Result<(), Denied> {
+    fn profile_of_task(&self, name: &str, writes: bool) -> Result<(), Denied> {
         self.names(&Reference::needed(ObjectKind::Profile, name))?;
-        if !keeps {
+        if !writes {
             return Ok(());
         }
         let target = Target::named(ObjectKind::Profile, name).field("params");
@@ -189,21 +189,15 @@ impl Check<'_> {
                     .require(Verb::Write, &machine.field("bootenv"))?;
             }
         }
-        if !self.could_claim_params(job, run) {
+        // A holder could have given the claim any param that its pool allows.
+        if !self.rights.holds(&run.name) {
             self.writes_params(job, &machine)?;
+        } else if let Some(unlisted) = self.unlisted_job_param(job, run) {
+            self.writes_params(job, &machine).map_err(|_| unlisted)?;
         }
         verbs
             .into_iter()
             .try_for_each(|verb| self.rights.require(verb, &machine))
-    }
-
-    /// Whether the user holds the machine, and could have given the params of the job to the claim.
-    fn could_claim_params(&self, job: &Job, run: &Run) -> bool {
-        let pooled = self.state.pooled(run.machine);
-        let pool = pooled.and_then(|pooled| self.state.get::<MachinePool>(&pooled.pool));
-        let mut names = job.params.keys().chain(job.sealed.keys());
-        self.rights.holds(&run.name)
-            && pool.is_none_or(|pool| names.all(|name| pool.allows_param(name)))
     }
 
     /// A param can decide what a script does.

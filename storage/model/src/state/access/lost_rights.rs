@@ -168,7 +168,7 @@ impl State {
 
     fn hold_jobs(&mut self, context: Context<'_>, machines: &BTreeSet<Uuid>, deleted: &Deleted) {
         let mut by_job = BTreeMap::<u64, Vec<&Run>>::new();
-        for run in machines.iter().filter_map(|it| self.open_run(*it)) {
+        for run in machines.iter().flat_map(|uuid| self.open_runs_of(*uuid)) {
             by_job.entry(run.job).or_default().push(run);
         }
         let mut lost = Vec::new();

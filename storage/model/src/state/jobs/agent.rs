@@ -289,13 +289,9 @@ impl State {
         run: Run,
         sequel: NextAction,
     ) {
-        let is_called_off = run
-            .failure
-            .as_ref()
-            .is_some_and(|it| !it.cleanup.contains(&run.step));
         match sequel {
             NextAction::Next => self.advance_run(context, job, run),
-            NextAction::Again if is_called_off => self.advance_run(context, job, run),
+            NextAction::Again if run.is_called_off() => self.advance_run(context, job, run),
             NextAction::Again => self.begin(
                 context,
                 job,

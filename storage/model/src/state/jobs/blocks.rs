@@ -111,7 +111,7 @@ impl State {
             && queue.any(|it| it.machine != run.machine)
     }
 
-    /// Lets another machine do the step for which the chosen one has not asked.
+    /// Lets another machine do the step that the chosen one has not asked for, or has declined.
     pub(super) fn reassign_step(&mut self, context: Context<'_>, job: &Job, mut run: Run) {
         let silent = run.worker();
         self.change_status(job.id, |status| {

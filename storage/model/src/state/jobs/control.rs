@@ -122,7 +122,13 @@ impl State {
             .runs(job)
             .filter(|it| is_meant.is_empty() || is_meant.contains(&it.machine))
         {
-            if how.fits(run.phase) {
+            // Without a name, this would also skip the steps that healthy machines are about to begin.
+            let skips_wait = how == Steering::Skip
+                && !machines.is_empty()
+                && run.awaits_own_agent()
+                && self.has_recovery_rules();
+            if how.fits(run.phase) || skips_wait {
+                self.check_not_inspected(run)?;
                 chosen.push(Run::clone(run));
             } else if !machines.is_empty() {
                 let why = format!(
@@ -247,6 +253,14 @@ impl State {
 }
 
 impl Run {
+    /// Whether nothing of its step has begun, and only its own agent can begin it.
+    fn awaits_own_agent(&self) -> bool {
+        self.phase == RunPhase::Ready
+            && self.order.is_none()
+            && self.delegate.is_none()
+            && self.after_reboot.is_none()
+    }
+
     fn was_cancelled(&self) -> bool {
         let failure = self.failure.as_ref();
         failure.is_some_and(|it| it.phase == RunPhase::Cancelled)

@@ -4,9 +4,13 @@ use uuid::Uuid;
 
 use super::flow::{AGENT_SECS, PASS_ON_SECS};
 use super::variables::Variables;
+use crate::command::StepReport;
 use crate::expression::When;
 use crate::state::table::{Context, State};
-use crate::{Environment, Job, LOCAL, Machine, Run, RunPhase};
+use crate::{Environment, Job, LOCAL, Machine, NextAction, Run, RunPhase, StepOutcome};
+
+/// With this output, a script that asks to run again asks for another delegate.
+const DECLINE: &str = "muster-decline";
 
 impl State {
     /// Offers the present step of a machine to the best machine that can do it now.
@@ -42,6 +46,39 @@ impl State {
         self.set_phase(context, run, RunPhase::Ready, Some(secs.into()));
     }
 
+    /// Whether a script says that its machine cannot do the step.
+    pub(super) fn is_declined(&self, report: &StepReport) -> bool {
+        self.has_recovery_rules()
+            && report.sequel == Some(NextAction::Again)
+            && report.outputs.contains_key(DECLINE)
+    }
+
+    /// Gives a declined step to a candidate that has not been tried. The step fails if there is none.
+    pub(super) fn pass_on(
+        &mut self,
+        context: Context<'_>,
+        job: &Job,
+        mut run: Run,
+        report: &StepReport,
+    ) {
+        let is_untried =
+            |candidate: &Uuid| *candidate != run.worker() && !run.tried.contains(candidate);
+        let candidates = self.candidates(job, &run).unwrap_or_default();
+        if candidates.iter().any(is_untried) && !run.is_called_off() {
+            run.note(context, StepOutcome::Skipped, &report.message, report.log);
+            self.reassign_step(context, job, run);
+        } else {
+            self.stop_run(
+                context,
+                job,
+                run,
+                StepOutcome::Failed,
+                &report.message,
+                report.log,
+            );
+        }
+    }
+
     /// The machines that can do the step now, in the order of their names.
     fn candidates(&self, job: &Job, run: &Run) -> Result<Vec<Uuid>, String> {
         let undecided = |why| format!("the condition of `delegate_to` cannot be decided: {why}");
@@ -75,9 +112,13 @@ impl State {
         Ok(candidates)
     }
 
-    /// The lowest is chosen: one that answers, runs its own system, is not the machine itself, and has the least to do.
+    /// The lowest is chosen: one that answers, runs its own system, is not the machine itself, has not failed a step of
+    /// this machine (or did so longest ago), and has the least to do.
     fn rank(&self, run: &Run, candidate: Uuid) -> impl Ord + use<> {
         let was_silent = self.silent(run.job).iter().position(|it| *it == candidate);
+        let last_failure = run.results.iter().rposition(|result| {
+            result.delegate == Some(candidate) && result.outcome == StepOutcome::Failed
+        });
         let own = self.open_run(candidate).filter(|it| it.delegate.is_none());
         let has_own_step = own.is_some_and(|it| it.phase.has_slot());
         let steps =
@@ -88,6 +129,7 @@ impl State {
             self.machine_with_uuid(candidate)
                 .is_some_and(|it| it.bootenv != LOCAL),
             candidate == run.machine,
+            last_failure.filter(|_| self.has_recovery_rules()),
             has_own_step,
             steps.iter().sum::<usize>(),
         )

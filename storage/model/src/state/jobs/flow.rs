@@ -47,6 +47,12 @@ impl Run {
         });
     }
 
+    /// Whether it was cancelled during its present step, which therefore must not run again.
+    pub(super) fn is_called_off(&self) -> bool {
+        let failure = self.failure.as_ref();
+        failure.is_some_and(|failure| !failure.cleanup.contains(&self.step))
+    }
+
     /// Says how its present step has ended badly.
     fn what_ended(&self, job: &Job, how: &str) -> String {
         let work = job.work(self.step).map(ToString::to_string);

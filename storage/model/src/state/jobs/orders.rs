@@ -18,7 +18,7 @@ impl State {
             return true;
         }
         let release = || Some(&**self.run_of(pooled?.job?, machine.uuid)?);
-        let run = self.open_run(machine.uuid).or_else(release);
+        let run = self.open_runs_of(machine.uuid).next().or_else(release);
         let Some((run, (job, _))) = run.and_then(|run| Some((run, self.job(run.job)?))) else {
             return false;
         };

@@ -4,6 +4,7 @@
 
 mod machines;
 mod preflight;
+mod profile_locks;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -93,6 +94,9 @@ impl State {
         };
         let choosers = steps::lay_out(self, &mut plan, order);
         let cost_of_runs = machines::add(self, &mut plan, &choosers, machines);
+        for why in profile_locks::conflicts(self, &plan) {
+            plan.refuse(why);
+        }
         plan.check_disks(&order.disks);
         plan.check_cost(self, cost_of_runs);
         plan

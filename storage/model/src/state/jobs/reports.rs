@@ -65,6 +65,10 @@ impl State {
         if let Some(silence) = run.results.pop_if(|it| it.start == Some(report.start)) {
             run.since = silence.began_at;
         }
+        if self.is_declined(report) {
+            self.pass_on(context, &job, run, report);
+            return self.settle_job(context, &job);
+        }
         let accepted = self.accept(context, &job, &run, report);
         match &accepted {
             Ok(_) => run.note(context, StepOutcome::Done, &report.message, report.log),

@@ -2,6 +2,7 @@
 
 mod agents;
 mod always;
+mod claim_changes;
 mod claims;
 mod conditions;
 mod delegates;
@@ -11,7 +12,9 @@ mod holders;
 mod kept;
 mod orders;
 mod outputs;
+mod profile_locks;
 mod random;
+mod recovery;
 mod rights;
 mod rolling;
 mod scheduler;

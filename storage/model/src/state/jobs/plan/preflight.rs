@@ -63,7 +63,8 @@ fn of_machine(state: &State, plan: &Plan, machine: &Machine, found: &mut Preflig
     if state.lock(machine.uuid).is_some() {
         found.add("it is locked; run `muster machines unlock MACHINE`");
     }
-    if let Some(Run { job, .. }) = state.open_run(machine.uuid) {
+    let open = state.open_run(machine.uuid);
+    if let Some(Run { job, .. }) = open.filter(|run| !state.may_inspect(&plan.job, run)) {
         found.add(format!(
             "it is in job {job}; wait for that, or run `muster jobs cancel {job}`"
         ));
