@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use muster_input::options::{self, code_of};
 use muster_input::{lacking, missing_secret, no_value};
+use muster_render::template::options_with_token;
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, Mac, Object};
 use muster_types::{Problem, bearer};
@@ -63,6 +64,7 @@ fn odd(state: &State, object: &Object) -> Vec<Violation> {
             .into_iter()
             .flat_map(|params| hidden(params.plain)),
     );
+    odd.extend(options_with_token(object));
     let options = options::written(object).into_iter();
     odd.extend(options.filter_map(|(place, key, value)| {
         let problem = options::check(key, value).err()?;

@@ -98,3 +98,25 @@ async fn a_bundle_may_change_as_many_objects_in_the_middle_of_an_upgrade() {
         answer["items"][0]
     );
 }
+
+#[tokio::test]
+async fn a_dhcp_option_with_the_token_is_refused_and_a_stored_one_is_a_problem() {
+    const PATH: &str = "/api/v1/subnets/lab";
+    const REASON: &str = "cannot use `machine.token`";
+    let subnet =
+        |value: &str| json!({"name": "lab", "cidr": "10.77.0.0/24", "options": {"250": value}});
+    let api = Api::new().await;
+    for value in ["t/{{ machine.token }}", "{{ machine['token'] | upper }}"] {
+        let (_, detail) = api.put(PATH, &subnet(value)).await.problem(422);
+        assert!(detail.contains(REASON), "{value}: {detail}");
+    }
+    let harmless = subnet("machine.token.example/{{ params.machine.token }}");
+    api.put(PATH, &harmless).await.expect(201);
+
+    let object = Object::Subnet(serde_json::from_value(subnet("{{ machine.token }}")).unwrap());
+    let mode = PutMode::Apply;
+    api.propose(Command::Put { object, mode }).await;
+    let stored = api.get(PATH).await.expect(200).json();
+    assert!(stored["problems"].to_string().contains(REASON), "{stored}");
+    api.put(PATH, &stored).await.expect(200);
+}
