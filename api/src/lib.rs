@@ -20,6 +20,7 @@ pub mod prepare;
 pub mod query;
 pub mod rest;
 pub mod server;
+mod user_data;
 pub mod view;
 
 use std::sync::Arc;

@@ -19,7 +19,7 @@ pub use placed::{placed, placement};
 use std::sync::Arc;
 
 use muster_raft::Cluster;
-use muster_render::template::{Compiled, Sources};
+use muster_render::template::{Compiled, Sources, options_with_token};
 use muster_storage::event::{Change, Subject};
 use muster_storage::model::Step;
 use muster_storage::model::{
@@ -300,6 +300,7 @@ pub fn problems(state: &State, checks: &Checks, object: &Object) -> Vec<String> 
     let templates = &checks.templates;
     let mut problems = state.problems(object);
     let unfit = checks.schemas.unfit(object).into_iter();
+    let unfit = unfit.chain(options_with_token(object));
     problems.extend(unfit.map(|(field, why)| format!("{field}: {why}")));
     let bootenv = match object {
         Object::Template(template) => {
@@ -507,6 +508,10 @@ fn alert(state: &State, alert: &Alert) -> Value {
         }
         AlertKind::JobPaused { job, machine, why } => {
             json!({"node": node, "job": job, "machine": machine_name(state, *machine), "uuid": machine, "why": why})
+        }
+        AlertKind::ClaimExpiring { machine, holder, pool, user, at } => {
+            json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine,
+                "holder": holder, "pool": pool, "user": user, "expires_at": time(*at)})
         }
         AlertKind::WrongHost { machine, why } => {
             json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine, "why": why})

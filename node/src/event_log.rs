@@ -14,10 +14,11 @@ const INSTALLS: &str = "muster_installs_total";
 const ALERTS: &str = "muster_alerts_total";
 
 /// How an install ends.
-const OUTCOMES: [InstallPhase; 3] = [
+const OUTCOMES: [InstallPhase; 4] = [
     InstallPhase::Installed,
     InstallPhase::Failed,
     InstallPhase::Cancelled,
+    InstallPhase::Unconfirmed,
 ];
 
 /// Describes the metrics, and starts each at 0. If a counter first appeared with 1, Prometheus would not see an
@@ -25,11 +26,11 @@ const OUTCOMES: [InstallPhase; 3] = [
 pub fn describe() {
     describe_counter!(
         INSTALLS,
-        "Requests to install a machine that ended, by outcome: installed, failed, cancelled; each counted on one node"
+        "Requests to install a machine that ended, by outcome: installed, failed, cancelled, unconfirmed; each counted on one node"
     );
     describe_counter!(
         ALERTS,
-        "Troubles that this node told people of by an event `alert`, by trouble: foreign_server, address_in_use, minority, install_failed, boot_stalled, artifact_damaged, node_copied, power_failed, job_paused, wrong_host"
+        "Troubles that this node told people of by an event `alert`, by trouble: foreign_server, address_in_use, minority, install_failed, boot_stalled, artifact_damaged, node_copied, power_failed, job_paused, wrong_host, claim_expiring"
     );
     for outcome in OUTCOMES {
         counter!(INSTALLS, "outcome" => outcome.to_string()).increment(0);

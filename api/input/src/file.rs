@@ -89,7 +89,8 @@ pub fn any_text(path: &Path, limit: usize) -> Result<String, Error> {
     })
 }
 
-fn decoded(path: &Path, bytes: &[u8]) -> Result<String, Error> {
+/// The text in the bytes of a file.
+pub fn decoded(path: &Path, bytes: &[u8]) -> Result<String, Error> {
     let text = read::text(bytes).map_err(|fault| {
         Error::Refused(format!("{}:{}: {}", name(path), fault.line, fault.problem))
     })?;

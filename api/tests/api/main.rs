@@ -67,6 +67,7 @@ mod time;
 mod tokens;
 mod trial;
 mod uploads;
+mod user_data;
 mod warnings;
 mod watch;
 mod webhooks;

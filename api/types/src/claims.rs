@@ -79,7 +79,7 @@ pub struct NewClaim {
     /// The public SSH keys of those who may log in. They are the param `ssh_authorized_keys`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ssh_keys: Vec<String>,
-    /// User data for cloud-init. It is the param `user-data`, and is stored as a secret.
+    /// User data for the OS: text, base64, or gzip in base64. It is the param `user-data`, and is stored as a secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user_data: Option<String>,
     /// Params that the machines have while they are claimed. They come before those of the machines.

@@ -222,6 +222,10 @@ answers! {
         pub why: Option<String> = "the job was cancelled",
         /// True if this is from before a restore, so that the machine may have a new holder.
         pub restored?: Option<bool>,
+        /// When its claim expires at the earliest.
+        pub expires_at?: Option<Time>,
+        /// True if it is free, but claimed last because its install has failed.
+        pub set_aside?: Option<bool>,
     }
 
     /// A machine as other tools need it. What you may not read is empty.

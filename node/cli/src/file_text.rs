@@ -3,9 +3,13 @@
 use std::io;
 use std::path::Path;
 
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
 use muster_client::Error as ClientError;
 use muster_input::file;
 pub use muster_input::file::{is_stdin, name, size};
+use muster_input::read::GZIP_MAGIC;
+use muster_types::limits::BODY_MAX;
 
 use crate::Error;
 
@@ -38,6 +42,15 @@ pub fn secret(path: &Path) -> Result<String, Error> {
 /// A text from a file or standard input.
 pub fn text(path: &Path) -> Result<String, Error> {
     Ok(file::text(path)?)
+}
+
+/// User data from a file or standard input. The API takes gzip in base64.
+pub fn user_data(path: &Path) -> Result<String, Error> {
+    let bytes = bytes(path, BODY_MAX)?;
+    if bytes.starts_with(GZIP_MAGIC) {
+        return Ok(BASE64_STANDARD.encode(bytes));
+    }
+    Ok(file::decoded(path, &bytes)?)
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ mod proof;
 mod renderings;
 mod reports;
 mod site;
+mod user_data;
 mod validators;
 
 /// Fails with all findings at once.

@@ -74,14 +74,14 @@ fn secrets(rendering: &Rendering) -> Vec<&str> {
 #[ignore = "needs the lab"]
 fn only_hashes_travel_by_http() {
     for it in ALL.iter() {
-        let is_safe = |path| {
-            it.system
-                .bootenv
-                .files
-                .iter()
-                .any(|file| file.https_only && file.path == path)
+        let bootenv = it.system.bootenv;
+        // An OS without a shell can only fetch its config by HTTP, with the token of the attempt.
+        let is_safe = |path: &str| {
+            let mut files = bootenv.files.iter();
+            files.any(|file| file.https_only && file.path == path)
+                || bootenv.final_file.as_deref() == Some(path)
         };
-        for (path, text) in it.texts.iter().filter(|(path, _)| !is_safe(**path)) {
+        for (path, text) in it.texts.iter().filter(|(path, _)| !is_safe(path)) {
             let has_secret = secrets(it).iter().any(|secret| text.contains(secret));
             assert!(
                 !has_secret,
@@ -101,7 +101,7 @@ fn an_odd_key_arrives_as_it_is() {
     let forms = [json!(key).to_string(), key.replace('\'', r"'\''")];
     let with_key = ALL
         .iter()
-        .filter(|it| it.system.bootenv.installs && it.params["ssh_authorized_keys"] == *odd);
+        .filter(|it| it.system.installs_a_shell() && it.params["ssh_authorized_keys"] == *odd);
     let is_quoted = |text: &String| forms.iter().any(|form| text.contains(form));
     let lost = with_key.filter(|it| !it.texts.values().any(is_quoted));
     assert_none(lost.map(|it| it.finding("no file has the key in quotes")));
@@ -150,7 +150,7 @@ fn an_order_without_a_login_is_refused_with_the_command_that_mends_it() {
     )
     .unwrap();
     let bare = machine(&json!({}));
-    for system in systems().filter(|it| it.bootenv.installs) {
+    for system in systems().filter(|system| system.installs_a_shell()) {
         let refusal = site.assign(system, &bare).expect(system.name);
         assert!(refusal.contains("nobody could log in"), "{refusal}");
         let command = refusal
@@ -228,49 +228,18 @@ fn a_late_script_runs_as_it_is_meant() {
 fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
     let site = Site::start();
     let wanted = machine(&merged(&VALUES.base, &json!({"install-agent": true})));
-    for system in systems().filter(|it| it.bootenv.installs) {
+    for system in systems().filter(|system| system.installs_a_shell()) {
         let refusal = site.assign(system, &wanted).expect(system.name);
         assert!(refusal.contains("`muster agent upload`"), "{refusal}");
     }
-    let installs = ALL.iter().filter(|it| it.system.bootenv.installs);
+    let installs = ALL
+        .iter()
+        .filter(|rendering| rendering.system.installs_a_shell());
     assert_none(installs.filter_map(|it| {
         let mut texts = it.texts.values();
         let has_agent = texts.any(|text| text.replace('\\', "").contains("MUSTER_TOKEN=\"TOKEN\""));
-        let is_wanted = it.params["install-agent"] == true;
+        let is_refused = it.checks().contains("`install-agent` cannot be used");
+        let is_wanted = it.params["install-agent"] == true && !is_refused;
         (has_agent != is_wanted).then(|| it.finding("the agent does not follow `install-agent`"))
     }));
-}
-
-#[test]
-#[ignore = "needs the lab"]
-fn an_image_takes_user_data_and_the_installers_say_that_they_do_not() {
-    let site = Site::start();
-    let with = |data: &str| machine(&merged(&VALUES.base, &json!({"user-data": data})));
-    let data = "#cloud-config\npackages: [nginx]\n";
-    for system in systems().filter(|it| it.bootenv.installs && it.name != "image") {
-        assert_eq!(site.assign(system, &with(data)), None, "{}", system.name);
-        let checks = site
-            .render(system.bootenv.checks.as_ref().unwrap())
-            .unwrap();
-        assert!(
-            checks.contains("does not use the user data"),
-            "{}",
-            system.name
-        );
-    }
-    let image = systems().find(|it| it.name == "image").unwrap();
-    // Cloud-init ignores an archive in an archive.
-    for wrong in ["packages: [nginx]", "#cloud-config-archive\n[]"] {
-        let refusal = site.assign(image, &with(wrong)).unwrap();
-        assert!(refusal.contains("must begin with"), "{refusal}");
-    }
-    assert_eq!(site.assign(image, &with(data)), None);
-    let archive: Value = serde_yaml_ng::from_str(&site.render("image/user-data").unwrap()).unwrap();
-    assert!(
-        archive[0]["content"]
-            .as_str()
-            .unwrap()
-            .contains("ssh-ed25519")
-    );
-    assert_eq!(archive[1]["content"], data);
 }

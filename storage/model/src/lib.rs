@@ -39,7 +39,7 @@ pub use kinds::{
 pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
     AppliedFields, Attempt, Batch, Block, BmcCause, BmcIdentity, BmcProblem, BootReport, BootStep,
-    Choice, ClaimCreation, ClientKey, Credential, Delegation, Discovered, DiscoveryReport, Disk,
+    Choice, ClaimCreation, ClaimExpiry, PoolExit, ClientKey, Credential, Delegation, Discovered, DiscoveryReport, Disk,
     DiskChoice, Ended, ExternalLease, FACTS_MAX, Fact, Failure, FormerMark, Hardware,
     HardwareChange, INSTALL_DISK, Identifier, Install, InstallPhase, Inventory, Job, JobPhase,
     JobStatus, JobStep, JoinToken, Lease, LeaseRule, LeaseState, Lock, Log, MachineClaim, Mark,

@@ -29,7 +29,7 @@ mod token;
 pub use agent::{AgentHost, AgentProcess, Agents, Credential};
 pub use alert::{Alert, AlertKind};
 pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
-pub use claim::{ClaimCreation, MachineClaim, PoolPhase, Pooled, UnerasedMachine};
+pub use claim::{ClaimCreation, ClaimExpiry, PoolExit, MachineClaim, PoolPhase, Pooled, UnerasedMachine};
 pub use discovery::{Discovered, DiscoveryReport, FormerMark, HardwareChange, Inventory, Tally};
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,

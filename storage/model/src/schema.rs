@@ -19,6 +19,7 @@
 //!    machines, PTR records, and further MACs, groups and classes of reservations.
 //! 7. Purposes and the protection of machines in use, claims with an identity, and ranges in the selectors of workflows.
 //!    Claims stay apart from the site, and a machine whose install has failed is set aside.
+//!    Claims can expire and be transferred.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -12,7 +12,7 @@ mod yaml;
 
 pub use json::{json, json_within};
 pub use node::{Content, Field, Node};
-pub use text::text;
+pub use text::{GZIP_MAGIC, text};
 
 /// Deepest nesting of lists and maps.
 pub const DEPTH_MAX: usize = 120;

@@ -7,13 +7,16 @@ use super::Fault;
 /// The byte order mark that some programs put before text.
 const MARK: char = '\u{feff}';
 
+/// The first bytes of gzip data.
+pub const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+
 /// File formats that people sometimes save by mistake, with their first bytes.
 const NO_TEXT: [(&[u8], &str); 5] = [
     (b"PK\x03\x04", "a ZIP archive or an office document"),
     (b"\xd0\xcf\x11\xe0", "an office document"),
     (b"{\\rtf", "a text with formatting (RTF)"),
     (b"%PDF-", "a PDF"),
-    (b"\x1f\x8b", "compressed (gzip)"),
+    (GZIP_MAGIC, "compressed (gzip)"),
 ];
 
 /// The text of a file or a request: UTF-8, or UTF-16 as Windows shells write it.

@@ -80,6 +80,12 @@ pub struct Failure {
 }
 
 impl Failure {
+    /// The line that the checks of the bootenv have printed. None for a text that does not render.
+    pub fn printed_line(&self) -> Option<&str> {
+        let is_printed = self.place == CHECKS && self.problem.template.is_none();
+        is_printed.then_some(self.problem.message.as_str())
+    }
+
     /// Leaves only that a text of the machine fails.
     pub fn withhold(&mut self) {
         "templates".clone_into(&mut self.place);

@@ -62,6 +62,7 @@ async fn claim(
         limit: caller.rights().claim_limit(&new.pool),
         bootenv: new.bootenv.clone(),
         power: new.power,
+        ttl_secs: new.ttl_secs,
         ..ClaimOrder::default()
     };
     permit::command(&app, caller.rights(), &command(&order))?;
@@ -84,6 +85,7 @@ async fn claim(
     let written = write(&app, caller.clone(), None, command(&order)).await;
     written.map_err(|problem| explained(&order, problem))?;
     let shown = held(&app, &caller, &order)?;
+    warnings.extend(super::changes::expiry_warning(&new, &shown));
     Ok(Json(Claim { warnings, ..shown }))
 }
 

@@ -253,6 +253,7 @@ fn bootenvs_of<'a>(
 pub fn warnings(state: &State, plan: &Plan, doubts: Doubts) -> Vec<String> {
     let mut all = steps_left_out(plan);
     all.extend(unused_params(state, plan));
+    all.extend(installs_with_claim(state, plan));
     all.extend(crate::prepare::step_warnings(state, plan));
     all.extend(
         doubts
@@ -260,6 +261,19 @@ pub fn warnings(state: &State, plan: &Plan, doubts: Doubts) -> Vec<String> {
             .map(|(why, machine)| format!("{machine}: {why}")),
     );
     all
+}
+
+/// An install is for the holder, so it gets the claim's params also in the job of another user.
+fn installs_with_claim(state: &State, Plan { job, runs, .. }: &Plan) -> Option<String> {
+    let is_steered = |run: &&Run| {
+        let claim = state.claim_of(run.machine).filter(|claim| claim.user != job.ordered_by);
+        claim.is_some_and(|claim| !claim.params.is_empty() || !claim.sealed.is_empty())
+            && job.steps_of(run).any(|(_, step)| matches!(step.work, Work::Install(_)))
+    };
+    let name = &runs.iter().find(is_steered)?.name;
+    Some(format!(
+        "claimed machines are installed with their holders' keys, user data and params; see `muster machines params {name}`"
+    ))
 }
 
 fn steps_left_out(Plan { job, runs, .. }: &Plan) -> Vec<String> {

@@ -5,6 +5,7 @@ mod example;
 mod faults;
 mod identity;
 mod site;
+mod user_data;
 mod workstation;
 
 use std::time::Duration;

@@ -46,7 +46,7 @@ pub struct ClaimOptions {
     /// Let the public SSH keys in this file log in. Repeat the flag for several.
     #[arg(long = "ssh-key-file", value_name = "FILE")]
     ssh_key_files: Vec<PathBuf>,
-    /// Give this file to cloud-init as user data; `-` for standard input. It is stored as a secret.
+    /// Give this file to the OS as user data; `-` for standard input. It may be gzip, and is stored as a secret.
     #[arg(long, value_name = "FILE")]
     user_data_file: Option<PathBuf>,
     #[command(flatten)]
@@ -73,7 +73,7 @@ type Order = Call<Claim, NewClaim>;
 
 pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> {
     let mode = options.mode;
-    let user_data = options.user_data_file.as_deref().map(file_text::text);
+    let user_data = options.user_data_file.as_deref().map(file_text::user_data);
     let new = NewClaim {
         creation: None,
         pool: options.pool,

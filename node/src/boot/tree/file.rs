@@ -11,7 +11,7 @@ use muster_storage::state::Kept;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
-use super::{CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee};
+use super::{CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, rendered};
 use crate::boot::metadata;
 use crate::boot::provenance::Provenance;
 use crate::spans::Protocol;
@@ -50,6 +50,11 @@ impl Tree {
                 return Err(Problem::Unconfirmed);
             }
             found = found_now();
+        }
+        if let Some(file) =
+            token.and_then(|token| self.final_file(machine, path, token, client, &keyring))
+        {
+            return self.end_install_with(file?, client).await;
         }
         let Some((found, provenance)) = found else {
             return Err(Problem::NotFound(format!(
@@ -112,8 +117,8 @@ impl Tree {
                 let text = metadata::text(state, machine, &params, path)?;
                 let given = params.keys().filter(|it| has_all || *it == ssh_keys::PARAM);
                 let mut secrets = Vec::from_iter(given.filter(|it| state.is_secure(it)).cloned());
-                if (has_all || path.ends_with("user-data"))
-                    && metadata::user_data(state, machine, &params).is_some()
+                if metadata::user_data(state, machine, &params)
+                    .is_some_and(|data| metadata::shows_user_data(path, data))
                 {
                     // The default files must not show what the bootenv's own file protects.
                     let own = file_of(state, machine, "user-data");
@@ -127,6 +132,9 @@ impl Tree {
                     Provenance::of(state, Some(machine), None, []),
                 ));
             };
+            if state.bootenv(bootenv)?.ends_with_file(path) {
+                return refused(Problem::NoAttempt);
+            }
             if file.https_only && !is_https {
                 return refused(Problem::HttpsOnly);
             }
@@ -182,13 +190,6 @@ fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, V
     }
 }
 
-async fn rendered(job: Job) -> Result<String, Problem> {
-    let has_secrets = job.has_secrets();
-    let text = template::on_pool(|| job.run()).await;
-    text.map_err(|_| Problem::Interrupted)?
-        .map_err(|problem| Problem::Render(problem.told_to_all(has_secrets)))
-}
-
 /// The text for everybody. It is rendered without secrets and without a token, and given out only
 /// if it is the same with them.
 async fn public_text(open: Job, whole: Job) -> Result<String, Problem> {
@@ -210,6 +211,6 @@ fn file_of<'a>(
     path: &str,
 ) -> Option<(&'a str, &'a RenderedFile)> {
     let bootenv = state.bootenv(&machine.bootenv)?;
-    let file = bootenv.files.iter().find(|file| file.path == path)?;
+    let file = bootenv.file(path)?;
     Some((&bootenv.name, file))
 }

@@ -306,7 +306,9 @@ impl State {
             true => told.clone(),
             false => report,
         };
-        self.put(RowKey::Report(machine), Some(Row::Report(kept)));
+        if verdict.is_some() || !self.pooled(machine).is_some_and(crate::Pooled::keeps_report) {
+            self.put(RowKey::Report(machine), Some(Row::Report(kept)));
+        }
         self.changed(context, Action::Created, Subject::Report(told));
         self.note(context, machine, node, Step::Reported);
         match verdict {

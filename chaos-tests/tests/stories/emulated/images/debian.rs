@@ -5,11 +5,8 @@ use muster_chaos::checks::proof::{self, Arch, Degree};
 use muster_chaos::lab::machine::Firmware;
 use muster_chaos::lab::mirror::Mirror;
 
-use super::{STEP, Site, has_all};
+use super::{SET_UP, STEP, Site, has_all};
 use crate::MAC;
-
-/// In the last message of cloud-init.
-const SET_UP: &str = "Datasource DataSourceNoCloud";
 
 const HASH: &str = "$5$example$rootrootrootrootrootrootrootrootrootrootroo";
 const LATE: &str =
