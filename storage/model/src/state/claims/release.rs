@@ -154,8 +154,8 @@ impl State {
 
     /// Ends all that was ordered for a machine, and deletes what its last holder's boots have left.
     fn stop_work(&mut self, context: Context<'_>, machine: Uuid) -> Result<(), Rejection> {
-        // The first cancel leads to the steps of `always`, and the second one ends these.
-        for _ in 0..2 {
+        // One cancel ends a command that inspects it, one leads to the steps of `always`, and one ends these.
+        for _ in 0..3 {
             if let Some(job) = self.open_run(machine).map(|it| it.job) {
                 let cancel = JobCommand::Steer {
                     job,
