@@ -25,6 +25,10 @@ const LINE_MAX: usize = 2046;
 /// Longest file name that pxelinux takes (FILENAME_MAX of Syslinux, with the 0 at its end).
 pub const PXELINUX_NAME_MAX: usize = 255;
 
+/// Why a machine with pxelinux waits if its bootenv has named initrds. Only the module `linux.c32` could load them.
+pub const PXELINUX_LACKS_NAMED_INITRDS: &str =
+    "pxelinux cannot load the named_initrds of this bootenv; give the machine iPXE or GRUB";
+
 /// The settings that iPXE replaces with a value, as in `${ip}`, `${net0/mac}` or `${netX/mac:hexhyp}`. It
 /// also replaces numbers, which are DHCP options. Everything else it replaces with nothing.
 const SETTINGS: &str = "\

@@ -2,6 +2,7 @@
 //!
 //! The boot services use this to answer machines. The API uses it to check a write before it is made.
 
+pub mod addressee;
 pub mod agent;
 pub mod kernel;
 pub mod machine_token;

@@ -100,6 +100,10 @@ fn no_order(machine: &Machine, install: &Install) -> Warning {
             "the install with bootenv `{bootenv}` was cancelled, and the machine boots from its disk; to \
              install it, run {command}"
         ),
+        InstallPhase::Unconfirmed => format!(
+            "the machine got the installer of bootenv `{bootenv}`, which cannot report, and boots from its \
+             disk; to install it again, run {command}"
+        ),
         InstallPhase::Armed | InstallPhase::Open | InstallPhase::Installed => format!(
             "the machine is already installed with bootenv `{bootenv}` and keeps booting from its disk; to \
              install it again, run {command}"

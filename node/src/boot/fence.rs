@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use muster_raft::{Cluster, Error};
-use muster_storage::model::{Attempt, Install, InstallPhase};
-use muster_storage::{Actor, Command, Effect, Proposal, RequestId};
+use muster_storage::command::TokenUse;
+use muster_storage::model::{Attempt, Install, InstallPhase, Status, Verdict};
+use muster_storage::{Actor, Command, Effect, Proposal, Rejection, RequestId};
 use tokio::time::timeout;
 use uuid::Uuid;
 
@@ -19,29 +20,13 @@ const COMMIT: Duration = Duration::from_millis(2500);
 /// Fails if a quorum does not confirm the attempt in time. The machine must then get no script.
 pub async fn open(cluster: &Cluster, install: &Install) -> Result<Option<Attempt>, Error> {
     let machine = install.machine;
-    let proposal = Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor(format!("machine:{machine}")),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        remember: None,
-        command: Command::OpenAttempt {
-            machine,
-            read: install.present(),
-            started: install.started,
-            node: cluster.node_id(),
-        },
+    let command = Command::OpenAttempt {
+        machine,
+        read: install.present(),
+        started: install.started,
+        node: cluster.node_id(),
     };
-    let committed = async {
-        let outcome = cluster.propose(proposal).await?;
-        cluster.applied(outcome.revision).await;
-        Ok(outcome.result)
-    };
-    let result = timeout(COMMIT, committed)
-        .await
-        .unwrap_or(Err(Error::Timeout))?;
-    Ok(match result {
+    Ok(match commit(cluster, machine, command).await? {
         Ok(Effect::Install(install)) if install.phase == InstallPhase::Open => {
             Some(install.present())
         }
@@ -51,4 +36,52 @@ pub async fn open(cluster: &Cluster, install: &Install) -> Result<Option<Attempt
             None
         }
     })
+}
+
+/// Ends an attempt as unconfirmed. Returns false if it has ended in another way.
+///
+/// # Errors
+/// Fails if a quorum does not confirm that in time. The machine must then not get its final file.
+pub async fn end_unconfirmed(
+    cluster: &Cluster,
+    machine: Uuid,
+    attempt: Attempt,
+) -> Result<bool, Error> {
+    let status = Status::Unconfirmed;
+    let command = Command::Report {
+        machine,
+        body: String::new(),
+        verdict: Some(Verdict { attempt, status }),
+        node: Some(cluster.node_id()),
+    };
+    let result = commit(cluster, machine, command).await?;
+    Ok(matches!(
+        result,
+        Ok(Effect::Reported(TokenUse::Used | TokenUse::Repeated))
+    ))
+}
+
+/// Proposes a command for a machine, and waits until this node has applied it.
+async fn commit(
+    cluster: &Cluster,
+    machine: Uuid,
+    command: Command,
+) -> Result<Result<Effect, Rejection>, Error> {
+    let proposal = Proposal {
+        request: RequestId(Uuid::new_v4()),
+        actor: Actor(format!("machine:{machine}")),
+        origin: None,
+        if_match: None,
+        overridden: Vec::new(),
+        remember: None,
+        command,
+    };
+    let committed = async {
+        let outcome = cluster.propose(proposal).await?;
+        cluster.applied(outcome.revision).await;
+        Ok(outcome.result)
+    };
+    timeout(COMMIT, committed)
+        .await
+        .unwrap_or(Err(Error::Timeout))
 }

@@ -39,6 +39,9 @@ const CONNECTIONS_PER_CLIENT_MAX: usize = CONNECTIONS_MAX / 16;
 /// How long a connection may be idle, or take to send the headers of a request.
 const IDLE: Duration = Duration::from_secs(75);
 
+/// The longest body of a POST for a rendered file. Installers describe their hardware in it.
+const POSTED_MAX: usize = 64 << 10;
+
 /// The user agent of UEFI firmware.
 const UEFI_HTTP_BOOT: &[u8] = b"UefiHttpBoot/";
 /// The revision of the state from which a file was rendered.
@@ -190,7 +193,10 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
             let request = (&head, Body::new(body));
             Box::pin(report(tree, machine, token.as_deref(), client, request)).await
         }
-        Some(target) => get(tree, &target, client, &head, caller.outbox.clone()).await,
+        Some(target) => match method_refusal(&target, &head.method, body).await {
+            Some(refusal) => refusal,
+            None => get(tree, &target, client, &head, caller.outbox.clone()).await,
+        },
     };
     let status = response.status();
     metrics::answered(kind, status.as_u16(), began.elapsed());
@@ -216,6 +222,37 @@ fn log(client: IpAddr, kind: &str, uri: &Uri, status: StatusCode) {
     }
 }
 
+/// Some installers fetch their answers by POST. That gets the same file as a GET.
+async fn method_refusal(target: &Target, method: &Method, body: Incoming) -> Option<Response> {
+    let is_file = matches!(target, Target::File { .. });
+    let (allowed, problem) = match *method {
+        Method::GET | Method::HEAD => return None,
+        Method::POST if is_file => return Box::pin(body_refusal(Body::new(body))).await,
+        _ if is_file => (
+            "GET, HEAD, POST",
+            "only GET, HEAD and POST are allowed here",
+        ),
+        _ => ("GET, HEAD", "only GET and HEAD are allowed here"),
+    };
+    let refusal = refusal(StatusCode::METHOD_NOT_ALLOWED, problem);
+    Some(([(header::ALLOW, allowed)], refusal).into_response())
+}
+
+/// Reads a body and drops it. With unread bytes, the connection could be reset before the client has its answer.
+pub(super) async fn body_refusal(body: Body) -> Option<Response> {
+    match timeout(IDLE, axum::body::to_bytes(body, POSTED_MAX)).await {
+        Ok(Ok(_)) => None,
+        Ok(Err(_)) => {
+            let problem = format!("the body can have at most {POSTED_MAX} bytes");
+            Some(refusal(StatusCode::PAYLOAD_TOO_LARGE, &problem))
+        }
+        Err(_) => Some(refusal(
+            StatusCode::REQUEST_TIMEOUT,
+            "the body took too long to arrive",
+        )),
+    }
+}
+
 async fn get(
     tree: &Tree,
     target: &Target,
@@ -223,13 +260,6 @@ async fn get(
     request: &Parts,
     outbox: Outbox,
 ) -> Response {
-    if !matches!(request.method, Method::GET | Method::HEAD) {
-        let refusal = refusal(
-            StatusCode::METHOD_NOT_ALLOWED,
-            "only GET and HEAD are allowed here",
-        );
-        return ([(header::ALLOW, "GET, HEAD")], refusal).into_response();
-    }
     let content = match tree.find(target, client).await {
         Ok(content) => content,
         Err(problem) => return refused(&problem),
@@ -252,9 +282,11 @@ pub(super) fn refused(problem: &Problem) -> Response {
             )
                 .into_response();
         }
-        Problem::Private | Problem::Token | Problem::HttpsOnly | Problem::Stranger(_) => {
-            StatusCode::FORBIDDEN
-        }
+        Problem::Private
+        | Problem::Token
+        | Problem::NoAttempt
+        | Problem::HttpsOnly
+        | Problem::Stranger(_) => StatusCode::FORBIDDEN,
         Problem::Unconfirmed | Problem::Interrupted | Problem::Peers => {
             StatusCode::SERVICE_UNAVAILABLE
         }

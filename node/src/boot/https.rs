@@ -8,7 +8,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 
-use super::http::{bearer, refusal, refused};
+use super::http::{bearer, body_refusal, refusal, refused};
 use super::{Requester, Source, Target, Tree, metrics};
 use crate::spans::{Protocol, Visit};
 
@@ -17,12 +17,12 @@ pub fn router(tree: Tree) -> Router {
     let agents = post(super::agent::answer).with_state(tree.cluster().clone());
     Router::new()
         .route(muster_types::agent::REPORT_PATH, agents)
-        .route("/machines/{uuid}/{*path}", get(answer))
+        .route("/machines/{uuid}/{*path}", get(answer).post(answer))
         .with_state(tree)
 }
 
 async fn answer(State(tree): State<Tree>, request: Request) -> Response {
-    let (head, _) = request.into_parts();
+    let (head, body) = request.into_parts();
     let target = Target::parse(head.uri.path(), head.uri.query());
     let target = target.map(|target| target.with_token(bearer(&head.headers)));
     let peer = head.extensions.get::<ConnectInfo<SocketAddr>>();
@@ -35,7 +35,10 @@ async fn answer(State(tree): State<Tree>, request: Request) -> Response {
         uefi_http: false,
         visit: Visit::now(Protocol::Https),
     };
-    let response = file(&tree, &target, client).await;
+    let response = match body_refusal(body).await {
+        Some(refusal) => refusal,
+        None => file(&tree, &target, client).await,
+    };
     metrics::answered(
         target.kind(),
         response.status().as_u16(),

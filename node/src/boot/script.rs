@@ -8,7 +8,7 @@ mod pxelinux;
 use std::net::IpAddr;
 
 use muster_raft::Placement;
-use muster_render::kernel::Line;
+use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS};
 use muster_render::template::NodeView;
 use muster_storage::model::{Loader, LocalBoot, Mac, Platform, Revision, Sha256};
 use sha2::Digest as _;
@@ -97,6 +97,8 @@ pub enum Task {
         kernel: File,
         /// Initial RAM disks, in load order.
         initrds: Vec<File>,
+        /// Files that the loader adds to them.
+        named_initrds: Vec<NamedFile>,
         /// The command line for each node, in the order of the nodes: it may contain the node's
         /// address.
         args: Vec<Line>,
@@ -119,15 +121,17 @@ impl File {
     fn servers<'n>(&self, nodes: &'n [NodeView]) -> Vec<(usize, &'n NodeView)> {
         self.places.servers(nodes)
     }
+}
 
-    /// The node to fetch it from when it is the turn of the node at `position`: that one, or the next
-    /// one that may have the file.
-    fn server<'n>(&self, nodes: &'n [NodeView], position: usize) -> Option<&'n NodeView> {
-        let mut servers = self.servers(nodes);
-        servers.sort_by_key(|(at, _)| *at);
-        let next = servers.iter().find(|(at, _)| *at >= position);
-        next.or(servers.first()).map(|(_, node)| *node)
-    }
+/// A file that the loader wraps in a cpio archive, so that the kernel unpacks it into the initramfs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NamedFile {
+    /// Its name in the initramfs.
+    pub name: String,
+    /// Where nodes serve it: a path without the first slash, with its query.
+    pub location: String,
+    /// Which nodes have it.
+    pub places: Places,
 }
 
 /// Which nodes have a file, and which do not. Nothing is known yet about the others, for example
@@ -148,6 +152,15 @@ impl Places {
             holders: owned(placement.holders(sha256)),
             lacking: owned(placement.missing(sha256)),
         }
+    }
+
+    /// The node to fetch it from when it is the turn of the node at `position`: that one, or the next
+    /// one that may have the file.
+    fn server<'n>(&self, nodes: &'n [NodeView], position: usize) -> Option<&'n NodeView> {
+        let mut servers = self.servers(nodes);
+        servers.sort_by_key(|(at, _)| *at);
+        let next = servers.iter().find(|(at, _)| *at >= position);
+        next.or(servers.first()).map(|(_, node)| *node)
     }
 
     /// The nodes that the script names, with their positions: first those that have the file, then
@@ -198,15 +211,23 @@ fn problem(language: Language, task: &Task, nodes: &[NodeView]) -> Option<String
     let Task::Kernel {
         kernel,
         initrds,
+        named_initrds,
         args,
     } = task
     else {
         return None;
     };
+    if language == Language::Pxelinux && !named_initrds.is_empty() {
+        return Some(PXELINUX_LACKS_NAMED_INITRDS.to_owned());
+    }
     let mut lines = args.iter().zip(nodes);
     lines.find_map(|(line, node)| {
         let kernel = names(language, node, std::slice::from_ref(kernel)).concat();
-        line.problem(language, &kernel, &names(language, node, initrds))
+        let initrds = match language {
+            Language::Ipxe if !named_initrds.is_empty() => vec![ipxe::ALL_INITRDS.to_owned()],
+            Language::Ipxe | Language::Pxelinux | Language::Grub => names(language, node, initrds),
+        };
+        line.problem(language, &kernel, &initrds)
     })
 }
 

@@ -1,11 +1,12 @@
 //! What is at a path for a client.
 
-mod addressee;
 mod fact;
 mod file;
 mod file_tags;
+mod final_file;
 mod loader;
 mod media;
+mod named_initrds;
 mod plan;
 
 use std::fs::File;
@@ -17,7 +18,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use muster_raft::Cluster;
-use muster_render::template;
+use muster_render::{addressee, template};
 use muster_storage::State;
 use muster_storage::model::{LeaseState, Mac, Sha256, Subnet, SubnetMode};
 use sha2::Digest as _;
@@ -135,6 +136,9 @@ pub enum Problem {
     /// The token is not valid.
     #[error("the token is not valid for this machine, or it has expired")]
     Token,
+    /// The final file of an installer was asked for without the token of its attempt.
+    #[error("this file needs the token of the running install attempt")]
+    NoAttempt,
     /// The file must not be sent in clear text.
     #[error("this file is served only by HTTPS; fetch the same path from the API port of a node")]
     HttpsOnly,
@@ -342,6 +346,14 @@ impl Tree {
             provenance: None,
         })
     }
+}
+
+/// The text of a job. An error shows none of its secrets.
+async fn rendered(job: template::Job) -> Result<String, Problem> {
+    let has_secrets = job.has_secrets();
+    let text = template::on_pool(|| job.run()).await;
+    text.map_err(|_| Problem::Interrupted)?
+        .map_err(|problem| Problem::Render(problem.told_to_all(has_secrets)))
 }
 
 /// The MAC of the client that leases an address. In proxy mode nobody can be sure of that: leases of this cluster are

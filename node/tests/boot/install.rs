@@ -1,5 +1,8 @@
 //! Installing a machine through the boot service, on a cluster of one.
 
+mod final_file;
+mod named_initrds;
+
 use crate::support::{MAC, Site, UUID, until};
 use muster_storage::Command;
 use muster_storage::model::{Install, InstallPhase, Step};
@@ -282,4 +285,18 @@ async fn what_a_machine_fetches_is_on_its_timeline() {
             .iter()
             .all(|fact| fact.node == Some(site.cluster.node_id()))
     );
+}
+
+#[tokio::test]
+async fn a_post_gets_the_same_file_as_a_get() {
+    let site = site().await;
+    order(&site, 3).await;
+    let token = token(&script(&site).await);
+    let path = format!("/machines/{UUID}/seed");
+    assert_eq!(site.send("POST", &path, &[], b"{}").await.status, 403);
+    let path = format!("{path}?token={token}");
+    let answer = site.send("POST", &path, &[], b"{}").await;
+    assert_eq!(answer.ok_text(), format!("token {token}\n"));
+    assert_eq!(site.send("PUT", &path, &[], b"").await.status, 405);
+    assert_eq!(install(&site).phase, InstallPhase::Open);
 }

@@ -43,6 +43,7 @@ export const STATES = {
   queued: { tone: 'unknown', word: 'Queued' },
   broken: { tone: 'late', word: 'Broken' },
   used: { tone: 'good', word: 'In use' },
+  unconfirmed: { tone: 'unknown', word: 'Unconfirmed' },
   installed: { tone: 'good', word: 'Installed' },
   idle: { tone: 'off', word: 'Idle' },
 } as const satisfies Record<string, { tone: Tone; word: string }>;
@@ -142,6 +143,7 @@ export function stateOf(machine: Machine): State {
   if (inJob) return inJob;
   if (available === false) return 'broken';
   if (usesOf(machine).length) return 'used';
+  if (install?.phase === 'unconfirmed') return 'unconfirmed';
   return install?.phase === 'installed' ? 'installed' : 'idle';
 }
 
@@ -174,6 +176,8 @@ export function detailOf(machine: Machine): { text: string; since?: string | nul
       return { text: 'its install is from before a restore', since: install?.ordered_at };
     case 'used':
       return { text: usesOf(machine).join(', ').replaceAll('`', '') };
+    case 'unconfirmed':
+      return { text: `${install?.bootenv ?? 'its installer'} cannot report`, since: install?.ended_at };
     case 'installed':
       return { text: install?.bootenv ?? '', since: install?.ended_at };
     case 'broken':

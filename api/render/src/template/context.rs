@@ -159,6 +159,9 @@ impl RenderContext<'_> {
                 .map(|it| it.arch)
                 .or_else(|| state.arch_of(self.machine));
             value["arch"] = json!(arch.unwrap_or_default());
+            if bootenv.is_some_and(|bootenv| bootenv.installs) {
+                value["address_is_checked"] = crate::addressee::is_checked(state, machine).into();
+            }
             variables.insert("machine".to_owned(), value);
             let token = self
                 .token

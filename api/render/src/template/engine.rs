@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use muster_input::read;
 use serde_json::Value;
 use tera::{Kwargs, State, TeraResult};
 
@@ -15,6 +16,9 @@ use super::{OUTPUT_MAX, Problem, RANGE_MAX, SharedSet, What, artifacts};
 
 /// How deeply calls of `render` may be nested. A hook that names itself ends here.
 const DEPTH_MAX: u8 = 4;
+
+/// The longest input of `from_yaml`, in bytes. [`read::SMALL_ROOM`] bounds what its aliases expand to.
+const YAML_MAX: usize = 1 << 20;
 
 /// A rendering that is running. Functions of the engine get no data of ours, so they find it through their thread.
 struct Running {
@@ -111,6 +115,7 @@ pub(super) fn engine() -> tera::Tera {
     tera.autoescape_on(Vec::<String>::new());
     tera.register_function("range", range);
     tera.register_filter("json", json);
+    tera.register_filter("from_yaml", from_yaml);
     tera.register_filter("shell", shell);
     tera.register_filter("base64", base64);
     tera.register_filter("netmask", netmask);
@@ -157,6 +162,37 @@ fn range(arguments: Kwargs, _: &State<'_>) -> TeraResult<Vec<i64>> {
 fn json(value: tera::Value, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
     serde_json::to_string(&value)
         .map_err(|error| tera::Error::chain("the value cannot be written as JSON", error))
+}
+
+/// The value of a YAML or JSON document. With `all`, the list of all documents that are not empty.
+fn from_yaml(text: &str, arguments: Kwargs, _: &State<'_>) -> TeraResult<tera::Value> {
+    let wants_all = arguments.get::<bool>("all")?.unwrap_or_default();
+    let documents = yaml_documents(text)?;
+    match documents.as_slice() {
+        _ if wants_all => tera::Value::try_from_serializable(&documents),
+        [] => Ok(tera::Value::none()),
+        [document] => tera::Value::try_from_serializable(document),
+        _ => Err(tera::Error::message(
+            "the text has several YAML documents; use `from_yaml(all=true)`",
+        )),
+    }
+}
+
+fn yaml_documents(text: &str) -> TeraResult<Vec<Value>> {
+    if text.len() > YAML_MAX {
+        let problem = format!("`from_yaml` takes at most {YAML_MAX} bytes");
+        return Err(tera::Error::message(problem));
+    }
+    // The parser's message can quote the text, which is often a secret.
+    let documents =
+        read::documents_within(text.as_bytes(), read::SMALL_ROOM).map_err(|faults| {
+            let line = faults.first().map_or(1, |fault| fault.line);
+            tera::Error::message(format!(
+                "the input of `from_yaml` is invalid or too complex at line {line}"
+            ))
+        })?;
+    let documents = documents.into_iter().filter(|node| !node.is_nothing());
+    Ok(documents.map(Value::from).collect())
 }
 
 /// What a filter says of an input that does not exist.
@@ -216,5 +252,50 @@ fn artifact(arguments: Kwargs, _: &State<'_>) -> TeraResult<tera::Value> {
         None => Err(tera::Error::message(format!(
             "artifact `{path}` does not exist; run `muster artifacts upload FILE --path {path}`"
         ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read_with(filter: &str, text: &str) -> Result<String, String> {
+        let mut context = tera::Context::new();
+        context.insert("text", text);
+        let template = format!("{{{{ text | {filter} | json }}}}");
+        let rendered = engine().render_str(&template, &context, false);
+        rendered.map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn from_yaml_reads_one_document_or_all() {
+        for (filter, text, expected) in [
+            ("from_yaml", "a: [0o10, no]", r#"{"a":[8,"no"]}"#),
+            ("from_yaml", "# nothing", "null"),
+            (
+                "from_yaml(all=true)",
+                "a: 1\n---\n---\nb: 2\n",
+                r#"[{"a":1},{"b":2}]"#,
+            ),
+        ] {
+            assert_eq!(read_with(filter, text), Ok(expected.to_owned()), "{text}");
+        }
+    }
+
+    #[test]
+    fn from_yaml_refuses_without_quoting_its_input() {
+        let mut aliases = vec!["a0: &a0 hunter2".to_owned()];
+        aliases
+            .extend((1..24).map(|level| format!("a{level}: &a{level} [*a{0}, *a{0}]", level - 1)));
+        for (text, expected) in [
+            ("hunter2: 1\nhunter2: 2".to_owned(), "at line 2"),
+            ("a: hunter2\n---\nb: 2".to_owned(), "all=true"),
+            ("a".repeat(YAML_MAX + 1), "at most"),
+            (aliases.join("\n"), "too complex"),
+        ] {
+            let problem = read_with("from_yaml", &text).err().unwrap_or_default();
+            assert!(problem.contains(expected), "{expected}: {problem}");
+            assert!(!problem.contains("hunter2"), "{problem}");
+        }
     }
 }

@@ -266,7 +266,7 @@ fn is_needed(order: &InstallAll, app: &App, machine: &Machine) -> bool {
         last.is_none_or(|last| match last.phase {
             // The old cluster may have finished a suspended one.
             InstallPhase::Armed | InstallPhase::Open => last.is_suspended() && order.reinstall,
-            InstallPhase::Installed => order.reinstall,
+            InstallPhase::Installed | InstallPhase::Unconfirmed => order.reinstall,
             InstallPhase::Failed | InstallPhase::Cancelled => true,
         })
     })

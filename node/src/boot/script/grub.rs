@@ -14,7 +14,7 @@ use muster_render::template::NodeView;
 use muster_storage::model::LocalBoot;
 
 use super::{
-    Build, FOR, File, Heading, Language, RETRY_SECS, Task, about, named, names, plain, waiting,
+    Build, FOR, File, Heading, Language, NamedFile, RETRY_SECS, Task, about, named, plain, waiting,
 };
 
 /// What GRUB replaces with the name of its build.
@@ -56,6 +56,7 @@ pub(super) fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String
         Task::Kernel {
             kernel,
             initrds,
+            named_initrds,
             args,
         } => {
             let mut body = String::new();
@@ -65,7 +66,14 @@ pub(super) fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String
                 None => &[by_tftp],
             };
             echo(&mut body, &format!("{machine} boots {}", kernel.path));
-            boot(&mut body, (nodes, ways), kernel, initrds, args);
+            boot(
+                &mut body,
+                (nodes, ways),
+                kernel,
+                initrds,
+                named_initrds,
+                args,
+            );
             echo(
                 &mut body,
                 &format!("{machine} could not boot {}", kernel.path),
@@ -102,7 +110,7 @@ fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-fn on(node: &NodeView, path: &str) -> String {
+fn by_tftp(node: &NodeView, path: &str) -> String {
     let server = match node.address {
         IpAddr::V4(address) => address.to_string(),
         IpAddr::V6(address) => format!("[{address}]"),
@@ -140,19 +148,32 @@ fn only_for(
     line(script, "fi");
 }
 
-/// Gives the name by which GRUB fetches a file from a node.
-type Way = fn(&NodeView, &File) -> String;
+/// Gives the name by which GRUB fetches a path from a node.
+type Way = fn(&NodeView, &str) -> String;
 
-fn by_http(node: &NodeView, file: &File) -> String {
+fn by_http(node: &NodeView, path: &str) -> String {
     let server = SocketAddr::new(node.address, node.boot_port);
-    quoted(&format!(
-        "(http,{server})/{}",
-        pinned(&file.path, &file.sha256)
-    ))
+    format!("(http,{server})/{path}")
 }
 
-fn by_tftp(node: &NodeView, file: &File) -> String {
-    quoted(&names(Language::Grub, node, std::slice::from_ref(file)).concat())
+/// The arguments of `initrd` when it is the turn of the node at `position`.
+fn initrd_arguments(
+    nodes: &[NodeView],
+    position: usize,
+    way: Way,
+    initrds: &[File],
+    named_initrds: &[NamedFile],
+) -> String {
+    let archives = initrds.iter().filter_map(|file| {
+        let node = file.places.server(nodes, position)?;
+        Some(way(node, &pinned(&file.path, &file.sha256)))
+    });
+    let wrapped = named_initrds.iter().filter_map(|file| {
+        let node = file.places.server(nodes, position)?;
+        Some(format!("newc:{}:{}", file.name, way(node, &file.location)))
+    });
+    let words: Vec<String> = archives.chain(wrapped).map(|word| quoted(&word)).collect();
+    words.join(" ")
 }
 
 /// The kernel from the first node that sends it, then the initrds. Once a kernel is loaded, the
@@ -163,6 +184,7 @@ fn boot(
     (nodes, ways): (&[NodeView], &[Way]),
     kernel: &File,
     initrds: &[File],
+    named_initrds: &[NamedFile],
     args: &[Line],
 ) {
     let mut condition = "if";
@@ -176,7 +198,8 @@ fn boot(
         let Some(args) = args.get(position) else {
             continue;
         };
-        let mut words = vec!["linux".to_owned(), way(node, kernel)];
+        let path = way(node, &pinned(&kernel.path, &kernel.sha256));
+        let mut words = vec!["linux".to_owned(), quoted(&path)];
         // GRUB itself puts quotes around words with a space, and would escape quotes that are there.
         let args = args.words_without_initrds();
         words.extend(args.map(|word| quoted(word.trim_matches('"'))));
@@ -189,14 +212,13 @@ fn boot(
     }
     line(script, "fi");
     line(script, "if [ \"$muster_kernel\" = yes ]; then");
-    if initrds.is_empty() {
+    if initrds.is_empty() && named_initrds.is_empty() {
         line(script, "  boot");
     } else {
         let turns = |way| (0..nodes.len()).map(move |position| (way, position));
         for (way, position) in ways.iter().flat_map(turns) {
-            let server = |file: &File| Some(way(file.server(nodes, position)?, file));
-            let initrds: Vec<String> = initrds.iter().filter_map(server).collect();
-            let _ = writeln!(script, "  if initrd {}; then", initrds.join(" "));
+            let arguments = initrd_arguments(nodes, position, *way, initrds, named_initrds);
+            let _ = writeln!(script, "  if initrd {arguments}; then");
             line(script, "    boot");
             line(script, "  fi");
         }
@@ -270,7 +292,7 @@ fn read_again(script: &mut String, heading: &Heading, nodes: &[NodeView], names_
     line(script, "    set muster_read=no");
     for node in nodes {
         line(script, "    if [ \"$muster_read\" = no ]; then");
-        let _ = writeln!(script, "      source \"{}\"", on(node, &name));
+        let _ = writeln!(script, "      source \"{}\"", by_tftp(node, &name));
         line(script, "    fi");
     }
 }

@@ -12,7 +12,8 @@ use muster_render::template::NodeView;
 use muster_storage::model::{LocalBoot, Platform};
 
 use super::{
-    Build, FOR, File, Heading, Language, RETRY_SECS, Task, about, named, names, plain, waiting,
+    Build, FOR, File, Heading, Language, NamedFile, RETRY_SECS, Task, about, named, names, plain,
+    waiting,
 };
 
 /// How long a server may be silent, in milliseconds, before iPXE turns to the next.
@@ -20,6 +21,9 @@ const SILENCE_MS: u32 = 4000;
 
 /// What iPXE replaces with the name of its build.
 const BUILD: &str = "${buildarch}-${platform}";
+
+/// The file in which iPXE offers all its images to an EFI kernel, with the cpio headers of named ones. Since May 2021.
+pub(super) const ALL_INITRDS: &str = "initrd.magic";
 
 /// The script for iPXE.
 pub(super) fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String {
@@ -32,8 +36,9 @@ pub(super) fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String
         Task::Kernel {
             kernel,
             initrds,
+            named_initrds,
             args,
-        } => script.kernel(heading, kernel, initrds, args),
+        } => script.kernel(heading, kernel, initrds, named_initrds, args),
     }
     script.text
 }
@@ -167,7 +172,14 @@ impl<'a> Script<'a> {
 
     /// The kernel comes last, because its command line may name a node: this node has just answered
     /// then.
-    fn kernel(&mut self, heading: &Heading, kernel: &File, initrds: &[File], args: &[Line]) {
+    fn kernel(
+        &mut self,
+        heading: &Heading,
+        kernel: &File,
+        initrds: &[File],
+        named_initrds: &[NamedFile],
+        args: &[Line],
+    ) {
         let machine = named(heading);
         self.chained_ipxe(heading);
         if let Some(builds) = heading.fitting {
@@ -175,7 +187,7 @@ impl<'a> Script<'a> {
         }
         self.echo(&format!("{machine} boots {}", kernel.path));
         self.line("imgfree");
-        let names = match self.nodes.first() {
+        let mut names = match self.nodes.first() {
             Some(node) => names(Language::Ipxe, node, initrds),
             None => Vec::new(),
         };
@@ -189,6 +201,10 @@ impl<'a> Script<'a> {
             }
             self.line("goto failed");
             self.line(&format!(":{next}"));
+        }
+        if !named_initrds.is_empty() {
+            self.named_initrds(named_initrds);
+            names = vec![ALL_INITRDS.to_owned()];
         }
         for (position, node) in kernel.servers(self.nodes) {
             let Some(args) = args.get(position) else {
@@ -211,10 +227,28 @@ impl<'a> Script<'a> {
         self.line("goto failed");
         self.line(":boot");
         self.line("boot ||");
+        if !named_initrds.is_empty() {
+            self.echo("under UEFI, this bootenv needs an iPXE of June 2021 or later");
+        }
         self.line(":failed");
         self.line("imgfree");
         self.echo(&format!("{machine} could not boot {}", kernel.path));
         self.again(heading, RETRY_SECS);
+    }
+
+    /// iPXE adds a cpio header to an image that has arguments. The files are executable, as with GRUB.
+    fn named_initrds(&mut self, files: &[NamedFile]) {
+        for (position, file) in files.iter().enumerate() {
+            let (name, next) = (&file.name, format!("named-{position}"));
+            for (_, node) in file.places.servers(self.nodes) {
+                let url = format!("{}/{}", node.url(), file.location);
+                self.line(&format!(
+                    "initrd --name {name} --timeout {SILENCE_MS} {url} {name} mode=755 && goto {next} ||"
+                ));
+            }
+            self.line("goto failed");
+            self.line(&format!(":{next}"));
+        }
     }
 
     /// Waits, then tries to read the script again from one node after the other. If none answers, all

@@ -25,6 +25,7 @@ pub(super) fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String
             kernel,
             initrds,
             args,
+            ..
         } => {
             // The first node is this one, whose arguments come first.
             let entry = entry(nodes, kernel, initrds, args.first());
@@ -127,7 +128,7 @@ fn boot(config: &mut String, heading: &Heading, nodes: &[NodeView], kernel: &Fil
 /// Kernel, initrds and arguments.
 fn entry(nodes: &[NodeView], kernel: &File, initrds: &[File], args: Option<&Line>) -> String {
     let name = |file: &File| {
-        let server = file.server(nodes, 0);
+        let server = file.places.server(nodes, 0);
         let name = server.map(|node| names(Language::Pxelinux, node, std::slice::from_ref(file)));
         name.unwrap_or_default().concat()
     };

@@ -65,6 +65,7 @@ fn a_node_that_lacks_a_file_is_not_named_for_it_and_holders_come_first() {
         let task = Task::Kernel {
             kernel,
             initrds: vec![initrd],
+            named_initrds: Vec::new(),
             args: vec![line("of=a"), line("of=b")],
         };
         let script = text(&heading(Some("m1")), &task, &nodes());
@@ -97,6 +98,7 @@ fn other_loaders_are_not_sent_to_a_node_that_lacks_a_file() {
         let task = Task::Kernel {
             kernel,
             initrds: vec![file("lab/initrd.img")],
+            named_initrds: Vec::new(),
             args: vec![line("of=a"), line("of=b")],
         };
         let script = render(language, &heading(Some("m1")), &task, &nodes());
@@ -154,6 +156,7 @@ fn kernel_falls_back_over_the_nodes_and_reads_the_script_again() {
     let task = Task::Kernel {
         kernel: file("lab/vmlinuz"),
         initrds: vec![file("lab/initrd.img")],
+        named_initrds: Vec::new(),
         args: vec![
             line("quiet url=http://10.77.0.1:8091/x"),
             line("quiet url=http://10.77.0.2:8091/x"),
@@ -260,6 +263,7 @@ fn own_initrd_argument_is_left_alone() {
     let task = Task::Kernel {
         kernel: file("vmlinuz"),
         initrds: vec![file("initrd.img")],
+        named_initrds: Vec::new(),
         args: vec![line("initrd=initrd.img quiet"); 2],
     };
     let script = text(&heading(None), &task, &nodes());
@@ -295,6 +299,7 @@ fn arguments_that_ipxe_would_act_upon_are_refused_on_screen() {
         let task = Task::Kernel {
             kernel: file("vmlinuz"),
             initrds: Vec::new(),
+            named_initrds: Vec::new(),
             args: vec![line(&format!("quiet {word} x")); 2],
         };
         let script = text(&heading(None), &task, &nodes());
@@ -311,6 +316,7 @@ fn arguments_over_several_lines_become_one() {
     let task = Task::Kernel {
         kernel: file("vmlinuz"),
         initrds: Vec::new(),
+        named_initrds: Vec::new(),
         args: vec![line("a=1\n  b=\"2 3\"\\\n"); 2],
     };
     let script = text(&heading(None), &task, &nodes());
@@ -327,6 +333,7 @@ fn one_line_reaches_the_kernel_by_every_loader() {
         let task = Task::Kernel {
             kernel: file("vmlinuz"),
             initrds: Vec::new(),
+            named_initrds: Vec::new(),
             args: vec![line(args); 2],
         };
         let script = render(language, &heading(None), &task, &nodes());
@@ -399,6 +406,7 @@ fn lab() -> Task {
     Task::Kernel {
         kernel: file("lab/vmlinuz"),
         initrds: vec![file("lab/initrd.img"), file("firmware.cpio")],
+        named_initrds: Vec::new(),
         args: vec![
             line("quiet  it=\"two words\" node=a"),
             line("quiet  it=\"two words\" node=b"),
@@ -463,6 +471,7 @@ fn what_pxelinux_cannot_load_is_said_on_screen() {
     let with = |path: &str, args: &str| Task::Kernel {
         kernel: file(path),
         initrds: Vec::new(),
+        named_initrds: Vec::new(),
         args: vec![line(args); 2],
     };
     let long = "x".repeat(170);
@@ -500,6 +509,7 @@ fn texts_of_people_are_commands_in_no_language() {
     let kernel = Task::Kernel {
         kernel: file("it's/vmlinuz"),
         initrds: Vec::new(),
+        named_initrds: Vec::new(),
         args: vec![line(evil); 2],
     };
     for task in [hold, kernel] {

@@ -11,11 +11,12 @@ use muster_storage::{State, Timestamp};
 use uuid::Uuid;
 
 use super::loader::chained_ipxe;
+use super::named_initrds::InitrdSources;
 use super::{
     CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, leased_to, subnet_of,
 };
 use crate::boot::provenance::Provenance;
-use crate::boot::script::{self, Build, File, Heading, Language, Places, Task};
+use crate::boot::script::{self, Build, File, Heading, Language, NamedFile, Places, Task};
 use crate::boot::{arch, fence};
 
 /// How often planning restarts if the machine's order changes meanwhile.
@@ -180,16 +181,17 @@ impl Tree {
     /// Does the part that does not need the state. If a template is wrong, its machines wait and
     /// say so.
     async fn task(&self, work: Work) -> Task {
-        let (kernel, initrds, jobs, case, card) = match work {
+        let (kernel, initrds, named_initrds, jobs, case, card) = match work {
             Work::Ready(task) => return task,
             Work::Kernel {
                 kernel,
                 initrds,
+                named_initrds,
                 args,
                 case,
                 card,
                 ..
-            } => (kernel, initrds, args, case, card),
+            } => (kernel, initrds, named_initrds, args, case, card),
         };
         let hold = |line: String| Task::Hold {
             lines: vec![line],
@@ -219,6 +221,7 @@ impl Tree {
             Ok(args) => Task::Kernel {
                 kernel,
                 initrds,
+                named_initrds,
                 args,
             },
             Err(problem) => hold(problem),
@@ -234,6 +237,7 @@ enum Work {
         bootenv: String,
         kernel: File,
         initrds: Vec<File>,
+        named_initrds: Vec<NamedFile>,
         /// Renders the arguments, one for each node.
         args: Vec<Job>,
         /// What the machine will fetch.
@@ -335,6 +339,17 @@ fn plan(
         .zip(keyring)
         .filter(|_| own)
         .and_then(|(machine, keyring)| machine_token::issue(state, keyring, machine.uuid, now));
+    let sources = InitrdSources {
+        state,
+        placement,
+        medium,
+        machine,
+        token: token.as_deref(),
+    };
+    let named_initrds = match sources.files(bootenv) {
+        Ok(files) => files,
+        Err(reason) => return Ok(hold(&reason)),
+    };
     let argument = |node: &NodeView| {
         let context = RenderContext {
             machine: plan.machine,
@@ -356,6 +371,7 @@ fn plan(
         bootenv: bootenv.name.clone(),
         kernel,
         initrds: files.collect(),
+        named_initrds,
         card: medium.map(|_| mac),
         args: nodes.iter().map(argument).collect(),
         case: plan

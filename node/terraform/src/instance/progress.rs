@@ -20,7 +20,8 @@ pub fn of_claim(machine: &ClaimedMachine) -> Progress {
     if let Some(install) = &machine.install {
         let (phase, why) = (&install.phase, install.why.as_deref().unwrap_or_default());
         match phase {
-            Phase::Installed => return Progress::Done,
+            // A failure would taint the resource, and the next apply would erase a machine that may be fine.
+            Phase::Installed | Phase::Unconfirmed => return Progress::Done,
             Phase::Failed | Phase::Cancelled => {
                 return Progress::Failed(format!(
                     "the install of `{name}` has ended as {phase}: {why}; {look}"
@@ -85,6 +86,7 @@ mod tests {
             (Some("open"), 1, "failed", "pending"),
             (Some("of-a-newer-node"), 1, "done", "pending"),
             (Some("cancelled"), 1, "done", "failed"),
+            (Some("unconfirmed"), 1, "done", "done"),
             (Some("installed"), 1, "failed", "done"),
         ] {
             let install = install.map(|phase| json!({"phase": phase, "attempt": attempt}));

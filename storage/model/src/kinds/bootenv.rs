@@ -1,3 +1,5 @@
+use std::collections::BTreeSet;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +13,9 @@ pub const LOCAL: &str = "local";
 
 /// The bootenv that shows unknown machines how to register them. It is built in.
 pub(super) const HOLD: &str = "hold";
+
+/// The most named initrds of a bootenv. Each one adds lines to its boot scripts for every node.
+const NAMED_INITRDS_MAX: usize = 16;
 
 /// What a machine boots: kernel, initrds, arguments and files.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -35,6 +40,10 @@ pub struct Bootenv {
     #[serde(default)]
     #[schemars(extend("examples" = [["debian/initrd.gz"]]))]
     pub initrds: Vec<String>,
+    /// Files that the boot loader adds to the root directory of the initramfs. They need iPXE or GRUB.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [[{"name": "extra.gz", "source": "artifact", "path": "debian/initrd.gz"}]]))]
+    pub named_initrds: Vec<NamedInitrd>,
     /// The arguments of the kernel. They may contain placeholders, as in a template.
     #[serde(default)]
     #[schemars(extend("examples" = ["console=ttyS0 hostname={{ machine.name }}"]))]
@@ -52,6 +61,40 @@ pub struct Bootenv {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub installs: bool,
+    /// For an installer that cannot report: the path of one of `files`. When the machine fetches it, the install ends
+    /// as `unconfirmed`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["preseed.cfg"]))]
+    pub final_file: Option<String>,
+}
+
+/// A file that the boot loader adds to the initramfs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NamedInitrd {
+    /// Its name in the root directory of the initramfs.
+    #[schemars(extend("examples" = ["extra.gz"]))]
+    pub name: String,
+    /// Where its contents come from.
+    #[schemars(extend("examples" = ["artifact"]))]
+    pub source: InitrdSource,
+    /// The path of the artifact or of the rendered file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["debian/initrd.gz"]))]
+    pub path: Option<String>,
+}
+
+/// Where the contents of a named initrd come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+pub enum InitrdSource {
+    /// An artifact.
+    Artifact,
+    /// One of the bootenv's `files`. The boot loader fetches it with the machine's token.
+    File,
+    /// The whole ISO of the installer image.
+    Iso,
 }
 
 /// A file that is rendered for each machine.
@@ -81,6 +124,65 @@ impl Bootenv {
     pub fn is_built_in(name: &str) -> bool {
         name == LOCAL || name == HOLD
     }
+
+    /// The named initrds that come from this source.
+    pub fn initrds_from(&self, source: InitrdSource) -> impl Iterator<Item = &NamedInitrd> {
+        let all = self.named_initrds.iter();
+        all.filter(move |initrd| initrd.source == source)
+    }
+
+    /// The rendered file with this path.
+    pub fn file(&self, path: &str) -> Option<&RenderedFile> {
+        self.files.iter().find(|file| file.path == path)
+    }
+
+    /// Whether an install ends when the machine fetches this path.
+    pub fn ends_with_file(&self, path: &str) -> bool {
+        self.final_file.as_deref() == Some(path)
+    }
+
+    fn check_final_file(&self) -> Result<(), Rejection> {
+        let problem = match &self.final_file {
+            Some(_) if !self.installs => "needs `installs: true`",
+            Some(path) if self.file(path).is_none() => "must be the path of one of `files`",
+            Some(_) | None => return Ok(()),
+        };
+        Err(invalid("final_file", problem))
+    }
+
+    fn check_named_initrds(&self) -> Result<(), Rejection> {
+        if self.named_initrds.len() > NAMED_INITRDS_MAX {
+            let problem = format!("can have at most {NAMED_INITRDS_MAX} items");
+            return Err(invalid("named_initrds", &problem));
+        }
+        let mut names = BTreeSet::new();
+        for initrd in &self.named_initrds {
+            let name = &initrd.name;
+            check_name("named_initrds.name", name)?;
+            // Older iPXE creates no directories, GRUB ends the name at a colon, and a hyphen would start an option.
+            if name.contains(['/', ':']) || name.starts_with('-') || !names.insert(name) {
+                let problem = "must be unique, contain no `/` or `:`, and not begin with `-`";
+                return Err(invalid("named_initrds.name", problem));
+            }
+            self.check_source(initrd)?;
+        }
+        Ok(())
+    }
+
+    fn check_source(&self, initrd: &NamedInitrd) -> Result<(), Rejection> {
+        let problem = match (initrd.source, &initrd.path) {
+            (InitrdSource::Artifact, Some(path)) => return check_name("named_initrds.path", path),
+            (InitrdSource::File, Some(path)) => match self.file(path) {
+                Some(file) if !file.https_only && !self.ends_with_file(path) => return Ok(()),
+                Some(_) => "a boot loader cannot fetch an `https_only` file or the `final_file`",
+                None => "with `source: file`, `path` must be the path of one of `files`",
+            },
+            (InitrdSource::Artifact | InitrdSource::File, None) => "this `source` needs a `path`",
+            (InitrdSource::Iso, None) if self.system.is_some() => return Ok(()),
+            (InitrdSource::Iso, _) => "`source: iso` needs a bootenv with `system`, and no `path`",
+        };
+        Err(invalid("named_initrds", problem))
+    }
 }
 
 impl Kind for Bootenv {
@@ -103,7 +205,9 @@ impl Kind for Bootenv {
     }
 
     fn references(&self) -> impl Iterator<Item = Reference<'_>> {
-        let loaded = self.kernel.iter().chain(&self.initrds);
+        let named = self.initrds_from(InitrdSource::Artifact);
+        let named = named.filter_map(|initrd| initrd.path.as_ref());
+        let loaded = self.kernel.iter().chain(&self.initrds).chain(named);
         let loaded = loaded.map(|path| Reference::needed(ObjectKind::Artifact, path));
         let rendered = self.templates();
         loaded.chain(rendered.map(|name| Reference::needed(ObjectKind::Template, name)))
@@ -132,6 +236,8 @@ impl Kind for Bootenv {
         let found = name.into_iter().chain(built_in);
         found
             .chain(loaded.chain(files).filter_map(Result::err))
+            .chain(self.check_named_initrds().err())
+            .chain(self.check_final_file().err())
             .collect()
     }
 }

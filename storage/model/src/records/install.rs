@@ -76,9 +76,11 @@ pub enum InstallPhase {
     Failed,
     /// The install was cancelled.
     Cancelled,
+    /// The machine fetched the final file of an installer that cannot report. Nobody knows the result. Since schema 7.
+    Unconfirmed,
 }
 
-words!(InstallPhase: Armed = "armed", Open = "open", Installed = "installed", Failed = "failed", Cancelled = "cancelled");
+words!(InstallPhase: Armed = "armed", Open = "open", Installed = "installed", Failed = "failed", Cancelled = "cancelled", Unconfirmed = "unconfirmed");
 
 impl Install {
     /// Whether it has not ended.
@@ -146,6 +148,8 @@ pub enum Status {
     Done,
     /// The install failed.
     Failed,
+    /// The machine asked for the final file of its installer. A node says this, not the machine. Since schema 7.
+    Unconfirmed,
 }
 
 /// The lock of a machine. A locked machine cannot be changed, installed or deleted.

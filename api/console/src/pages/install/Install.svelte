@@ -67,7 +67,8 @@
 
   function review() {
     if (!bootenv) return;
-    const isAgain = live.machines?.some((it) => it.install?.phase === 'installed' && names.includes(it.name)) ?? true;
+    const mayHaveOs = (phase?: string) => phase === 'installed' || phase === 'unconfirmed';
+    const isAgain = live.machines?.some((it) => mayHaveOs(it.install?.phase) && names.includes(it.name)) ?? true;
     const plan = install(names, bootenv, isAgain, isPowered ? atOnce : undefined);
     // The list on the page may be a few seconds old, and this must not be.
     const run: typeof plan.run = async (how) => {

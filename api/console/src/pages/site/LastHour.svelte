@@ -45,6 +45,7 @@
 
   const ENDS: Record<string, string> = {
     installed: 'Installed',
+    unconfirmed: 'Install unconfirmed',
     failed: 'Install failed',
     cancelled: 'Install cancelled',
   };

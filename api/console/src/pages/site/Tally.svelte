@@ -6,7 +6,7 @@
   import { groupBy, number } from '../../site/words';
 
   const ALWAYS = ['installed', 'ordered', 'installing', 'late', 'failed'] as const;
-  const IF_ANY = ['used', 'stuck', 'held', 'suspended', 'asking', 'broken', 'working'] as const;
+  const IF_ANY = ['used', 'stuck', 'held', 'suspended', 'asking', 'broken', 'working', 'unconfirmed'] as const;
 
   const { machines }: { machines: Machine[] } = $props();
   const counts = $derived(new Map(groupBy(machines, stateOf)));

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use axum::Json;
 use axum::extract::State;
-use muster_render::kernel::{Line, loaded};
+use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS, loaded};
 use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::access::{Rights, Scope, Target, Verb};
@@ -118,6 +118,7 @@ struct Arguments {
     nodes: Vec<(IpAddr, Job)>,
     /// The kernel and its initrds, by path.
     files: Vec<(String, Sha256)>,
+    has_named_initrds: bool,
 }
 
 impl Arguments {
@@ -139,6 +140,9 @@ impl Arguments {
         let texts = texts.and_then(|texts| texts.into_iter().collect::<Result<Vec<_>, _>>());
         let texts = texts.map_err(|problem| Problem::from(problem).detail)?;
         let mut held = Map::new();
+        if self.has_named_initrds {
+            held.insert("pxelinux".to_owned(), PXELINUX_LACKS_NAMED_INITRDS.into());
+        }
         for (address, text) in addresses.into_iter().zip(&texts) {
             let line = Line::read(&machine_token::as_long(text))?;
             for (language, problem) in line.held_by(address, &self.files) {
@@ -235,6 +239,7 @@ fn explain_in(
             arguments = Some(Arguments {
                 nodes: std::iter::once(node).chain(others).map(text_of).collect(),
                 files,
+                has_named_initrds: !bootenv.named_initrds.is_empty(),
             });
         }
     }

@@ -23,6 +23,9 @@ use crate::{
 /// the attempt counts as used up, because a node may have sent the kernel and died before it could report that.
 const RESUME_MILLIS: u64 = 10 * 60 * 1000;
 
+/// How long a machine can fetch its final file again, in seconds. The answer that ended its install may have been lost.
+const REFETCH_SECS: u64 = 10 * 60;
+
 /// How far the clock of a node may be behind that of the leader.
 pub(in crate::state) const SKEW_SECS: u64 = 2;
 
@@ -50,6 +53,29 @@ impl State {
     pub fn admits(&self, machine: Uuid, attempt: Attempt) -> bool {
         self.install(machine)
             .is_some_and(|install| install.admits(attempt))
+    }
+
+    /// The install whose final file is at this path, if the token of this attempt may fetch that now.
+    pub fn install_ending_with(
+        &self,
+        machine: Uuid,
+        attempt: Attempt,
+        path: &str,
+        now: Timestamp,
+    ) -> Option<&Install> {
+        let install = self
+            .install(machine)
+            .filter(|install| install.is(attempt))?;
+        let is_allowed = match &install.ended {
+            None => install.admits(attempt),
+            Some(ended) => {
+                install.phase == InstallPhase::Unconfirmed
+                    && now < ended.at.plus_secs(REFETCH_SECS)
+                    // After a later claim, the file would have the secrets of the new holder.
+                    && self.tenancy(machine).is_none_or(|since| since <= install.order)
+            }
+        };
+        (is_allowed && self.bootenv(&install.bootenv)?.ends_with_file(path)).then_some(install)
     }
 
     /// The lock of a machine, if it is locked.
@@ -229,13 +255,17 @@ impl State {
         verdict: Verdict,
         node: Option<NodeId>,
     ) -> Result<Effect, Rejection> {
-        let phase = match verdict.status {
-            Status::Done => InstallPhase::Installed,
-            Status::Failed => InstallPhase::Failed,
+        let (phase, reason) = match verdict.status {
+            Status::Done => (InstallPhase::Installed, "the machine said so"),
+            Status::Failed => (InstallPhase::Failed, "the machine said so"),
+            Status::Unconfirmed => (
+                InstallPhase::Unconfirmed,
+                "the installer cannot report its result; it fetched its final file",
+            ),
         };
         let token = match self.install(machine).cloned() {
             Some(install) if install.admits(verdict.attempt) => {
-                let why = format!("the machine said so in attempt {}", install.attempt);
+                let why = format!("{reason} in attempt {}", install.attempt);
                 self.end_install(context, install, phase, &why, node);
                 TokenUse::Used
             }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use crate::state::table::State;
 use crate::state::{DISCOVERY, no_medium};
 use crate::{
-    Bootenv, ClientKey, Install, Kind as _, LOCAL, Mac, Machine, Object, ObjectKind, Reference,
-    Settings, Subnet,
+    Bootenv, ClientKey, InitrdSource, Install, Kind as _, LOCAL, Mac, Machine, Object, ObjectKind,
+    Reference, Settings, Subnet,
 };
 
 /// A machine that asks what to boot.
@@ -174,7 +174,18 @@ impl State {
         let systems = bootenv.system.iter();
         lacking.extend(systems.filter_map(|system| self.medium_for(system, machine).err()));
         lacking.extend(self.unfit_firmware(bootenv, machine));
+        lacking.extend(self.lacking_iso(bootenv, machine));
         lacking
+    }
+
+    /// The problem if a bootenv loads the ISO of a medium that has none.
+    fn lacking_iso(&self, bootenv: &Bootenv, machine: Option<&Machine>) -> Option<String> {
+        bootenv.initrds_from(InitrdSource::Iso).next()?;
+        let medium = self.medium_for(bootenv.system.as_ref()?, machine).ok()?;
+        medium.iso.is_none().then(|| {
+            let name = &medium.name;
+            format!("medium `{name}` is not an ISO; run `muster media import FILE.iso`")
+        })
     }
 
     /// Why the media of its bootenv do not fit a machine. If there are none, the bootenv itself says so.

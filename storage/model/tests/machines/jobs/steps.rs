@@ -25,6 +25,7 @@ fn an_install_step_restarts_the_machine_and_ends_as_its_install_does() {
     for (status, phases) in [
         (Status::Done, "running: ready"),
         (Status::Failed, "paused: failed"),
+        (Status::Unconfirmed, "paused: interrupted"),
     ] {
         let (mut world, machine) = installing();
         assert_eq!(world.call("m1", FIRST), AgentAction::Reboot);

@@ -36,6 +36,19 @@ pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
         && !has_other_reservation(state, machine, address)
 }
 
+/// Whether [`is_of`] accepts only addresses that this cluster has given to the machine.
+pub fn is_checked(state: &State, machine: &Machine) -> bool {
+    let is_closed = |subnet: &Subnet| match subnet.mode {
+        SubnetMode::Full => true,
+        SubnetMode::ReservedOnly => state
+            .kept_for(machine)
+            .any(|kept| subnet.cidr.contains(&kept)),
+        _ => false,
+    };
+    has_lease(state, machine)
+        || (!is_foreign_network(state, None) && state.all::<Subnet>().all(is_closed))
+}
+
 /// Whether the address is in a `reserved-only` subnet in which the machine has a reservation.
 fn has_other_reservation(state: &State, machine: &Machine, address: Ipv4Addr) -> bool {
     let subnet = state.subnet_with(&[address], address);
