@@ -1,0 +1,4 @@
+name: proxmox-ve
+version: 1.0.0
+description: Installs Proxmox VE 8.4 or 9
+requires: [common]

@@ -1,0 +1,65 @@
+#!/bin/sh
+# The steps that start.sh has hooked into the installer.
+mkdir -p /tmp/muster
+muster_failed=/tmp/muster/failed muster_notes=/tmp/muster/notes
+{% include "common/report.sh" %}
+{% include "common/redact.sh" %}
+{% include "common/disks.sh" %}
+{% include "common/boot-order.sh" %}
+{%- if params["install-late"] %}
+{% include "common/late.sh" %}
+{%- endif %}
+{%- if params["install-agent"] %}
+{% include "common/agent.sh" %}
+{%- endif %}
+fail() {
+    muster_report failed "$1"
+    exit 1
+}
+
+# Proxmox gives the new system its own kernel arguments, and that would not boot with `initrd=` and `rdinit=`.
+hide_boot_arguments() {
+    {%- set arguments %}{% include "common/kernel-args" %}{% endset %}
+    echo {{ arguments | shell }} >/tmp/muster/cmdline
+    mount --bind /tmp/muster/cmdline /proc/cmdline || fail "The kernel arguments could not be set. Nothing was erased."
+}
+
+print_answers() {
+{%- if params["install-layout-hook"] and not params["install-disk"] %}
+    cat /muster-answer.toml
+{%- else %}
+    disks=$(muster_disks) || exit 1
+    set -- $disks
+    first=${1#/dev/} second=${2:+${2#/dev/}}
+    sed "/^\[disk-setup\]/,\$ { s|MUSTER_DISK1|$first|; s|MUSTER_DISK2|$second|; }" /muster-answer.toml
+{%- endif %}
+}
+
+set_up_system() {
+    proxmox-chroot prepare || fail "The new system could not be mounted."
+{%- if params["install-agent"] %}
+    muster_agent chroot /target || exit 1
+{%- endif %}
+{%- if params["install-late"] %}
+    muster_late /target chroot /target || exit 1
+{%- endif %}
+    variables=/target/sys/firmware/efi/efivars
+    [ ! -d $variables ] || mount -t efivarfs efivarfs $variables
+    muster_boot_order chroot /target
+    [ ! -d $variables ] || umount $variables
+    proxmox-chroot cleanup || fail "The new system could not be unmounted."
+}
+
+run_installer() {
+    proxmox-auto-installer || fail "Proxmox's installer has failed:
+$(tail -n 15 /tmp/auto_installer.log | muster_redact)"
+    set_up_system
+    sync
+    muster_report "done" "$(cat $muster_notes 2>/dev/null)"
+}
+
+case $1 in
+    cmdline) hide_boot_arguments ;;
+    answers) print_answers ;;
+    install) run_installer ;;
+esac

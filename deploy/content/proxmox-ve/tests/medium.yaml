@@ -1,0 +1,1 @@
+{iso: made-up, mirror: null, version: "9.0"}

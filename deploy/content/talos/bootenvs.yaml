@@ -1,0 +1,10 @@
+kind: bootenv
+name: talos
+description: Installs Talos Linux
+system: talos
+installs: true
+kernel_args: '{% include "talos/kernel-args" %}'
+checks: talos/checks
+files:
+  - {path: config.yaml, template: talos/config.yaml}
+final_file: config.yaml

@@ -1,0 +1,4 @@
+name: talos
+version: 1.0.0
+description: Installs Talos Linux 1.12 or later
+requires: [common]

@@ -1,0 +1,52 @@
+{#- The param talos-config with the common params merged in. Each document is written as JSON, which is valid YAML. -#}
+{%- set text = params["talos-config"] | default(value="") -%}
+{%- if text in ["", "<secure>"] %}{{ text }}{% else -%}
+{%- set documents = text | from_yaml(all=true) -%}
+{%- set mains = [document for document in documents if document.machine] -%}
+{%- if mains | length != 1 -%}
+  {{ throw(message="param `talos-config` needs exactly one document with `machine`; make it with `talosctl gen config`") }}
+{%- endif -%}
+{%- set main = mains | first -%}
+{%- set others = [document for document in documents if not document.machine] -%}
+{%- set kinds = [document.kind for document in others] -%}
+{%- set network = main.machine.network or {} -%}
+{%- include "talos/conflicts" -%}
+
+{#- `talosctl gen config` names /dev/sda by default, so the disk of the config never counts. -#}
+{%- set chosen %}{% include "talos/disk" %}{% endset -%}
+{%- set install = main.machine.install or {} -%}
+{%- set install = {...install, "disk": none, "diskSelector": none, ...(chosen | from_yaml)} -%}
+{%- set settings = {...main.machine, "install": install} -%}
+{%- if params["http-proxy"] -%}
+  {%- set proxy = params["http-proxy"] -%}
+  {%- set settings = {...settings, "env": {"http_proxy": proxy, "https_proxy": proxy, ...(settings.env or {})} } -%}
+{%- endif -%}
+{{ {...main, "machine": settings} | json }}
+{%- for document in others %}{% if document.kind != "HostnameConfig" or document.hostname %}
+---
+{{ document | json }}
+{%- endif %}{% endfor %}
+
+{%- if not network.hostname and not [document for document in others if document.kind == "HostnameConfig" and document.hostname] %}
+{%- set domain %}{% include "common/domain" %}{% endset %}
+---
+apiVersion: v1alpha1
+kind: HostnameConfig
+hostname: "{% include "common/hostname" %}{% if domain %}.{{ domain }}{% endif %}"
+{%- endif %}
+
+{%- if params["ntp-servers"] and not settings.time and "TimeSyncConfig" not in kinds %}
+---
+apiVersion: v1alpha1
+kind: TimeSyncConfig
+ntp: {servers: {{ params["ntp-servers"] | json }}}
+{%- endif %}
+
+{%- if params["network-hook"] %}
+{%- for document in render(template=params["network-hook"]) | from_yaml(all=true) %}
+---
+{{ document | json }}
+{%- endfor %}
+# The network is from the template {{ params["network-hook"] | json }}.
+{%- elif params.network %}{% include "talos/network" %}{% endif %}
+{% endif -%}
