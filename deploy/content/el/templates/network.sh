@@ -1,22 +1,2 @@
-{#- Writes the param `network` as profiles of NetworkManager. The kickstart command knows no routes and only one address,
-    and it would change the network of the installer too. -#}
-{%- set cards = params.network.ethernets -%}
-{%- set bonds = params.network.bonds | default(value={}) -%}
-{%- set vlans = params.network.vlans | default(value={}) -%}
-{%- set bridges = params.network.bridges | default(value={}) -%}
-profiles=etc/NetworkManager/system-connections
-mkdir -p $profiles etc/NetworkManager/conf.d
-rm -f $profiles/*.nmconnection etc/sysconfig/network-scripts/ifcfg-*
-printf '[main]\nno-auto-default=*\n' >etc/NetworkManager/conf.d/50-muster.conf
-{%- for name, it in {...cards, ...bonds, ...bridges, ...vlans} %}
-cat >$profiles/{{ name }}.nmconnection <<'END'
-{% include "el/connection" %}END
-{%- endfor %}
-{%- if [bond for bond in bonds | values if "primary" in bond.parameters | default(value={})] %}
-{#- A bond knows its primary by name, and only the machine knows the names of its cards. #}
-for card in /sys/class/net/*; do
-    [ ! -e $card/address ] || sed -i "s/^primary=@$(cat $card/address)@/primary=${card##*/}/" $profiles/*.nmconnection
-done
-sed -i '/^primary=@/d' $profiles/*.nmconnection
-{%- endif %}
-chmod 600 $profiles/*.nmconnection
+{#- The kickstart command `network` knows no routes and only one address, and it would change the installer's network too. -#}
+{% include "common/connections.sh" -%}

@@ -1,6 +1,9 @@
 {#- What cloud-init cannot set in the same way in all distributions. It runs once, before packages are installed. -#}
 {%- set arguments %}{% include "common/kernel-args" %}{% endset %}
 {%- set mirrors = params.mirror | default(value={}) %}
+{%- if params.network and not params["network-hook"] and not medium.facts.suite %}
+{% include "image/network-manager.sh" %}
+{%- endif %}
 {%- if medium.facts.suite and mirrors.image %}
 echo deb {{ mirrors.image | shell }} {{ medium.facts.suite | shell }} main non-free-firmware >/etc/apt/sources.list
 {%- endif %}
