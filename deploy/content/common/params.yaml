@@ -340,6 +340,27 @@ schema:
         search: {type: array, items: {description: a domain name, type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9.-]*$'}}
 ---
 kind: param
+name: install-interface
+description: >-
+  The ethernet, bond or VLAN of the param network that the installer uses. Without it, the installer uses DHCP on the NIC
+  that the machine booted from.
+schema:
+  description: the name of an interface in the param network
+  type: string
+  pattern: '^([A-Za-z][A-Za-z0-9_.-]{0,14})?$'
+  examples: [uplink, tagged]
+---
+kind: param
+name: install-kernel-args
+description: >-
+  Kernel arguments for the installer only, separated by spaces. If one is ip=, they replace Muster's network arguments.
+schema:
+  description: a line of words with letters, digits and the signs _ . , = / @ + ! % [ ] - and colon
+  type: string
+  pattern: '^[A-Za-z0-9 _.,:=/@+!%\[\]-]*$'
+  examples: [nomodeset, "vlan=eno1.20:eno1 ip=192.0.2.10::192.0.2.1:255.255.255.0::eno1.20:none"]
+---
+kind: param
 name: domain
 description: The DNS domain of the machine, unless its name has one.
 schema:

@@ -8,7 +8,7 @@ kernel_args: >-
   muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=choose-disk.sh
   muster.seed=meta-data,user-data,{{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config
   {% if medium.facts.suite %}muster.files=boot/grub/grub.cfg {% endif -%}
-  BOOTIF=01-{{ machine.mac | replace(from=":", to="-") }} {% include "common/kernel-args" %}
+  {% include "common/initrd-args" %}
 files:
   - {path: choose-disk.sh, template: image/choose-disk.sh}
   - {path: user-data, template: image/user-data}

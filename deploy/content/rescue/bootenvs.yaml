@@ -5,7 +5,7 @@ system: rescue
 kernel_args: >-
   muster.image=/media/{{ medium.name }}/root.squashfs
   muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=machine.sh
-  BOOTIF=01-{{ machine.mac | replace(from=":", to="-") }} {% include "common/kernel-args" %}
+  {% include "common/initrd-args" %}
 files:
   - {path: machine.sh, template: rescue/machine.sh}
 checks: rescue/checks

@@ -17,6 +17,6 @@ muster_secret() (
             exit 0
         done
     done
-    muster_report failed "no node gave $1 by HTTPS; check that the machine reaches that port, and its clock: $(date)"
+    muster_report failed "no node gave $1 by HTTPS; check that the machine reaches that port from an address that is leased to it or reserved for it, and its clock: $(date)"
     exit 1
 )

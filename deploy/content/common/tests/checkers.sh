@@ -40,6 +40,29 @@ check_connection() {
     ! grep -E '^(address|route|dns|mtu|mac-|cloned|master|parent|mode|lacp)' "$1" | grep -ivxFf said >&2
 }
 
+# has_lines FILE LINE…
+has_lines() {
+    local line
+    for line in "${@:2}"; do grep -qxF "$line" "$1" || { echo "$1 lacks $line" >&2; false; }; done
+}
+
+# check_initrd_network RENDERING: NetworkManager understands the kernel arguments, and gives exactly one interface an address.
+# The profiles are left in the folder initrd.
+check_initrd_network() {
+    rm -rf initrd
+    mkdir initrd
+    checker validators/root '/usr/lib/NetworkManager/nm-initrd-generator -c /tmp/profiles -i /tmp/data -r /tmp/conf -- $(cat) >&2
+        tar -C /tmp/profiles -c .' <"$1/kernel-args" 2>said | tar -C initrd -x
+    [ ! -s said ] || { cat said >&2; false; }
+    [ "$(sed -n '/^\[ipv4\]/,/^$/p' initrd/* | grep -cE '^method=(auto|manual)')" = 1 ]
+    [[ $1 = *-trunk ]] || return 0
+    has_lines initrd/nic0.nmconnection slave-type=bond
+    has_lines initrd/nic1.nmconnection slave-type=bond
+    has_lines initrd/bond0.nmconnection mode=802.3ad lacp_rate=fast mtu=9000 cloned-mac-address=52:54:00:00:00:01
+    has_lines initrd/vlan20.nmconnection id=20 parent=bond0 address1=192.0.2.10/24,192.0.2.1 'dns=192.0.2.53;' \
+        route1=203.0.113.0/24,192.0.2.2
+}
+
 # machine_for RENDERING bios|efi: a fresh machine that has what the examples of install-disk name.
 machine_for() {
     local disks=one

@@ -17,6 +17,20 @@ beside:
   admin-password-hash: [{admin-user: ops}]
   ssh_authorized_keys: [{admin-user: ops}]
   http-proxy: [{mirror: {SYSTEM: "http://packages.example.org/linux/"}}]
+  install-interface:
+    - network:
+        ethernets:
+          left: {match: {macaddress: "52:54:00:00:00:01"}}
+          right: {match: {macaddress: "52:54:00:00:00:02"}}
+        bonds:
+          uplink: {interfaces: [left, right], parameters: {mode: active-backup, primary: right}, addresses: [192.0.2.10/24]}
+        vlans:
+          tagged: {id: 20, link: uplink, dhcp4: true}
+    - network:
+        ethernets:
+          uplink: {match: {name: enp129s0f0np0}, dhcp4: true}
+        vlans:
+          tagged: {id: 20, link: uplink, addresses: [192.0.2.10/24]}
   # An empty text switches off what a profile has set.
   timezone:
     - {install-passphrase: "", registration: "", install-layout-hook: "", packages-hook: "", network-hook: "", install-late: ""}
@@ -52,6 +66,8 @@ wrong:
     - {ethernets: {lan: {dhcp: true}}}
     - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, gateway4: router}}}
     - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, addresses: [192.0.2.300/24]}}}
+  install-interface: [two words]
+  install-kernel-args: [$(reboot)]
   domain: [.org]
   console: [serial]
   kernel-args: [$(reboot), 'a="b']

@@ -3,6 +3,8 @@
 
 kickstarts=()
 for rendering; do
+    ! is_new "$rendering/kernel-args" || check_initrd_network "$rendering"
+    grep -q BOOTIF= "$rendering/kernel-args" || [ "$(grep -c device=bootif "$rendering/ks.cfg" || true)" = 0 ]
     # Most systems of the family get the same text, whose scripts have to run only once.
     made=kickstart-$(cat "$rendering"/{ks.cfg,encryption,params.json} | sha256sum | cut -c 1-16)-${rendering##*-}
     kickstarts+=("$made".{bios,efi})
@@ -25,6 +27,17 @@ for rendering; do
     for profile in "$root"/mnt/sysroot/etc/NetworkManager/system-connections/*; do check_connection "$profile"; done
     ! grep -q ' AAAA' "$rendering/params.json" || grep -rq --include=authorized_keys ' AAAA' "$root/mnt"
     [ ! -s "$rendering/encryption" ] || grep -qFf "$rendering/encryption" "$root/tmp/muster/disks.ks"
+
+    if [[ $rendering = *-install-interface ]] && grep -q primary "$rendering/params.json"; then
+        # The installer's bond has given its MAC to both members.
+        net=$root/sys/class/net
+        mkdir -p "$net"/{bond0,nic{0,1}/{device,bonding_slave}}
+        echo 52:54:00:00:00:01 | tee "$net"/{bond0,nic0,nic1}/address >"$net/nic0/bonding_slave/perm_hwaddr"
+        echo 52:54:00:00:00:02 >"$net/nic1/bonding_slave/perm_hwaddr"
+        inside post >&2
+        has_lines "$root/mnt/sysroot/etc/NetworkManager/system-connections/uplink.nmconnection" primary=nic1
+        rm -r "$net"
+    fi
 
     if [[ $rendering = *-install-layout ]] && grep -q lvm "$rendering/params.json"; then
         # The disk is part of an array with a volume on it, and another disk has a group with the usual name.
@@ -82,4 +95,4 @@ for syntax in $(<"$system/tests/syntax"); do
     [ ${#new[@]} = 0 ] || "$python/ksvalidator" -v "$syntax" "${new[@]}" >&2
     touch "${kickstarts[@]/%/.$syntax}"
 done
-echo "\`ksvalidator\` for $(sed 's/ / and /' "$system/tests/syntax"), \`nmcli\`"
+echo "\`ksvalidator\` for $(sed 's/ / and /' "$system/tests/syntax"), \`nmcli\`, \`nm-initrd-generator\`"
