@@ -1,0 +1,4 @@
+name: fedora-coreos
+version: 1.0.0
+description: Installs Fedora CoreOS
+requires: [common, ignition]

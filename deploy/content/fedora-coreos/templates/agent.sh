@@ -1,0 +1,3 @@
+{%- if params["install-agent"] and agent is defined -%}
+{{ agent.install }}
+{% endif -%}

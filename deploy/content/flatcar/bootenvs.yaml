@@ -1,0 +1,11 @@
+kind: bootenv
+name: flatcar
+description: Installs Flatcar Container Linux
+system: flatcar
+installs: true
+checks: flatcar/checks
+kernel_args: '{% include "flatcar/kernel-args" %}'
+files:
+  - {path: live.ign, template: ignition/live.ign}
+  - {path: install.sh, template: flatcar/install.sh}
+  - {path: config.ign, template: flatcar/config.ign}

@@ -1,0 +1,4 @@
+name: flatcar
+version: 1.0.0
+description: Installs Flatcar Container Linux
+requires: [common, ignition]

@@ -1,0 +1,10 @@
+kind: machine
+name: m1
+macs: ["52:54:00:00:00:01", "52:54:00:00:00:02"]
+params:
+  ssh_authorized_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana]
+  admin-user: ops
+  admin-password-hash: $5$example$adminadminadminadminadminadminadminadminadm
+  timezone: Europe/Berlin
+  ntp-servers: [ntp.example.org]
+  console: ttyS1,115200n8

@@ -1,0 +1,1 @@
+files: {flatcar_production_image.bin.bz2: made-up}
