@@ -96,6 +96,17 @@ impl System {
         self.tests().find(|path| path.ends_with(name))
     }
 
+    /// The params that it needs: those of all systems, and those in its `tests/base.yaml`.
+    pub fn base_params(self) -> Value {
+        let own = self.test_file("base.yaml");
+        merged(&VALUES.base, &own.map_or(Value::Null, |path| yaml(&path)))
+    }
+
+    /// Whether it installs an OS with a shell. One that cannot report has none, and so neither logins nor the agent.
+    pub fn installs_a_shell(self) -> bool {
+        self.bootenv.installs && self.bootenv.final_file.is_none()
+    }
+
     /// The architectures for which it has media.
     pub fn arches(self) -> Vec<&'static str> {
         let mut family = self.family().into_iter();

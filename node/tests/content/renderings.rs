@@ -100,7 +100,7 @@ impl Renderer {
         // A case of the system before may have had templates with the same names.
         self.site.replace(machine(&VALUES.base));
         self.site.add_hooks();
-        let base = self.with(system, &VALUES.base);
+        let base = self.with(system, &system.base_params());
         let mut all = Vec::new();
         for param in system.params() {
             all.extend(self.examples(param, &base));

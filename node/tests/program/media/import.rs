@@ -53,6 +53,27 @@ fn an_iso_of_each_system_is_recognised_and_served_from_within() {
 
 #[test]
 #[ignore = "needs xorriso or genisoimage"]
+fn talos_and_proxmox_are_recognised_by_their_files() {
+    let lab = Lab::new();
+    for (kernel, arch, name) in [
+        ("vmlinuz", "amd64", "talos"),
+        ("kernel", "arm64", "talos-arm64"),
+    ] {
+        lab.write(&format!("{arch}/{kernel}-{arch}"), "kernel");
+        lab.write(&format!("{arch}/initramfs-{arch}.xz"), "initramfs");
+        assert_eq!(lab.json(&format!("media import {arch}"))["name"], name);
+    }
+
+    let info = "RELEASE='9.0'\nISORELEASE='1'\nPRODUCTLONG='Proxmox VE'\n";
+    lab.write("tree/.disk/info", info);
+    lab.iso("some.iso", "PVE", "boot/linux26 boot/initrd.img");
+    let medium = lab.json("media import some.iso");
+    assert_eq!(medium["name"], "proxmox-ve");
+    assert_eq!(medium["version"], "9.0");
+}
+
+#[test]
+#[ignore = "needs xorriso or genisoimage"]
 fn almalinux_for_older_processors_takes_its_own_packages() {
     let lab = Lab::new();
     lab.iso("some.iso", "AlmaLinux-10-2-x86_64_v2-dvd", EL_BOOT);

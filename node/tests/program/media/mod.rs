@@ -1,6 +1,7 @@
 //! `muster media`, with made-up ISOs and mirrors.
 
 mod archive;
+mod ignition;
 mod import;
 mod listed;
 mod mirror;
