@@ -128,6 +128,7 @@ fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
             "classes",
         ],
         ObjectKind::Settings => &["dhcp", "dns_forwarders", "protect_in_use"],
+        ObjectKind::Bootenv => &["named_initrds", "final_file"],
         ObjectKind::Param => &["purpose"],
         ObjectKind::Task => &["locks_profile"],
         ObjectKind::MachinePool => &["claim_params", "claim_ttl_secs"],

@@ -20,7 +20,7 @@ const OF_MACHINES: &[&str] = &["created", "updated", "deleted", "in_use"];
 const OTHERS: &[(&str, &[&str])] = &[
     (
         "install",
-        &["ordered", "started", "installed", "failed", "cancelled"],
+        &["ordered", "started", "installed", "failed", "cancelled", "unconfirmed"],
     ),
     ("lock", &["created", "deleted"]),
     (

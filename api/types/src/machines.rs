@@ -163,6 +163,7 @@ words! {
     /// How far an install has come.
     pub enum Phase from InstallPhase {
         Armed = "armed", Open = "open", Installed = "installed", Failed = "failed", Cancelled = "cancelled",
+        Unconfirmed = "unconfirmed",
     }
 }
 

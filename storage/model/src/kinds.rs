@@ -34,7 +34,7 @@ mod workflow;
 mod zone;
 
 pub use artifact::Artifact;
-pub use bootenv::{Bootenv, LOCAL, RenderedFile};
+pub use bootenv::{Bootenv, InitrdSource, LOCAL, NamedInitrd, RenderedFile};
 pub use certificate::Certificate;
 pub use content::Content;
 pub use discovery_rule::{DiscoveryRule, HardwareMatch};

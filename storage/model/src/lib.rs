@@ -32,7 +32,7 @@ pub use kinds::{
     Content, DelegateTo, DiscoveryRule, Environment, Expected, HIDDEN, HardwareMatch, HelpGroup,
     Identity, JournalSettings, Kind, LOCAL, Listed, Machine, MachinePool, Match, Medium, Object,
     ObjectKind, On, Param, Params, ParamsMut, Profile, Provider, Purpose, RecordType, RecordValue,
-    Reference, RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp, Subnet,
+    Reference, InitrdSource, NamedInitrd, RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp, Subnet,
     SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook, WebhookFormat, Workflow,
     WorkflowStep, Zone, ZoneRecord, schema_of,
 };

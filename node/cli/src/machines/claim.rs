@@ -188,7 +188,7 @@ fn failure(machine: &ClaimedMachine) -> Option<String> {
             why.unwrap_or_default()
         )),
         // It has booted, whatever its controller has said.
-        Some((Phase::Open | Phase::Installed, _)) => None,
+        Some((Phase::Open | Phase::Installed | Phase::Unconfirmed, _)) => None,
         _ => {
             let order = machine
                 .power

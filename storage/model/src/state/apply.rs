@@ -292,6 +292,12 @@ impl State {
         node: Option<NodeId>,
     ) -> Result<Effect, Rejection> {
         self.named_machine(machine)?;
+        // The machine has sent nothing, so there is no report to store.
+        if let Some(verdict) = verdict
+            && verdict.status == crate::Status::Unconfirmed
+        {
+            return self.settle_install(context, machine, verdict, node);
+        }
         let report = BootReport {
             machine,
             at: context.at,

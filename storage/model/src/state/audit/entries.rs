@@ -315,6 +315,7 @@ impl State {
                     InstallPhase::Installed => "installed",
                     InstallPhase::Failed => "failed",
                     InstallPhase::Cancelled => "cancelled",
+                    InstallPhase::Unconfirmed => "unconfirmed",
                 };
                 let act =
                     self.act_on_machine(context, action, *machine, Subject::Install(new.clone()))?;

@@ -108,6 +108,13 @@ impl State {
         let (outcome, why) = match (job.work(run.step), install, power) {
             (_, Some((InstallPhase::Installed, why)), _)
             | (Some(Work::Power(_)), _, Some((PowerPhase::Done, why))) => (StepOutcome::Done, why),
+            // The installer may still be writing, so a person decides when the next step can begin.
+            (_, Some((InstallPhase::Unconfirmed, why)), _) => {
+                if run.phase == RunPhase::Interrupted {
+                    return;
+                }
+                (StepOutcome::Interrupted, why)
+            }
             (_, Some((_, why)), _) => (StepOutcome::Failed, why),
             // The install is still ordered, and begins if somebody restarts the machine.
             (Some(Work::Install(_)), _, Some((PowerPhase::Failed, why)))
