@@ -1,0 +1,2 @@
+{% include "kubernetes/start.sh" %}
+output kubernetes-founder "$uuid"

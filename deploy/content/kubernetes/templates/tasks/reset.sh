@@ -1,0 +1,6 @@
+{% include "kubernetes/start.sh" %}
+{% include "kubernetes/reset.sh" %}
+record={{ params["kubernetes-member"] | default(value=machine.labels.kubernetes) | shell }}
+[ -z "$record" ] || fail "$name has not left its cluster; run kubernetes-leave"
+reset_machine
+output member "$(membership)"
