@@ -5,6 +5,7 @@
 mod disks;
 mod expected;
 mod folders;
+mod hooks;
 mod kubernetes;
 mod operations;
 mod params;

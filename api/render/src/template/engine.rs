@@ -220,6 +220,7 @@ fn netmask(text: &str, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
 /// Renders a template whose name is a value. `include` takes only fixed names.
 fn render(arguments: Kwargs, _: &State<'_>) -> TeraResult<String> {
     let name = arguments.must_get::<String>("template")?;
+    let fallback = arguments.get::<String>("fallback")?;
     let running = running()?;
     let depth = running.depth.get();
     if depth == DEPTH_MAX {
@@ -229,7 +230,11 @@ fn render(arguments: Kwargs, _: &State<'_>) -> TeraResult<String> {
     running.depth.set(depth + 1);
     let text = running.render(&What::Named(name));
     running.depth.set(depth);
-    text.map_err(tera::Error::message)
+    match fallback {
+        // A template that asks for the artifacts has not failed: it is rendered again with them.
+        Some(fallback) if !artifacts::is_wanted_by(&text) => Ok(text.unwrap_or(fallback)),
+        _ => text.map_err(tera::Error::message),
+    }
 }
 
 fn has_template(arguments: Kwargs, _: &State<'_>) -> TeraResult<bool> {
