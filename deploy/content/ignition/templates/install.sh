@@ -4,7 +4,7 @@
 {% include "common/redact.sh" %}
 {% include "common/disks.sh" %}
 {% include "common/boot-order.sh" %}
-{% include "ignition/forget.sh" %}
+{% include "common/forget.sh" %}
 # refuse REASON: ends the install before the disk is written.
 refuse() {
     echo "$1" >&2
