@@ -258,7 +258,7 @@ impl State {
         ))
     }
 
-    /// Takes a free machine out of its pool, and ends all of its boot tokens.
+    /// Takes a machine out of its pool, and ends all of its boot tokens.
     fn leave_pool(&mut self, context: Context<'_>, machine: Uuid) {
         if self.knows_uses() && self.pooled(machine).is_some() {
             let exit = PoolExit {

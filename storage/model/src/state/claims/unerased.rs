@@ -6,6 +6,9 @@ use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{Machine, PoolPhase, Pooled, UnerasedMachine};
 
+/// For at least so many deleted machines, the cluster remembers when they left their pools.
+const DELETED_EXITS_KEPT: usize = 1000;
+
 impl State {
     /// Takes a machine that is deleted out of its pool, and remembers it unless it was free.
     pub(in crate::state) fn remove_from_pool(&mut self, context: Context<'_>, machine: &Machine) {
@@ -16,9 +19,21 @@ impl State {
             let row = Row::Unerased(Arc::new(UnerasedMachine { pooled, macs }));
             self.put(RowKey::Unerased(machine.uuid), Some(row));
         }
-        self.forget_pooled(context, machine.uuid);
-        if self.claims.exits.contains_key(&machine.uuid) {
-            self.put(RowKey::PoolExit(machine.uuid), None);
+        // Its exit outlives it, because `undelete` brings its UUID back.
+        self.leave_pool(context, machine.uuid);
+        self.trim_exits();
+    }
+
+    /// Forgets the oldest exits of deleted machines. It takes many at a time, so that few deletions read the table.
+    fn trim_exits(&mut self) {
+        if self.claims.exits.len() <= self.machines_by_uuid.len() + 2 * DELETED_EXITS_KEPT {
+            return;
+        }
+        let mut exits = Vec::from_iter(self.claims.exits.values().copied());
+        exits.retain(|exit| self.machine_with_uuid(exit.machine).is_none());
+        exits.sort_by_key(|exit| exit.revision);
+        for exit in exits.iter().rev().skip(DELETED_EXITS_KEPT) {
+            self.put(RowKey::PoolExit(exit.machine), None);
         }
     }
 

@@ -123,10 +123,8 @@ impl State {
             .filter(|it| is_meant.is_empty() || is_meant.contains(&it.machine))
         {
             // Without a name, this would also skip the steps that healthy machines are about to begin.
-            let skips_wait = how == Steering::Skip
-                && !machines.is_empty()
-                && run.awaits_own_agent()
-                && self.has_recovery_rules();
+            let skips_wait =
+                how == Steering::Skip && !machines.is_empty() && self.can_skip_wait(run);
             if how.fits(run.phase) || skips_wait {
                 self.check_not_inspected(run)?;
                 chosen.push(Run::clone(run));
@@ -147,6 +145,19 @@ impl State {
             ))),
             false => Ok(chosen),
         }
+    }
+
+    /// Whether nothing of a machine's step has begun, and only its own agent can begin it. A step with `one` would be
+    /// skipped for all machines, although another one could do it.
+    fn can_skip_wait(&self, run: &Run) -> bool {
+        self.has_recovery_rules()
+            && run.phase == RunPhase::Ready
+            && run.order.is_none()
+            && run.delegate.is_none()
+            && run.after_reboot.is_none()
+            && self
+                .job(run.job)
+                .is_some_and(|(job, _)| !job.is_one(run.step))
     }
 
     /// Takes machines out of a job, and ends it if they are its last. They do their steps of `always` first, unless
@@ -253,14 +264,6 @@ impl State {
 }
 
 impl Run {
-    /// Whether nothing of its step has begun, and only its own agent can begin it.
-    fn awaits_own_agent(&self) -> bool {
-        self.phase == RunPhase::Ready
-            && self.order.is_none()
-            && self.delegate.is_none()
-            && self.after_reboot.is_none()
-    }
-
     fn was_cancelled(&self) -> bool {
         let failure = self.failure.as_ref();
         failure.is_some_and(|it| it.phase == RunPhase::Cancelled)

@@ -1,12 +1,13 @@
 //! A claim expires only after a warning, and a transfer leaves nothing to its former user.
 
-use muster_model::command::{ClaimCommand, PowerCommand, Steering};
+use muster_model::command::{ClaimCommand, PowerCommand, PutMode, Steering};
 use muster_model::event::Subject;
-use muster_model::{Command, NodeId, Octets, Sealed, Status};
+use muster_model::{Command, NodeId, Object, ObjectKind, Octets, Sealed, Status};
 use serde_json::json;
 
-use super::claims::{claim, claim_with, lab, release};
+use super::claims::{claim, claim_with, delete, lab, release, withdraw};
 use super::holders::{tenants, up_to};
+use super::recovery::exec;
 use crate::machines::{World, has};
 
 const HOUR: u64 = 3600;
@@ -264,4 +265,35 @@ fn the_report_of_a_failed_install_stays_until_the_next_claim() {
     assert_eq!(world.state.report(machine).unwrap().body, "no disk");
     world.run(claim("b", 1));
     assert!(world.state.report(machine).is_none());
+}
+
+#[test]
+fn a_release_ends_a_failed_job_and_the_command_that_inspects_it() {
+    let mut world = lab(1);
+    world.run(claim("a", 1));
+    world.order("once");
+    world.fail("m1");
+    world.run(exec(&world));
+    world.run(release("a"));
+    assert_eq!(world.pool_phases(), "releasing");
+}
+
+#[test]
+fn a_machine_that_is_deleted_and_comes_back_revives_no_boot_token() {
+    for is_withdrawn in [false, true] {
+        let mut world = lab(1);
+        let machine = world.state.machine("m1").unwrap().clone();
+        let uuid = machine.uuid;
+        let in_pool = world.state.tenancy(uuid);
+        if is_withdrawn {
+            world.run(withdraw(uuid));
+        }
+        world.run(delete(ObjectKind::Machine, "m1"));
+        world.reload();
+        world.run(Command::Put {
+            object: Object::Machine(machine),
+            mode: PutMode::Create,
+        });
+        assert!(world.state.tenancy(uuid) > in_pool, "{is_withdrawn}");
+    }
 }

@@ -8,8 +8,8 @@ use serde_json::json;
 
 use super::{FIRST, RESTARTED, World, site};
 
-/// What `muster exec` orders.
-fn exec(world: &World) -> JobCommand {
+/// What `muster exec m1` orders.
+pub(super) fn exec(world: &World) -> JobCommand {
     let task = Task {
         name: "exec".into(),
         script: "true".into(),
@@ -18,6 +18,7 @@ fn exec(world: &World) -> JobCommand {
     world.order_with("exec", |order| {
         order.task = Some(Box::new(task));
         order.tolerate = 1;
+        order.machines = vec![world.uuid("m1")];
     })
 }
 
@@ -72,6 +73,14 @@ fn a_step_that_waits_for_its_agent_is_skipped_only_by_name() {
     world.steer(Skip, &["m1"]);
     world.refuses(*late, "does not wait for this agent");
     assert_eq!(world.play("m1"), "often:m1");
+}
+
+#[test]
+fn a_dead_machine_cannot_skip_a_step_that_one_machine_does_for_all() {
+    let mut world = site(2);
+    world.workflow("w", json!([{"task": "once", "one": true}]));
+    world.order("w");
+    world.refuses(world.steering(Skip, &["m1"]), "it is ready");
 }
 
 /// `m3` waits for `m1` or `m2` to do its step.
