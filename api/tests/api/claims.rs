@@ -498,3 +498,28 @@ async fn a_misspelt_name_in_the_params_of_a_pool_gets_a_warning() {
     let text = api.apply(&json!([pool])).await.expect(200).text;
     assert!(text.contains("did you mean `install-disk`"), "{text}");
 }
+
+#[tokio::test]
+async fn a_boot_step_is_checked_with_the_params_of_a_claim_only_for_its_holder() {
+    let api = site(1).await;
+    let objects = json!([
+        {"kind": "profile", "name": "global", "params": {"motd": "site"}},
+        {"kind": "template", "name": "checks", "contents": "error: motd of the {{ params.motd }}"},
+        {"kind": "bootenv", "name": "picky", "kernel": "vmlinuz", "checks": "checks"},
+        {"kind": "workflow", "name": "w", "steps": [{"boot": "picky"}]},
+    ]);
+    api.apply(&objects).await.expect(200);
+    claim(&api, "a", json!({"params": {"motd": "holder"}}))
+        .await
+        .expect(200);
+    let rules = json!([{"verbs": ["admin"], "kinds": ["*"]}]);
+    let (holder, other) = (api.token("admin").await, api.robot("ops", rules).await);
+    for (user, words) in [
+        (&holder, "motd of the holder"),
+        (&other, "motd of the site"),
+    ] {
+        let job = json!({"run": "w", "machines": ["m1"]});
+        let text = api.by(user, "POST /dry-run/jobs", job).await.text;
+        assert!(text.contains(words), "{text}");
+    }
+}

@@ -143,6 +143,7 @@ pub struct Overlay<'a> {
     state: &'a State,
     changed: BTreeMap<(ObjectKind, String), Option<&'a Object>>,
     sources: Sources,
+    has_claims: bool,
 }
 
 impl<'a> Overlay<'a> {
@@ -152,6 +153,15 @@ impl<'a> Overlay<'a> {
             state,
             changed: BTreeMap::new(),
             sources: Sources::of(state),
+            has_claims: true,
+        }
+    }
+
+    /// A state in which machines lack the params of their claims.
+    pub fn without_claims(state: &'a State) -> Self {
+        Self {
+            has_claims: false,
+            ..Self::none(state)
         }
     }
 
@@ -169,6 +179,7 @@ impl<'a> Overlay<'a> {
         Self {
             state,
             sources: Sources::of(state).with(templates),
+            has_claims: true,
             changed,
         }
     }
@@ -327,7 +338,9 @@ impl<'a> Overlay<'a> {
     /// The params that a machine would have after the write, with those of its claim.
     fn params<'s>(&'s self, machine: &'s Machine) -> BTreeMap<&'s str, ParamValue<'s>> {
         let mut params = resolve(Some(machine), |name| self.get(name), self.declared());
-        params.extend(self.state.params_of_claim(Some(machine)));
+        if self.has_claims {
+            params.extend(self.state.params_of_claim(Some(machine)));
+        }
         params
     }
 

@@ -11,7 +11,8 @@ use muster_types::Problem;
 use muster_types::jobs::{Preview, PreviewStep};
 
 use crate::App;
-use crate::rest::write::{Caller, trial};
+use crate::rest::write::Caller;
+use crate::rest::write::trial::{self, ClaimParams};
 
 /// The most scripts that are rendered for one order.
 const TRIED_MAX: usize = 500;
@@ -200,10 +201,24 @@ pub async fn try_bootenvs(
 ) -> Result<(), Problem> {
     let mut taken = BTreeSet::new();
     for run in plan.runs.iter().take(BOOTS_TRIED_MAX) {
-        for (bootenv, needs_agent, is_certain) in bootenvs_of(&plan.job, run, &mut taken) {
+        let is_steered = app
+            .cluster
+            .read(|state| state.claim_steers(&plan.job, state.machine_with_uuid(run.machine)));
+        for (bootenv, is_boot_step, is_certain) in bootenvs_of(&plan.job, run, &mut taken) {
+            let claim_params = match is_boot_step && !is_steered {
+                true => ClaimParams::Ignored,
+                false => ClaimParams::Used,
+            };
             let params = BTreeMap::new();
-            let tried =
-                trial::try_bootenv(app, caller.rights(), run.machine, bootenv, &params).await?;
+            let tried = trial::try_bootenv(
+                app,
+                caller.rights(),
+                run.machine,
+                bootenv,
+                &params,
+                claim_params,
+            )
+            .await?;
             let mut problems = tried.map(|(_, problems, _)| problems).unwrap_or_default();
             let has_agent = |state: &State| {
                 let arch = state.arch_of(state.machine_with_uuid(run.machine));
@@ -211,7 +226,7 @@ pub async fn try_bootenvs(
                     .artifact(&model::Agents::program(arch.unwrap_or(model::Arch::X86_64)))
                     .is_some()
             };
-            if needs_agent && !app.cluster.read(has_agent) {
+            if is_boot_step && !app.cluster.read(has_agent) {
                 problems.push("it would have no agent; run `muster agent upload`".to_owned());
             }
             for why in problems {
@@ -227,7 +242,7 @@ pub async fn try_bootenvs(
     Ok(())
 }
 
-/// The bootenvs of a machine's steps. With each: whether it needs the agent, and whether the machine is sure to boot it.
+/// The bootenvs of a machine's steps. With each: whether its step is `boot`, and whether the machine is sure to boot it.
 /// `taken` are the steps with `one` that an earlier machine has.
 fn bootenvs_of<'a>(
     job: &'a Job,
@@ -266,9 +281,13 @@ pub fn warnings(state: &State, plan: &Plan, doubts: Doubts) -> Vec<String> {
 /// An install is for the holder, so it gets the claim's params also in the job of another user.
 fn installs_with_claim(state: &State, Plan { job, runs, .. }: &Plan) -> Option<String> {
     let is_steered = |run: &&Run| {
-        let claim = state.claim_of(run.machine).filter(|claim| claim.user != job.ordered_by);
+        let claim = state
+            .claim_of(run.machine)
+            .filter(|claim| claim.user != job.ordered_by);
         claim.is_some_and(|claim| !claim.params.is_empty() || !claim.sealed.is_empty())
-            && job.steps_of(run).any(|(_, step)| matches!(step.work, Work::Install(_)))
+            && job
+                .steps_of(run)
+                .any(|(_, step)| matches!(step.work, Work::Install(_)))
     };
     let name = &runs.iter().find(is_steered)?.name;
     Some(format!(

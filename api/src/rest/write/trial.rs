@@ -187,7 +187,7 @@ pub async fn before_install_with(
         return Ok(None);
     }
     let Some((machine, problems, tried)) =
-        try_bootenv(app, rights, machine, bootenv, params).await?
+        try_bootenv(app, rights, machine, bootenv, params, ClaimParams::Used).await?
     else {
         return Ok(None);
     };
@@ -206,6 +206,15 @@ pub async fn before_install_with(
     Err(Problem::new(Code::Unrenderable, detail).with("problems", json!(told)))
 }
 
+/// Whether a machine boots with the params of its claim.
+#[derive(Clone, Copy, Debug)]
+pub enum ClaimParams {
+    /// As in an install, or in a job of its holder.
+    Used,
+    /// As in a `boot` step of another user's job.
+    Ignored,
+}
+
 /// The name of a machine, why it could not boot a bootenv, and what was tried. `None` if either does not exist. The
 /// machine is tried with `params` before its own.
 pub async fn try_bootenv(
@@ -214,6 +223,7 @@ pub async fn try_bootenv(
     machine: Uuid,
     bootenv: &str,
     params: &BTreeMap<String, Value>,
+    claim_params: ClaimParams,
 ) -> Result<Option<(String, Vec<String>, Tried)>, Problem> {
     let cases = Cases::new(app);
     let prepared = app.cluster.read(|state| {
@@ -255,7 +265,11 @@ pub async fn try_bootenv(
                 false => "its kernel arguments cannot be used".to_owned(),
             }));
         }
-        let texts = cases.of(&Overlay::none(state), vec![&machine]);
+        let overlay = match claim_params {
+            ClaimParams::Used => Overlay::none(state),
+            ClaimParams::Ignored => Overlay::without_claims(state),
+        };
+        let texts = cases.of(&overlay, vec![&machine]);
         Some((machine.name, missing, texts, explains))
     });
     let Some((machine, missing, texts, explains)) = prepared else {

@@ -111,8 +111,10 @@ impl State {
     /// bootenv, or the holder's keys and hooks would get into the OS that runs the scripts of that job.
     fn claim_with_params(&self, machine: &Machine) -> Option<&MachineClaim> {
         let claim = self.claim_of(machine.uuid)?;
+        // The first job has chosen the bootenv. A second one is a command that inspects the machine.
         let job = self
-            .open_run(machine.uuid)
+            .open_runs_of(machine.uuid)
+            .next()
             .and_then(|run| self.job(run.job));
         let is_booted_by_other = job.is_some_and(|(job, _)| !self.claim_steers(job, Some(machine)))
             && machine.bootenv != LOCAL
@@ -138,7 +140,7 @@ impl State {
     }
 
     /// A claim steers only the jobs of its own user, and those that were ordered before schema 7.
-    fn claim_steers(&self, job: &Job, machine: Option<&Machine>) -> bool {
+    pub fn claim_steers(&self, job: &Job, machine: Option<&Machine>) -> bool {
         job.schema.is_none() || self.is_job_of_holder(job, machine)
     }
 
