@@ -1,9 +1,10 @@
 //! What the leader writes by itself, and when.
 use crate::world::*;
 use dhcproto::v4::MessageType;
-use muster_node::reconcile::{LeaderView, plan};
+use muster_node::reconcile::{LeaderView, claims, plan};
 use muster_raft::VouchedByAll;
-use muster_storage::model::{LeaseState, Member, Seen, Step};
+use muster_storage::command::{ClaimCommand, ClaimOrder};
+use muster_storage::model::{LeaseState, MachinePool, Member, Object, Seen, Step};
 use muster_storage::{Command, NodeId, Revision, schema};
 
 const LEADER: NodeId = NodeId(1);
@@ -159,4 +160,37 @@ fn the_schema_is_raised_a_day_after_all_nodes_know_it_if_that_is_sure() {
     world.apply(raise);
     assert_eq!(world.state.schema(), schema::CURRENT);
     assert_eq!(plan(&world.state, LEADER, sure(world.now)), []);
+}
+
+#[test]
+fn an_expiring_claim_takes_one_write_for_its_warning_and_one_for_its_release() {
+    let mut world = World::of("[]");
+    world.machine("m1", MAC);
+    world.put(Object::MachinePool(MachinePool {
+        name: "ci".into(),
+        claim_ttl_secs: Some(600),
+        ..MachinePool::default()
+    }));
+    let offer = ClaimCommand::Offer {
+        pool: "ci".into(),
+        machines: vec![world.state.machine("m1").unwrap().uuid],
+    };
+    let claim = ClaimCommand::Claim(ClaimOrder {
+        pool: "ci".into(),
+        holder: "a".into(),
+        count: 1,
+        ..ClaimOrder::default()
+    });
+    for command in [offer, claim] {
+        world.apply(command.into()).result.unwrap();
+    }
+    let mut writes = Vec::new();
+    for secs in 1..=700 {
+        world.pass(1);
+        for command in claims::expiries(&world.state, LEADER, world.now, secs) {
+            world.apply(command).result.unwrap();
+            writes.push((secs, world.state.claim("a", "ci").is_some()));
+        }
+    }
+    assert_eq!(writes, [(300, true), (600, false)]);
 }
