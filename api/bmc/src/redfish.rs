@@ -314,7 +314,8 @@ impl Controller for Redfish {
         let said = self.system["PowerState"].as_str().unwrap_or_default();
         let (state, is_changing) = match said.to_lowercase().as_str() {
             "on" | "paused" => (PowerState::On, false),
-            "poweringoff" => (PowerState::On, true),
+            // HPE says `Reset` while a machine restarts.
+            "poweringoff" | "reset" => (PowerState::On, true),
             "off" => (PowerState::Off, false),
             "poweringon" => (PowerState::Off, true),
             other => {

@@ -1,10 +1,14 @@
 //! Puts the outputs of a script into its report. Secrets are encrypted, and those that the task keeps become params.
 
+use std::net::Ipv4Addr;
+
 use muster_api::param_schemas::Declared;
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::command::StepReport;
-use muster_storage::model::{Bmc, ObjectKind, Output, OutputValue, Sealed, Task, printable};
+use muster_storage::model::{
+    Bmc, BmcHost, ObjectKind, Output, OutputValue, Sealed, Task, printable,
+};
 use muster_storage::state::Owner;
 use muster_types::agent::Ending;
 use serde_json::Value;
@@ -17,6 +21,8 @@ struct Keeping {
     /// Each with whether its param is secure.
     names: Vec<(String, bool)>,
     declared: Declared,
+    /// The BMC that the machine has now.
+    bmc: Option<Box<Bmc>>,
 }
 
 /// The error is why the step has failed.
@@ -70,6 +76,42 @@ fn seal(keyring: &Keyring, text: &str, place: &str) -> Result<Sealed, String> {
     sealed.map_err(|it| it.to_string())
 }
 
+/// Checks the output before it is proposed, because the Raft log also keeps refused commands. The errors quote
+/// nothing, as any part may have a password in it.
+fn parse_bmc(text: &str) -> Result<Bmc, &'static str> {
+    let bmc = serde_json::from_str::<Bmc>(text)
+        .ok()
+        .filter(|bmc| bmc.password.is_some())
+        .ok_or(
+            "the output `bmc` must be a secret with JSON that has `address`, `user` and `password`",
+        )?;
+    match bmc.against().is_empty() {
+        true => Ok(bmc),
+        false => Err(
+            "the output `bmc` is not valid; `address` must be a host, a URL or a MAC without a user or a password in it, and each value must be one short line",
+        ),
+    }
+}
+
+/// A machine sees only the IPv4 address of its BMC. So a bare address does not change how nodes connect.
+fn keep_connection(bmc: &mut Bmc, known: &Bmc) {
+    let (Ok(new), Ok(old)) = (bmc.place(), known.place()) else {
+        return;
+    };
+    if new.protocol.is_some() || new.port.is_some() || bmc.certificate.is_some() {
+        return;
+    }
+    let is_ipv4 =
+        |host: &BmcHost| matches!(host, BmcHost::Name(name) if name.parse::<Ipv4Addr>().is_ok());
+    bmc.certificate = known.certificate;
+    if new.host == old.host || (is_ipv4(&new.host) && !is_ipv4(&old.host)) {
+        bmc.address.clone_from(&known.address);
+        bmc.protocol = known.protocol;
+    } else {
+        bmc.protocol = old.protocol;
+    }
+}
+
 impl Keeping {
     /// None if the task keeps nothing.
     fn of(state: &State, report: &StepReport) -> Option<Self> {
@@ -83,6 +125,9 @@ impl Keeping {
             profile: run.profile(run.step).map(str::to_owned),
             names,
             declared: Declared::of(state),
+            bmc: state
+                .machine_with_uuid(report.machine)
+                .and_then(|machine| machine.bmc.clone()),
         })
     }
 
@@ -124,14 +169,11 @@ impl Keeping {
     }
 
     fn controller(&self, keyring: &Keyring, secret: Option<&String>) -> Result<Bmc, String> {
-        let wrong = || {
-            "the output `bmc` must be a secret with JSON that has `address`, `user` and `password`"
-                .to_owned()
-        };
-        let mut bmc: Bmc = secret
-            .and_then(|it| serde_json::from_str(it).ok())
-            .ok_or_else(wrong)?;
-        let password = Value::from(bmc.password.take().ok_or_else(wrong)?);
+        let mut bmc = parse_bmc(secret.map_or("", String::as_str))?;
+        if let Some(known) = &self.bmc {
+            keep_connection(&mut bmc, known);
+        }
+        let password = Value::from(bmc.password.take());
         let place = self.machine().place(Bmc::SEALED_NAME);
         bmc.password_sealed = Some(seal(keyring, &password.to_string(), &place)?);
         Ok(bmc)
@@ -149,6 +191,53 @@ impl Keeping {
         Owner {
             kind: ObjectKind::Machine,
             key: &self.machine,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use muster_storage::model::BmcProtocol::{Ipmi, Redfish};
+    use muster_storage::model::Sha256;
+    use serde_json::json;
+
+    use super::{Bmc, keep_connection, parse_bmc};
+
+    fn output(address: &str) -> Result<Bmc, &'static str> {
+        parse_bmc(&json!({"address": address, "user": "muster", "password": "new"}).to_string())
+    }
+
+    #[test]
+    fn a_bare_address_keeps_redfish_and_its_certificate() {
+        for (before, reported, after, protocol) in [
+            (
+                "https://10.0.0.5:8443",
+                "10.0.0.5",
+                "https://10.0.0.5:8443",
+                Redfish,
+            ),
+            ("https://bmc1", "10.0.0.5", "https://bmc1", Redfish),
+            ("https://10.0.0.4", "10.0.0.5", "10.0.0.5", Redfish),
+            ("https://bmc1", "ipmi://10.0.0.5", "ipmi://10.0.0.5", Ipmi),
+        ] {
+            let known = Bmc {
+                address: before.to_owned(),
+                certificate: Some(Sha256([7; 32])),
+                ..Bmc::default()
+            };
+            let mut bmc = output(reported).unwrap();
+            keep_connection(&mut bmc, &known);
+            assert_eq!(bmc.address, after);
+            assert_eq!(bmc.user, "muster");
+            assert_eq!(bmc.place().unwrap().protocol, Some(protocol), "{after}");
+            assert_eq!(bmc.certificate.is_some(), protocol == Redfish, "{after}");
+        }
+    }
+
+    #[test]
+    fn an_address_with_a_password_is_refused_without_a_quote() {
+        for address in ["https://root:herons@10.0.0.5", "root:herons"] {
+            assert!(!output(address).unwrap_err().contains("herons"));
         }
     }
 }

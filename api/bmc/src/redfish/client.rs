@@ -20,8 +20,8 @@ use super::{ROOT, linked, links, nonsense, path_of, request, unaccepted};
 use crate::order::{Permit, Unsent};
 use crate::{LOGIN_PAUSE, Login, Target, login_refused, problem};
 
-/// The most members, and the most pages, that are read of a collection.
-pub const MEMBERS_MAX: usize = 64;
+/// The most members of a collection. Servers with many GPUs list more than 100 firmware components.
+pub const MEMBERS_MAX: usize = 1024;
 
 /// The most requests for one resource: redirects, a login and another spelling of its path all count.
 const REQUESTS_MAX: u32 = 8;
@@ -98,6 +98,17 @@ fn respelled(path: &str) -> String {
         Some(shorter) => shorter.to_owned(),
         None => format!("{path}/"),
     }
+}
+
+/// The path of the page of a collection that follows this one.
+pub fn next_page(page: &Value) -> Option<String> {
+    let next = page["Members@odata.nextLink"].as_str();
+    next.or(page["@odata.nextLink"].as_str()).and_then(path_of)
+}
+
+/// New BMCs allow nothing until the factory password is changed.
+fn wants_new_password(answer: &Answer) -> bool {
+    answer.body.to_string().contains("PasswordChangeRequired")
 }
 
 impl Client {
@@ -327,8 +338,8 @@ impl Client {
                 (200, _) => return Err(nonsense(format!("{} is no JSON", printable(&path)))),
                 (_, Some(other)) => path = other,
                 // `log_in` decides whether there is another try.
-                (401, _) => {}
-                (403, _) => return Err(self.refusal(&answer)),
+                (401, _) if !wants_new_password(&answer) => {}
+                (401 | 403, _) => return Err(self.refusal(&answer)),
                 (404, _) if may_respell => {
                     may_respell = false;
                     path = respelled(&path);
@@ -371,18 +382,22 @@ impl Client {
     /// The paths of the members of a collection, from all its pages.
     pub async fn members(&mut self, mut page: Option<String>) -> Result<Vec<String>, BmcProblem> {
         let mut members = Vec::new();
-        for _ in 0..MEMBERS_MAX {
+        for number in 0..=MEMBERS_MAX {
             let content = self.content(page).await?;
+            let known = members.len();
             for member in links(&content["Members"]) {
-                if members.len() < MEMBERS_MAX && !members.contains(&member) {
+                if !members.contains(&member) {
                     members.push(member);
                 }
+                if members.len() > MEMBERS_MAX {
+                    return Err(nonsense(format!(
+                        "a list has more than {MEMBERS_MAX} members"
+                    )));
+                }
             }
-            let next = content["Members@odata.nextLink"].as_str();
-            page = next
-                .or(content["@odata.nextLink"].as_str())
-                .and_then(path_of);
-            if page.is_none() || members.len() == MEMBERS_MAX {
+            page = next_page(&content);
+            // Some BMCs name a next page after the last one.
+            if page.is_none() || (number > 0 && members.len() == known) {
                 break;
             }
         }
@@ -421,6 +436,14 @@ impl Client {
     /// The problem that a 401 or a 403 shows.
     pub fn refusal(&self, answer: &Answer) -> BmcProblem {
         match answer.status {
+            _ if wants_new_password(answer) => {
+                let why = format!(
+                    "the BMC requires a new password for the user `{}`; change it in the BMC, then run {} with the new one",
+                    self.target.user,
+                    crate::SET_COMMAND
+                );
+                problem(BmcCause::Login, why)
+            }
             StatusCode::UNAUTHORIZED => login_refused(&self.target.user),
             _ => problem(
                 BmcCause::Login,

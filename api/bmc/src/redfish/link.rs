@@ -30,8 +30,8 @@ use crate::{CONNECT, Target, problem};
 const HANDSHAKE: Duration = Duration::from_secs(15);
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// The longest answer, in bytes.
-const ANSWER_MAX: usize = 1 << 20;
+/// The longest answer, in bytes. HPE's registries of BIOS attributes have more than 1 MiB.
+const ANSWER_MAX: usize = 8 << 20;
 
 /// A connection. Dropping it discards what was not delivered yet.
 pub struct Link {
@@ -230,10 +230,11 @@ impl Answer {
         }
     }
 
-    /// Whether it is a task that has ended without success.
+    /// Whether it is a task that has ended without success. Some BMCs call a failed task `Completed`.
     pub fn has_failed_task(&self) -> bool {
         let state = self.body["TaskState"].as_str();
         matches!(state, Some("Exception" | "Killed" | "Cancelled"))
+            || (state == Some("Completed") && self.body["TaskStatus"] == "Critical")
     }
 
     /// If it says that the controller is busy: the wait that it asks for. A date is ignored, as clocks are often wrong.
