@@ -107,6 +107,7 @@ pub fn router(app: Shared) -> Router {
     let v1 = handlers
         .router(&app, |it| it.is_versioned)
         .layer(middleware::from_fn(write::in_use::tell))
+        .layer(middleware::from_fn(layers::old_clients::adapt))
         .layer(middleware::from_fn(conditions::reads))
         .layer(middleware::from_fn(layers::idempotency))
         .layer(middleware::from_fn_with_state(

@@ -42,6 +42,7 @@ mod manual;
 mod missing;
 mod named;
 mod objects;
+mod old_clients;
 mod openapi;
 mod power;
 mod preview;
