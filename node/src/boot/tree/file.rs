@@ -6,7 +6,7 @@ use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_storage::State;
-use muster_storage::model::{self, Machine, ObjectKind, RenderedFile};
+use muster_storage::model::{self, Machine, RenderedFile};
 use muster_storage::state::Kept;
 use serde_json::{Map, Value};
 use uuid::Uuid;
@@ -107,6 +107,7 @@ impl Tree {
             }
             let Some((bootenv, file)) = file_of(state, machine, path) else {
                 let mut params = template::params(state, machine, keyring);
+                params.retain(|name, _| !state.is_final_file_secret(uuid, name));
                 let has_all = path.ends_with(metadata::PARAMS);
                 if has_all {
                     withhold_from_tenant(state, machine, &mut params);
@@ -181,9 +182,7 @@ fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, V
     let all = bootenv.is_some_and(|it| it.files.iter().any(|file| file.https_only));
     for (name, found) in state.params(Some(machine)) {
         let is_secret = matches!(found.value, Kept::Sealed(_)) || state.is_secure(name);
-        let uses = |it: &model::Content| {
-            it.has(ObjectKind::Param, name) || it.site_params.iter().any(|kept| kept == name)
-        };
+        let uses = |pack: &model::Content| pack.uses_param(name);
         if is_secret && (all || state.all().any(uses)) {
             params.remove(name);
         }

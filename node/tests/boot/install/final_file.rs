@@ -1,8 +1,10 @@
 //! Installers that cannot report.
 
-use muster_render::machine_token::{self, Grant};
+use muster_raft::Purpose;
+use muster_render::machine_token;
 use muster_storage::Command;
-use muster_storage::model::InstallPhase;
+use muster_storage::command::{ClaimCommand, ClaimOrder};
+use muster_storage::model::{InstallPhase, MachineClaim};
 use serde_json::json;
 
 use super::{REPORT, install, machine, order, script, site, token};
@@ -22,6 +24,15 @@ async fn ordered() -> Site {
     }
     order(&site, 3).await;
     site
+}
+
+/// The token that the machine gets while no attempt is open.
+fn boot_token(site: &Site) -> String {
+    let (keyring, now) = (site.cluster.keyring().unwrap(), site.cluster.now());
+    let token = site
+        .cluster
+        .read(|state| machine_token::issue(state, &keyring, machine(), now));
+    token.unwrap()
 }
 
 fn url(token: &str, file: &str) -> String {
@@ -75,8 +86,7 @@ async fn it_needs_the_token_of_the_running_attempt() {
     site.propose(Command::CancelInstall { machine: machine() })
         .await;
     order(&site, 3).await;
-    let grant = Grant::Boot(site.cluster.now().plus_secs(3600));
-    let of_boot = machine_token::text(&site.cluster.keyring().unwrap(), machine(), grant).unwrap();
+    let of_boot = boot_token(&site);
     assert_eq!(site.get(&url(&of_boot, "seed")).await.status, 200);
     for path in [
         format!("/machines/{UUID}/config"),
@@ -105,4 +115,55 @@ async fn the_install_stays_open_if_it_does_not_render() {
         .await;
     assert_eq!(site.get(&url(&token, "config")).await.status, 500);
     assert_eq!(install(&site).phase, InstallPhase::Open);
+}
+
+#[tokio::test]
+async fn the_default_metadata_lacks_its_user_data() {
+    let site = ordered().await;
+    let cancel = Command::CancelInstall { machine: machine() };
+    site.propose(cancel.clone()).await;
+    site.apply(r#"{"machine_pool": {"name": "ci"}}"#).await;
+    let offer = ClaimCommand::Offer {
+        pool: "ci".to_owned(),
+        machines: vec![machine()],
+    };
+    let place = MachineClaim::place("db", MachineClaim::USER_DATA);
+    let keyring = site.cluster.keyring().unwrap();
+    let sealed = keyring.seal(Purpose::Params, br#""hunter2""#, &place);
+    let claim = ClaimCommand::Claim(ClaimOrder {
+        pool: "ci".to_owned(),
+        holder: "db".to_owned(),
+        count: 1,
+        bootenv: Some("deb".to_owned()),
+        sealed: [(MachineClaim::USER_DATA.to_owned(), sealed.unwrap())].into(),
+        ..ClaimOrder::default()
+    });
+    site.propose(offer.into()).await.result.unwrap();
+    for command in [Command::from(claim), cancel] {
+        site.propose(command).await.result.unwrap();
+        for file in ["user-data", "params.json"] {
+            let text = site.get(&url(&boot_token(&site), file)).await.ok_text();
+            assert!(!text.contains("hunter2"), "{text}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn its_secrets_are_the_secure_params_of_its_content_pack() {
+    let site = site().await;
+    for object in [
+        json!({"content": {"name": "other", "version": "1.0.0", "declares": [{"name": "pin", "secure": true}]}}),
+        json!({"content": {"name": "os", "version": "1.0.0",
+            "declares": [{"name": "keys", "secure": true}, {"name": "color"}],
+            "bootenvs": [{"name": "os", "kernel": "deb/vmlinuz", "installs": true,
+                "files": [{"path": "seed", "template": "seed"}], "final_file": "seed"}]}}),
+    ] {
+        site.apply(&object.to_string()).await;
+    }
+    for (param, expected) in [("keys", true), ("color", false), ("pin", false)] {
+        let is_secret = site
+            .cluster
+            .read(|state| state.is_final_file_secret(machine(), param));
+        assert_eq!(is_secret, expected, "{param}");
+    }
 }

@@ -104,6 +104,11 @@ impl Content {
             )
     }
 
+    /// Whether it declares this param, or uses the site's declaration in place of its own.
+    pub fn uses_param(&self, name: &str) -> bool {
+        self.has(ObjectKind::Param, name) || self.site_params.iter().any(|kept| kept == name)
+    }
+
     /// Whether it has this object.
     pub fn has(&self, kind: ObjectKind, key: &str) -> bool {
         self.names().any(|name| name == (kind, key))

@@ -15,8 +15,8 @@ use crate::rules::{check_attempts, invalid, not_found};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Attempt, Ended, Install, InstallPhase, LOCAL, Lock, Machine, NodeId, Object,
-    ObjectKind, Served, Status, Step, Timestamp, Verdict,
+    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Install, InstallPhase, LOCAL, Lock,
+    Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status, Step, Timestamp, Verdict,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -76,6 +76,30 @@ impl State {
             }
         };
         (is_allowed && self.bootenv(&install.bootenv)?.ends_with_file(path)).then_some(install)
+    }
+
+    /// Whether a param is a secret for a final file: a secure param of a content pack that has one, or the user data of
+    /// a claim that installs with one. It stays so after the install, when the machine boots something else.
+    pub fn is_final_file_secret(&self, machine: Uuid, param: &str) -> bool {
+        let has_final_file = |bootenv: &Bootenv| bootenv.final_file.is_some();
+        if param == MachineClaim::USER_DATA
+            && let Some(claim) = self.claim_of(machine)
+        {
+            let install = self
+                .install(machine)
+                .filter(|install| install.order >= claim.id);
+            let names = claim
+                .bootenv
+                .iter()
+                .chain(install.map(|install| &install.bootenv));
+            return names
+                .filter_map(|name| self.bootenv(name))
+                .any(has_final_file);
+        }
+        self.is_secure(param)
+            && self
+                .all::<Content>()
+                .any(|pack| pack.bootenvs.iter().any(has_final_file) && pack.uses_param(param))
     }
 
     /// The lock of a machine, if it is locked.
