@@ -15,6 +15,7 @@ mod proof;
 mod renderings;
 mod reports;
 mod site;
+mod talos;
 mod user_data;
 mod validators;
 

@@ -1,16 +1,15 @@
-{#- The param talos-config with the common params merged in. Each document is written as JSON, which is valid YAML. -#}
-{%- set text = params["talos-config"] | default(value="") -%}
+{#- The user data, or else the param talos-config, with the common params merged in. Each document is written as JSON, which is valid YAML. -#}
+{%- set text = params["user-data"] or params["talos-config"] or "" -%}
 {%- if text in ["", "<secure>"] %}{{ text }}{% else -%}
 {%- set documents = text | from_yaml(all=true) -%}
-{%- set mains = [document for document in documents if document.machine] -%}
-{%- if mains | length != 1 -%}
-  {{ throw(message="param `talos-config` needs exactly one document with `machine`; make it with `talosctl gen config`") }}
+{%- set conflict %}{% include "talos/conflicts" %}{% endset -%}
+{%- if conflict -%}
+  {{ throw(message=("the user data " if params["user-data"] else "param `talos-config` ") ~ conflict) }}
 {%- endif -%}
-{%- set main = mains | first -%}
+{%- set main = [document for document in documents if document.machine] | first -%}
 {%- set others = [document for document in documents if not document.machine] -%}
 {%- set kinds = [document.kind for document in others] -%}
 {%- set network = main.machine.network or {} -%}
-{%- include "talos/conflicts" -%}
 
 {#- `talosctl gen config` names /dev/sda by default, so the disk of the config never counts. -#}
 {%- set chosen %}{% include "talos/disk" %}{% endset -%}
