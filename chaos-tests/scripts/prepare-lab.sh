@@ -23,7 +23,6 @@ $deploy/media/discovery.sh "${XDG_CACHE_HOME:-$HOME/.cache}/muster/built/discove
 ./clean-debian.sh
 ./metadata-readers.sh
 ./answer-validators.sh
-./talosctl.sh
 ./oidc-provider.sh
 ./redfish-emulator.sh
 ./cobbler.sh

@@ -1,7 +1,7 @@
 . "${BASH_SOURCE[0]%/*}/../../common/tests/checkers.sh"
 
 talosctl=$cache/talosctl/talosctl
-[ -x "$talosctl" ] || { echo "talosctl is missing; run: make payload" >&2; exit 1; }
+[ -x "$talosctl" ] || { echo "talosctl is missing; run: make content-lab" >&2; exit 1; }
 
 # The configs of the tests have words in place of keys.
 "$talosctl" gen secrets --force --output-file secrets.yaml >&2
