@@ -26,7 +26,7 @@ suites := python3 -B $(scripts)/suites
 	check test test-slow test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
 	test-long test-content test-api test-media test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
 	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-console lint-licences lint-advisories lint-workflows fmt clean \
-	root host demo-host rocksdb setup previous payload kubernetes-lab terraform-lab compile-tests package-lab
+	root host demo-host rocksdb setup previous payload content-lab kubernetes-lab terraform-lab compile-tests package-lab
 
 # Building
 
@@ -171,7 +171,7 @@ test-long: payload previous compile-tests $(if $(TESTS),,test-content)
 	$(timed) "run the tests" $(run_tests) --profile long $(or $(TESTS),-E 'not binary(content)')
 
 # The tests of content share one rendering of everything, so they run in one process.
-test-content: payload
+test-content: content-lab
 	cargo test $(workspace) --test content -- --include-ignored
 
 # The OpenAPI document alone, with a generated client and schemathesis. Longer: `make test-api EXAMPLES=100 SEED=7`.
@@ -229,7 +229,7 @@ test-firmware: payload build-chaos
 # Writes the table in docs/operate/systems.md. First it adds what emulated machines have shown since the last time to
 # chaos-tests/proof.txt. Remove a line there when it is no longer true.
 proof_of_suites := $${XDG_CACHE_HOME:-$$HOME/.cache}/muster/suites/checkout/target/proof.txt
-proof: payload
+proof: content-lab
 	mkdir -p target && touch target/proof.txt
 	[ ! -e $(proof_of_suites) ] || { cat $(proof_of_suites) >>target/proof.txt && rm $(proof_of_suites); }
 	LC_ALL=C sort -u -o chaos-tests/proof.txt chaos-tests/proof.txt target/proof.txt && rm target/proof.txt
@@ -361,6 +361,9 @@ previous: rocksdb
 
 payload: setup agent
 	$(timed) "prepare the lab" $(scripts)/prepare-lab.sh
+
+content-lab: payload
+	$(timed) "get talosctl" $(scripts)/talosctl.sh
 
 kubernetes-lab: setup agent
 	$(timed) "make the machines for Kubernetes" $(scripts)/kubernetes-root.sh
