@@ -76,6 +76,19 @@ fn the_values_of_the_user_win_and_those_of_muster_are_added() {
 
 #[test]
 #[ignore = "needs the lab"]
+fn user_data_that_is_not_a_string_is_reported() {
+    let site = Site::start();
+    let params = merged(&VALUES.base, &json!({"user-data": {"packages": ["nginx"]}}));
+    for system in systems().filter(|system| system.bootenv.installs) {
+        site.assign(system, &machine(&params));
+        let template = system.bootenv.checks.as_ref().unwrap();
+        let checks = site.render(template).unwrap();
+        assert!(checks.contains("the user data"), "{}", system.name);
+    }
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn no_os_ignores_user_data_silently() {
     let site = Site::start();
     for system in systems().filter(|system| system.bootenv.installs) {
