@@ -161,6 +161,8 @@ for rendering; do
     live_os efi
     check_installed
     check_boot_entries
+    # The installed OS keeps the names of the NICs.
+    if grep -q ifname=nic1 "$rendering/kernel-args"; then grep -q append-karg=ifname=nic1 "$root/commands"; fi
     for profile in "$root"/target/*.nmconnection; do check_connection "$profile"; done
     [[ $rendering != *-full ]] || check_full
 done
