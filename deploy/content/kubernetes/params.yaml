@@ -57,7 +57,7 @@ schema:
 ---
 kind: param
 name: kubernetes-pod-network
-description: With bridge, machines in one network route to each other's pods. With none, kubernetes-manifests brings a pod network.
+description: With bridge, machines in one network route to each other's pods. With none, a chart or a manifest brings a pod network.
 default: bridge
 schema: {enum: [bridge, none], examples: [none]}
 ---
@@ -183,7 +183,8 @@ kind: param
 name: kubernetes-charts
 description: >-
   The Helm releases of a cluster, in the order of their install. `chart` is an artifact, and `values` are templates, of
-  which later ones win. Each is waited for, for `timeout_secs` (600), unless `wait` is false.
+  which later ones win. Each is waited for, for `timeout_secs` (600), unless `wait` is false. kubernetes-create installs
+  those that have `pod_network: true`.
 default: []
 schema:
   type: array
@@ -197,6 +198,7 @@ schema:
       namespace: {description: the name of a namespace, type: string, pattern: '^[a-z0-9][a-z0-9-]{0,62}$'}
       values: {type: array, items: {type: string}}
       wait: {type: boolean}
+      pod_network: {type: boolean}
       timeout_secs: {type: integer, minimum: 1}
   examples: [[{name: shop, chart: charts/shop.tgz, namespace: shop, values: [shop-values], timeout_secs: 900}]]
 ---
@@ -205,3 +207,70 @@ name: kubernetes-passwords
 description: Written by Muster into the profile of a cluster. A line NAME=PASSWORD for each @password:NAME@ in the values of its charts.
 secure: true
 schema: {type: string}
+---
+kind: param
+name: kubernetes-applied
+description: Written by Muster into the profile of a cluster. The configuration of kubeadm with which later runs compare the params.
+schema: {type: string, examples: ["kind: ClusterConfiguration"]}
+---
+kind: param
+name: kubernetes-containerd-version
+description: Takes containerd from containerd/VERSION/containerd.tar.gz in kubernetes-artifacts. If empty, it comes from the OS.
+default: ""
+schema: {description: three numbers, type: string, pattern: '^([0-9]+\.[0-9]+\.[0-9]+)?$', examples: ["2.1.9"]}
+---
+kind: param
+name: kubernetes-runc-version
+description: Takes runc from runc/VERSION/runc in kubernetes-artifacts. If empty, it comes from the OS.
+default: ""
+schema: {description: three numbers, type: string, pattern: '^([0-9]+\.[0-9]+\.[0-9]+)?$', examples: ["1.3.3"]}
+---
+kind: param
+name: kubernetes-allow-unsafe-etcd
+description: Lets kubernetes-upgrade go to etcd 3.6 from a version before 3.5.26, which can bring removed members back.
+default: false
+schema: {type: boolean, examples: [true]}
+---
+kind: param
+name: kubernetes-patch-task
+description: The task that kubernetes-patch runs on each drained machine, or none if empty. Set it with --param, or in global.
+default: update-packages
+schema: {type: string, examples: [ansible-pull]}
+---
+kind: param
+name: kubernetes-reboot
+description: Makes kubernetes-patch reboot each machine, also if no update needs that. Set it with --param.
+default: false
+schema: {type: boolean, examples: [true]}
+---
+kind: param
+name: kubernetes-expiry-days
+description: kubernetes-status fails if a certificate expires within this many days.
+default: 30
+schema: {type: integer, minimum: 0, maximum: 3650, examples: [60]}
+---
+kind: param
+name: kubernetes-backup-url
+description: The folder for the backups of a cluster. The control planes write and read it with curl.
+schema:
+  description: an https, http, sftp or file URL without a password and a query
+  type: string
+  pattern: '^((https?|sftp)://[A-Za-z0-9_.:\[\]-]+|file:///[A-Za-z0-9_.-]+)(/[A-Za-z0-9_.~:/%+=-]*)?$'
+  examples: ["https://backups.example.org/kubernetes", "file:///mnt/backups"]
+---
+kind: param
+name: kubernetes-backup-passphrase
+description: Encrypts the backups of a cluster. Keep a copy outside of Muster.
+secure: true
+schema: {description: one line of at least 12 characters, type: string, pattern: '^[^\r\n]{12,}\n?$'}
+---
+kind: param
+name: kubernetes-backup-curl
+description: Lines of a configuration file of curl for kubernetes-backup-url, such as `user = "NAME:PASSWORD"`.
+secure: true
+schema: {type: string}
+---
+kind: param
+name: kubernetes-backup-file
+description: The file in kubernetes-backup-url that kubernetes-restore takes. Without it, the latest backup.
+schema: {description: the name of a file, type: string, pattern: '^[A-Za-z0-9_.-]+$', examples: [prod-20260301T020000Z.tar.gpg]}

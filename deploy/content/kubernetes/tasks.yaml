@@ -10,7 +10,7 @@ script: |-
 ---
 kind: task
 name: kubernetes-look
-description: Finds what is wrong with a host. It changes nothing, and leaves it to kubernetes-check to fail
+description: Finds what is wrong with a host. It changes nothing
 profile: kubernetes-{{ machine.labels.kubernetes }}
 runs_in: system
 repeatable: true
@@ -20,7 +20,7 @@ script: |-
 ---
 kind: task
 name: kubernetes-check
-description: Names all that is wrong with the hosts and the cluster, and decides whether it may be founded
+description: Names all that is wrong with the cluster as a whole, and decides whether it may be founded or restored
 profile: kubernetes-{{ machine.labels.kubernetes }}
 groups:
   cluster: kubernetes={{ machine.labels.kubernetes }}
@@ -29,6 +29,7 @@ timeout_secs: 600
 script: |-
   {% set machines = job.machines -%}
   {% set address_pools = pools -%}
+  {% set reserved = reservations | default(value=[]) -%}
   {% include "kubernetes/tasks/check.sh" %}
 ---
 kind: task
@@ -83,7 +84,7 @@ kind: task
 name: kubernetes-found
 description: Founds the cluster on the machine that has claimed it, and records that
 profile: kubernetes-{{ machine.labels.kubernetes }}
-keeps: [kubernetes-admin]
+keeps: [kubernetes-admin, kubernetes-applied]
 keeps_once: [kubernetes-founded]
 runs_in: system
 repeatable: true
@@ -286,6 +287,7 @@ keeps: [kubernetes-passwords]
 repeatable: true
 timeout_secs: 600
 script: |-
+  {% set releases = params["kubernetes-charts"] -%}
   {% include "kubernetes/tasks/make-passwords.sh" %}
 ---
 kind: task
@@ -297,4 +299,146 @@ groups:
 repeatable: true
 timeout_secs: 86400 # Each release has its own limit.
 script: |-
+  {% set releases = params["kubernetes-charts"] -%}
   {% include "kubernetes/tasks/install-charts.sh" %}
+---
+kind: task
+name: kubernetes-make-network-passwords
+description: On a control plane, makes the passwords for the charts of the pod network
+profile: kubernetes-{{ machine.labels.kubernetes }}
+groups:
+  cluster: kubernetes={{ machine.labels.kubernetes }}
+keeps: [kubernetes-passwords]
+repeatable: true
+timeout_secs: 600
+script: |-
+  {% set releases = [release for release in params["kubernetes-charts"] if release.pod_network | default(value=false)] -%}
+  {% include "kubernetes/tasks/make-passwords.sh" %}
+---
+kind: task
+name: kubernetes-install-network
+description: On a control plane, installs the charts of the pod network, and waits until there is one
+profile: kubernetes-{{ machine.labels.kubernetes }}
+groups:
+  cluster: kubernetes={{ machine.labels.kubernetes }}
+repeatable: true
+timeout_secs: 86400 # Each release has its own limit.
+script: |-
+  {% set releases = [release for release in params["kubernetes-charts"] if release.pod_network | default(value=false)] -%}
+  {% include "kubernetes/tasks/install-network.sh" %}
+---
+kind: task
+name: kubernetes-check-join
+description: On a control plane, checks the version for new members, and tells them its address
+profile: kubernetes-{{ machine.labels.kubernetes }}
+repeatable: true
+timeout_secs: 600
+script: |-
+  {% include "kubernetes/tasks/check-join.sh" %}
+---
+kind: task
+name: kubernetes-validate
+description: Fetches kubeadm, and lets it check its configuration
+profile: kubernetes-{{ machine.labels.kubernetes }}
+runs_in: system
+repeatable: true
+script: |-
+  {% include "kubernetes/tasks/validate.sh" %}
+---
+kind: task
+name: kubernetes-align
+description: Gives a member the current images, and the current settings of containerd, keepalived and the pod network
+profile: kubernetes-{{ machine.labels.kubernetes }}
+runs_in: system
+repeatable: true
+script: |-
+  {% include "kubernetes/tasks/align.sh" %}
+---
+kind: task
+name: kubernetes-compare
+description: On a control plane, fails if the profile has settings that the running cluster lacks
+profile: kubernetes-{{ machine.labels.kubernetes }}
+keeps_once: [kubernetes-applied]
+repeatable: true
+timeout_secs: 600
+script: |-
+  {% set machines = job.machines -%}
+  {% include "kubernetes/tasks/compare.sh" %}
+---
+kind: task
+name: kubernetes-check-etcd
+description: On a control plane, fails if kubernetes-version would upgrade etcd unsafely
+profile: kubernetes-{{ machine.labels.kubernetes }}
+runs_in: system
+repeatable: true
+script: |-
+  {% include "kubernetes/tasks/check-etcd.sh" %}
+---
+kind: task
+name: kubernetes-check-patch
+description: On a control plane, fails if etcd cannot spare a machine
+repeatable: true
+timeout_secs: 600
+script: |-
+  {% include "kubernetes/tasks/check-patch.sh" %}
+---
+kind: task
+name: kubernetes-await-node
+description: Waits until the Node of a machine is Ready, and on a control plane until etcd is healthy
+runs_in: system
+repeatable: true
+timeout_secs: 1800
+script: |-
+  {% include "kubernetes/tasks/await-node.sh" %}
+---
+kind: task
+name: kubernetes-report
+description: On a control plane, shows Nodes, servers, etcd and certificates, and fails if something needs attention
+profile: kubernetes-{{ machine.labels.kubernetes }}
+groups:
+  cluster: kubernetes={{ machine.labels.kubernetes }}
+repeatable: true
+timeout_secs: 900
+script: |-
+  {% include "kubernetes/tasks/report.sh" %}
+---
+kind: task
+name: kubernetes-save-backup
+description: On a control plane, encrypts a snapshot of etcd and the PKI, and uploads them to kubernetes-backup-url
+profile: kubernetes-{{ machine.labels.kubernetes }}
+repeatable: true
+script: |-
+  {% set passphrase = params["kubernetes-backup-passphrase"] | default(value="") -%}
+  {% set curl_options = params["kubernetes-backup-curl"] | default(value="") -%}
+  {% include "kubernetes/tasks/save-backup.sh" %}
+---
+kind: task
+name: kubernetes-load-backup
+description: Makes a machine the only control plane of its lost cluster, from a backup
+profile: kubernetes-{{ machine.labels.kubernetes }}
+keeps: [kubernetes-admin]
+keeps_once: [kubernetes-founded]
+runs_in: system
+repeatable: true
+script: |-
+  {% set passphrase = params["kubernetes-backup-passphrase"] | default(value="") -%}
+  {% set curl_options = params["kubernetes-backup-curl"] | default(value="") -%}
+  {% include "kubernetes/tasks/load-backup.sh" %}
+---
+kind: task
+name: kubernetes-forget-lost
+description: On a restored control plane, deletes the Nodes of the control planes that etcd no longer has
+runs_in: system
+repeatable: true
+timeout_secs: 900
+script: |-
+  {% include "kubernetes/tasks/forget-lost.sh" %}
+---
+kind: task
+name: kubernetes-reconnect
+description: Restarts the kubelet of a worker after a restore
+runs_in: system
+repeatable: true
+timeout_secs: 900
+script: |-
+  {% include "kubernetes/tasks/reconnect.sh" %}

@@ -42,8 +42,8 @@
       delegate_to: *control-plane
 
 - kind: workflow
-  name: kubernetes-grow
-  description: Joins the prepared machines, and tests the cluster
+  name: kubernetes-enter-all
+  description: Joins the prepared machines
   steps:
     # etcd takes one new member at a time. With `on`, each order would warn of the role that it does not have.
     - workflow: kubernetes-enter
@@ -52,29 +52,52 @@
     - workflow: kubernetes-enter
       when: outputs.member == "no" and outputs.role == "worker"
       at_once: 20
+
+- kind: workflow
+  name: kubernetes-grow
+  description: Joins the prepared machines, and tests the cluster
+  steps:
+    - workflow: kubernetes-enter-all
     - &verify {task: kubernetes-verify, one: true, delegate_to: *control-plane}
 
 - kind: workflow
+  name: kubernetes-preflight
+  description: Checks the hosts and the settings before machines join
+  steps:
+    - task: kubernetes-look
+    - {task: kubernetes-check, one: true}
+    - task: kubernetes-check-join
+      when: outputs.founder == "" and outputs.member == "no"
+      one: true
+      delegate_to: *control-plane
+    - {task: kubernetes-validate, one: true}
+    # Now each host can compare its network with that of a control plane. Roles may also have been corrected.
+    - task: kubernetes-look
+
+- kind: workflow
   name: kubernetes-create
-  description: Founds a Kubernetes cluster if there is none, and joins all machines that are no members
+  description: Founds a Kubernetes cluster if there is none, joins all machines that are no members, and updates the settings of members
   steps:
     - workflow: kubernetes-install
-    - task: kubernetes-look
-    - {task: kubernetes-check, one: true, params: {kubernetes-may-found: true}}
+    - {workflow: kubernetes-preflight, params: {kubernetes-may-found: true}}
+    - {task: kubernetes-align, when: outputs.member == "yes", at_once: 1}
     - {workflow: kubernetes-prepare, when: outputs.member == "no", at_once: all}
     - {task: kubernetes-claim, when: outputs.founder == machine.name}
     - {task: kubernetes-found, when: outputs.founder == machine.name}
     - {task: kubernetes-record, when: outputs.member == "yes"}
     - {task: kubernetes-manifests, one: true, delegate_to: *control-plane}
-    - workflow: kubernetes-grow
+    - workflow: kubernetes-enter-all
+    - {task: kubernetes-make-network-passwords, one: true, delegate_to: *control-plane}
+    - {task: kubernetes-install-network, one: true, delegate_to: *control-plane}
+    - *verify
+    - {task: kubernetes-compare, one: true, delegate_to: *control-plane}
 
 - kind: workflow
   name: kubernetes-join
   description: Joins machines to the Kubernetes cluster that their label names
   steps:
     - workflow: kubernetes-install
-    - task: kubernetes-look
-    - {task: kubernetes-check, one: true}
+    - workflow: kubernetes-preflight
     - {task: kubernetes-record, when: outputs.member == "yes"}
     - {workflow: kubernetes-prepare, when: outputs.member == "no", at_once: all}
     - workflow: kubernetes-grow
@@ -111,8 +134,7 @@
     - {install: $kubernetes-bootenv, when: 'params["kubernetes-member"] == ""'}
     # Without an install, it may come back with its old disk.
     - task: kubernetes-reset
-    - task: kubernetes-look
-    - {task: kubernetes-check, one: true}
+    - workflow: kubernetes-preflight
     - {workflow: kubernetes-prepare, at_once: all}
     - workflow: kubernetes-grow
 
@@ -131,6 +153,11 @@
   steps:
     - task: kubernetes-ask
     - {task: kubernetes-check-upgrade, one: true, delegate_to: *control-plane}
+    - {task: kubernetes-validate, one: true}
+    - task: kubernetes-check-etcd
+      on: kubernetes-role=control-plane
+      when: outputs.api_version != outputs.version
+      one: true
     - {task: kubernetes-programs, when: outputs.kubelet_version != outputs.version}
     - {task: kubernetes-images, when: outputs.kubelet_version != outputs.version}
     - task: kubernetes-snapshot
@@ -162,3 +189,47 @@
     - {task: kubernetes-make-passwords, one: true, delegate_to: *control-plane}
     - {task: kubernetes-install-charts, one: true, delegate_to: *control-plane}
     - *verify
+
+- kind: workflow
+  name: kubernetes-patch-one
+  description: Drains one machine, updates its OS and its container runtime, and waits until it is back
+  steps:
+    - {task: kubernetes-check-patch, delegate_to: *control-plane}
+    - {task: kubernetes-drain, delegate_to: *control-plane}
+    - task: $kubernetes-patch-task
+    - {task: kubernetes-align, params: {kubernetes-is-drained: true}}
+    - {reboot: true, when: 'params["kubernetes-reboot"]'}
+    - task: kubernetes-await-node
+  always:
+    - {task: kubernetes-uncordon, delegate_to: *control-plane}
+
+- kind: workflow
+  name: kubernetes-patch
+  description: Updates the OS of the members of a Kubernetes cluster, one at a time, with a drain and a reboot if needed
+  steps:
+    - {workflow: kubernetes-patch-one, at_once: 1}
+    - *verify
+
+- kind: workflow
+  name: kubernetes-status
+  description: Shows the members, versions, etcd and certificates of a Kubernetes cluster, and fails if something needs attention
+  steps:
+    - {task: kubernetes-report, one: true, delegate_to: *control-plane}
+
+- kind: workflow
+  name: kubernetes-backup
+  description: Saves an encrypted backup of the etcd and the PKI of a Kubernetes cluster at kubernetes-backup-url
+  steps:
+    - {task: kubernetes-save-backup, one: true, delegate_to: *control-plane}
+
+- kind: workflow
+  name: kubernetes-restore
+  description: Brings a Kubernetes cluster back from a backup after all of its control planes were lost
+  steps:
+    - {workflow: kubernetes-preflight, params: {kubernetes-may-restore: true}}
+    - {workflow: kubernetes-prepare, when: outputs.member == "no", at_once: all}
+    - {task: kubernetes-load-backup, when: outputs.founder == machine.name}
+    - {task: kubernetes-forget-lost, when: outputs.founder == machine.name}
+    - {task: kubernetes-record, when: outputs.member == "yes"}
+    - {task: kubernetes-reconnect, when: outputs.member == "yes" and outputs.role == "worker", at_once: 20}
+    - workflow: kubernetes-grow

@@ -1,9 +1,6 @@
 {#- For tasks that a control plane runs, mostly for another machine. #}
+{% include "kubernetes/servers.sh" %}
 export KUBECONFIG=/etc/kubernetes/admin.conf
-if [ "$(membership)" != yes ] || [ ! -e $KUBECONFIG ]; then
-    fail "$(uname -n) is no control plane of $cluster any more; run kubernetes-replace for it"
-fi
-own_node=$(sed -n 's/^NODE=//p' "$state/environment")
 
 kube_once() { kubectl --request-timeout=20s "$@"; }
 # The shared address may be on its way to another machine.
@@ -24,8 +21,24 @@ find_node() {
     node=${found:-$node}
 }
 
-etcdctl() {
-    keys=/etc/kubernetes/pki/etcd
-    timeout 300 kubectl exec --namespace kube-system "etcd-$own_node" -- \
-        etcdctl --cacert $keys/ca.crt --cert $keys/healthcheck-client.crt --key $keys/healthcheck-client.key "$@"
+# Prints the name and the address of each control plane.
+control_planes() {
+    kube get nodes --selector node-role.kubernetes.io/control-plane --no-headers \
+        --output 'custom-columns=:.metadata.name,:.status.addresses[?(@.type=="InternalIP")].address'
 }
+
+# Passes the step on to another control plane. It fails if there is none.
+decline() {
+    touch again outputs/muster-decline
+    finish "$@"
+}
+if [ "$(membership)" != yes ] || [ ! -e $KUBECONFIG ]; then
+    decline "$(uname -n) is no control plane of $cluster any more; run kubernetes-replace for it"
+fi
+own_node=$(joined_with NODE)
+{%- if delegate is defined %}
+if ! poll 10 "the API server of $own_node" is_own_api_ready && kube_once get --raw /readyz >/dev/null; then
+    is_own_api_ready || decline "the API server of $own_node is not ready"
+fi
+rm -f message
+{%- endif %}

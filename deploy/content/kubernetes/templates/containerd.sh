@@ -21,18 +21,46 @@ containerd_configuration() {
 {%- endfor %}
 }
 
-# Running containers survive the restart.
+# The plugins of pod networks inherit the environment of containerd, and call the API by its service address.
+proxy_exceptions() {
+    printf '%s\n' "${no_proxy:-}" "$pods" "$services" "${endpoint%:*}" "$(network_of "$(own_address)")" .svc .cluster.local
+    if [ -n "$registry" ] && curl -sk --max-time 5 -o /dev/null "https://${registry%%/*}/v2/"; then
+        echo "${registry%%[:/]*}"
+    fi
+}
+
+containerd_unit() {
+    echo '[Service]'
+    # On Debian 13 pods would inherit a limit of a billion, and some programs allocate memory for each possible file.
+    echo 'LimitNOFILE=1048576'
+    echo "Environment=PATH=$PATH"
+    [ ! -e "$runtime_folder/containerd" ] || printf 'ExecStart=\nExecStart=%s\n' "$runtime_folder/containerd"
+    [ -n "$proxy" ] || return 0
+    printf 'Environment="HTTP_PROXY=%s" "HTTPS_PROXY=%s" "NO_PROXY=%s"\n' "$proxy" "$proxy" \
+        "$(proxy_exceptions | grep . | paste -s -d ,)" | sed 's/%/%%/g'
+}
+
+# Restarts containerd if its settings have changed. Running containers survive that.
 configure_containerd() {
     cluster_configuration >images.yaml
-    pause=$("$programs/kubeadm" config images list --config images.yaml | grep /pause:) ||
-        fail "kubeadm refuses its configuration; check param kubernetes-kubeadm"
+    pause=$(image_of pause images.yaml)
     containerd_configuration | sed "s|@PAUSE@|$pause|" >config.toml
-    mkdir -p /etc/containerd /etc/systemd/system/containerd.service.d
-    cmp -s config.toml /etc/containerd/config.toml || cp --backup=numbered config.toml /etc/containerd/config.toml
-    printf '[Service]\nEnvironment="HTTP_PROXY=%s" "HTTPS_PROXY=%s" "NO_PROXY=%s"\n' "$proxy" "$proxy" "${no_proxy:-}" \
-        >/etc/systemd/system/containerd.service.d/muster.conf
+    containerd --config config.toml config dump >/dev/null ||
+        fail "containerd refuses its configuration; check param kubernetes-containerd"
+    containerd_unit >unit.conf
+    if ! cmp -s config.toml /etc/containerd/config.toml; then
+        # The folder with the images may be another one now.
+        rm -f /opt/kubernetes/containerd-is-current "$programs/images.sha256"
+        install -D -m 644 --backup=numbered config.toml /etc/containerd/config.toml
+    fi
+    if update_file /etc/systemd/system/containerd.service.d/muster.conf <unit.conf; then
+        rm -f /opt/kubernetes/containerd-is-current
+    fi
+    if [ -e /opt/kubernetes/containerd-is-current ] && systemctl is-active --quiet containerd; then return; fi
     systemctl daemon-reload
     systemctl enable --quiet containerd
     systemctl restart containerd || fail "containerd does not start; check param kubernetes-containerd"
     poll 60 containerd ctr version >/dev/null
+    touch /opt/kubernetes/containerd-is-current
+    echo "containerd has restarted with new settings"
 }

@@ -17,8 +17,11 @@ forget() {
     if [ -n "$found" ] || [ "$role" = control-plane ]; then
         poll 180 "etcd to let $node go" remove_from_etcd "$1"
     fi
-    [ -n "$found" ] || return 0
-    kube delete node "$node" --ignore-not-found
+    [ -z "$found" ] || delete_node "$node"
+}
+
+delete_node() {
+    kube delete node "$1" --ignore-not-found
     # Services would send requests to its pods for another minute.
-    kube delete pods --all-namespaces --field-selector "spec.nodeName=$node" --force --wait=false
+    kube delete pods --all-namespaces --field-selector "spec.nodeName=$1" --force --wait=false
 }

@@ -1,11 +1,21 @@
 {#- What founding and joining have in common. #}
 {% include "kubernetes/kubeadm.sh" %}
+{% include "kubernetes/prepare.sh" %}
 {% include "kubernetes/reset.sh" %}
+{% include "kubernetes/services.sh" %}
+
+# etcd_folder FILE: where etcd keeps its data with this configuration.
+etcd_folder() { sed -n 's/^ *dataDir: //p' "$1" | grep . || echo /var/lib/etcd; }
 
 # Removes what a failed attempt has left, and sets up the kubelet.
 begin() {
     [ "$(membership)" = no ] || fail "$name is in a cluster already, and is left alone"
+    prepare_runtime
+    import_new_images
     reset_machine
+    # kubeadm refuses a disk for etcd that has this folder. fsck makes it again when it needs it.
+    cluster_configuration >cluster.yaml
+    rmdir "$(etcd_folder cluster.yaml)/lost+found" 2>/dev/null || true
     address=$(own_address)
     card=$(card_of "$address")
     mkdir -p "$state" /etc/cni/net.d /etc/sysctl.d
@@ -28,52 +38,10 @@ run_kubeadm() {
     fail "kubeadm $1 has failed; the log says why"
 }
 
-# All have the same priority, so the address moves only when its machine or its API server fails.
-share_address() {
-    [ -n "$shared" ] || return 0
-    router_id={{ params["kubernetes-router-id"] | default(value="") | shell }}
-    cat >/etc/keepalived/keepalived.conf <<END
-# Muster has written this file for the Kubernetes cluster $cluster.
-global_defs {
-    enable_script_security
-    script_user nobody
-    vrrp_version 3
-}
-vrrp_script api {
-    script "/usr/bin/curl -fsk --max-time 4 -o /dev/null https://127.0.0.1:6443/readyz"
-    interval 1
-    timeout 5
-    fall 3
-    rise 2
-    weight -50
-    init_fail
-}
-vrrp_instance kubernetes {
-    state BACKUP
-    interface $card
-    virtual_router_id ${router_id:-${shared##*.}}
-    priority 100
-    advert_int 1
-    virtual_ipaddress {
-        $shared/32
-    }
-    track_script {
-        api
-    }
-}
-END
-    systemctl enable --quiet keepalived
-    systemctl restart keepalived
-}
-
-start_pod_network() {
-    [ "$pod_network" = bridge ] || return 0
-    cat >"$state/pod-network.sh" <<'END'
-{% include "kubernetes/pod-network.sh" %}END
-    cat >/etc/systemd/system/muster-pod-network.service <<'END'
-{% include "kubernetes/pod-network.service" %}END
-    systemctl daemon-reload
-    systemctl enable --quiet --now muster-pod-network
+# A host that drops the connection still answers ARP.
+is_endpoint_taken() {
+    curl -sk --max-time 4 -o /dev/null "https://$endpoint/livez" && return
+    [ -n "$shared" ] && ip neighbour show "$shared" | grep -q REACHABLE
 }
 
 become_member() {
@@ -84,14 +52,4 @@ become_member() {
     sync --file-system /etc/kubernetes /var/lib/kubelet
     note member yes
     output member yes
-}
-
-# join_configuration TOKEN AUTHORITY [FIELDS]
-join_configuration() {
-    document JoinConfiguration <<END
-nodeRegistration: {name: "$node", criSocket: "$socket"}
-discovery:
-  bootstrapToken: {apiServerEndpoint: "$endpoint", token: "$1", caCertHashes: ["sha256:$2"]}
-${3:-}
-END
 }

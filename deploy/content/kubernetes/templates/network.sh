@@ -21,3 +21,12 @@ own_address() (
     { ip -4 route show match "$target" scope link && ip -4 route get "$target"; } | word_after src
 )
 card_of() { ip -o -4 address show to "$1" | awk '{ print $2; exit }'; }
+
+# link_route ADDRESS: prints the route to an address that this machine reaches without a router.
+link_route() { ip -4 route show match "$1" scope link | awk '$1 != "default" { print; exit }'; }
+network_of() { link_route "$1" | cut -d ' ' -f 1; }
+
+number() { echo "$1" | awk -F . '{ printf "%.0f", (($1 * 256 + $2) * 256 + $3) * 256 + $4 }'; }
+# is_in ADDRESS NETWORK
+is_in() { [ $(($(number "$1") >> (32 - ${2#*/}))) = $(($(number "${2%/*}") >> (32 - ${2#*/}))) ]; }
+overlap() { is_in "${1%/*}" "$2" || is_in "${2%/*}" "$1"; }

@@ -11,6 +11,7 @@ reset_machine() {
     done
     kubeadm reset --force --skip-phases remove-etcd-member --cri-socket unix:///run/containerd/containerd.sock
     rm -rf /var/lib/etcd/member /etc/kubernetes/tmp /var/backups/kubernetes /etc/cni/net.d/10-muster.conflist
+    rm -f /etc/systemd/networkd.conf.d/muster-kubernetes.conf
     ip link delete cni0 2>/dev/null || true
     ip route flush protocol 77
     nft delete table ip muster-pods 2>/dev/null || true

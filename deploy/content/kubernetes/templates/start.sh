@@ -1,7 +1,9 @@
 #!/bin/sh
-{#- How each task begins. No template may name a secret, because every script that includes it would get that. #}
+{#- How each task begins. No shared template may name a secret, because every script that includes it would get that. #}
 set -eu
-export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+# containerd and runc are here if they come from artifacts.
+runtime_folder=/opt/kubernetes/runtime
+export LC_ALL=C PATH=$runtime_folder:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 cd "$MUSTER_STEP"
 
 # The machine for which the task runs.
@@ -34,6 +36,25 @@ finish() {
 output() { printf %s "$2" >"outputs/$1"; }
 noted() { cat "$state/$1" 2>/dev/null || true; }
 note() { echo "$2" >"$state/$1" && sync "$state/$1" "$state"; }
+# joined_with NODE|MACHINE|ADDRESS
+joined_with() { sed -n "s/^$1=//p" "$state/environment"; }
+list() { paste -s -d ' ' "$1"; }
+
+# A check collects all faults before it fails, so that they can be fixed in one go.
+fault() { printf '%s.\n' "$1" >>faults; }
+stop_at_faults() {
+    [ -s faults ] || return 0
+    cat faults >&2
+    list faults >message
+    exit 1
+}
+
+# update_file FILE [MODE]: writes standard input into the file, and is false if the file had that text already.
+update_file() {
+    cat >file.new
+    ! cmp -s file.new "$1" || return 1
+    install -D -m "${2:-644}" file.new "$1" || fail "$1 cannot be written"
+}
 
 # poll SECONDS WHAT COMMAND…: repeats the command until it succeeds, and prints what it has printed then.
 poll() (

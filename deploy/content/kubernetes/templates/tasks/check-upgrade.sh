@@ -1,8 +1,7 @@
 {% include "kubernetes/start.sh" %}
 {% include "kubernetes/version.sh" %}
 {% include "kubernetes/api.sh" %}
-touch faults ordered
-fault() { printf '%s.\n' "$1" >>faults; }
+touch ordered
 minors_behind() { echo $(($(echo "$version" | cut -d . -f 2) - $(echo "$1" | cut -d . -f 2))); }
 is_newer() { [ "$(printf '%s\n' "$1" "$version" | sort -V | tail -n 1)" != "$version" ]; }
 
@@ -33,6 +32,6 @@ while read -r host image; do
 done <servers
 poll 30 etcd etcdctl endpoint health --cluster || fault "Not all members of etcd are healthy"
 
-[ ! -s faults ] || { cat faults && paste -s -d ' ' faults >message && exit 1; }
+stop_at_faults
 output version "$version"
 say "$cluster can go to $version"

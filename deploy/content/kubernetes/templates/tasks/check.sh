@@ -3,20 +3,29 @@
 founded={{ params["kubernetes-founded"] | default(value="") | shell }}
 claimed_by={{ params["kubernetes-founder"] | default(value="") | shell }}
 may_found={{ params["kubernetes-may-found"] | default(value=false) | shell }}
+may_restore={{ params["kubernetes-may-restore"] | default(value=false) | shell }}
 profile="--profile kubernetes-$cluster"
-touch faults control-planes members serving silent nodes networks
-fault() { printf '%s.\n' "$1" >>faults; }
-list() { paste -s -d ' ' "$1"; }
-
-number() { echo "$1" | awk -F . '{ printf "%.0f", (($1 * 256 + $2) * 256 + $3) * 256 + $4 }'; }
-is_in() { [ $(($(number "$1") >> (32 - ${2#*/}))) = $(($(number "${2%/*}") >> (32 - ${2#*/}))) ]; }
+touch control-planes members serving silent nodes
 
 # pool FIRST-LAST
 pool() {
     [ -n "$shared" ] || return 0
     if [ "$(number "${1%-*}")" -le "$(number "$shared")" ] && [ "$(number "$shared")" -le "$(number "${1#*-}")" ]; then
-        fault "Muster could lease the shared address $shared: choose another, or take it out of the pool $1"
+        fault "Muster could lease the virtual IP $shared: choose another, or take it out of the pool $1"
     fi
+}
+
+# reserved ADDRESS MACHINE
+reserved() {
+    [ "$1" != "$shared" ] || fault "The virtual IP $shared is reserved for ${2:-another client}; choose another"
+}
+
+check_ranges() {
+    ! overlap "$pods" "$services" || fault "kubernetes-pods, $pods, overlaps kubernetes-services, $services"
+    [ -n "$shared" ] || return 0
+    for range in "$pods" "$services"; do
+        ! is_in "$shared" "$range" || fault "The virtual IP $shared is in $range, the range of pods or services"
+    done
 }
 
 # machine NAME UUID ROLE RECORD ANSWER: the record is Muster's, and the answer is its own in this job.
@@ -29,16 +38,10 @@ machine() {
     [ "$3" != control-plane ] || [ "$5" = no ] || echo "$1" >>serving
 }
 
-# host NAME NODE ADDRESS NETWORK FAULTS
+# host NAME NODE ADDRESS
 host() {
-    [ -z "$5" ] || fault "$1: ${5%; }"
-    ! grep -qxF "$2" nodes || fault "$1: another machine would be the Node $2 too"
-    echo "$2" >>nodes
-    [ -n "$3" ] || return 0
-    grep -qxF "$4" networks || echo "$4" >>networks
-    [ "$3" != "$shared" ] || fault "$1: the shared address is its own"
-    ! is_in "$3" "$pods" || fault "$1: its address is in kubernetes-pods, $pods"
-    ! is_in "$3" "$services" || fault "$1: its address is in kubernetes-services, $services"
+    ! cut -d ' ' -f 2 nodes | grep -qxF "$2" || fault "$1: another machine would be the Node $2 too"
+    echo "$1 $2 $3" >>nodes
 }
 
 # A record of the founder alone is what a failed attempt leaves. Only that machine may try again.
@@ -55,6 +58,18 @@ choose_founder() {
     fi
 }
 
+choose_restorer() {
+    founder=$(awk '{ print $2; exit }' control-planes)
+    [ -n "$founder" ] || fault "Give at least one machine the label kubernetes-role=control-plane"
+    while read -r _ host; do
+        if grep -qxF "$host" silent; then
+            fault "The control plane $host is not in the job; add it, or remove its labels if it is gone for good"
+        elif grep -qxF "$host" serving; then
+            fault "The old control plane $host still answers, so nothing is restored"
+        fi
+    done <control-planes
+}
+
 {% for it in address_pools -%}
 pool {{ it | shell }}
 {% endfor -%}
@@ -67,27 +82,29 @@ fault {{ it.name | shell }}" is not of $cluster; give each cluster a job of its 
 machine {{ it.name | shell }} {{ it.uuid | shell }} {{ it.labels["kubernetes-role"] | default(value="") | shell }} \
     {{ it.params["kubernetes-member"] | default(value="") | shell }} {{ it.outputs.member | default(value="") | shell }}
 {% if it.outputs.node is defined -%}
-host {{ it.name | shell }} {{ it.outputs.node | shell }} {{ it.outputs.address | default(value="") | shell }} \
-    {{ it.outputs.network | default(value="") | shell }} {{ it.outputs.faults | default(value="") | shell }}
+host {{ it.name | shell }} {{ it.outputs.node | shell }} {{ it.outputs.address | default(value="") | shell }}
 {% endif -%}
 {% endfor %}
-if [ "$pod_network" = bridge ] && [ "$(wc -l <networks)" -gt 1 ]; then
-    fault "The pod network bridge needs all machines in one network, but they are in $(list networks)"
+if [ -z "$founded" ]; then
+    check_ranges
+{%- for reservation in reserved %}
+    reserved {{ reservation.address | shell }} {{ reservation.machine | shell }}
+{%- endfor %}
+elif [ "$founded" != "$settings" ]; then
+    fault "$cluster was founded with $founded, which cannot change to $settings"
 fi
 
 founder=
-if [ -n "$founded" ]; then
-    [ "$founded" = "$settings" ] || fault "$cluster was founded with $founded, which cannot change to $settings"
-    [ -s serving ] || fault "$cluster was founded, but none of its control planes is left. It is not founded again"
+if [ "$may_restore" = true ]; then
+    choose_restorer
+elif [ -n "$founded" ]; then
+    [ -s serving ] || fault "$cluster was founded, but none of its control planes is left. It is not founded again; run kubernetes-restore"
 elif [ "$may_found" = true ]; then
     choose_founder
 else
     fault "There is no cluster $cluster; run kubernetes-create"
 fi
-if [ -s faults ]; then
-    cat faults
-    list faults >message
-    exit 1
-fi
+stop_at_faults
+[ -z "$founder" ] || output peer "$(awk -v founder="$founder" '$1 == founder { print $3 }' nodes)"
 output founder "$founder"
-say "all hosts are fit${founder:+; $founder founds $cluster}"
+say "all hosts are fit${founder:+; $founder is the first control plane}"

@@ -10,29 +10,36 @@ sed 's/[\\&|]/\\&/g; s/^\([^=]*\)=\(.*\)/s|@password:\1@|\2|g/' passwords >passw
 # values FILE TEXT
 values() {
     printf '%s\n' "$2" | sed -f passwords.sed >"$1"
-    ! grep -q @password: "$1" || fail "the name of a password may have only letters, digits, - and _"
+    ! grep -q @password: "$1" ||
+        fail "a password is missing; give it a name of letters, digits, - and _, and run the workflow again"
 }
-# release NAME FLAG…
+# release NAME NAMESPACE FLAG…
 release() {
-    /opt/kubernetes/helm upgrade --install --create-namespace --reset-values "$@" chart.tgz ||
-        fail "the release $1 has failed; the log says why"
+    release=$1
+    namespace=$2
+    shift 2
+    # A Helm that was killed leaves a pending revision, which would block all upgrades.
+    kube delete secrets --namespace "$namespace" --ignore-not-found \
+        --selector "owner=helm,name=$release,status in (pending-install,pending-upgrade,pending-rollback)"
+    /opt/kubernetes/helm upgrade --install --create-namespace --reset-values --namespace "$namespace" "$@" "$release" chart.tgz ||
+        fail "the release $release has failed; the log says why"
 }
 
-{% if params["kubernetes-charts"] -%}
+{% if releases -%}
 {% set path = params["kubernetes-artifacts"] ~ "/helm" -%}
 {% set helm = artifact(path=path) -%}
 from_muster /opt/kubernetes/helm {{ helm.sha256 | shell }} {{ path | shell }}
 chmod 755 /opt/kubernetes/helm
 {% endif -%}
-{% for it in params["kubernetes-charts"] %}
+{% for it in releases %}
 {% set chart = artifact(path=it.chart) -%}
 from_muster chart.tgz {{ chart.sha256 | shell }} {{ it.chart | shell }}
-set -- --namespace {{ it.namespace | default(value="default") | shell }} --timeout {{ it.timeout_secs | default(value=600) }}s
+set -- --timeout {{ it.timeout_secs | default(value=600) }}s
 {%- if it.wait | default(value=true) %} --wait{% endif %}
 {% for template in it.values | default(value=[]) -%}
 values values-{{ loop.index }}.yaml {{ render(template=template) | shell }}
 set -- "$@" --values values-{{ loop.index }}.yaml
 {% endfor -%}
-release {{ it.name | shell }} "$@"
+release {{ it.name | shell }} {{ it.namespace | default(value="default") | shell }} "$@"
 {% endfor -%}
-say "releases: {{ params["kubernetes-charts"] | length }}"
+say "releases: {{ releases | length }}"

@@ -1,15 +1,43 @@
 {% include "kubernetes/start.sh" %}
-printf '%s\n' {{ params["kubernetes-passwords"] | default(value="") | shell }} | sed '/^$/d' >passwords
-: >values
-{% for release in params["kubernetes-charts"] -%}
-{% for template in release.values | default(value=[]) -%}
-printf '%s\n' {{ render(template=template) | shell }} >>values
+{% include "kubernetes/api.sh" %}
+{% if not releases -%}
+finish "there are no charts to install"
+{% endif -%}
+# The cluster has a copy, because the profile may have been deleted, or restored from an older backup of Muster.
+printf '%s\n' {{ params["kubernetes-passwords"] | default(value="") | shell }} | sed '/^$/d' >of-profile
+kube get secret muster-passwords --namespace kube-system --ignore-not-found --output jsonpath='{.data.passwords}' >copy
+base64 -d copy | awk -F = 'NF && !seen[$1]++' of-profile - >passwords
+cut -d = -f 1 passwords | sort >known
+touch missing
+
+# release NAME NAMESPACE VALUES…
+release() {
+    printf '%s\n' "$@" | grep -o '@password:[A-Za-z0-9_-]*@' | sed 's/^@password://; s/@$//' | sort -u >wanted
+    comm -13 known wanted >unknown
+    cat unknown >>missing
+    if [ -s copy ] || [ ! -s unknown ]; then return; fi
+    # Without the copy, a new password cannot be told from a lost one.
+    installed=$(kube get secrets --namespace "$2" --selector "owner=helm,name=$1" --output name)
+    [ -z "$installed" ] ||
+        fault "The release $1 is installed, but these passwords are unknown: $(list unknown). Add them to kubernetes-passwords"
+}
+{% for release in releases -%}
+release {{ release.name | shell }} {{ release.namespace | default(value="default") | shell }}
+{%- for template in release.values | default(value=[]) %} {{ render(template=template) | shell }}{% endfor %}
 {% endfor -%}
-{% endfor -%}
-grep -o '@password:[A-Za-z0-9_-]*@' values | sed 's/^@password://; s/@$//' | sort -u >wanted
-cut -d = -f 1 passwords | sort | comm -13 - wanted >missing
-[ -s missing ] || finish "no password is missing"
+stop_at_faults
+
+sort -u -o missing missing
 # With a letter first, YAML takes none for a number.
 while read -r password; do printf '%s=p%s\n' "$password" "$(openssl rand -hex 16)"; done <missing >>passwords
-cp passwords secrets/kubernetes-passwords
-say "new passwords: $(paste -s -d ' ' missing)"
+# The empty line tells a copy without passwords from none.
+cat >secret.yaml <<END
+apiVersion: v1
+kind: Secret
+metadata: {name: muster-passwords, namespace: kube-system}
+data: {passwords: "$(echo | cat passwords - | base64 -w 0)"}
+END
+apply secret.yaml
+cmp -s passwords of-profile || cp passwords secrets/kubernetes-passwords
+[ -s missing ] || finish "no password is missing"
+say "new passwords: $(list missing)"

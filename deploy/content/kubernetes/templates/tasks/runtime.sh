@@ -1,6 +1,5 @@
 {% include "kubernetes/start.sh" %}
 {% include "kubernetes/kubeadm.sh" %}
-{% include "kubernetes/containerd.sh" %}
+{% include "kubernetes/prepare.sh" %}
 [ "$(membership)" = no ] || finish "it is a member"
-use_programs
-configure_containerd
+prepare_runtime

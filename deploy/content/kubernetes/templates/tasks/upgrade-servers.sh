@@ -1,8 +1,16 @@
 {% include "kubernetes/start.sh" %}
 {% include "kubernetes/kubeadm.sh" %}
 {% include "kubernetes/api.sh" %}
+{% include "kubernetes/download.sh" %}
+{% include "kubernetes/programs.sh" %}
+{% include "kubernetes/images.sh" %}
+{% include "kubernetes/etcd-upgrade.sh" %}
 [ "$(noted api-version)" != "$version" ] || finish "its servers have $version"
 poll 180 "all members of etcd" etcdctl endpoint health --cluster
+# Before a retry, the version may have been corrected, or images uploaded.
+fetch_programs
+import_new_images
+refuse_unsafe_etcd
 document UpgradeConfiguration </dev/null >kubeadm.yaml
 # The first control plane upgrades the cluster's configuration, and the others follow it.
 stored=$(stored_version)

@@ -18,10 +18,11 @@ spec:
   terminationGracePeriodSeconds: 1
   automountServiceAccountToken: false
   tolerations: [{operator: Exists}]
-  securityContext: {runAsUser: 65534}
+  securityContext: {runAsUser: 65534, runAsNonRoot: true, seccompProfile: {type: RuntimeDefault} }
   containers:
     - name: test
       image: "$image"
+      securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]} }
       command:
         - sh
         - -c
@@ -52,7 +53,7 @@ sort -u -o nodes nodes
 cat >test.yaml <<END
 apiVersion: v1
 kind: Namespace
-metadata: {name: muster-test}
+metadata: {name: muster-test, labels: {pod-security.kubernetes.io/enforce: restricted} }
 ---
 apiVersion: v1
 kind: Service
@@ -68,7 +69,10 @@ apply test.yaml >/dev/null
 if ! poll 300 "pods to resolve a name and reach a service" have_all_ended; then
     kube_once get pods --all-namespaces --output wide
     kube_once get events --namespace muster-test
-    tests logs --prefix --tail 3
+    tests logs --prefix --tail 3 || true
+    if tests get pods | grep -q ImagePull; then
+        fail "the Nodes cannot get $image; set kubernetes-test-image and retry, or add it to images.tar and run kubernetes-create"
+    fi
     exit 1
 fi
-say "pods resolve a name and reach a service on: $(paste -s -d ' ' nodes)"
+say "pods resolve a name and reach a service on: $(list nodes)"

@@ -1,0 +1,6 @@
+{% include "kubernetes/start.sh" %}
+{% include "kubernetes/node.sh" %}
+[ "$(membership)" = yes ] || fail "$name is no member of $cluster"
+# A kubelet registers only when it starts, and its Node may be younger than the backup.
+systemctl restart kubelet
+await_node "$(noted kubelet-version)"

@@ -1,0 +1,34 @@
+{% include "kubernetes/start.sh" %}
+{% include "kubernetes/network.sh" %}
+{% include "kubernetes/api.sh" %}
+{% include "kubernetes/backup.sh" %}
+case $store in
+    file://*)
+        case $(findmnt --noheadings --output TARGET --target "${store#file://}") in
+            / | '') fail "${store#file://} is no mounted share on $own_node, so a backup there would be lost with that machine" ;;
+        esac
+        ;;
+esac
+
+save_snapshot "$backup/etcd.db"
+# Beside the PKI, this may have the key with which the API server encrypts Secrets.
+tar --create --file "$backup/kubernetes.tar" --directory /etc/kubernetes --anchored --exclude ./tmp .
+stored_configuration >"$backup/cluster.yaml"
+kube get configmap kubelet-config --namespace kube-system --output jsonpath='{.data.kubelet}' >"$backup/kubelet.yaml"
+control_planes >"$backup/control-planes"
+founded={{ params["kubernetes-founded"] | default(value="") | shell }}
+echo "$cluster ${founded:-$settings}" >"$backup/settings"
+
+file=$cluster-$(date -u +%Y%m%dT%H%M%SZ).tar.gpg
+tar --create --remove-files --file "$work/backup.tar" --directory "$work" backup
+crypt --symmetric --cipher-algo AES256 --s2k-digest-algo SHA512 --s2k-count 65011712 --output "$work/$file" "$work/backup.tar"
+
+# upload FILE: reads it back, because a server may answer with a login page or a redirect.
+upload() {
+    transfer --upload-file "$work/$1" "$store/$1" >/dev/null || fail "$store/$1 cannot be written; the log says why"
+    transfer "$store/$1" | cmp -s - "$work/$1" || fail "$store/$1 does not have what was written to it"
+}
+upload "$file"
+echo "$file" >"$work/$cluster-latest"
+upload "$cluster-latest"
+say "the backup is $store/$file"
