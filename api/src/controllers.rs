@@ -1,5 +1,7 @@
 //! How this node reaches the controller of a machine. Orders are carried out in `node/src/power`.
 
+pub mod hardware;
+
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -10,7 +12,8 @@ use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{
-    Bmc, BmcCause, BmcIdentity, BmcProblem, ClientKey, LeaseState, Mac, Machine, Object, Reading,
+    Bmc, BmcCause, BmcIdentity, BmcProblem, ClientKey, HealthReading, LeaseState, Mac, Machine,
+    Object, Reading,
 };
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -24,7 +27,13 @@ const READ: Duration = Duration::from_secs(25);
 
 /// Lets this node take one reading of a controller at a time.
 #[derive(Default)]
-pub struct Controllers(Mutex<HashMap<Uuid, Weak<ReadingTurn>>>);
+pub struct Controllers {
+    readings: Turns,
+    /// Logs and inventories take long, so readings of the state do not wait for them.
+    long_readings: Turns,
+}
+
+type Turns = Mutex<HashMap<Uuid, Weak<ReadingTurn>>>;
 
 /// It tells the readings that wait for it of a login that was just refused. More tries could lock the user out.
 type ReadingTurn = tokio::sync::Mutex<Option<(Bmc, BmcProblem)>>;
@@ -86,7 +95,18 @@ impl Controllers {
         machine: &Machine,
         shortcuts: &mut Option<Shortcuts>,
     ) -> Reading {
-        let turn = self.turn_of(machine.uuid);
+        self.read_with_health(cluster, machine, shortcuts).await.0
+    }
+
+    /// As [`Controllers::read`], with the health that came in the same answer.
+    pub async fn read_with_health(
+        &self,
+        cluster: &Cluster,
+        machine: &Machine,
+        shortcuts: &mut Option<Shortcuts>,
+    ) -> (Reading, HealthReading) {
+        let turn = Self::turn_of(&self.readings, machine.uuid);
+        let mut report = None;
         let end = Instant::now() + READ;
         let late = || BmcProblem {
             cause: BmcCause::Unreachable,
@@ -104,6 +124,11 @@ impl Controllers {
             let (mut session, at) = (Session::new(target), cluster.now());
             let status = timeout_at(end, session.status()).await;
             let status = status.unwrap_or_else(|_| Err(late()));
+            if let Ok(status) = &status
+                && check_identity(cluster, machine.uuid, &status.identity).is_ok()
+            {
+                report = session.health();
+            }
             *shortcuts = status.is_ok().then(|| session.shortcuts());
             let refusal = status
                 .clone()
@@ -115,7 +140,7 @@ impl Controllers {
             status.map(|status| (status, at))
         };
         let found: Result<_, BmcProblem> = asked.await;
-        Reading {
+        let reading = Reading {
             machine: machine.uuid,
             address: machine
                 .bmc
@@ -128,11 +153,18 @@ impl Controllers {
                 .map(|(status, _)| identity_to_report(cluster, machine.uuid, &status.identity))
                 .unwrap_or_default(),
             problem: found.err(),
-        }
+        };
+        let health = HealthReading {
+            machine: machine.uuid,
+            address: reading.address.clone(),
+            report,
+            firmware: None,
+        };
+        (reading, health)
     }
 
-    fn turn_of(&self, machine: Uuid) -> Arc<ReadingTurn> {
-        let mut turns = self.0.lock();
+    fn turn_of(turns: &Turns, machine: Uuid) -> Arc<ReadingTurn> {
+        let mut turns = turns.lock();
         turns.retain(|_, it| it.strong_count() > 0);
         let turn = turns
             .get(&machine)
@@ -143,6 +175,11 @@ impl Controllers {
     }
 }
 
+/// It is an error if another BMC answers than the recorded one.
+fn check_identity(cluster: &Cluster, machine: Uuid, found: &BmcIdentity) -> Result<(), BmcProblem> {
+    cluster.read(|state| state.power_or_blank(machine).check_identity(found))
+}
+
 /// See [`State::identity_to_report`].
 pub fn identity_to_report(cluster: &Cluster, machine: Uuid, found: &BmcIdentity) -> BmcIdentity {
     cluster.read(|state| state.identity_to_report(machine, found))
@@ -151,8 +188,14 @@ pub fn identity_to_report(cluster: &Cluster, machine: Uuid, found: &BmcIdentity)
 /// Writes those of the readings that say something new. If that fails, the next reading is new too.
 pub async fn store(cluster: &Cluster, mut readings: Vec<Reading>) {
     cluster.read(|state| readings.retain(|it| state.is_news(it)));
-    if !readings.is_empty() && cluster.has_quorum() {
-        let proposal = cluster.own_proposal(PowerCommand::Saw(readings).into());
+    if !readings.is_empty() {
+        propose(cluster, PowerCommand::Saw(readings)).await;
+    }
+}
+
+async fn propose(cluster: &Cluster, command: PowerCommand) {
+    if cluster.has_quorum() {
+        let proposal = cluster.own_proposal(command.into());
         match cluster.propose(proposal).await {
             Ok(outcome) => cluster.applied(outcome.revision).await,
             Err(error) => tracing::debug!(%error, "cannot store what BMCs said"),

@@ -483,6 +483,28 @@ tests:
         eval_time: 80m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterControllersUnusable", alertstate="firing", severity="warning", cluster="s", cause="login"}', value: 1}
+  - name: MusterHardwareFault
+    interval: 1m
+    input_series:
+      - {series: 'muster_hardware_health_machines{cluster="s", instance="n1", job="muster", status="ok"}', values: '9+0x40'}
+      - {series: 'muster_hardware_health_machines{cluster="s", instance="n1", job="muster", status="critical"}', values: '0+0x10 1+0x30'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterHardwareFault", alertstate="firing"}', eval_time: 15m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterHardwareFault", alertstate="firing"}'
+        eval_time: 30m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterHardwareFault", alertstate="firing", severity="warning", cluster="s", status="critical"}', value: 1}
+  - name: MusterFirmwareDiffers
+    interval: 1m
+    input_series:
+      - {series: 'muster_firmware_machines{cluster="s", instance="n1", job="muster", model="R750", component="bios", version="1.8"}', values: '1+0x380'}
+      - {series: 'muster_firmware_machines{cluster="s", instance="n1", job="muster", model="R750", component="bios", version="1.9"}', values: '1+0x380'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterFirmwareDiffers", alertstate="firing"}', eval_time: 5h, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterFirmwareDiffers", alertstate="firing"}'
+        eval_time: 6h10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterFirmwareDiffers", alertstate="firing", severity="warning", cluster="s", model="R750", component="bios"}', value: 1}
   - name: MusterDiscoveryNearlyFull
     interval: 1m
     input_series:

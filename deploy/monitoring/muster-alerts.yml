@@ -501,6 +501,26 @@ groups:
             `muster machines power status --cached --where power.cause` lists them. Then see docs/operate/power.md, "When
             a BMC cannot be used".
 
+      - alert: MusterHardwareFault
+        expr: max by (cluster, status) (muster_hardware_health_machines{status!="ok"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} machines in cluster {{ $labels.cluster }} have the hardware health {{ $labels.status }}."
+          description: Their BMCs report that a part has failed or may fail soon.
+          action: >-
+            `muster machines health --cached` lists them, and `muster machines health MACHINE --events` shows what happened.
+
+      - alert: MusterFirmwareDiffers
+        expr: count by (cluster, model, component) (max by (cluster, model, component, version) (muster_firmware_machines{model!=""})) > 1
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "Machines of the model {{ $labels.model }} in cluster {{ $labels.cluster }} run {{ $value }} {{ $labels.component }} versions."
+          description: Some may have missed a firmware update.
+          action: >-
+            Compare them with `muster machines firmware list --cached`.
+
       - alert: MusterDiscoveryNearlyFull
         expr: max by (cluster) (muster_discovered_machines) > 4000
         for: 10m

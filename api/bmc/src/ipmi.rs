@@ -1,5 +1,7 @@
 //! The commands of IPMI 2.0 that switch a machine. Numbers of sections are those of its specification.
 
+mod events;
+mod hardware;
 mod packet;
 mod session;
 #[cfg(test)]
@@ -7,7 +9,9 @@ mod tests;
 
 use std::time::Duration;
 
-use muster_model::{BmcCause, BmcIdentity, BmcProblem, PowerState, PowerStep, real_uuid};
+use muster_model::{
+    BmcCause, BmcIdentity, BmcProblem, HealthReport, PowerState, PowerStep, real_uuid,
+};
 use uuid::Uuid;
 
 use crate::order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
@@ -29,6 +33,8 @@ pub struct Ipmi {
     identity: BmcIdentity,
     /// Whether the last reading found it busy.
     is_busy: bool,
+    /// What the last reading said of faults.
+    pub health: Option<HealthReport>,
 }
 
 impl Ipmi {
@@ -38,6 +44,7 @@ impl Ipmi {
             session: None,
             identity: BmcIdentity::default(),
             is_busy: false,
+            health: None,
         }
     }
 
@@ -127,6 +134,10 @@ impl Controller for Ipmi {
     async fn status(&mut self) -> Result<Status, BmcProblem> {
         let answer = self.session().await?.ask(GET_CHASSIS_STATUS, &[]).await;
         self.is_busy = answer.as_ref().is_ok_and(|(code, _)| BUSY.contains(code));
+        self.health = match &answer {
+            Ok((0, status)) => hardware::health(status),
+            _ => None,
+        };
         // It may have forgotten the session.
         self.session.take_if(|_| answer.is_err());
         let state = match answer.map(|(code, data)| (code, data.first().map(|it| it & 1)))? {

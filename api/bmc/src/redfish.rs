@@ -2,7 +2,10 @@
 
 mod boot;
 mod client;
+mod events;
+mod hardware;
 mod link;
+mod locator;
 mod macs;
 mod quirks;
 

@@ -1,9 +1,12 @@
-//! Asks each controller for its state every two minutes. Only changes are written.
+//! Asks each controller for its state and its health every two minutes. Only changes are written.
+
+mod firmware;
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use metrics::counter;
+use muster_api::controllers::hardware::store_health;
 use muster_api::{Shared, controllers};
 use muster_bmc::Shortcuts;
 use muster_storage::State;
@@ -11,6 +14,8 @@ use muster_storage::model::{BmcCause, Machine, Reading};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
+
+use firmware::FirmwarePolls;
 
 const TICK: Duration = Duration::from_secs(1);
 
@@ -35,28 +40,42 @@ struct Polled {
 
 pub async fn run(app: &Shared) {
     let (mut polls, mut all) = (JoinSet::new(), HashMap::<Uuid, Polled>::new());
+    let mut firmware = FirmwarePolls::default();
     loop {
         sleep(TICK).await;
         if !super::is_in_charge(&app.cluster) {
-            (polls, all) = Default::default();
+            (polls, all, firmware) = Default::default();
             continue;
         }
         let mut readings = Vec::new();
-        while let Some(Ok((reading, shortcuts))) = polls.try_join_next() {
+        let mut health_readings = Vec::new();
+        while let Some(Ok(((reading, health), shortcuts))) = polls.try_join_next() {
             let Reading { machine, .. } = reading;
+            health_readings.push(health);
+            // The first round of polls goes without firmware, so that the power of all machines is known soon.
+            match all
+                .get(&machine)
+                .is_some_and(|polled| polled.answered.is_some())
+            {
+                true if reading.problem.is_none() => firmware.start_if_due(app, machine),
+                true => {}
+                false => firmware.forget(machine),
+            }
             readings.extend(
                 all.get_mut(&machine)
                     .and_then(|it| it.took(reading, shortcuts)),
             );
         }
         controllers::store(&app.cluster, readings).await;
+        store_health(&app.cluster, health_readings).await;
+        firmware.store(&app.cluster).await;
         let room = POLLS_MAX.0.saturating_sub(polls.len()).min(POLLS_MAX.1);
         for (machine, mut shortcuts) in app.cluster.read(|state| due(state, &mut all, room)) {
             let app = app.clone();
             polls.spawn(async move {
                 (
                     app.controllers
-                        .read(&app.cluster, &machine, &mut shortcuts)
+                        .read_with_health(&app.cluster, &machine, &mut shortcuts)
                         .await,
                     shortcuts,
                 )

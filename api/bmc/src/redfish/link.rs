@@ -211,12 +211,17 @@ fn message_of(body: &Value) -> Option<&str> {
 
 /// A message that may be stored and shown. It is shortened last, so that no half of a secret stays.
 fn masked(message: &str, secrets: &[String]) -> String {
+    printable(&without_secrets(message, secrets))
+}
+
+/// A text of the BMC with `***` in place of each secret.
+pub fn without_secrets(message: &str, secrets: &[String]) -> String {
     let mut text = message.to_owned();
     for secret in secrets.iter().filter(|it| !it.is_empty()) {
         let as_json = Value::from(secret.as_str()).to_string();
         text = text.replace(&as_json, "***").replace(secret, "***");
     }
-    printable(&text)
+    text
 }
 
 impl Answer {
@@ -245,6 +250,11 @@ impl Answer {
         let is_busy = matches!(self.status.as_u16(), 429 | 503)
             || (secs.is_some() && self.status.as_u16() >= 400);
         is_busy.then(|| Duration::from_secs(secs.unwrap_or(0)))
+    }
+
+    /// Whether it asks for another `If-Match`.
+    pub fn is_unmet(&self) -> bool {
+        matches!(self.status.as_u16(), 412 | 428) || self.body.to_string().contains("Precondition")
     }
 
     /// Whether its connection takes another request.

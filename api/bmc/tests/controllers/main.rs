@@ -4,6 +4,7 @@
 
 mod answers;
 mod boot;
+mod hardware;
 mod messages;
 mod orders;
 mod reading;

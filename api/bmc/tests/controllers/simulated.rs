@@ -75,6 +75,8 @@ pub struct Simulated {
     /// It redirects each path to the one with a slash at the end.
     pub redirects: bool,
     pub takes_only_sessions: bool,
+    /// A path that it shows only with a licence.
+    pub unlicensed: Option<&'static str>,
     /// Its `WWW-Authenticate` header.
     pub challenge: Option<&'static str>,
     /// It refuses every login once it has done this many things.
@@ -180,6 +182,9 @@ impl Simulated {
             }
             ("GET", _) => self.read(path),
             ("POST", SWITCH) => self.switch(&body["ResetType"]),
+            ("PATCH", _) if body.to_string().contains("Indicator") => {
+                self.set_locator(path, body, header("if-match"))
+            }
             ("PATCH", _) => self.set_boot(path, &body["Boot"], header("if-match")),
             ("DELETE", _) => {
                 self.sessions
@@ -250,6 +255,7 @@ impl Simulated {
 
     fn read(&self, path: &str) -> Reply {
         match self.resources.get(path) {
+            _ if self.unlicensed == Some(path) => Reply::error(403, "OemLicenseNotPassed"),
             Some(resource) => Reply::new(200, resource.clone()).with("etag", "W/\"1\""),
             None => Reply::error(404, "ResourceMissingAtURI"),
         }
@@ -263,6 +269,20 @@ impl Simulated {
         self.next_state = None;
         self.system()["PowerState"] = Value::from(if kind == "ForceOff" { "Off" } else { "On" });
         self.done.push(kind.to_owned());
+        Reply::new(204, Value::Null)
+    }
+
+    /// It cannot blink.
+    fn set_locator(&mut self, path: &str, change: &Value, if_match: Option<&str>) -> Reply {
+        if self.wanted_etag.is_some() && if_match != self.wanted_etag {
+            return Reply::error(412, "PreconditionFailed");
+        }
+        if change["IndicatorLED"] == "Blinking" {
+            return Reply::error(400, "PropertyValueNotInList");
+        }
+        for (name, value) in change.as_object().unwrap() {
+            self.at(path)[name.as_str()] = value.clone();
+        }
         Reply::new(204, Value::Null)
     }
 

@@ -1,0 +1,152 @@
+//! The health and the firmware versions of the system that was read last.
+
+use muster_model::{
+    BmcProblem, FirmwareInventory, FirmwareVersion, HealthLevel, HealthReport, printable,
+};
+use serde_json::Value;
+
+use super::{Redfish, linked, links, nonsense};
+use crate::hardware::main_component;
+
+/// The most faults that are stored for a machine.
+const FAULTS_MAX: usize = 8;
+
+/// The objects in a system whose members have the health of its parts.
+const SUMMARIES: [&str; 3] = ["", "/Oem/Hpe/AggregateHealthStatus", "/Oem/Dell/DellSystem"];
+
+/// Words in the id or the name of an image that does not run. Dell lists each `Current-` also as `Installed-`.
+const SPARE_IMAGES: [&str; 8] = [
+    "previous-",
+    "current-",
+    "available-",
+    "backup",
+    "golden",
+    "staging",
+    "pending",
+    "redundant system",
+];
+
+pub(super) fn level_of(word: &str) -> Option<HealthLevel> {
+    match word.to_ascii_lowercase().as_str() {
+        "ok" => Some(HealthLevel::Ok),
+        "warning" | "degraded" => Some(HealthLevel::Warning),
+        "critical" | "error" => Some(HealthLevel::Critical),
+        _ => None,
+    }
+}
+
+/// The worse of a resource's own health and that of its parts.
+fn health_of(resource: &Value) -> Option<HealthLevel> {
+    let level = |name: &str| level_of(resource["Status"][name].as_str()?);
+    level("HealthRollup").max(level("Health"))
+}
+
+fn faults(system: &Value) -> Vec<String> {
+    let mut faults = Vec::new();
+    let summaries = SUMMARIES
+        .iter()
+        .filter_map(|place| system.pointer(place)?.as_object());
+    for (name, part) in summaries.flatten() {
+        let (name, level) = match name.strip_suffix("RollupStatus") {
+            // These two stand for the whole machine.
+            Some("" | "SystemHealth") => continue,
+            Some(name) => (name, part.as_str().and_then(level_of)),
+            None => (name.trim_end_matches("Summary"), health_of(part)),
+        };
+        if level > Some(HealthLevel::Ok) {
+            faults.push(printable(name));
+        }
+    }
+    let conditions = system["Status"]["Conditions"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    faults.extend(conditions.filter_map(|condition| text(&condition["Message"])));
+    faults.sort();
+    faults.dedup();
+    faults.truncate(FAULTS_MAX);
+    faults
+}
+
+fn text(value: &Value) -> Option<String> {
+    value
+        .as_str()
+        .map(printable)
+        .filter(|text| !text.is_empty())
+}
+
+pub(super) fn last_segment(path: &str) -> &str {
+    path.trim_end_matches('/')
+        .rsplit('/')
+        .next()
+        .unwrap_or(path)
+}
+
+fn is_spare(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    SPARE_IMAGES.iter().any(|word| name.contains(word))
+}
+
+fn running_firmware(member: &Value) -> Option<FirmwareVersion> {
+    let id = text(&member["Id"])?;
+    let name = text(&member["Name"]).unwrap_or_else(|| id.clone());
+    let version = text(&member["Version"])?;
+    let runs = !is_spare(&id) && !is_spare(&name) && member["Status"]["State"] != "Absent";
+    runs.then_some(FirmwareVersion { id, name, version })
+}
+
+impl Redfish {
+    pub fn health(&self) -> Option<HealthReport> {
+        Some(HealthReport {
+            level: health_of(&self.system)?,
+            faults: faults(&self.system),
+        })
+    }
+
+    /// The resource of the BMC itself. Null if there is none.
+    pub(super) async fn manager(&mut self) -> Result<Value, BmcProblem> {
+        let mut paths = links(&self.system["Links"]["ManagedBy"]);
+        if paths.is_empty() {
+            let root = self.root().await?;
+            paths = self.client.members(linked(&root["Managers"])).await?;
+        }
+        let named_bmc = paths.iter().find(|path| last_segment(path) == "BMC");
+        let path = named_bmc.or(paths.first()).cloned();
+        self.client.content(path).await
+    }
+
+    pub async fn read_firmware(&mut self, found: &mut FirmwareInventory) -> Result<(), BmcProblem> {
+        found.model = text(&self.system["Model"]);
+        if let Some(version) = text(&self.system["BiosVersion"]) {
+            found
+                .components
+                .push(main_component(FirmwareVersion::BIOS, &version));
+        }
+        let manager = self.manager().await?;
+        if let Some(version) = text(&manager["FirmwareVersion"]) {
+            found
+                .components
+                .push(main_component(FirmwareVersion::BMC, &version));
+        }
+        let root = self.root().await?;
+        let service = self.client.content(linked(&root["UpdateService"])).await?;
+        let list =
+            linked(&service["FirmwareInventory"]).or_else(|| linked(&service["SoftwareInventory"]));
+        let mut paths = self.client.members(list).await?;
+        paths.retain(|path| !is_spare(last_segment(path)));
+        // Another order must not count as a change.
+        paths.sort();
+        for path in paths {
+            let most = FirmwareInventory::COMPONENTS_MAX;
+            if found.components.len() >= most {
+                return Err(nonsense(format!(
+                    "it lists more than {most} firmware components"
+                )));
+            }
+            let member = self.client.content(Some(path)).await?;
+            let new = running_firmware(&member).filter(|new| found.version(&new.id).is_none());
+            found.components.extend(new);
+        }
+        Ok(())
+    }
+}

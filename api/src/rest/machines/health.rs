@@ -1,0 +1,191 @@
+//! Hardware health, event logs, firmware versions and locator LEDs.
+
+use axum::Json;
+use axum::extract::State;
+use muster_bmc::hardware::LogEntry;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::journal::Act;
+use muster_storage::model::{BmcProblem, Machine};
+use muster_types::health::{
+    self as api, BmcEvent, BmcEventLog, Locator, LocatorChange, MachineFirmware, MachineHealth,
+};
+use muster_types::power::PowerQuery;
+use muster_types::{Code, Problem, fields};
+
+use crate::access::Access;
+use crate::controllers::hardware::{REQUEST_WAIT, obstacle, store_health};
+use crate::rest::handlers::Handlers;
+use crate::rest::lookup;
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::{Key, Params};
+use crate::rest::write::AuthenticatedCaller;
+use crate::{App, Shared, audit, controllers, view};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_MACHINE_HEALTH, health);
+    handlers.on(&api::GET_BMC_EVENTS, events);
+    handlers.on(&api::GET_MACHINE_FIRMWARE, firmware);
+    handlers.on(&api::LOCATE_MACHINE, locate);
+}
+
+/// What a request does with a BMC.
+#[derive(Clone, Copy)]
+enum BmcUse {
+    ReadField(&'static str),
+    Locate,
+}
+
+fn machine_with_bmc(
+    app: &App,
+    rights: &Rights,
+    key: &str,
+    wanted: BmcUse,
+) -> Result<Machine, Problem> {
+    app.cluster.read(|state| {
+        let machine = lookup::machine(rights, state, key)?;
+        let target = Target::machine(machine);
+        match wanted {
+            BmcUse::ReadField(field) => rights.require(Verb::Read, &target.field(field))?,
+            BmcUse::Locate => rights.require(Verb::Power, &target)?,
+        }
+        match machine.bmc {
+            Some(_) => Ok(machine.clone()),
+            None => Err(Problem::new(Code::NotFound, machine.lacks_bmc(state))),
+        }
+    })
+}
+
+async fn health(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+    Params(PowerQuery { fresh }): Params<PowerQuery>,
+) -> Result<Json<MachineHealth>, Problem> {
+    let machine = machine_with_bmc(
+        &app,
+        &access.rights,
+        &key,
+        BmcUse::ReadField(fields::HEALTH),
+    )?;
+    let cluster = &app.cluster;
+    let obstacle = cluster.read(|state| obstacle(state, &machine));
+    if !fresh || obstacle.is_some() {
+        let mut stored =
+            cluster.read(|state| view::health(state, &state.hardware_health(machine.uuid)));
+        stored.problem = obstacle.map(|obstacle| obstacle.detail).or(stored.problem);
+        return Ok(Json(stored));
+    }
+    let (power, health) = app
+        .controllers
+        .read_with_health(cluster, &machine, &mut None)
+        .await;
+    controllers::store(cluster, vec![power.clone()]).await;
+    store_health(cluster, vec![health.clone()]).await;
+    let now = cluster.now();
+    Ok(Json(cluster.read(|state| {
+        let power = state.power_after(state.power_or_blank(machine.uuid), &power);
+        MachineHealth {
+            problem: power.problem.map(|problem| problem.detail),
+            ..view::health(state, &state.health_after(&health, now))
+        }
+    })))
+}
+
+async fn events(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<Json<BmcEventLog>, Problem> {
+    let machine = machine_with_bmc(
+        &app,
+        &access.rights,
+        &key,
+        BmcUse::ReadField(fields::HEALTH),
+    )?;
+    let read = match app
+        .controllers
+        .open(&app.cluster, &machine, REQUEST_WAIT)
+        .await
+    {
+        Ok(session) => session.events().await,
+        Err(problem) => Err(problem),
+    };
+    let shown = |entry: LogEntry| BmcEvent {
+        at: entry.at.map(Into::into),
+        severity: entry.severity.map(Into::into),
+        message: entry.message,
+    };
+    Ok(Json(BmcEventLog {
+        machine: machine.name,
+        problem: read.as_ref().err().map(ToString::to_string),
+        events: read.unwrap_or_default().into_iter().map(shown).collect(),
+    }))
+}
+
+async fn firmware(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+    Params(PowerQuery { fresh }): Params<PowerQuery>,
+) -> Result<Json<MachineFirmware>, Problem> {
+    let machine = machine_with_bmc(
+        &app,
+        &access.rights,
+        &key,
+        BmcUse::ReadField(fields::FIRMWARE),
+    )?;
+    let cluster = &app.cluster;
+    if !fresh {
+        return Ok(Json(cluster.read(|state| {
+            view::firmware(state, &state.hardware_health(machine.uuid))
+        })));
+    }
+    let (reading, failure) = app
+        .controllers
+        .read_firmware(cluster, &machine, REQUEST_WAIT)
+        .await;
+    store_health(cluster, vec![reading.clone()]).await;
+    Ok(Json(MachineFirmware {
+        problem: failure.map(|failure| failure.detail),
+        ..cluster.read(|state| view::firmware(state, &state.health_after(&reading, state.time())))
+    }))
+}
+
+async fn locate(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    Key(key): Key,
+    body: Document<LocatorChange>,
+) -> Result<Json<Locator>, Problem> {
+    let LocatorChange { lit } = body.read()?;
+    let machine = machine_with_bmc(&app, caller.rights(), &key, BmcUse::Locate)?;
+    let conflict = |problem: BmcProblem| Problem::new(Code::Conflict, problem.detail);
+    if let Some(obstacle) = app.cluster.read(|state| obstacle(state, &machine)) {
+        return Err(conflict(obstacle));
+    }
+    let mut locator = Locator {
+        machine: machine.name.clone(),
+        lit,
+        off_after_secs: None,
+    };
+    if caller.dry_run.is_some() {
+        return Ok(Json(locator));
+    }
+    let act = Act {
+        labels: machine.labels.clone(),
+        detail: format!(
+            "requested the locator LED {}",
+            if lit { "on" } else { "off" }
+        ),
+        ..caller.access.act("located", "power", &machine.name)
+    };
+    audit::record(&app, act).await?;
+    let session = app
+        .controllers
+        .open(&app.cluster, &machine, REQUEST_WAIT)
+        .await
+        .map_err(conflict)?;
+    let secs = session.set_locator(lit).await.map_err(conflict)?;
+    locator.off_after_secs = secs.map(u64::from);
+    Ok(Json(locator))
+}

@@ -1,0 +1,176 @@
+//! `muster machines health` and `muster machines locate`.
+
+use std::time::Duration;
+
+use clap::Args;
+use futures::{StreamExt as _, TryStreamExt as _};
+use muster_client::Call;
+use muster_types::fields::HEALTH;
+use muster_types::health::{GET_BMC_EVENTS, GET_MACHINE_HEALTH, LOCATE_MACHINE, LocatorChange};
+use muster_types::power::PowerQuery;
+use muster_types::values::to_json;
+use serde_json::Value;
+
+use crate::requests::pages;
+use crate::resource::list::search;
+use crate::resource::select::Selector;
+use crate::resource::write::Mode;
+use crate::{Context, Error};
+
+/// How long a node may take to log in to a BMC, read a long list and log out.
+const WAIT: Duration = Duration::from_secs(90);
+
+/// How many BMCs are asked at a time.
+const AT_ONCE: usize = 32;
+
+/// The machines whose BMCs are asked.
+#[derive(Debug, Args)]
+pub struct BmcSelection {
+    /// Names, UUIDs, MACs or IP addresses of the machines [default: all that have a BMC].
+    #[arg(value_name = "MACHINE", conflicts_with = "selector")]
+    pub machines: Vec<String>,
+    #[command(flatten)]
+    selector: Selector,
+    /// Ask no BMC, and show what each reported last.
+    #[arg(long)]
+    cached: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct HealthOptions {
+    #[command(flatten)]
+    selection: BmcSelection,
+    /// Show the 100 newest hardware events of each machine.
+    #[arg(long, conflicts_with = "cached")]
+    events: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct LocateOptions {
+    /// Name, UUID, MAC or IP address of the machine.
+    machine: String,
+    /// Turn the LED off.
+    #[arg(long)]
+    off: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+impl BmcSelection {
+    pub fn query(&self) -> PowerQuery {
+        PowerQuery {
+            fresh: !self.cached,
+        }
+    }
+
+    /// The answer of `call` for each machine. Cached answers of a search come from its `field`.
+    pub async fn ask<A, B, Q>(
+        &self,
+        context: &Context,
+        field: &str,
+        call: impl Fn(&str) -> Call<A, B, Q>,
+    ) -> Result<Vec<Value>, Error> {
+        let mut names = self.machines.clone();
+        if names.is_empty() {
+            let stored = self.stored(context, field).await?;
+            if self.cached {
+                return Ok(stored);
+            }
+            names.extend(
+                stored
+                    .iter()
+                    .filter_map(|answer| answer["machine"].as_str().map(str::to_owned)),
+            );
+        }
+        let answers = futures::stream::iter(names)
+            .map(|name| context.client.json(call(&name).newer().patience(WAIT)));
+        Ok(answers.buffered(AT_ONCE).try_collect().await?)
+    }
+
+    async fn stored(&self, context: &Context, field: &str) -> Result<Vec<Value>, Error> {
+        let condition = match self.selector.condition()? {
+            Some(condition) => format!("{field} and ({condition})"),
+            None => field.to_owned(),
+        };
+        let call = search("machines", Some(&condition)).query("fields", field);
+        let found = pages(context, call, None).await?;
+        if found.is_empty() {
+            eprintln!("muster: no such machine has a BMC; see `muster machines bmc set --help`");
+        }
+        Ok(found.iter().map(|machine| machine[field].clone()).collect())
+    }
+
+    /// It is an error if a BMC was asked and could not be read.
+    pub fn check(&self, answers: &[Value]) -> Result<(), Error> {
+        let problems = Vec::from_iter(answers.iter().filter_map(|answer| {
+            Some(format!(
+                "{}: {}",
+                answer["machine"].as_str()?,
+                answer["problem"].as_str()?
+            ))
+        }));
+        if self.cached || problems.is_empty() {
+            Ok(())
+        } else if problems.len() == answers.len() {
+            Err(Error::Failed(problems.join("\n")))
+        } else {
+            Err(Error::PartlyDone(problems.join("\n")))
+        }
+    }
+}
+
+/// The items of a list in each answer, with the name of their machine.
+pub fn rows_of(answers: &[Value], list: &str) -> Vec<Value> {
+    let mut rows = Vec::new();
+    for answer in answers {
+        let items = answer[list].as_array().into_iter().flatten();
+        for mut row in items.filter_map(Value::as_object).cloned() {
+            row.insert("machine".to_owned(), answer["machine"].clone());
+            rows.push(Value::Object(row));
+        }
+    }
+    rows
+}
+
+pub async fn run(context: &Context, options: HealthOptions) -> Result<(), Error> {
+    let HealthOptions { selection, events } = options;
+    if events {
+        let call = |machine: &str| Call::to(&GET_BMC_EVENTS, &[machine]);
+        let logs = selection.ask(context, HEALTH, call).await?;
+        context.printer.list(
+            rows_of(&logs, "events"),
+            &["machine", "at", "severity", "message"],
+        )?;
+        return selection.check(&logs);
+    }
+    let call = |machine: &str| Call::to(&GET_MACHINE_HEALTH, &[machine]).with(&selection.query());
+    let answers = selection.ask(context, HEALTH, call).await?;
+    context.printer.list(
+        answers.clone(),
+        &["machine", "status", "since", "faults", "problem"],
+    )?;
+    selection.check(&answers)
+}
+
+pub async fn locate(context: &Context, options: LocateOptions) -> Result<(), Error> {
+    let LocateOptions { machine, off, mode } = options;
+    let call = Call::to(&LOCATE_MACHINE, &[&machine])
+        .body(&LocatorChange { lit: !off })
+        .newer()
+        .patience(WAIT);
+    let locator = context.client.ask(mode.of(call)).await?;
+    mode.remind();
+    if context.printer.for_programs() {
+        return context.printer.object(&to_json(&locator));
+    }
+    let verb = if mode.dry_run { "would be" } else { "is" };
+    let state = match locator.off_after_secs {
+        _ if off => "off".to_owned(),
+        Some(secs) => format!("on for {secs} s"),
+        None => "on".to_owned(),
+    };
+    context.printer.done(&format!(
+        "{}: the locator LED {verb} {state}",
+        locator.machine
+    ))
+}
