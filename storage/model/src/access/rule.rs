@@ -7,9 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::target::{Labels, Part, Scope, Target};
-use crate::ObjectKind;
-use crate::Rejection;
 use crate::rules::{against_labels, invalid};
+use crate::{ObjectKind, PowerAction, Rejection};
 
 /// What somebody does.
 #[derive(
@@ -31,7 +30,7 @@ pub enum Verb {
     Render,
     /// Read its secrets.
     Secrets,
-    /// Everything, also requests to nodes, and the tokens of other users. It includes `power` and `run` only on the kind `*`.
+    /// Everything, also requests to nodes, and the tokens of other users. It includes `power`, `run`, `console` and `firmware` only on the kind `*`.
     Admin,
     /// Power it on and off, and set its BMC.
     Power,
@@ -40,11 +39,15 @@ pub enum Verb {
     /// Claim machines from this pool, and see, install, power on and off, and release them. With `run` on the pool, also run
     /// tasks on them.
     Claim,
+    /// Use its serial console. On a pool, together with `claim`: the consoles of the claimed machines.
+    Console,
+    /// Read and apply its BIOS settings, and update its firmware. This includes the restarts that these need.
+    Firmware,
 }
 
 impl Verb {
     /// Every verb.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 13] = [
         Self::Read,
         Self::Use,
         Self::Write,
@@ -56,6 +59,8 @@ impl Verb {
         Self::Power,
         Self::Run,
         Self::Claim,
+        Self::Console,
+        Self::Firmware,
     ];
 
     /// Its word in rules.
@@ -72,6 +77,16 @@ impl Verb {
             Self::Power => "power",
             Self::Run => "run",
             Self::Claim => "claim",
+            Self::Console => "console",
+            Self::Firmware => "firmware",
+        }
+    }
+
+    /// The verb that a power action needs.
+    pub fn of_action(action: PowerAction) -> Self {
+        match action {
+            PowerAction::Bios | PowerAction::Firmware => Self::Firmware,
+            _ => Self::Power,
         }
     }
 
@@ -143,7 +158,9 @@ impl Rule {
             Scope::Objects(ObjectKind::Task | ObjectKind::Workflow | ObjectKind::MachinePool)
         );
         let is_meant = |own: Verb| match verb {
-            Verb::Power | Verb::Run => own == verb || self.kinds.iter().any(|it| it == "*"),
+            Verb::Power | Verb::Run | Verb::Console | Verb::Firmware => {
+                own == verb || self.kinds.iter().any(|it| it == "*")
+            }
             Verb::Claim => scope == Scope::POOLS,
             Verb::Write | Verb::Delete if runs_scripts => {
                 own == Verb::Admin || self.kinds.iter().any(|it| scope.is_called(it))

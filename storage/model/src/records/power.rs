@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::bmc_change::BmcChange;
 use super::hardware::{is_same_uuid, real_serial, real_uuid};
 use crate::command::Actor;
 use crate::{Ended, NodeId, Revision, Timestamp};
@@ -28,6 +29,12 @@ pub struct Power {
     pub order: Option<PowerOrder>,
     /// The node that may be sending to the controller. It outlives an order that is cancelled.
     pub turn: Option<Turn>,
+    /// Whether a firmware update was sent, and not seen to end. It outlives its order. Since schema 7.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_flash: bool,
+    /// Whether its iPXE ISO may be in the virtual drive. Since schema 7.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_media: bool,
 }
 
 /// Whether a machine is on.
@@ -99,6 +106,12 @@ pub struct PowerOrder {
     pub ordered_by: Actor,
     /// When and why it ended.
     pub ended: Option<Ended>,
+    /// What it changes besides the power. Since schema 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<Box<BmcChange>>,
+    /// The path of the BMC's task for this change. Since schema 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub task: Option<String>,
 }
 
 /// The orders of one command for many machines.
@@ -126,12 +139,29 @@ pub enum PowerAction {
     Reset,
     /// As `cycle`, and asks it to boot from the network once.
     Netboot,
+    /// Asks its OS to shut down, and waits until it is off.
+    Shutdown,
+    /// Applies BIOS settings.
+    #[schemars(skip)]
+    Bios,
+    /// Updates firmware.
+    #[schemars(skip)]
+    Firmware,
+    /// Ejects the virtual media of an install that has ended.
+    #[schemars(skip)]
+    Eject,
 }
 
 /// What is sent to a controller. An order never goes back to an earlier step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PowerStep {
+    /// BIOS settings or virtual media. May be repeated. Since schema 7, as are the next two.
+    Configure,
+    /// The start of a firmware update. Is never repeated.
+    Flash,
+    /// Is never repeated: it is a press of the power button, and a second one could start the machine.
+    Shutdown,
     /// May be repeated.
     Off,
     /// May be repeated.
@@ -207,7 +237,47 @@ impl Batch {
     pub const AT_ONCE_MAX: u32 = 1000;
 }
 
+impl PowerAction {
+    /// Whether its name is all that a request needs.
+    pub fn is_plain(self) -> bool {
+        !matches!(self, Self::Bios | Self::Firmware | Self::Eject)
+    }
+}
+
+impl PowerStep {
+    /// Whether an order may get a second turn for it.
+    pub fn is_repeatable(self) -> bool {
+        matches!(self, Self::Configure | Self::Off | Self::On)
+    }
+}
+
+impl BmcChange {
+    /// The power action that makes it.
+    pub fn action(&self) -> PowerAction {
+        match self {
+            Self::Bios(_) => PowerAction::Bios,
+            Self::Firmware(_) => PowerAction::Firmware,
+            Self::VirtualMedia => PowerAction::Netboot,
+        }
+    }
+}
+
+impl PowerOrder {
+    /// Its action and its change, for the audit log.
+    pub fn summary(&self) -> String {
+        match &self.change {
+            Some(change) => format!("{} ({change})", self.action),
+            None => self.action.to_string(),
+        }
+    }
+}
+
 impl Power {
+    /// Whether a firmware update may still run that no node follows. Only a person ends this.
+    pub fn has_flash_in_doubt(&self) -> bool {
+        self.may_flash && self.open_order().is_none()
+    }
+
     /// Its order, if that has not ended.
     pub fn open_order(&self) -> Option<&PowerOrder> {
         self.order.as_ref().filter(|it| it.ended.is_none())
@@ -285,6 +355,6 @@ impl fmt::Display for BmcIdentity {
 }
 
 words!(PowerState: On = "on", Off = "off");
-words!(PowerAction: On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot");
+words!(PowerAction: On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot", Shutdown = "shutdown", Bios = "bios", Firmware = "firmware", Eject = "eject");
 words!(PowerPhase: Waiting = "waiting", Running = "running", Done = "done", Failed = "failed", Unknown = "unknown", Cancelled = "cancelled");
 words!(BmcCause: Unreachable = "unreachable", Certificate = "certificate", Login = "login", Identity = "identity", Answer = "answer");

@@ -4,6 +4,7 @@
 //! a turn for [`Turn::KEPT_SECS`], so two never send at once. An order never goes back to an earlier step, and a
 //! reset gets one turn.
 
+mod changes;
 mod identity;
 mod table;
 
@@ -19,8 +20,8 @@ use crate::command::{Claimant, Effect, PowerCommand, Rejection};
 use crate::event::{Action, Subject};
 use crate::rules::{check_name, invalid};
 use crate::{
-    Alert, AlertKind, Batch, BmcIdentity, Ended, Machine, NodeId, Power, PowerAction, PowerOrder,
-    PowerPhase, PowerStep, Reading, Turn,
+    Alert, AlertKind, Batch, BmcChange, BmcIdentity, Ended, Machine, NodeId, Power, PowerAction,
+    PowerOrder, PowerPhase, PowerStep, Reading, Turn,
 };
 
 /// Why a cluster that was restored does not act.
@@ -91,6 +92,9 @@ impl State {
                         "machine `{name}` has no pending power action"
                     )));
                 }
+                if self.may_flash(*machine) {
+                    self.check_no_flash(*machine)?;
+                }
                 self.cancel_power(
                     context,
                     *machine,
@@ -114,6 +118,15 @@ impl State {
             }
             PowerCommand::Forget { machine } => self.forget_controller(context, *machine),
             PowerCommand::Resume => self.set_paused(false),
+            PowerCommand::Change {
+                machine,
+                change,
+                batch,
+            } => self.request_change(context, *machine, change, batch.as_ref())?,
+            PowerCommand::Note { by, note } => self.note_change(context, by, note)?,
+            PowerCommand::ConfirmFlashEnded { machine } => {
+                self.confirm_flash_ended(context, *machine)?
+            }
         }
         Ok(Effect::Done)
     }
@@ -123,6 +136,22 @@ impl State {
         context: Context<'_>,
         uuid: Uuid,
         action: PowerAction,
+        batch: Option<&Batch>,
+    ) -> Result<(), Rejection> {
+        if !action.is_plain() {
+            return Err(invalid(
+                "action",
+                "must be on, off, shutdown, cycle, reset or netboot",
+            ));
+        }
+        self.place_order(context, uuid, new_order(context, action), batch)
+    }
+
+    fn place_order(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        order: PowerOrder,
         batch: Option<&Batch>,
     ) -> Result<(), Rejection> {
         let machine = self.named_machine(uuid)?;
@@ -140,10 +169,15 @@ impl State {
             }
         }
         self.check_unlocked(machine)?;
+        self.check_no_flash(uuid)?;
         if let Some(shared) = self.foreign_controller(machine) {
             return Err(Rejection::Conflict(format!("machine `{name}`: {shared}")));
         }
-        let refusal = match known.open_order() {
+        // Nobody has asked for an eject, so it gives way.
+        let open = known
+            .open_order()
+            .filter(|open| open.action != PowerAction::Eject);
+        let refusal = match open {
             _ if machine.bmc.is_none() => machine.lacks_bmc(self),
             _ if self.is_paused() => PAUSED.to_owned(),
             Some(open) => format!(
@@ -154,11 +188,11 @@ impl State {
             None => {
                 let install = self
                     .active_install(uuid)
-                    .filter(|_| action == PowerAction::Netboot);
+                    .filter(|_| order.action == PowerAction::Netboot);
                 let order = PowerOrder {
                     batch: batch.cloned(),
                     install: install.map(|it| (it.order, 1)),
-                    ..new_order(context, action)
+                    ..order
                 };
                 self.write_power(
                     context,
@@ -205,7 +239,7 @@ impl State {
             return refuse("the power action has ended");
         }
         if order.step > Some(step)
-            || order.step == Some(PowerStep::Reset)
+            || order.step == Some(step) && !step.is_repeatable()
             || order.step.is_some() && step == PowerStep::Reset
         {
             return refuse("the power action is past this step");
@@ -225,6 +259,11 @@ impl State {
         if power.identity == BmcIdentity::default() {
             power.identity = identity.clone();
         }
+        if step == PowerStep::Flash {
+            self.check_image_unchanged(&order)?;
+        }
+        power.may_flash |= order.action == PowerAction::Firmware;
+        power.has_media |= order.change.as_deref() == Some(&BmcChange::VirtualMedia);
         (order.phase, order.step) = (PowerPhase::Running, Some(step));
         power.turn = Some(Turn {
             id: context.revision,
@@ -249,6 +288,11 @@ impl State {
         reading: Option<&Reading>,
     ) -> Result<(), Rejection> {
         let (mut power, order) = self.claimed(context, by)?;
+        // A former leader may not know that the update was sent.
+        if power.may_flash && phase != PowerPhase::Unknown {
+            self.check_no_flash(by.machine)?;
+        }
+        power.has_media &= (order.action, phase) != (PowerAction::Eject, PowerPhase::Done);
         let had_the_turn = power.turn.take().is_some_and(|it| Some(it.id) == by.turn);
         if let Some(reading) = reading {
             power = self.power_after(power, reading);
@@ -304,8 +348,15 @@ impl State {
         self.follow_order(context, machine);
     }
 
-    /// Cancels the order of a machine, if it has an open one.
+    /// Cancels the order of a machine, if it has an open one. A firmware update that was sent is followed to its end.
     pub(super) fn cancel_power(&mut self, context: Context<'_>, machine: Uuid, why: &str) {
+        if !self.may_flash(machine) {
+            self.abandon_power(context, machine, why);
+        }
+    }
+
+    /// As [`State::cancel_power`], also for a firmware update that was sent.
+    fn abandon_power(&mut self, context: Context<'_>, machine: Uuid, why: &str) {
         if let Some(power) = self.power(machine).filter(|it| it.open_order().is_some()) {
             self.end_power(
                 context,
@@ -317,7 +368,7 @@ impl State {
         }
     }
 
-    /// Cancels the netboot of an install that has ended.
+    /// Cancels the netboot of an install that has ended, and ejects its virtual media.
     pub(super) fn cancel_netboot(&mut self, context: Context<'_>, machine: Uuid) {
         if self
             .power(machine)
@@ -326,6 +377,7 @@ impl State {
         {
             self.cancel_power(context, machine, "its install has ended");
         }
+        self.order_eject(context, machine);
     }
 
     /// Cycles a machine again whose boot has stalled before its kernel, if it was ordered with power and has attempts
@@ -338,6 +390,7 @@ impl State {
             let has_attempts = cycles.max(install.attempt) < install.attempts;
             let order = PowerOrder {
                 batch: last.batch.clone(),
+                change: last.change.clone(),
                 install: Some((install.order, cycles + 1)),
                 ordered_by: last.ordered_by.clone(),
                 ..new_order(context, PowerAction::Netboot)
@@ -385,18 +438,26 @@ impl State {
     }
 
     fn forget_controller(&mut self, context: Context<'_>, machine: Uuid) {
-        self.cancel_power(
+        self.abandon_power(
             context,
             machine,
             &format!("the {} of the machine was changed", self.bmc_word()),
         );
-        let Power { order, turn, .. } = self.power_or_blank(machine);
+        let Power {
+            order,
+            turn,
+            may_flash,
+            has_media,
+            ..
+        } = self.power_or_blank(machine);
         self.write_power(
             context,
             Power {
                 machine,
                 order,
                 turn,
+                may_flash,
+                has_media,
                 ..Power::default()
             },
         );
@@ -414,7 +475,7 @@ impl State {
             let machine = power.machine;
             power.order.iter_mut().for_each(|it| it.install = None);
             self.write_power(context, power);
-            self.cancel_power(context, machine, "the cluster was restored");
+            self.abandon_power(context, machine, "the cluster was restored");
         }
     }
 
@@ -466,6 +527,7 @@ impl State {
             (
                 it.state,
                 it.problem.clone(),
+                it.may_flash,
                 it.order.as_ref().map(|it| (it.order, it.phase)),
             )
         };
@@ -494,5 +556,7 @@ fn new_order(context: Context<'_>, action: PowerAction) -> PowerOrder {
         ordered_at: context.at,
         ordered_by: context.actor.clone(),
         ended: None,
+        change: None,
+        task: None,
     }
 }

@@ -45,7 +45,7 @@ pub(super) fn take(by: Claimant, step: PowerStep) -> PowerCommand {
     }
 }
 
-fn report(by: Claimant, phase: PowerPhase) -> PowerCommand {
+pub(super) fn report(by: Claimant, phase: PowerPhase) -> PowerCommand {
     PowerCommand::Report {
         by,
         phase,

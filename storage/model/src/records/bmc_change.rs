@@ -1,0 +1,82 @@
+//! What a power action can change through a BMC besides the power (ADR 35). Since schema 7.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// BIOS settings, by the vendor's names.
+pub type BiosSettings = BTreeMap<String, Value>;
+
+/// The param that has the wanted BIOS settings of a machine.
+pub const BIOS_PARAM: &str = "bios-settings";
+
+/// A change that is made through a BMC.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BmcChange {
+    /// Gives BIOS settings these values, and restarts the machine.
+    Bios(BiosSettings),
+    /// Updates firmware.
+    Firmware(FirmwareUpdate),
+    /// Boots the machine once from its iPXE ISO.
+    VirtualMedia,
+}
+
+/// An update of the firmware of one component.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = serde_json::json!({"artifact": "firmware/bios.bin", "component": "bios", "version": "2.4.1"}))]
+#[serde(deny_unknown_fields)]
+pub struct FirmwareUpdate {
+    /// Path of the artifact with the vendor's image.
+    #[schemars(extend("examples" = ["firmware/bios.bin"]))]
+    pub artifact: String,
+    /// The component that the image is for: `bios`, `bmc`, or an id or a name from the firmware inventory.
+    #[schemars(extend("examples" = ["bios"]))]
+    pub component: String,
+    /// The version that the BMC reports afterwards. A machine that has it already is left alone.
+    #[schemars(extend("examples" = ["2.4.1"]))]
+    pub version: String,
+}
+
+/// What a node has learned during a change, and the next leader must know.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ChangeNote {
+    /// The BMC reports its progress at this path.
+    Task(String),
+    /// The flash was seen to end, or has never begun.
+    FlashEnded,
+}
+
+/// Whether a BIOS setting may hold a password or its hash. Muster neither shows nor sets these.
+pub fn is_bios_password(name: &str) -> bool {
+    let name = name.to_lowercase();
+    let words = ["password", "passwd", "passphrase", "pwd", "secret"];
+    words.iter().any(|word| name.contains(word))
+}
+
+impl fmt::Display for FirmwareUpdate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} to {} from {}",
+            self.component, self.version, self.artifact
+        )
+    }
+}
+
+/// It has no values of BIOS settings, because these come from params that a reader may not see.
+impl fmt::Display for BmcChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Bios(settings) => {
+                f.write_str(&Vec::from_iter(settings.keys().cloned()).join(", "))
+            }
+            Self::Firmware(update) => write!(f, "{update}"),
+            Self::VirtualMedia => f.write_str("from virtual media"),
+        }
+    }
+}

@@ -1,0 +1,219 @@
+//! Firmware updates, BIOS settings and virtual media as power actions.
+
+use muster_model::PowerPhase::{Done, Failed, Running, Unknown};
+use muster_model::access::Rights;
+use muster_model::command::{Actor, Claimant, PowerCommand};
+use muster_model::{BmcChange, ChangeNote, Command, ObjectKind, PowerAction, PowerStep, Turn};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::power::{order, report, take, world};
+use super::{World, bmc, mac};
+
+fn image() -> Value {
+    json!({"artifact": "k", "component": "bios", "version": "2"})
+}
+
+fn change(machine: Uuid, change: Value) -> PowerCommand {
+    PowerCommand::Change {
+        machine,
+        change: serde_json::from_value(change).unwrap(),
+        batch: None,
+    }
+}
+
+fn update(machine: Uuid) -> PowerCommand {
+    change(machine, json!({"firmware": image()}))
+}
+
+fn install(machine: Uuid) -> Command {
+    Command::OrderInstall {
+        machine,
+        bootenv: "deb".into(),
+        attempts: None,
+    }
+}
+
+fn run_workflow(world: &mut World, machine: Uuid, step: Value) {
+    world.put("workflow", json!({"name": "w", "steps": [step]}));
+    let order = json!({"name": "w", "machines": [machine], "params": {}, "sealed": {}, "tolerate": 0, "power": false, "disks": {}});
+    world.run(serde_json::from_value::<Command>(json!({"job": {"order": order}})).unwrap());
+}
+
+fn flashing() -> (World, Claimant) {
+    let (mut world, machine) = world();
+    world.run(update(machine));
+    let by = world.take(world.node(1, machine), PowerStep::Flash);
+    (world, by)
+}
+
+fn flash_ended(by: Claimant) -> PowerCommand {
+    PowerCommand::Note {
+        by,
+        note: ChangeNote::FlashEnded,
+    }
+}
+
+#[test]
+fn an_update_gets_one_turn_and_the_next_leader_ends_it() {
+    let (mut world, first) = flashing();
+    let machine = first.machine;
+    world.refuses(take(first, PowerStep::Flash), "past this step");
+    world.run(PowerCommand::Note {
+        by: first,
+        note: ChangeNote::Task("/t".into()),
+    });
+    world.pass(Turn::KEPT_SECS);
+    world.reload();
+    let next = world.node(2, machine);
+    world.refuses(take(next, PowerStep::Flash), "past this step");
+    assert_eq!(world.last_order(machine).task.as_deref(), Some("/t"));
+    world.run(flash_ended(next));
+    world.run(report(next, Done));
+    world.run(order(machine, PowerAction::Off));
+}
+
+#[test]
+fn an_update_that_was_sent_is_followed_to_its_end() {
+    let (mut world, by) = flashing();
+    let machine = by.machine;
+    world.refuses(PowerCommand::Cancel { machine }, "must not be interrupted");
+    world.refuses(report(by, Failed), "must not be interrupted");
+    world.run(Command::LockMachine {
+        machine,
+        reason: String::new(),
+    });
+    assert_eq!(world.last_order(machine).phase, Running);
+}
+
+#[test]
+fn an_update_in_doubt_blocks_restarts_until_a_person_ends_it() {
+    let doubts: [fn(&mut World, Claimant); 3] = [
+        |world, by| world.run(report(by, Unknown)),
+        |world, by| {
+            world.run(PowerCommand::Forget {
+                machine: by.machine,
+            })
+        },
+        |world, _| {
+            world.restore();
+            world.run(PowerCommand::Resume);
+        },
+    ];
+    for doubt in doubts {
+        let (mut world, by) = flashing();
+        let machine = by.machine;
+        doubt(&mut world, by);
+        world.pass(86_400);
+        let delete = Command::Delete {
+            kind: ObjectKind::Machine,
+            key: "m1".into(),
+        };
+        for command in [
+            order(machine, PowerAction::Off).into(),
+            update(machine).into(),
+            install(machine),
+            delete,
+        ] {
+            world.refuses(command, "--flash-ended");
+        }
+        world.run(PowerCommand::ConfirmFlashEnded { machine });
+        world.run(order(machine, PowerAction::Off));
+    }
+}
+
+#[test]
+fn an_image_that_has_changed_since_the_request_is_not_sent() {
+    let (mut world, machine) = world();
+    world.run(update(machine));
+    world.put(
+        "artifact",
+        json!({"path": "k", "sha256": "08".repeat(32), "size": 1}),
+    );
+    world.refuses(
+        take(world.node(1, machine), PowerStep::Flash),
+        "was changed",
+    );
+}
+
+#[test]
+fn a_firmware_step_keeps_its_machine_in_use_until_the_update_is_done() {
+    let (mut world, machine) = world();
+    run_workflow(&mut world, machine, json!({"firmware": image()}));
+    let shutdown = Command::from(order(machine, PowerAction::Shutdown));
+    let is_in_use = |world: &World| {
+        !world
+            .state
+            .risks(&shutdown, &Actor("ann".into()))
+            .is_empty()
+    };
+    let by = world.take(world.node(1, machine), PowerStep::Flash);
+    world.run(flash_ended(by));
+    assert!(is_in_use(&world));
+    world.run(report(by, Done));
+    assert!(!is_in_use(&world));
+}
+
+#[test]
+fn only_its_own_permission_allows_an_update() {
+    for (verbs, kinds, is_allowed) in [
+        (json!(["write", "power", "run"]), json!(["*"]), false),
+        (json!(["admin"]), json!(["machines", "artifacts"]), false),
+        (json!(["firmware"]), json!(["machines"]), false),
+        (
+            json!(["firmware", "use"]),
+            json!(["machines", "artifacts"]),
+            true,
+        ),
+    ] {
+        let (mut world, machine) = world();
+        world.put(
+            "role",
+            json!({"name": "r", "rules": [{"verbs": verbs, "kinds": kinds}]}),
+        );
+        world.put("user", json!({"name": "ann", "roles": ["r"]}));
+        let rights = Rights::of_user(&world.state, "ann").unwrap();
+        let checked = rights.check(&world.state, &update(machine).into());
+        assert_eq!(checked.is_ok(), is_allowed, "{verbs} on {kinds}");
+        world.refuses(order(machine, PowerAction::Firmware), "must be on, off");
+    }
+}
+
+#[test]
+fn wanted_bios_settings_come_from_a_profile_and_have_no_passwords() {
+    let (mut world, machine) = world();
+    world.put(
+        "profile",
+        json!({"name": "r650", "params": {"bios-settings": {"Sriov": "Enabled"}}}),
+    );
+    world.put(
+        "machine",
+        json!({"name": "m2", "macs": [mac(2)], "bmc": bmc("10.0.1.2"), "profiles": ["r650"]}),
+    );
+    let wanted = world.state.wanted_bios(world.state.machine("m2").unwrap());
+    assert_eq!(json!(wanted.unwrap()), json!({"Sriov": "Enabled"}));
+    world.refuses(
+        change(machine, json!({"bios": {}})),
+        "no wanted BIOS settings",
+    );
+    world.refuses(
+        change(machine, json!({"bios": {"SetupPassword": "x"}})),
+        "may be a password",
+    );
+}
+
+#[test]
+fn the_end_of_an_install_ejects_its_iso_and_blocks_no_other_action() {
+    let (mut world, machine) = world();
+    world.run(install(machine));
+    world.run(PowerCommand::netboot(machine, true, None));
+    assert_eq!(
+        world.last_order(machine).change.as_deref(),
+        Some(&BmcChange::VirtualMedia)
+    );
+    let by = world.take(world.node(1, machine), PowerStep::Configure);
+    world.run(report(by, Done));
+    world.run(Command::CancelInstall { machine });
+    assert_eq!(world.last_order(machine).action, PowerAction::Eject);
+    world.run(order(machine, PowerAction::Off));
+}
