@@ -9,6 +9,9 @@
 #   serial               the property that has the serial, if it is not `SerialNumber`
 #   settings             the path of the settings object, if the controller does not name it
 #   reset_by_cycle_secs  a reset hangs the machine, so it is switched off for this long instead
+#   staged               words by which a task says that it waits for a restart of the machine
+#   cd_drive             a part of the path of the virtual drives that take a URL
+#   cd_target            the boot target of the virtual CD, if the system offers it; otherwise `Cd`
 #
 # What many vendors need is done for all: the order of attempts with ETags, the settings object, paths with and without
 # a slash at the end, sessions, redirects, pages, and reading the state after every answer. Also:
@@ -47,3 +50,12 @@
   model: SR675 V3
   source: NVIDIA/libredfish, lenovo.rs; ForceRestart hangs the machine
   reset_by_cycle_secs: 10
+- vendor: Dell
+  source: dell/iDRAC-Redfish-Scripting; such a job runs at the next start
+  staged: [Task successfully scheduled]
+- vendor: Lenovo
+  source: NVIDIA/libredfish, tests/mockups
+  cd_drive: /EXT
+- vendor: Supermicro
+  source: openstack/sushy, resources/system/system.py
+  cd_target: UsbCd

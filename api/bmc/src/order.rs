@@ -1,7 +1,10 @@
 //! Carries out one order to switch a machine. Only the state that the controller says afterwards counts: a success
 //! proves nothing, and an error disproves nothing. What passes is waited for.
 
+mod changes;
 mod controller;
+mod shutdown;
+mod update;
 
 use std::time::Duration;
 
@@ -10,7 +13,11 @@ use muster_model::{
 };
 use tokio::time::{Instant, sleep};
 
-pub use controller::{Controller, Fence, Firmware, NoTurn, NotSet, Permit, Status, Unsent};
+pub(crate) use changes::{Configurable, Setting, configure};
+pub use controller::{
+    Controller, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Status, TaskState, Unsent,
+};
+pub use update::{Flasher, Patience, update_firmware};
 
 /// How long a machine may take to reach a state.
 const SETTLE: Duration = Duration::from_secs(60);
@@ -64,25 +71,9 @@ pub async fn carry_out(
     (power, order): (&Power, &PowerOrder),
     firmware: Firmware,
 ) -> Option<Ending> {
-    let mut work = Work {
-        controller,
-        fence,
-        power: power.clone(),
-        is_resumed: order.step.is_some(),
-        status: None,
-    };
-    let (phase, why, problem) = match work.run(order, firmware).await {
-        Ok(why) => (PowerPhase::Done, why, None),
-        Err(Stop::Lost) => return None,
-        Err(Stop::Ended(phase, why)) => (phase, why, None),
-        Err(Stop::Problem(problem)) => (PowerPhase::Failed, problem.detail.clone(), Some(problem)),
-    };
-    Some(Ending {
-        phase,
-        why,
-        status: work.status,
-        problem,
-    })
+    let mut work = Work::new(controller, fence, (power, order));
+    let result = work.run(order, firmware).await;
+    work.ending(result)
 }
 
 fn failed(why: impl Into<String>) -> Stop {
@@ -132,7 +123,34 @@ struct Work<'a, C, F> {
     status: Option<Status>,
 }
 
-impl<C: Controller, F: Fence> Work<'_, C, F> {
+impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
+    fn new(controller: &'a mut C, fence: &'a mut F, (power, order): (&Power, &PowerOrder)) -> Self {
+        Self {
+            controller,
+            fence,
+            power: power.clone(),
+            is_resumed: order.step.is_some(),
+            status: None,
+        }
+    }
+
+    fn ending(self, result: Result<String, Stop>) -> Option<Ending> {
+        let (phase, why, problem) = match result {
+            Ok(why) => (PowerPhase::Done, why, None),
+            Err(Stop::Lost) => return None,
+            Err(Stop::Ended(phase, why)) => (phase, why, None),
+            Err(Stop::Problem(problem)) => {
+                (PowerPhase::Failed, problem.detail.clone(), Some(problem))
+            }
+        };
+        Some(Ending {
+            phase,
+            why,
+            status: self.status,
+            problem,
+        })
+    }
+
     async fn run(&mut self, order: &PowerOrder, firmware: Firmware) -> Result<String, Stop> {
         if order.step == Some(PowerStep::Reset) {
             // The state ends such an order by itself, whatever is reported.
@@ -142,8 +160,12 @@ impl<C: Controller, F: Fence> Work<'_, C, F> {
         let mut off_for = Duration::ZERO;
         match (order.action, self.steady_state(), order.step) {
             (PowerAction::On, Some(state @ PowerState::On), None)
-            | (PowerAction::Off, Some(state @ PowerState::Off), None) => {
+            | (PowerAction::Off | PowerAction::Shutdown, Some(state @ PowerState::Off), None) => {
                 return Ok(format!("it was {state} already"));
+            }
+            (PowerAction::Shutdown, ..) => {
+                self.shut_down(order.step).await?;
+                return Ok("it has shut down".to_owned());
             }
             (PowerAction::Off, ..) => {
                 self.reach(PowerState::Off).await?;

@@ -1,18 +1,20 @@
 //! Begins the orders that are due, takes the turns for their steps, and reports how they ended.
 
 use std::collections::HashMap;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use metrics::counter;
 use muster_api::controllers;
 use muster_bmc::Session;
-use muster_bmc::order::{Ending, Fence, Firmware, NoTurn, carry_out};
+use muster_bmc::order::{Ending, Fence, Firmware, NoTurn, Notes};
 use muster_raft::Cluster;
 use muster_storage::command::{Claimant, PowerCommand};
 use muster_storage::model::{
-    BmcIdentity, Machine, Power, PowerOrder, PowerPhase, PowerState, PowerStep, Reading, Step, Turn,
+    BmcChange, BmcIdentity, ChangeNote, Machine, Power, PowerOrder, PowerState, PowerStep, Reading,
+    Step, Turn, iso_path,
 };
-use muster_storage::{State, Timestamp};
+use muster_storage::{NodeId, Revision, State, Timestamp};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
@@ -127,13 +129,37 @@ fn firmware(state: &State, machine: &Machine) -> Firmware {
     by_loader.unwrap_or(by_hardware)
 }
 
-/// Ends when a machine has a later order. This one was then cancelled, and may still wait for a busy controller.
-async fn superseded(cluster: &Cluster, by: Claimant) {
-    let has_later = |state: &State| {
-        let open = state.power(by.machine).and_then(Power::open_order);
-        open.is_some_and(|it| it.order != by.order)
+/// Where a BMC fetches the image or the ISO of an order. A virtual IP outlives this node, so it comes first.
+fn file_url(state: &State, node: NodeId, machine: Uuid, order: &PowerOrder) -> Option<String> {
+    let member = state.member(node)?;
+    let shared = state
+        .service_addresses()
+        .iter()
+        .find(|network| matches!(member.address, IpAddr::V4(own) if network.contains(&own)));
+    let address = shared.map_or(member.address, |network| IpAddr::V4(network.addr()));
+    // No query follows, because BMCs tell the type of a file by the end of its URL.
+    let path = match order.change.as_deref() {
+        Some(BmcChange::Firmware(update)) => format!("/artifacts/{}", update.artifact),
+        _ => iso_path(machine),
     };
-    while !cluster.read(has_later) {
+    Some(format!(
+        "http://{}{path}",
+        SocketAddr::new(address, member.boot_port)
+    ))
+}
+
+/// Ends when a machine has a later order, or when this one is a change that has ended. The work on it may still wait for a
+/// busy controller or a long task.
+async fn superseded(cluster: &Cluster, by: Claimant) {
+    let is_over = |state: &State| {
+        let last = state
+            .power(by.machine)
+            .and_then(|power| power.order.as_ref());
+        last.is_some_and(|last| {
+            last.order != by.order || last.change.is_some() && last.ended.is_some()
+        })
+    };
+    while !cluster.read(is_over) {
         sleep(SUPERSEDED).await;
     }
 }
@@ -157,21 +183,23 @@ async fn work(
         cluster: &cluster,
         by,
     };
+    let Some(url) = cluster.read(|state| file_url(state, by.node, by.machine, &order)) else {
+        // This node was removed from the cluster.
+        return;
+    };
     let ending = match controllers::target(&cluster, &machine) {
         Ok(target) => {
             let mut session = Session::new(target);
             let ending = tokio::select! {
-                ending = carry_out(&mut session, &mut fence, (&power, &order), firmware) => ending,
+                ending = Box::pin(session.carry_out(&mut fence, (&power, &order), firmware, &url)) => ending,
                 () = superseded(&cluster, by) => None,
             };
             session.close().await;
             ending
         }
         Err(problem) => Some(Ending {
-            phase: PowerPhase::Failed,
-            why: problem.detail.clone(),
-            status: None,
-            problem: Some(problem),
+            problem: Some(problem.clone()),
+            ..Ending::unstarted(&power, problem.detail)
         }),
     };
     let Some(Ending {
@@ -233,12 +261,28 @@ impl Fence for Quorum<'_> {
             step,
             identity: controllers::identity_to_report(self.cluster, self.by.machine, identity),
         };
-        let proposed = self.cluster.propose(self.cluster.own_proposal(take.into()));
+        self.by.turn = Some(self.commit(take).await?);
+        Ok(())
+    }
+}
+
+impl Notes for Quorum<'_> {
+    async fn note(&mut self, note: ChangeNote) -> Result<(), NoTurn> {
+        self.commit(PowerCommand::Note { by: self.by, note })
+            .await
+            .map(drop)
+    }
+}
+
+impl Quorum<'_> {
+    async fn commit(&self, command: PowerCommand) -> Result<Revision, NoTurn> {
+        let proposed = self
+            .cluster
+            .propose(self.cluster.own_proposal(command.into()));
         let Ok(Ok(outcome)) = timeout(Duration::from_secs(Turn::SEND_SECS), proposed).await else {
             return Err(NoTurn::NotNow);
         };
         outcome.result?;
-        self.by.turn = Some(outcome.revision);
-        Ok(())
+        Ok(outcome.revision)
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use muster_model::command::Rejection;
-use muster_model::{BmcCause, BmcIdentity, BmcProblem, PowerState, PowerStep, Turn};
+use muster_model::{BmcCause, BmcIdentity, BmcProblem, ChangeNote, PowerState, PowerStep, Turn};
 use tokio::time::Instant;
 
 /// What a controller says of its machine.
@@ -147,6 +147,27 @@ pub trait Fence: Send {
         step: PowerStep,
         identity: &BmcIdentity,
     ) -> impl Future<Output = Result<(), NoTurn>> + Send;
+}
+
+/// A fence that also keeps what the next leader must know.
+pub trait Notes: Fence {
+    /// Succeeds when a quorum has committed the note.
+    fn note(&mut self, note: ChangeNote) -> impl Future<Output = Result<(), NoTurn>> + Send;
+}
+
+/// How far a long task of a BMC has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TaskState {
+    /// It has not ended.
+    Running,
+    /// It waits for a restart of the machine.
+    Staged,
+    /// It has ended with success.
+    Completed,
+    /// It has ended with this message.
+    Failed(String),
+    /// The BMC does not say. Many forget their tasks when they restart.
+    Unknown,
 }
 
 /// Why a node has not got the turn.

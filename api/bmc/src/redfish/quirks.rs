@@ -24,6 +24,12 @@ pub struct Quirks {
     pub reset_by_cycle_secs: Option<u64>,
     /// The property of the system that has the serial on the label of the machine.
     pub serial: Option<String>,
+    /// Words by which the latest message of a task says that it waits for a restart.
+    pub staged: Vec<String>,
+    /// A part of the path of the virtual drives that take a URL.
+    pub cd_drive: Option<String>,
+    /// The boot target of the virtual CD, where the system offers it.
+    pub cd_target: Option<String>,
 }
 
 /// By default, a request names UEFI if the machine is known to have it, and else repeats the mode of the controller.
@@ -70,6 +76,9 @@ impl Quirks {
                 settings: sum.settings.or(it.settings),
                 reset_by_cycle_secs: sum.reset_by_cycle_secs.or(it.reset_by_cycle_secs),
                 serial: sum.serial.or(it.serial),
+                staged: [sum.staged, it.staged].concat(),
+                cd_drive: sum.cd_drive.or(it.cd_drive),
+                cd_target: sum.cd_target.or(it.cd_target),
                 source: it.source,
                 ..sum
             })
