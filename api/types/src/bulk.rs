@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use muster_model::access::Verb::{Delete, Install, Power, Write};
+use muster_model::access::Verb::{Delete, Firmware, Install, Power, Write};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -29,6 +29,11 @@ endpoints! {
         post("/bulk/machines/install", OfKind(Install)).dry(Dry::OwnAnswer);
     /// Switch the machines that a selector chooses, at most 256 in one call.
     pub const BULK_POWER_MACHINES: Endpoint<BulkResult, Bulk<PowerAll>> = post("/bulk/machines/power", OfKind(Power)).dry(Dry::OwnAnswer);
+    /// Apply the wanted BIOS settings of the machines that a selector chooses, at most 256 in one call.
+    pub const BULK_BIOS_MACHINES: Endpoint<BulkResult, Bulk<BiosAll>> = post("/bulk/machines/bios", OfKind(Firmware)).dry(Dry::OwnAnswer);
+    /// Update firmware on the machines that a selector chooses, at most 256 in one call.
+    pub const BULK_FIRMWARE_MACHINES: Endpoint<BulkResult, Bulk<FirmwareAll>> =
+        post("/bulk/machines/firmware", OfKind(Firmware)).dry(Dry::OwnAnswer);
     /// Label the machines that a selector chooses, at most 256 in one call.
     pub const BULK_LABEL_MACHINES: Endpoint<BulkResult, Bulk<LabelAll>> =
         post("/bulk/machines/label", OfKind(Write)).dry(Dry::OwnAnswer);
@@ -102,6 +107,9 @@ pub struct InstallAll {
     /// Also boot them from the network now, through their BMCs. This needs the permission `power`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power: bool,
+    /// As `power`, but from an iPXE ISO in the BMC's virtual drive, for networks without PXE.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub virtual_media: bool,
     /// With `power`: how many machines are booted at a time. Default: 10.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_once: Option<u32>,
@@ -123,6 +131,34 @@ pub struct PowerAll {
     pub at_once: Option<u32>,
     /// A name for these power actions, which share the limit. A machine gets one power action with this name, so the call can be
     /// repeated. Default: a new name for each call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<String>,
+}
+
+/// A request to give many machines the BIOS settings of their param `bios-settings`.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"at_once": 5}))]
+#[serde(deny_unknown_fields)]
+pub struct BiosAll {
+    /// How many machines are worked on at a time. Default: 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_once: Option<u32>,
+    /// A name for these power actions, which share the limit. Default: a new name for each call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<String>,
+}
+
+/// A request to update firmware on many machines.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"update": {"artifact": "firmware/bios.bin", "component": "bios", "version": "2.4.1"}}))]
+#[serde(deny_unknown_fields)]
+pub struct FirmwareAll {
+    /// The update.
+    pub update: muster_model::FirmwareUpdate,
+    /// How many machines are worked on at a time. Default: 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_once: Option<u32>,
+    /// A name for these power actions, which share the limit. Default: a new name for each call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch: Option<String>,
 }

@@ -119,6 +119,9 @@ pub struct InstallOrder {
     /// Also boot it from the network now, through its BMC. This needs the permission `power`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power: bool,
+    /// As `power`, but from an iPXE ISO in the BMC's virtual drive, for networks without PXE.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub virtual_media: bool,
 }
 
 /// A request to lock a machine.

@@ -1,10 +1,12 @@
 //! The controllers of machines, and orders to switch them.
 
 use muster_model::access::{Scope, Verb};
-use muster_model::{BmcCause, BmcProtocol, PowerAction, PowerPhase, PowerState, Sha256};
+use muster_model::{
+    BmcCause, BmcProtocol, FirmwareUpdate, PowerAction, PowerPhase, PowerState, Sha256,
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::cluster::Nothing;
 use crate::endpoint::Needs::{OfKind, Right};
@@ -19,6 +21,17 @@ endpoints! {
         post("/machines/{key}/power", OfKind(Verb::Power)).dry(Dry::Report).conditional().statuses(&[201]);
     /// Cancel the power order of a machine. What was sent already stays done.
     pub const CANCEL_POWER: Endpoint<Done> = delete("/machines/{key}/power", OfKind(Verb::Power)).dry(Dry::Report).conditional();
+    /// Read the BIOS settings of a machine from its BMC, and compare them with its param `bios-settings`.
+    pub const GET_BIOS: Endpoint<Bios> = get("/machines/{key}/bios", OfKind(Verb::Firmware)).refuses(&[409]);
+    /// Request that a machine gets the BIOS settings of its param `bios-settings`. It is restarted if they differ.
+    pub const APPLY_BIOS: Endpoint<Power, Nothing> =
+        post("/machines/{key}/bios", OfKind(Verb::Firmware)).dry(Dry::Report).conditional().statuses(&[201]);
+    /// Request a firmware update. It may restart the machine.
+    pub const UPDATE_FIRMWARE: Endpoint<Power, FirmwareUpdate> =
+        post("/machines/{key}/firmware/update", OfKind(Verb::Firmware)).dry(Dry::Report).conditional().statuses(&[201]);
+    /// Confirm that no firmware is being flashed, so that the machine takes power actions again.
+    pub const CONFIRM_FLASH_ENDED: Endpoint<Done> =
+        delete("/machines/{key}/firmware/update", OfKind(Verb::Firmware)).dry(Dry::Report).conditional();
     /// Name the controller of a machine, and try it.
     pub const SET_BMC: Endpoint<TriedBmc, NewBmc> = put("/machines/{key}/bmc", OfKind(Verb::Power)).dry(Dry::Report);
     /// Let a cluster that was restored switch machines and apply rules again.
@@ -69,7 +82,10 @@ words! {
 
 words! {
     /// What a power action does.
-    pub enum Action from PowerAction { On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot" }
+    pub enum Action from PowerAction {
+        On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot",
+        Shutdown = "shutdown", Bios = "bios", Firmware = "firmware", Eject = "eject",
+    }
 }
 
 words! {
@@ -107,6 +123,8 @@ answers! {
         pub problem: Option<String> = "the BMC at 10.77.1.50 does not answer",
         /// Its latest power action.
         pub order?: Option<PowerOrder>,
+        /// Whether a firmware update was sent, and not seen to end. The machine then takes no power action.
+        pub may_flash?: bool,
     }
 
     /// A power action on a machine, and its progress.
@@ -115,6 +133,8 @@ answers! {
         pub id: u64 = REVISION,
         /// What it does.
         pub action: Action,
+        /// What it changes besides the power, for people.
+        pub change?: Option<String> = "bios to 2.4.1 from firmware/bios.bin",
         /// How far it has come.
         pub phase: Progress,
         /// The power actions with which it shares a limit.
@@ -129,6 +149,26 @@ answers! {
         pub why: Option<String> = "it is on",
         /// Of a netboot that is done: whether the machine has asked a node what to boot since it was requested.
         pub booted?: Option<bool>,
+    }
+
+    /// The BIOS settings of a machine.
+    pub struct Bios {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// All that the BIOS has or that are wanted, by name. Passwords are left out.
+        pub settings: Vec<BiosSetting>,
+    }
+
+    /// One BIOS setting.
+    pub struct BiosSetting {
+        /// The vendor's name for it.
+        pub name: String = "SriovGlobalEnable",
+        /// The value that is in effect. Null if the BIOS has no such setting.
+        pub value: Value = "Disabled",
+        /// Its value in the param `bios-settings`. Null if it is not there.
+        pub wanted: Value = "Enabled",
+        /// Whether another value is wanted.
+        pub differs: bool,
     }
 
     /// What came of trying a BMC that was stored.

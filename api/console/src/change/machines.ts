@@ -12,6 +12,7 @@ export const SWITCHES = {
   off: { verb: 'Power off', about: 'immediately, without a shutdown' },
   cycle: { verb: 'Power cycle', about: 'off, and on again' },
   reset: { verb: 'Reset', about: 'as its reset button does' },
+  shutdown: { verb: 'Shut down', about: 'asks the OS, and never cuts the power' },
 };
 
 export type Switch = keyof typeof SWITCHES;
@@ -42,11 +43,21 @@ const paced = (atOnce: number) => ({ at_once: atOnce, batch: crypto.randomUUID()
 const pace = (names: string[], atOnce: number) => (names.length > 1 ? ['--at-once', String(atOnce)] : []);
 
 /** With `atOnce`, BMCs boot the machines from the network, so many at a time. */
-export const ordering = (names: string[], bootenv: string, atOnce?: number) =>
-  bulk('install', names, { bootenv, reinstall: true, ...(atOnce && { power: true, ...paced(atOnce) }) });
+export const ordering = (names: string[], bootenv: string, atOnce?: number, byMedia = false) =>
+  bulk('install', names, {
+    bootenv,
+    reinstall: true,
+    ...(atOnce && { power: true, ...(byMedia && { virtual_media: true }), ...paced(atOnce) }),
+  });
 
 /** `isAgain` says that some of them are installed already. */
-export const install = (names: string[], bootenv: string, isAgain: boolean, atOnce?: number): Plan => ({
+export const install = (
+  names: string[],
+  bootenv: string,
+  isAgain: boolean,
+  atOnce?: number,
+  byMedia = false,
+): Plan => ({
   title: `Install ${bootenv} on ${whom(names)}`,
   verb: 'Install',
   command: selecting(
@@ -55,9 +66,9 @@ export const install = (names: string[], bootenv: string, isAgain: boolean, atOn
     '--bootenv',
     bootenv,
     ...(names.length > 1 && isAgain ? ['--reinstall'] : []),
-    ...(atOnce ? ['--power', ...pace(names, atOnce)] : []),
+    ...(atOnce ? [byMedia ? '--virtual-media' : '--power', ...pace(names, atOnce)] : []),
   ),
-  run: ordering(names, bootenv, atOnce),
+  run: ordering(names, bootenv, atOnce, byMedia),
   danger: atOnce
     ? `The install begins now, and erases a disk. ${UNSAVED}`
     : 'The install begins at the next network boot, and erases a disk.',
@@ -77,7 +88,7 @@ export const power = (names: string[], action: Switch, atOnce: number): Plan => 
   verb: SWITCHES[action].verb,
   command: selecting(`power ${action}`, names, ...pace(names, atOnce)),
   run: bulk('power', names, { action, ...paced(atOnce) }),
-  danger: action === 'on' ? undefined : UNSAVED,
+  danger: action === 'on' ? undefined : action === 'shutdown' ? 'Everything that runs on it stops.' : UNSAVED,
   isOrder: true,
 });
 

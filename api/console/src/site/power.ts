@@ -15,6 +15,10 @@ const DOING: Record<PowerOrder['action'], string> = {
   cycle: 'Power cycling',
   reset: 'Resetting',
   netboot: 'Restarting',
+  shutdown: 'Shutting down',
+  bios: 'Applying BIOS settings',
+  firmware: 'Updating firmware',
+  eject: 'Ejecting its ISO',
 };
 
 const CAUSES: Record<NonNullable<Schema['Power']['cause']>, string> = {
@@ -40,6 +44,7 @@ export const isSwitching = ({ power }: Pick<Machine, 'power'>) =>
 /** What a write does to the power of a machine. One that leaves the order alone names another BMC. */
 export function powerChange(before: Power, after: Power): string {
   const [old, order] = [before?.order, after?.order];
+  if (before?.may_flash && !after?.may_flash) return 'power actions to be allowed again';
   if (!order || (order.id === old?.id && order.phase === old.phase)) return 'power state to be forgotten';
   return `power action to be ${order.phase === 'cancelled' ? 'cancelled' : 'requested'}: ${order.action}`;
 }
@@ -49,6 +54,7 @@ export function powerOf(power: Power): { tone: Tone; word: string; since?: strin
   const { order, cause, state, seen_at: since } = power ?? {};
   if (order && isSwitching({ power }))
     return { tone: PHASES[order.phase].tone, word: DOING[order.action], since: order.ordered_at };
+  if (power?.may_flash) return { tone: 'late', word: 'Update in doubt' };
   if (cause) return { tone: 'late', word: CAUSES[cause] };
   const isNews = order?.ended_at && !(since && Date.parse(since) > Date.parse(order.ended_at));
   if (isNews && (order.phase === 'failed' || order.phase === 'unknown')) {

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PowerCommand;
-use muster_storage::model::{ObjectKind, PowerAction};
+use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Effect};
 use muster_types::machines::{
     self as api, BootStep, CurrentLock, Install, InstallOrder, LabelChanges, LastReport, NewLock,
@@ -70,6 +70,7 @@ async fn order(
         bootenv,
         attempts,
         power,
+        virtual_media,
     } = body.read()?;
     let (machine, object) = object(caller.rights(), &app, &key)?;
     let command = Command::OrderInstall {
@@ -77,12 +78,8 @@ async fn order(
         bootenv: bootenv.clone(),
         attempts,
     };
-    let netboot = PowerCommand::Order {
-        machine,
-        action: PowerAction::Netboot,
-        batch: None,
-    };
-    let command = match power {
+    let netboot = PowerCommand::netboot(machine, virtual_media, None);
+    let command = match power || virtual_media {
         true => Command::Many(vec![command, netboot.into()]),
         false => command,
     };

@@ -7,7 +7,7 @@ use muster_input::Draft;
 use muster_storage::Command;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::{PowerCommand, PutMode};
-use muster_storage::model::{Bmc, BmcCause, Machine, ObjectKind};
+use muster_storage::model::{Bmc, BmcCause, BmcChange, FirmwareUpdate, Machine, ObjectKind};
 use muster_storage::state::PAUSED;
 use muster_types::cluster::Nothing;
 use muster_types::power::{self as api, NewBmc, NewPowerOrder, Power, PowerQuery, TriedBmc};
@@ -22,7 +22,7 @@ use crate::rest::objects::patch::Patch;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Forced, Key, Params, location};
 use crate::rest::write::conditions::Conditions;
-use crate::rest::write::{AuthenticatedCaller, permit, rejected, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, write};
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared, controllers, view};
 
@@ -30,11 +30,13 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_POWER, show);
     handlers.on(&api::ORDER_POWER, order);
     handlers.on(&api::CANCEL_POWER, cancel);
+    handlers.on(&api::UPDATE_FIRMWARE, update_firmware);
+    handlers.on(&api::CONFIRM_FLASH_ENDED, confirm_flash_ended);
     handlers.on(&api::SET_BMC, set_bmc);
     handlers.on(&api::RESUME_CLUSTER, resume);
 }
 
-fn machine(app: &App, rights: &Rights, key: &str) -> Result<Machine, Problem> {
+pub(super) fn machine(app: &App, rights: &Rights, key: &str) -> Result<Machine, Problem> {
     app.cluster
         .read(|state| lookup::machine(rights, state, key).cloned())
 }
@@ -95,17 +97,60 @@ async fn order(
     body: Document<NewPowerOrder>,
 ) -> Result<Encoded<Power>, Problem> {
     let NewPowerOrder { action } = body.read()?;
-    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let machine = machine(&app, caller.rights(), &key)?;
     let command = PowerCommand::Order {
-        machine,
+        machine: machine.uuid,
         action,
         batch: None,
     };
-    let location = location(&["machines", &object.1, "power"]);
+    place(&app, caller, conditions, machine, command).await
+}
+
+/// Writes the request for a power action.
+pub(super) async fn place(
+    app: &App,
+    caller: Caller,
+    conditions: Conditions,
+    machine: Machine,
+    command: PowerCommand,
+) -> Result<Encoded<Power>, Problem> {
+    let location = location(&["machines", &machine.name, "power"]);
+    let object = (ObjectKind::Machine, machine.name);
+    conditions
+        .write(app, caller, object, command.into())
+        .await?;
+    Ok(Encoded::created(location, stored(app, machine.uuid)))
+}
+
+async fn update_firmware(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    Key(key): Key,
+    conditions: Conditions,
+    body: Document<FirmwareUpdate>,
+) -> Result<Encoded<Power>, Problem> {
+    let change = BmcChange::Firmware(body.read()?);
+    let machine = machine(&app, caller.rights(), &key)?;
+    let command = PowerCommand::Change {
+        machine: machine.uuid,
+        change,
+        batch: None,
+    };
+    place(&app, caller, conditions, machine, command).await
+}
+
+async fn confirm_flash_ended(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    Key(key): Key,
+    conditions: Conditions,
+) -> Result<StatusCode, Problem> {
+    let (machine, object) = object(caller.rights(), &app, &key)?;
+    let command = PowerCommand::ConfirmFlashEnded { machine };
     conditions
         .write(&app, caller, object, command.into())
         .await?;
-    Ok(Encoded::created(location, stored(&app, machine)))
+    Ok(DONE)
 }
 
 async fn cancel(

@@ -25,6 +25,9 @@ pub struct InstallOptions {
     /// Also boot the machine from the network now, through its BMC. If it does not fetch its kernel, it is cycled again.
     #[arg(long)]
     power: bool,
+    /// As --power, but boot an iPXE ISO from the BMC's virtual drive. For networks without PXE.
+    #[arg(long)]
+    virtual_media: bool,
     /// Allow this many boots for the install [default: the setting `install_attempts`].
     #[arg(long, value_name = "N")]
     attempts: Option<u32>,
@@ -45,12 +48,14 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
         machine,
         bootenv,
         power,
+        virtual_media,
         attempts,
         force,
         reinstall,
         pace,
         many,
     } = options;
+    let power = power || virtual_media;
     let installs_nothing = || {
         let machine = machine.as_deref().unwrap_or("MACHINE");
         format!(
@@ -75,6 +80,7 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
             attempts,
             reinstall,
             power,
+            virtual_media,
             at_once: power.then_some(pace.at_once),
             batch: batch.clone(),
         };
@@ -104,6 +110,7 @@ pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error
         bootenv,
         attempts,
         power,
+        virtual_media,
     });
     let call = forced(call, force);
     many.mode
@@ -140,6 +147,7 @@ async fn foresee(
                 bootenv: foreseen.bootenv.name.clone(),
                 attempts: None,
                 power: false,
+                virtual_media: false,
             });
             // A node checks rights, locks and running installs before it misses the bootenv.
             match context.client.json(order.dry_run()).await {

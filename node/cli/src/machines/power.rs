@@ -6,12 +6,14 @@ use clap::{Args, Subcommand};
 use futures::{StreamExt as _, TryStreamExt as _};
 use muster_client::{Call, Error as ClientError};
 use muster_model::{Batch, PowerAction};
-use muster_types::bulk::{BULK_POWER_MACHINES, PowerAll};
+use muster_types::bulk::{BULK_POWER_MACHINES, Bulk, BulkResult, PowerAll};
 use muster_types::power::{
-    CANCEL_POWER, GET_POWER, NewPowerOrder, ORDER_POWER, Power, PowerQuery, Progress, Switched,
+    CANCEL_POWER, CONFIRM_FLASH_ENDED, GET_POWER, NewPowerOrder, ORDER_POWER, Power, PowerQuery,
+    Progress, Switched,
 };
 use muster_types::selector::quoted;
 use muster_types::values::to_json;
+use serde::Serialize;
 use serde_json::json;
 
 use crate::output::{shown, with_header};
@@ -20,13 +22,14 @@ use crate::resource::bulk::{Many, Sending};
 use crate::resource::list::search;
 use crate::resource::select::Selector;
 use crate::resource::until;
+use crate::resource::write::Mode;
 use crate::{Context, Error, confirm};
 
 /// How long a node may take to ask a controller.
 pub const ASK_WAIT: Duration = Duration::from_secs(60);
 
 /// How many controllers `status` asks at a time.
-const ASKED_AT_ONCE: usize = 64;
+pub const ASKED_AT_ONCE: usize = 64;
 
 /// What the user is told if the command cannot wait.
 const GOES_ON: &str =
@@ -39,6 +42,10 @@ pub enum PowerVerb {
     On(Switching),
     /// Power machines off immediately, without a shutdown.
     Off(Switching),
+    /// Ask the OS of machines to shut down, and wait until they are off.
+    ///
+    /// The power is never cut. The action fails if a machine is still on after 10 minutes.
+    Shutdown(Targets),
     /// Power machines off, see that they are off, and power them on.
     Cycle(Switching),
     /// Press the reset button of machines. A reset that is in doubt is never repeated.
@@ -63,7 +70,76 @@ pub enum PowerVerb {
         machine: Option<String>,
         #[command(flatten)]
         selector: Selector,
+        /// Confirm that the BMC runs no firmware update, so that the machine takes power actions again.
+        #[arg(long, conflicts_with = "selector")]
+        flash_ended: bool,
     },
+}
+
+/// The machines of a command that can shut down their OS.
+#[derive(Debug, Args)]
+pub struct Targets {
+    /// Names, UUIDs, MACs or IP addresses. The machines are done one after the other, until one fails.
+    #[arg(
+        value_name = "MACHINE",
+        required_unless_present = "selector",
+        conflicts_with = "selector"
+    )]
+    machines: Vec<String>,
+    #[command(flatten)]
+    pace: Pace,
+    #[command(flatten)]
+    many: Many,
+}
+
+impl Targets {
+    /// Requests a power action for each, and waits. `verb` completes the sentence "This will … web1". `for_all` gets the
+    /// limit and the name of the batch.
+    pub async fn request<B, T: Clone + Serialize>(
+        &self,
+        context: &Context,
+        verb: &str,
+        for_one: impl Fn(&str) -> Call<Power, B>,
+        for_all: impl FnOnce(Option<u32>, Option<String>) -> (Call<BulkResult, Bulk<T>>, T),
+    ) -> Result<(), Error> {
+        let Self {
+            machines,
+            pace,
+            many,
+        } = self;
+        if machines.is_empty() {
+            let batch = uuid::Uuid::new_v4().to_string();
+            let (call, order) = for_all(Some(pace.at_once), Some(batch.clone()));
+            let mut sent = many.send(context, ("machines", verb), call, order).await?;
+            if !pace.no_wait && !many.mode.dry_run {
+                follow(context, &batch, &mut sent).await?;
+            }
+            return many.report(context, sent, true);
+        }
+        for machine in machines {
+            many.mode
+                .confirm_use(context, for_one(machine).newer(), many.yes)
+                .await?;
+        }
+        if !many.yes && !many.mode.dry_run && confirm::can_ask() {
+            confirm::require(&format!(
+                "This will {verb} {}. Continue?",
+                confirm::some_of(machines)
+            ))?;
+        }
+        for machine in machines {
+            let requested = format!("{machine}: the power action is requested");
+            request_one(
+                context,
+                for_one(machine).newer(),
+                pace,
+                many.mode,
+                &requested,
+            )
+            .await?;
+        }
+        Ok(())
+    }
 }
 
 /// What the power commands take.
@@ -100,7 +176,23 @@ pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
             selector,
             cached,
         } => return status(context, machine, &selector, !cached).await,
-        PowerVerb::Cancel { machine, selector } => {
+        PowerVerb::Shutdown(targets) => return shut_down(context, &targets).await,
+        PowerVerb::Cancel {
+            machine: Some(machine),
+            flash_ended: true,
+            ..
+        } => {
+            context
+                .client
+                .send(Call::to(&CONFIRM_FLASH_ENDED, &[&machine]).newer())
+                .await?;
+            return context
+                .printer
+                .done(&format!("{machine} takes power actions again"));
+        }
+        PowerVerb::Cancel {
+            machine, selector, ..
+        } => {
             return cancel(context, machine, &selector).await;
         }
     };
@@ -140,11 +232,39 @@ pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
     let call = Call::to(&ORDER_POWER, &[&machine])
         .body(&NewPowerOrder { action })
         .newer();
-    if many.mode.dry_run || pace.no_wait {
-        return many
-            .mode
-            .write_briefly(context, call, &format!("{machine}: {action} is requested"))
-            .await;
+    let requested = format!("{machine}: {action} is requested");
+    request_one(context, call, &pace, many.mode, &requested).await
+}
+
+async fn shut_down(context: &Context, targets: &Targets) -> Result<(), Error> {
+    let action = PowerAction::Shutdown;
+    let for_one =
+        |machine: &str| Call::to(&ORDER_POWER, &[machine]).body(&NewPowerOrder { action });
+    let for_all = |at_once, batch| {
+        (
+            Call::to(&BULK_POWER_MACHINES, &[]),
+            PowerAll {
+                action,
+                at_once,
+                batch,
+            },
+        )
+    };
+    targets
+        .request(context, "shut down", for_one, for_all)
+        .await
+}
+
+/// Requests a power action, and waits for its end. `requested` is printed if the command does not wait.
+async fn request_one<B>(
+    context: &Context,
+    call: Call<Power, B>,
+    pace: &Pace,
+    mode: Mode,
+    requested: &str,
+) -> Result<(), Error> {
+    if mode.dry_run || pace.no_wait {
+        return mode.write_briefly(context, call, requested).await;
     }
     let ordered = context.client.ask(call).await?;
     let power = wait_for(context, &ordered.uuid).await?;
@@ -184,7 +304,7 @@ async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power, Cli
 }
 
 /// The power of the machines that meet a condition, as it is stored.
-async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Error> {
+pub async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Error> {
     let found = pages(
         context,
         search("machines", Some(condition)).query("fields", "power"),
@@ -194,7 +314,7 @@ async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Error>
     found.iter().map(|it| read(&it["power"])).collect()
 }
 
-fn selected(selector: &Selector, condition: &str) -> Result<String, Error> {
+pub fn selected(selector: &Selector, condition: &str) -> Result<String, Error> {
     Ok(selector
         .condition()?
         .map_or(condition.to_owned(), |it| format!("{condition} and ({it})")))
@@ -353,7 +473,7 @@ async fn cancel(
     .await?;
     let cancelled = futures::stream::iter(&open).map(async |it| {
         match context.client.send(call(&it.uuid)).await {
-            // It has ended in the meantime.
+            // It has ended in the meantime, or is a firmware update that was sent.
             Err(ClientError::Problem { status: 409, .. }) => Ok(0),
             other => other.map(|_| 1),
         }

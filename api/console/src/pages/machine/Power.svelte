@@ -11,6 +11,7 @@
   import { query } from '../../site/query.svelte';
   import { session } from '../../site/session.svelte';
   import { capital } from '../../site/words';
+  import Bios from './Bios.svelte';
   import ControllerDialog from './ControllerDialog.svelte';
 
   const { machine, on }: { machine: Machine; on: () => string[] } = $props();
@@ -71,11 +72,11 @@
         {/if}
       </dd>
       {#if power?.order}
-        {@const { action, phase, ordered_by, ordered_at, why, booted } = power.order}
+        {@const { action, change, phase, ordered_by, ordered_at, why, booted } = power.order}
         <dt>Action</dt>
         <dd>
           <Status tone={PHASES[phase].tone}>{PHASES[phase].word}</Status>
-          · {action}, requested by {ordered_by}
+          · {change ? `${action} (${change})` : action}, requested by {ordered_by}
           <Ago time={ordered_at} />
           {#if why}<p class="muted"><Said text="{why}." /></p>{/if}
           {#if booted === false}<p class="muted">It has not yet asked a node what to boot.</p>{/if}
@@ -92,6 +93,10 @@
     <Lacking verb="power" kind="machines" thing={machine} />
   {/if}
 </section>
+
+{#if hasController && session.offers('firmware', 'machines', machine)}
+  {#key uuid}<Bios {machine} />{/key}
+{/if}
 
 {#if isNaming}<ControllerDialog {machine} {unaccepted} onclose={() => (isNaming = false)} />{/if}
 

@@ -1,0 +1,40 @@
+// The plans for BIOS settings and firmware.
+
+import { path } from '../api/request';
+import type { Schema } from '../api/types';
+import { command } from '../site/words';
+import { bulk, single, type Plan } from './plan.svelte';
+
+export const applyBios = (name: string): Plan => ({
+  title: `Apply the BIOS settings of ${name}`,
+  verb: 'Apply',
+  command: command('machines', 'bios', 'apply', name),
+  run: bulk('bios', [name], {}),
+  danger: 'The machine is shut down and powered on.',
+  isOrder: true,
+});
+
+export const updateFirmware = (name: string, update: Schema['FirmwareUpdate']): Plan => ({
+  title: `Update ${update.component} of ${name} to ${update.version}`,
+  verb: 'Update',
+  command: command(
+    'machines',
+    'firmware',
+    'update',
+    name,
+    `--artifact=${update.artifact}`,
+    `--component=${update.component}`,
+    `--to=${update.version}`,
+  ),
+  run: bulk('firmware', [name], { update }),
+  danger: 'The machine may restart. An update that was sent cannot be cancelled.',
+  isOrder: true,
+});
+
+export const confirmFlashEnded = (name: string): Plan => ({
+  title: `Confirm that the update of ${name} has ended`,
+  verb: 'Confirm',
+  command: command('machines', 'power', 'cancel', name, '--flash-ended'),
+  run: single(name, { method: 'DELETE', path: path`/machines/${name}/firmware/update` }),
+  danger: 'Look at the BMC first. A power cut during a flash can leave the machine unable to start.',
+});

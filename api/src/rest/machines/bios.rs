@@ -1,0 +1,84 @@
+//! The BIOS settings of machines. They are read from the BMC for each request, and never stored.
+
+use std::collections::BTreeSet;
+
+use axum::Json;
+use axum::extract::State;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::command::PowerCommand;
+use muster_storage::model::{BiosSettings, BmcChange, BmcProblem, Machine};
+use muster_types::cluster::Nothing;
+use muster_types::power::{self as api, Bios, BiosSetting, Power};
+use muster_types::{Code, Problem};
+
+use super::power::{machine, place};
+use crate::access::Access;
+use crate::controllers::hardware::REQUEST_WAIT;
+use crate::rest::handlers::{Encoded, Handlers};
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::Key;
+use crate::rest::write::conditions::Conditions;
+use crate::rest::write::{AuthenticatedCaller, rejected};
+use crate::{App, Shared};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::GET_BIOS, show);
+    handlers.on(&api::APPLY_BIOS, apply);
+}
+
+/// The settings that a machine should have, for a user who may apply them.
+pub fn wanted_bios(app: &App, rights: &Rights, machine: &Machine) -> Result<BiosSettings, Problem> {
+    rights.require(Verb::Firmware, &Target::machine(machine))?;
+    app.cluster.read(|state| {
+        let wanted = state.wanted_bios(machine);
+        wanted.map_err(|wrong| rejected::problem(rights, state, wrong))
+    })
+}
+
+async fn show(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<Json<Bios>, Problem> {
+    let machine = machine(&app, &access.rights, &key)?;
+    let wanted = wanted_bios(&app, &access.rights, &machine)?;
+    let conflict = |problem: BmcProblem| Problem::new(Code::Conflict, problem.detail);
+    let session = app
+        .controllers
+        .open(&app.cluster, &machine, REQUEST_WAIT)
+        .await;
+    let session = session.map_err(conflict)?;
+    let present = session.bios().await.map_err(conflict)?;
+    let names = BTreeSet::from_iter(present.keys().chain(wanted.keys()));
+    let settings = names.into_iter().map(|name| {
+        let (value, wanted) = (present.get(name), wanted.get(name));
+        BiosSetting {
+            name: name.clone(),
+            value: value.cloned().unwrap_or_default(),
+            wanted: wanted.cloned().unwrap_or_default(),
+            differs: wanted.is_some() && wanted != value,
+        }
+    });
+    Ok(Json(Bios {
+        machine: machine.name,
+        settings: settings.collect(),
+    }))
+}
+
+async fn apply(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    Key(key): Key,
+    conditions: Conditions,
+    body: Document<Nothing>,
+) -> Result<Encoded<Power>, Problem> {
+    body.read()?;
+    let machine = machine(&app, caller.rights(), &key)?;
+    let change = BmcChange::Bios(wanted_bios(&app, caller.rights(), &machine)?);
+    let command = PowerCommand::Change {
+        machine: machine.uuid,
+        change,
+        batch: None,
+    };
+    place(&app, caller, conditions, machine, command).await
+}
