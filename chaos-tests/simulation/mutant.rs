@@ -47,6 +47,8 @@ pub enum Mutant {
     SendWithoutQuorum,
     /// A node that was held up sends although its permit has run out.
     SendAfterPermit,
+    /// A node that takes over a firmware update sends it again.
+    FlashAgain,
     /// A node gives out a script when no quorum answers whether its start is committed.
     ScriptBeforeCommit,
     /// A node gives out a script again by what it has applied, without asking a quorum.
@@ -63,7 +65,7 @@ pub enum Mutant {
 
 impl Mutant {
     /// Every one.
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 27] = [
         Self::SkipSync,
         Self::SyncLies,
         Self::IgnoreRollback,
@@ -84,6 +86,7 @@ impl Mutant {
         Self::TrustWallClock,
         Self::SendWithoutQuorum,
         Self::SendAfterPermit,
+        Self::FlashAgain,
         Self::ScriptBeforeCommit,
         Self::ScriptFromOldState,
         Self::ScriptToAnyAgent,

@@ -7,10 +7,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use muster_bmc::order::{Fence, Firmware, NoTurn, carry_out};
+use muster_bmc::order::{Fence, Firmware, NoTurn, Notes, Patience, carry_out, update_firmware};
 use muster_raft::Cluster;
 use muster_storage::command::{Claimant, PowerCommand, PutMode};
-use muster_storage::model::{BmcIdentity, Mac, Object, Power, PowerAction, PowerStep, Turn};
+use muster_storage::model::{
+    BmcChange, BmcIdentity, ChangeNote, FirmwareUpdate, Mac, Object, Power, PowerAction, PowerStep,
+    Turn,
+};
 use muster_storage::{Command, Outcome, State};
 use parking_lot::Mutex;
 use serde_json::json;
@@ -30,6 +33,18 @@ const AGAIN: Duration = Duration::from_secs(1);
 const ENDING: Duration = Duration::from_secs(180);
 /// A run in which fewer orders are done has not tried enough.
 const DONE_MIN: u64 = 10;
+
+/// The machines that get firmware updates instead of other orders.
+const UPDATED: u8 = 8;
+/// The artifact of all updates.
+const IMAGE: &str = "bios.bin";
+/// A simulated flash takes seconds.
+const PATIENCE: Patience = Patience {
+    look: Duration::from_millis(500),
+    quiet: Duration::from_secs(10),
+    without_task: Duration::from_secs(30),
+    most: Duration::from_secs(60),
+};
 
 /// Whether a seed has power orders. They make a run longer, so not all have.
 pub fn is_in(seed: u64) -> bool {
@@ -79,8 +94,10 @@ impl Orders {
             working: Mutex::default(),
             over: AtomicBool::new(false),
         });
+        // The stored seeds of other mutants do not depend on updates.
+        let has_updates = matches!(world.mutant, None | Some(Mutant::FlashAgain));
         for number in 1..=MACHINES {
-            tokio::spawn(Arc::clone(&orders).give(uuid(number)));
+            tokio::spawn(Arc::clone(&orders).give(uuid(number), has_updates && number <= UPDATED));
         }
         tokio::spawn(Arc::clone(&orders).begin());
         orders
@@ -114,7 +131,7 @@ impl Orders {
     }
 
     /// Gives orders for one machine, at any node.
-    async fn give(self: Arc<Self>, machine: Uuid) {
+    async fn give(self: Arc<Self>, machine: Uuid, gets_updates: bool) {
         use PowerAction::{Cycle, Netboot, Off, On, Reset};
         let (world, chance) = (&self.world, &self.world.chance);
         loop {
@@ -133,6 +150,10 @@ impl Orders {
                     machine,
                     action,
                     batch: None,
+                };
+                let order = match gets_updates {
+                    true => life.cluster.read(|state| next_update(state, machine)),
+                    false => order.into(),
                 };
                 life.dead
                     .run_until_cancelled(propose(&life.cluster, order))
@@ -194,9 +215,19 @@ impl Orders {
             by,
             mutant: self.world.mutant,
         };
-        let Some(ending) =
-            carry_out(&mut session, &mut fence, (power, order), Firmware::Uefi).await
-        else {
+        let ending = match order.change.as_deref() {
+            Some(BmcChange::Firmware(update)) => {
+                let mut order = order.clone();
+                order
+                    .step
+                    .take_if(|_| fence.mutant == Some(Mutant::FlashAgain));
+                // The version stands for the URL of its image.
+                let image = (update, update.version.as_str());
+                update_firmware(&mut session, &mut fence, (power, &order), image, PATIENCE).await
+            }
+            _ => carry_out(&mut session, &mut fence, (power, order), Firmware::Uefi).await,
+        };
+        let Some(ending) = ending else {
             self.world.oracle.count("turns not got", 1);
             return sleep(AGAIN).await;
         };
@@ -215,7 +246,30 @@ impl Orders {
     }
 }
 
-async fn propose(cluster: &Cluster, command: PowerCommand) -> Option<Outcome> {
+/// The request for an update to a new version, or for its image if that is missing.
+fn next_update(state: &State, machine: Uuid) -> Command {
+    if state.artifact(IMAGE).is_none() {
+        let image =
+            serde_json::from_value(json!({"path": IMAGE, "sha256": "07".repeat(32), "size": 1}));
+        return Command::Put {
+            object: Object::Artifact(image.expect("an artifact")),
+            mode: PutMode::Apply,
+        };
+    }
+    let update = FirmwareUpdate {
+        artifact: IMAGE.to_owned(),
+        component: "bmc".to_owned(),
+        version: state.revision().to_string(),
+    };
+    PowerCommand::Change {
+        machine,
+        change: BmcChange::Firmware(update),
+        batch: None,
+    }
+    .into()
+}
+
+async fn propose(cluster: &Cluster, command: impl Into<Command>) -> Option<Outcome> {
     cluster
         .propose(cluster.own_proposal(command.into()))
         .await
@@ -229,6 +283,14 @@ struct Quorum<'a> {
     mutant: Option<Mutant>,
 }
 
+impl Notes for Quorum<'_> {
+    async fn note(&mut self, note: ChangeNote) -> Result<(), NoTurn> {
+        let outcome = propose(self.cluster, PowerCommand::Note { by: self.by, note }).await;
+        outcome.ok_or(NoTurn::NotNow)?.result?;
+        Ok(())
+    }
+}
+
 impl Fence for Quorum<'_> {
     async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> Result<(), NoTurn> {
         let take = PowerCommand::Take {
@@ -236,9 +298,11 @@ impl Fence for Quorum<'_> {
             step,
             identity: identity.clone(),
         };
+        let flashes_again = self.mutant == Some(Mutant::FlashAgain) && step == PowerStep::Flash;
         let is_rash = self.mutant == Some(Mutant::SendWithoutQuorum);
         let patience = Duration::from_secs(if is_rash { 1 } else { Turn::SEND_SECS });
         match timeout(patience, propose(self.cluster, take)).await {
+            Ok(Some(outcome)) if outcome.result.is_err() && flashes_again => Ok(()),
             Ok(Some(outcome)) => {
                 outcome.result?;
                 self.by.turn = Some(outcome.revision);

@@ -303,6 +303,7 @@ mutants! {
     trust_wall_clock: TrustWallClock by 4,
     send_without_quorum: SendWithoutQuorum by 3,
     send_after_permit: SendAfterPermit by 3,
+    flash_again: FlashAgain by 3,
     script_before_commit: ScriptBeforeCommit by 20,
     script_from_old_state: ScriptFromOldState by 4,
     script_to_any_agent: ScriptToAnyAgent by 4,

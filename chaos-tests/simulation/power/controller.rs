@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_bmc::order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
+use muster_bmc::order::{
+    Controller, Fence, Firmware, Flasher, NotSet, Permit, Status, TaskState, Unsent,
+};
 use muster_storage::command::Claimant;
 use muster_storage::model::{
     BmcCause, BmcIdentity, BmcProblem, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep,
@@ -24,6 +26,9 @@ use crate::world::World;
 const APART: Duration = Duration::from_secs(Turn::KEPT_SECS - Turn::SEND_SECS - 1);
 /// The longest way of a step to its machine, in milliseconds. It is shorter than [`APART`].
 const WAY_MILLIS: u64 = 6000;
+
+/// How long a flash takes. It outlasts a turn, so that the next leader finds it running.
+const FLASH: Duration = Duration::from_secs(22);
 
 /// A step that has left a node.
 #[derive(Clone)]
@@ -46,7 +51,11 @@ impl Sent {
 /// What one order has done to its machine.
 #[derive(Clone, Copy, Debug, Default)]
 struct Effects {
-    resets_sent: u32,
+    /// How many steps were sent that must not be repeated.
+    unrepeatable_sent: u32,
+    flashes: u32,
+    /// Whether a node has read the version of the firmware while no flash ran.
+    read_version: bool,
     resets: u32,
     /// How often the machine went from off to on.
     starts: u32,
@@ -58,6 +67,10 @@ struct Effects {
 #[derive(Default)]
 struct Machine {
     is_off: bool,
+    /// The version that each order sends.
+    images: BTreeMap<Revision, String>,
+    /// The version of the last flash, and when that ends.
+    firmware: (String, Duration),
     last: Option<Sent>,
     orders: BTreeMap<Revision, Effects>,
 }
@@ -89,6 +102,8 @@ impl Rack {
             PowerAction::Off => did.starts == 0 && did.read == Some(PowerState::Off),
             PowerAction::Cycle | PowerAction::Netboot => did.starts == 1,
             PowerAction::Reset => did.resets == 1,
+            PowerAction::Firmware => did.read_version && did.flashes == did.unrepeatable_sent,
+            PowerAction::Shutdown | PowerAction::Bios | PowerAction::Eject => false,
         };
         if order.phase == PowerPhase::Done && !is_true {
             self.world
@@ -127,12 +142,12 @@ impl Rack {
         };
         let what = format!("node {node} sends {step:?} of order {order}");
         world.oracle.note(what.clone());
-        let (last, resets) = self.with(by.machine, |it| {
+        let (last, unrepeatable) = self.with(by.machine, |it| {
             let did = it.orders.entry(order).or_default();
-            did.resets_sent += u32::from(step == PowerStep::Reset);
-            (it.last.replace(sent.clone()), did.resets_sent)
+            did.unrepeatable_sent += u32::from(!step.is_repeatable());
+            (it.last.replace(sent.clone()), did.unrepeatable_sent)
         });
-        if resets > 1 {
+        if unrepeatable > 1 {
             world.oracle.violated(format!("{what} a second time"));
         }
         match last {
@@ -154,11 +169,27 @@ impl Rack {
         sent
     }
 
+    fn is_flashing(&self, machine: Uuid) -> bool {
+        self.world.oracle.now() < self.with(machine, |machine| machine.firmware.1)
+    }
+
     fn lands(&self, by: Claimant, step: PowerStep) {
+        let now = self.world.oracle.now();
+        if self.is_flashing(by.machine) {
+            self.world.oracle.violated(format!(
+                "{step:?} of order {} lands during a flash",
+                by.order
+            ));
+        }
         let is_late = self.with(by.machine, |it| {
             let did = it.orders.entry(by.order).or_default();
             match step {
-                PowerStep::Off => it.is_off = true,
+                PowerStep::Off | PowerStep::Shutdown => it.is_off = true,
+                PowerStep::Configure => {}
+                PowerStep::Flash => {
+                    (did.flashes, did.read_version) = (did.flashes + 1, false);
+                    it.firmware = (it.images[&by.order].clone(), now + FLASH);
+                }
                 PowerStep::On => {
                     did.starts += u32::from(std::mem::take(&mut it.is_off));
                     did.got_on = true;
@@ -179,6 +210,44 @@ impl Rack {
 pub struct Session {
     pub rack: Arc<Rack>,
     pub by: Claimant,
+}
+
+impl Flasher for Session {
+    type Request = String;
+
+    async fn version(&mut self, _: &str) -> Result<Option<String>, BmcProblem> {
+        if self.rack.is_flashing(self.by.machine) {
+            return Ok(Some("old".to_owned()));
+        }
+        Ok(Some(self.rack.with(self.by.machine, |machine| {
+            machine
+                .orders
+                .entry(self.by.order)
+                .or_default()
+                .read_version = true;
+            machine.firmware.0.clone()
+        })))
+    }
+
+    async fn prepare_flash(&mut self, url: &str) -> Result<String, BmcProblem> {
+        Ok(url.to_owned())
+    }
+
+    async fn flash(&mut self, version: String, permit: Permit) -> Result<Option<String>, Unsent> {
+        self.rack.with(self.by.machine, |machine| {
+            machine.images.insert(self.by.order, version)
+        });
+        self.rack.world.oracle.count("firmware updates begun", 1);
+        self.send(PowerStep::Flash, permit).await?;
+        Ok(Some("/task".to_owned()))
+    }
+
+    async fn task(&mut self, _: &str) -> Result<TaskState, BmcProblem> {
+        Ok(match self.rack.is_flashing(self.by.machine) {
+            true => TaskState::Running,
+            false => TaskState::Completed,
+        })
+    }
 }
 
 impl Controller for Session {
