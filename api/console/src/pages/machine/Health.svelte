@@ -6,6 +6,7 @@
   import Loaded from '../../parts/Loaded.svelte';
   import Notice from '../../parts/Notice.svelte';
   import Status from '../../parts/Status.svelte';
+  import Table from '../../parts/Table.svelte';
   import type { Machine, Tone } from '../../site/machine';
   import { query } from '../../site/query.svelte';
   import { session } from '../../site/session.svelte';
@@ -98,20 +99,17 @@
         {#if log.problem}
           <Notice tone="late" text={log.problem} />
         {:else}
-          <table>
-            <thead><tr><th>Time</th><th>Severity</th><th>Message</th></tr></thead>
-            <tbody>
-              {#each [...log.events].reverse() as event (event)}
-                <tr
-                  ><td><Ago time={event.at} /></td><td>{@render level(event.severity ?? 'unknown')}</td><td
-                    >{event.message}</td
-                  ></tr
-                >
-              {:else}
-                <tr><td colspan="3" class="muted">The log is empty.</td></tr>
-              {/each}
-            </tbody>
-          </table>
+          <Table label="Event log" columns={['Time', 'Severity', 'Message']}>
+            {#each [...log.events].reverse() as event (event)}
+              <tr
+                ><td><Ago time={event.at} /></td><td>{@render level(event.severity ?? 'unknown')}</td><td
+                  >{event.message}</td
+                ></tr
+              >
+            {:else}
+              <tr><td colspan="3" class="muted">The log is empty.</td></tr>
+            {/each}
+          </Table>
         {/if}
       </section>
     {/if}
@@ -122,16 +120,13 @@
             tone="late"
             text={firmware.problem}
           />{/if}
-        <table>
-          <thead><tr><th>Component</th><th>Version</th><th>ID</th></tr></thead>
-          <tbody>
-            {#each firmware?.components ?? [] as { id, name, version } (id)}
-              <tr><td>{name}</td><td class="mono">{version}</td><td class="mono">{id}</td></tr>
-            {:else}
-              <tr><td colspan="3" class="muted">No versions have been read yet.</td></tr>
-            {/each}
-          </tbody>
-        </table>
+        <Table label="Firmware" columns={['Component', 'Version', 'ID']}>
+          {#each firmware?.components ?? [] as { id, name, version } (id)}
+            <tr><td>{name}</td><td class="mono">{version}</td><td class="mono">{id}</td></tr>
+          {:else}
+            <tr><td colspan="3" class="muted">No versions have been read yet.</td></tr>
+          {/each}
+        </Table>
       </Loaded>
     </section>
   </div>
