@@ -8,3 +8,4 @@ pub mod kernel;
 pub mod machine_token;
 mod nodes;
 pub mod template;
+pub mod virtual_media;

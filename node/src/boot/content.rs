@@ -69,14 +69,8 @@ impl Content {
         let from =
             |offset: u64| offset.saturating_add(range.start)..offset.saturating_add(range.end);
         match self.source {
-            Source::Text(text) => {
-                let index = |at: u64| usize::try_from(at).unwrap_or(usize::MAX).min(text.len());
-                let part = text.slice(index(range.start)..index(range.end));
-                Ok(counted(
-                    futures::stream::iter([Ok(part)]).boxed(),
-                    &delivery,
-                ))
-            }
+            Source::Text(text) => Ok(counted(of_memory(&[text], &range), &delivery)),
+            Source::Parts(parts) => Ok(counted(of_memory(&parts, &range), &delivery)),
             Source::File(path) => {
                 let file = disk::open(path).await.map_err(Problem::Disk)?;
                 Ok(of_file(file, None, range, delivery))
@@ -124,6 +118,21 @@ fn counted(chunks: Chunks, delivery: &Delivery) -> Chunks {
             })
             .boxed(),
     }
+}
+
+/// Streams a range of parts that follow each other.
+fn of_memory(parts: &[Bytes], range: &Range<u64>) -> Chunks {
+    let mut chunks: Vec<io::Result<Bytes>> = Vec::new();
+    let mut offset = 0;
+    for part in parts {
+        let index = |at: u64| {
+            let inside = usize::try_from(at.saturating_sub(offset));
+            inside.unwrap_or(usize::MAX).min(part.len())
+        };
+        chunks.push(Ok(part.slice(index(range.start)..index(range.end))));
+        offset += part.len() as u64;
+    }
+    futures::stream::iter(chunks).boxed()
 }
 
 /// Streams a part of a file. If the node is still pulling the file, it waits for each chunk.

@@ -1,6 +1,6 @@
 //! The URL layout: what a path means. The same for HTTP and TFTP.
 
-use muster_storage::model::{Mac, Sha256};
+use muster_storage::model::{Mac, Sha256, machine_of_iso_path};
 use uuid::Uuid;
 
 use super::names::{self, Config, Named};
@@ -64,6 +64,11 @@ pub enum Target {
         /// As for a file.
         token: Option<String>,
     },
+    /// `/iso/UUID.iso`: the iPXE ISO that the BMC of a machine mounts.
+    VirtualMedia {
+        /// The machine.
+        machine: Uuid,
+    },
     /// Any other path: a loader, or a file that it loads. It is a file at the top of the loader directory, or an
     /// artifact with this path.
     Loader {
@@ -83,6 +88,9 @@ impl Target {
             return None;
         }
         let path = path.as_str();
+        if let Some(machine) = machine_of_iso_path(path) {
+            return Some(Self::VirtualMedia { machine });
+        }
         let pinned = || parameter(query, "sha256").map(|it| it.parse()).transpose();
         match path.split_once('/') {
             None if path == "media" => Some(Self::of_media(None, None)),
@@ -187,6 +195,7 @@ impl Target {
             Self::Medium { .. } | Self::Media { .. } => MEDIA,
             Self::File { .. } => "file",
             Self::Report { .. } => "report",
+            Self::VirtualMedia { .. } => "virtual_media",
             Self::Loader { .. } => "loader",
         }
     }

@@ -8,6 +8,7 @@ mod loader;
 mod media;
 mod named_initrds;
 mod plan;
+mod virtual_media;
 
 use std::fs::File;
 use std::io;
@@ -90,6 +91,8 @@ impl Content {
 pub enum Source {
     /// In memory.
     Text(Bytes),
+    /// In memory, one part after the other.
+    Parts(Vec<Bytes>),
     /// In a file on this node.
     File(PathBuf),
     /// In a part of a file that is open.
@@ -169,6 +172,7 @@ pub struct Tree {
     recorder: Recorder,
     isos: Isos,
     tags: file_tags::FileTags,
+    iso_template: virtual_media::TemplateCache,
 }
 
 impl Tree {
@@ -180,6 +184,7 @@ impl Tree {
             recorder,
             isos: Isos::default(),
             tags: file_tags::FileTags::default(),
+            iso_template: Arc::default(),
         }
     }
 
@@ -242,6 +247,7 @@ impl Tree {
                 self.known_in_medium(name, path, *sha256, client).await
             }
             Target::Media { name, sha256 } => self.known_in_media(name.as_deref(), *sha256, client),
+            Target::VirtualMedia { machine } => Box::pin(self.virtual_media(*machine)).await,
             Target::Report { .. } => Err(Problem::NotFound("reports cannot be read".to_owned())),
         }
     }

@@ -16,3 +16,4 @@ mod proxy_mode;
 mod replay;
 mod tftp;
 mod tree;
+mod virtual_media;

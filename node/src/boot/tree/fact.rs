@@ -42,6 +42,7 @@ impl Tree {
             | Target::Autoexec { .. }
             | Target::Config(_)
             | Target::Media { .. }
+            | Target::VirtualMedia { .. }
             | Target::Report { .. } => None,
         }
     }

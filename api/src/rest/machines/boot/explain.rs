@@ -5,10 +5,12 @@ use std::net::IpAddr;
 use axum::Json;
 use axum::extract::State;
 use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS, loaded};
-use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_render::{machine_token, virtual_media};
 use muster_storage::access::{Rights, Scope, Target, Verb};
-use muster_storage::model::{Arch, ClientKey, Mac, Medium, ObjectKind, Platform, Sha256, Subnet};
+use muster_storage::model::{
+    Arch, ClientKey, Mac, Medium, ObjectKind, Platform, Sha256, Subnet, iso_path,
+};
 use muster_storage::state::{BootClient, BootTarget, UsualLoader};
 use muster_types::machines::{self as api, BootFile, BootPlan, BootQuery};
 use muster_types::values::{Fields, to_json};
@@ -19,6 +21,7 @@ use super::{nodes_of, summary};
 use crate::access::{Access, visible};
 use crate::rest::handlers::Encoded;
 use crate::rest::lookup;
+use crate::rest::machines::boot_iso;
 use crate::rest::request::extract::Params;
 use crate::rest::write::trial;
 use crate::{App, Shared, auth, view};
@@ -73,8 +76,22 @@ pub async fn get(
             answer.files_problem = trial::problem_of_files(&app, machine).await;
         }
     }
+    add_virtual_media(&app, mac, &node, &mut answer).await;
     answer.summary = summary::of(&answer);
     Ok(Encoded::with((), answer))
+}
+
+/// Adds nothing on a site that does not use virtual media.
+async fn add_virtual_media(app: &App, mac: Mac, node: &NodeView, answer: &mut BootPlan) {
+    let machine = app.cluster.read(|state| {
+        state.artifact(virtual_media::ARTIFACT)?;
+        Some(state.machine_with_mac(mac)?.uuid)
+    });
+    if let Some(machine) = machine {
+        let problem = boot_iso::check(app, machine).await.err();
+        answer.virtual_media_url = Some(format!("{}{}", node.url(), iso_path(machine)));
+        answer.virtual_media_problem = problem.map(|problem| problem.detail);
+    }
 }
 
 /// The machine that has a MAC. Only who has a right on all machines has it on an unknown one.
