@@ -6,12 +6,14 @@
 mod certificate;
 mod claims;
 mod hardware;
+mod health;
 mod jobs;
 mod nodes;
 mod placed;
 
 pub use claims::{pool_usage, pooled};
 pub use hardware::{discovered, inventory, power};
+pub use health::{firmware, health};
 pub use jobs::{check_fetch, job, job_machine, shown_phase};
 pub use nodes::{node_status, nodes};
 pub use placed::{placed, placement};
@@ -498,6 +500,9 @@ fn alert(state: &State, alert: &Alert) -> Value {
             let name = machine_name(state, *machine);
             json!({"node": node, "machine": name, "uuid": machine, "bootenv": bootenv,
                 "since": time(*since)})
+        }
+        AlertKind::HardwareFault { machine, report } => {
+            json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine, "status": report.level, "faults": report.faults})
         }
         AlertKind::PowerFailed {
             machine,

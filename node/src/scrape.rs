@@ -8,7 +8,7 @@ use metrics::{Unit, describe_gauge};
 use muster_raft::{Cluster, HealthState};
 use muster_storage::State;
 use muster_storage::journal::Stream;
-use muster_storage::model::{BmcCause, JobPhase, MachineClaim, MachinePool};
+use muster_storage::model::{BmcCause, HealthLevel, JobPhase, MachineClaim, MachinePool};
 use muster_storage::state::Budget;
 use muster_types::cluster::ServiceAddress;
 
@@ -83,6 +83,18 @@ const BMC_PROBLEMS: Family = (
     "muster_bmc_problems",
     "BMCs that cannot be used, by cause; the same on every node",
 );
+const HARDWARE_HEALTH: Family = (
+    "muster_hardware_health_machines",
+    "Machines by the status that their BMCs reported last: ok, warning, critical; the same on every node",
+);
+const FIRMWARE: Family = (
+    "muster_firmware_machines",
+    "Machines by model, component (bios, bmc) and firmware version; the same on every node",
+);
+const FLASHES_IN_DOUBT: Family = (
+    "muster_firmware_updates_in_doubt",
+    "Machines whose firmware update was not seen to end; the same on every node",
+);
 const DISCOVERED: Family = (
     "muster_discovered_machines",
     "Discovered machines that wait to be accepted; the same on every node",
@@ -120,7 +132,7 @@ const BUDGET_SIZE: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 24] = [
+const FAMILIES: [Family; 27] = [
     HEALTHY,
     HEALTH_STATE,
     POOL_MACHINES,
@@ -133,6 +145,9 @@ const FAMILIES: [Family; 24] = [
     JOBS,
     POWER_ORDERS,
     BMC_PROBLEMS,
+    FLASHES_IN_DOUBT,
+    HARDWARE_HEALTH,
+    FIRMWARE,
     DISCOVERED,
     BUILD,
     DRAINING,
@@ -237,8 +252,28 @@ fn of_machines(text: &mut String, state: &State) {
             .iter()
             .map(|(cause, count)| ([("cause", cause.as_str())], *count)),
     );
+    let in_doubt = state.powers().filter(|power| power.has_flash_in_doubt()).count();
+    family(text, FLASHES_IN_DOUBT, [([].as_slice(), in_doubt as u64)]);
     let waiting = state.all_discovered().filter(|it| !it.ignored).count();
     family(text, DISCOVERED, [([].as_slice(), waiting as u64)]);
+    of_hardware(text, state);
+}
+
+fn of_hardware(text: &mut String, state: &State) {
+    let levels = [HealthLevel::Ok, HealthLevel::Warning, HealthLevel::Critical].map(|level| {
+        let machines = state.all_hardware_health().filter(|health| health.level() == Some(level));
+        (level.to_string(), machines.count() as u64)
+    });
+    let series = levels.iter().map(|(level, count)| ([("status", level.as_str())], *count));
+    family(text, HARDWARE_HEALTH, series);
+    let mut series = Vec::new();
+    for ((model, component), versions) in state.firmware_counts() {
+        for (version, count) in versions {
+            series.push(([("model", model), ("component", component), ("version", version)], count));
+        }
+    }
+    fullest(&mut series, |(_, count)| *count);
+    family(text, FIRMWARE, series);
 }
 
 fn of_pools(text: &mut String, state: &State) {

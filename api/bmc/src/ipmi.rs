@@ -171,6 +171,10 @@ impl Controller for Ipmi {
             PowerStep::Off => 0,
             PowerStep::On => 1,
             PowerStep::Reset => 3,
+            PowerStep::Shutdown => 5,
+            PowerStep::Configure | PowerStep::Flash => {
+                return Err(Unsent::Refused(problem(BmcCause::Answer, "this needs Redfish")));
+            }
         };
         self.change(CHASSIS_CONTROL, &[control], permit).await
     }

@@ -3,6 +3,8 @@
 //! This crate knows no cluster. [`order::carry_out`] does one order, and asks a [`order::Fence`] before each step that it
 //! sends. A [`Session`] is the [`order::Controller`] of a real machine.
 
+pub mod hardware;
+mod changes;
 mod ipmi;
 pub mod order;
 mod redfish;

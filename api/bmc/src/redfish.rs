@@ -1,6 +1,10 @@
 //! Redfish (DMTF DSP0266): finds the system of a controller, reads it and switches it.
 
+mod bios;
 mod boot;
+mod media;
+mod update;
+mod writes;
 mod client;
 mod events;
 mod hardware;
@@ -229,6 +233,8 @@ impl Redfish {
             PowerStep::On => &["On", "ForceOn"],
             PowerStep::Off => &["ForceOff"],
             PowerStep::Reset => &["ForceRestart"],
+            PowerStep::Shutdown => &["GracefulShutdown"],
+            PowerStep::Configure | PowerStep::Flash => &[],
         };
         let offered = self.offered.as_ref();
         words
@@ -365,8 +371,12 @@ impl Controller for Redfish {
             .as_str()
             .and_then(path_of);
         let Some((path, word)) = named.or(usual).zip(self.reset_type(step)) else {
+            let needed = match step {
+                PowerStep::Shutdown => "GracefulShutdown",
+                _ => "ForceOff, and On or ForceOn",
+            };
             let why = format!(
-                "Muster needs ForceOff, and On or ForceOn, but it offers {}",
+                "Muster needs {needed}, but it offers {}",
                 printable(&json!(self.offered).to_string())
             );
             return Err(Unsent::Refused(nonsense(why)));
@@ -376,7 +386,7 @@ impl Controller for Redfish {
             path,
             body: json!({"ResetType": word}),
             if_match: None,
-            is_repeatable: step != PowerStep::Reset,
+            is_repeatable: step.is_repeatable(),
         };
         let answer = self.client.change(&change, permit).await?;
         self.judge(&answer)?;
@@ -392,6 +402,6 @@ impl Controller for Redfish {
         fence: &mut impl Fence,
         identity: &BmcIdentity,
     ) -> Result<(), NotSet> {
-        self.set_next_boot(firmware, fence, identity).await
+        self.set_next_boot("Pxe", firmware, fence, identity).await
     }
 }

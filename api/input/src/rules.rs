@@ -3,7 +3,7 @@
 use muster_model::access::{Rule, Scope};
 use muster_model::{ObjectKind, Role};
 use muster_types::Problem;
-use muster_types::fields::{ADDED, CLAIM, HARDWARE, INSTALL, LOCKED, POWER};
+use muster_types::fields::{ADDED, CLAIM, FIRMWARE, HARDWARE, HEALTH, INSTALL, LOCKED, POWER};
 use muster_types::nearest::advice;
 use serde_json::{Map, Value};
 
@@ -11,8 +11,8 @@ use super::findings::LISTED_MAX;
 use crate::shapes;
 
 /// What belongs to a machine, and counts as a field of it in rules.
-const MACHINE_PARTS: [&str; 7] = [
-    INSTALL, LOCKED, CLAIM, POWER, HARDWARE, "report", "timeline",
+const MACHINE_PARTS: [&str; 9] = [
+    INSTALL, LOCKED, CLAIM, POWER, HARDWARE, HEALTH, FIRMWARE, "report", "timeline",
 ];
 
 /// Turns selectors that are written as text into maps, and refuses limits without a value.

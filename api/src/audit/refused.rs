@@ -121,6 +121,7 @@ fn of_route(method: &Method, route: &[&str]) -> Option<(&'static str, &'static s
         ("DELETE", ["machines", _, "install"]) => ("cancelled", "install"),
         ("POST", ["machines", _, "power"] | ["bulk", "machines", "power"]) => ("ordered", "power"),
         ("DELETE", ["machines", _, "power"]) => ("cancelled", "power"),
+        ("POST", ["machines", _, "locate"]) => ("located", "power"),
         ("POST", ["machines", _, "agent"]) => ("invited", "agent"),
         ("DELETE", ["machines", _, "agent"]) => ("dismissed", "agent"),
         ("POST", ["cluster", "resume"]) => ("resumed", "cluster"),

@@ -8,7 +8,7 @@ use muster_bmc::order::Controller as _;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::command::PowerCommand;
-use muster_storage::model::{Bmc, BmcCause, BmcProblem, FirmwareInventory, HealthReading, Machine};
+use muster_storage::model::{BiosSettings, Bmc, BmcCause, BmcProblem, FirmwareInventory, HealthReading, Machine};
 use muster_storage::state::PAUSED;
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::{Instant, timeout_at};
@@ -128,6 +128,13 @@ impl CheckedSession {
         let events = within(self.end, self.session.events()).await;
         self.session.close().await;
         events
+    }
+
+    /// See [`Session::bios`].
+    pub async fn bios(mut self) -> Result<BiosSettings, BmcProblem> {
+        let settings = within(self.end, self.session.bios()).await;
+        self.session.close().await;
+        settings
     }
 
     /// See [`Session::set_locator`].

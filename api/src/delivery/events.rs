@@ -39,7 +39,7 @@ const OTHERS: &[(&str, &[&str])] = &[
     ),
     (
         "power",
-        &["ordered", "done", "failed", "unknown", "cancelled"],
+        &["ordered", "done", "failed", "unknown", "cancelled", "located"],
     ),
     (
         "job",

@@ -79,6 +79,8 @@ impl Field {
                     | "phase"
                     | "last_seen"
                     | fields::POWER
+                    | fields::HEALTH
+                    | fields::FIRMWARE
                     | fields::HARDWARE
                     | fields::IN_USE
                     | fields::BOOTENV_BY_JOB
@@ -291,6 +293,9 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
             .power(uuid)
             .filter(|_| machine.bmc.is_some())
             .map(|it| to_json(&view::power(state, it))),
+        fields::HEALTH | fields::FIRMWARE if machine.bmc.is_none() => None,
+        fields::HEALTH => Some(to_json(&view::health(state, &state.hardware_health(uuid)))),
+        fields::FIRMWARE => Some(to_json(&view::firmware(state, &state.hardware_health(uuid)))),
         fields::HARDWARE => state
             .inventory(uuid)
             .map(|it| to_json(&view::inventory(it))),

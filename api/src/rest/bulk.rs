@@ -38,6 +38,8 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::BULK_DELETE, change::<api::DeleteAll>);
     handlers.on(&api::BULK_INSTALL_MACHINES, change::<api::InstallAll>);
     handlers.on(&api::BULK_POWER_MACHINES, change::<api::PowerAll>);
+    handlers.on(&api::BULK_BIOS_MACHINES, change::<api::BiosAll>);
+    handlers.on(&api::BULK_FIRMWARE_MACHINES, change::<api::FirmwareAll>);
     handlers.on(&api::BULK_LABEL_MACHINES, change::<api::LabelAll>);
 }
 

@@ -1,8 +1,10 @@
 //! What only machines have: boots, installs, locks, secrets, power and hardware.
 
+pub mod bios;
 pub mod boot;
 pub mod boots;
 pub mod discovered;
+pub mod health;
 pub mod hosts;
 pub mod import;
 pub mod installs;

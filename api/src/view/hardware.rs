@@ -21,6 +21,7 @@ pub fn power(state: &State, power: &Power) -> power::Power {
         power::PowerOrder {
             id: order.order.0,
             action: order.action.into(),
+            change: order.change.as_ref().map(ToString::to_string),
             phase: order.phase.into(),
             batch: order.batch.as_ref().map(|it| it.name.clone()),
             ordered_at: order.ordered_at.into(),
@@ -35,6 +36,7 @@ pub fn power(state: &State, power: &Power) -> power::Power {
         machine: super::machine_name(state, power.machine),
         uuid: power.machine.to_string(),
         state: power.state.map(Into::into),
+        may_flash: power.may_flash,
         seen_at: power.seen_at.map(Into::into),
         serial: power.identity.serial.clone(),
         guid: power.identity.guid.clone(),

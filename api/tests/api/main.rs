@@ -33,6 +33,7 @@ mod hosts;
 mod idempotency;
 mod impact;
 mod in_use;
+mod hardware_health;
 mod installs;
 mod journal;
 mod large_apply;

@@ -11,7 +11,7 @@ fn bmc(number: u8) -> Value {
 }
 
 /// The machines `m1` and `m2`, in racks of their own, with controllers.
-async fn site() -> Api {
+pub async fn site() -> Api {
     let api = Api::new().await;
     api.call("PUT", "/api/v1/artifacts/kernel", &[], "x")
         .await

@@ -25,9 +25,14 @@ CHECKS = [
 ]
 # These would end the node or keep it busy, so they get only their examples.
 NOT_GENERATED = {"drain_node", "fail_node", "delete_node", "renew_certificates", "get_backup"}
+NOT_GENERATED |= {"get_bmc_events", "locate_machine"}
 # These examples need a lease, a second node, a provider, an ISO or a file of a job. All others must succeed.
 REFUSED = {"get_lease", "delete_lease", "wait_for_lease", "delete_node", "fail_node", "replace_node"}
 REFUSED |= {"sign_on", "sign_off", "begin_sign_on", "finish_sign_on", "recognise_iso", "get_job_file"}
+# This one needs a BMC that answers.
+REFUSED |= {"locate_machine"}
+# These need a BMC that answers by Redfish.
+REFUSED |= {"get_bios", "confirm_flash_ended"}
 # Other values make the node wait, or probe the network.
 BOUNDED = {"min_revision": 1, "timeout_secs": 0, "probe": "false", "fresh": "false"}
 STREAMS = {"watch": "list=true", "get_events": "after=0&limit=20"}
@@ -42,6 +47,7 @@ WITH_CLAIM = ["release_machines", "finish_claim", "extend_claim", "transfer_clai
 BEFORE = {
     **dict.fromkeys(["get_install", "cancel_install", "explain_boot", "get_machine"], [INSTALL]),
     "get_timeline": [INSTALL, ("DELETE", "machines/m1/install", None)],
+    "apply_bios": [("PATCH", "machines/m1", {"params": {"bios-settings": {"Sriov": "Enabled"}}})],
     "cancel_power": [("POST", "machines/m1/power", {"action": "on"})],
     "get_hardware": [("POST", f"discovered/{NEW_MAC}/accept", {"same_as": "m1"})],
     "unlock_machine": [("PUT", "machines/m1/lock", {})],
@@ -125,6 +131,11 @@ class Tester:
             node.discover()
         if "power" in name:
             node.name_controller()
+        if name.endswith(("_machine_health", "_machine_firmware", "_bmc_events", "locate_machine")):
+            node.name_controller()
+        if name in ["apply_bios", "update_firmware"]:
+            node.name_controller()
+            node.call("PUT", f"{API}/artifacts/firmware/bios.bin", data=FILE)
         if name.endswith(("order_job", "exec_job", "_agent")):
             node.enroll()
         if name in ["claim_machines", *WITH_CLAIM]:

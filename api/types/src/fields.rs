@@ -47,6 +47,12 @@ pub const POWER: &str = "power";
 /// What a machine is made of.
 pub const HARDWARE: &str = "hardware";
 
+/// The hardware health and the event log of a machine that has a BMC.
+pub const HEALTH: &str = "health";
+
+/// The firmware versions of a machine that has a BMC.
+pub const FIRMWARE: &str = "firmware";
+
 /// Who uses a machine.
 pub const IN_USE: &str = "in_use";
 
@@ -55,7 +61,7 @@ pub const BOOTENV_BY_JOB: &str = "bootenv_by_job";
 
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 7] = [
+pub const DERIVED: [(&str, &str); 9] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -66,6 +72,8 @@ pub const DERIVED: [(&str, &str); 7] = [
         "When it last booted, reported or was given a lease",
     ),
     (POWER, "Whether it is on, and its latest power action"),
+    (HEALTH, "Its hardware health, as its BMC reported it last"),
+    (FIRMWARE, "Its firmware versions, as its BMC reported them last"),
     (
         HARDWARE,
         "What it was made of when it last booted the discovery system",

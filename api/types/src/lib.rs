@@ -25,6 +25,7 @@ pub mod events;
 pub mod exec;
 pub mod fields;
 pub mod headers;
+pub mod health;
 pub mod jobs;
 pub mod leases;
 pub mod limits;

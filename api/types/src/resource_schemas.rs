@@ -48,6 +48,8 @@ pub fn searchable(resource: Resource) -> Value {
             Phase::json_schema,
             Time::json_schema,
             crate::power::Power::json_schema,
+            crate::health::MachineHealth::json_schema,
+            crate::health::MachineFirmware::json_schema,
             crate::discovery::Inventory::json_schema,
         ]
         .map(|it| it(generator).to_value());

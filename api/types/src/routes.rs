@@ -8,7 +8,7 @@ use crate::endpoint::{Declaration, Described, Dry, Needs};
 use crate::query::{Force, Freshness, Parameter, Protection, Query as _};
 use crate::resource::Resource;
 use crate::{
-    access, apply, audit, bulk, cluster, dhcp, discovery, events, jobs, leases, machines, objects,
+    access, apply, audit, bulk, cluster, dhcp, discovery, events, health, jobs, leases, machines, objects,
     power, service, uploads, zones,
 };
 
@@ -48,6 +48,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         machines::ENDPOINTS,
         objects::ENDPOINTS,
         power::ENDPOINTS,
+        health::ENDPOINTS,
         service::ENDPOINTS,
         crate::setup::ENDPOINTS,
         uploads::ENDPOINTS,

@@ -1,6 +1,7 @@
 //! Management controllers for the machines of a lab: simulated ones by the thousand, and two emulators of others.
 
 pub mod emulators;
+mod maintenance;
 mod redfish;
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -20,6 +21,7 @@ use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
 
 use crate::lab::{Host, Lab};
+pub use maintenance::Maintenance;
 
 /// The login of all controllers.
 pub const USER: &str = "root";
@@ -138,6 +140,8 @@ pub struct Controller {
     pub hangs_at: Option<&'static str>,
     boots_from_network: bool,
     was_busy: bool,
+    /// Its BIOS and its firmware.
+    pub maintenance: Maintenance,
 }
 
 /// Simulated Redfish controllers. They answer until this is dropped.

@@ -1,11 +1,15 @@
 //! `muster machines`: objects, installs, locks, labels, params, secrets and timelines.
 
 mod add;
+mod bios;
 mod bmc;
 mod boot;
 mod claim;
 mod claim_changes;
 mod discovered;
+mod firmware;
+mod health;
+mod firmware_update;
 mod import;
 mod install;
 mod pools;
@@ -64,6 +68,16 @@ pub enum MachineVerb {
     /// Power machines on and off through their BMCs, or ask for their state.
     #[command(subcommand)]
     Power(power::PowerVerb),
+    /// Ask BMCs for the hardware health of their machines, or for their event logs.
+    Health(health::HealthOptions),
+    /// Turn on the locator LED of a machine, to find it in its rack.
+    Locate(health::LocateOptions),
+    /// List and update the firmware of machines.
+    #[command(subcommand)]
+    Firmware(firmware::FirmwareVerb),
+    /// Read, compare and apply BIOS settings.
+    #[command(subcommand)]
+    Bios(bios::BiosCommand),
     /// Set the BMC of a machine.
     #[command(subcommand)]
     Bmc(bmc::BmcVerb),
@@ -215,6 +229,10 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Install(options) => install::run(context, options).await,
         MachineVerb::Power(verb) => power::run(context, verb).await,
         MachineVerb::Enroll(options) => crate::jobs::agent::enroll(context, options).await,
+        MachineVerb::Health(options) => health::run(context, options).await,
+        MachineVerb::Locate(options) => health::locate(context, options).await,
+        MachineVerb::Firmware(verb) => firmware::run(context, verb).await,
+        MachineVerb::Bios(command) => bios::run(context, command).await,
         MachineVerb::Bmc(verb) => bmc::run(context, verb).await,
         MachineVerb::Import(options) => import::run(context, options).await,
         MachineVerb::Discovery(verb) => discovered::run(context, verb).await,

@@ -15,6 +15,7 @@ mod dns;
 mod health;
 mod journal;
 mod loaders;
+mod hardware;
 mod machines;
 mod node;
 mod objects;
@@ -35,6 +36,7 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     findings.extend(access::findings(&site.access));
     findings.extend(journal::findings(&site.access));
     findings.extend(machines::findings(&site.machines));
+    findings.extend(hardware::findings(&site.machines));
     findings.extend(site.unheard.iter().map(node::unheard));
     for node in &site.nodes {
         findings.extend(node::findings(node));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use muster_storage::model::{BmcCause, DiscoveryRule, JobPhase, Machine, PoolPhase, Subnet};
+use muster_storage::model::{BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, PoolPhase, Subnet};
 use muster_storage::state::{Budget, DISCOVERY, PendingAction};
 use muster_storage::{State, Timestamp};
 
@@ -15,6 +15,12 @@ pub struct Machines {
     pub problems: BTreeMap<BmcCause, (Vec<String>, String)>,
     /// The names of machines that have the same controller.
     pub sharing: Vec<Vec<String>>,
+    /// The machines whose firmware update was not seen to end.
+    pub flashes_in_doubt: Vec<String>,
+    /// The names of machines with hardware faults, by how serious these are.
+    pub faulty: BTreeMap<HealthLevel, Vec<String>>,
+    /// Each model whose machines differ in a firmware, with the component and the number of versions.
+    pub mixed_firmware: Vec<(String, String, usize)>,
     /// The subnets with discovery, if nothing is there to boot.
     pub without_medium: Vec<String>,
     /// Whether there are rules, and no subnet has discovery.
@@ -65,6 +71,25 @@ fn expiring(state: &State) -> Vec<ExpiringClaim> {
     claims
 }
 
+fn faulty(state: &State) -> BTreeMap<HealthLevel, Vec<String>> {
+    let mut faulty = BTreeMap::<_, Vec<String>>::new();
+    for health in state.all_hardware_health() {
+        if let Some(level) = health.level().filter(|level| *level != HealthLevel::Ok)
+            && let Some(machine) = state.machine_with_uuid(health.machine)
+        {
+            faulty.entry(level).or_default().push(machine.name.clone());
+        }
+    }
+    faulty
+}
+
+fn mixed_firmware(state: &State) -> Vec<(String, String, usize)> {
+    let all = state.firmware_counts().into_iter();
+    all.filter(|((model, _), versions)| !model.is_empty() && versions.len() > 1)
+        .map(|((model, component), versions)| (model.to_owned(), component.to_owned(), versions.len()))
+        .collect()
+}
+
 fn set_aside(state: &State) -> Vec<(String, String)> {
     let all = state.all_pooled().filter(|pooled| pooled.is_set_aside());
     let named = all.filter_map(|pooled| {
@@ -91,6 +116,7 @@ impl Machines {
                 continue;
             };
             by_address.entry(bmc.key()).or_default().push(name.clone());
+            facts.flashes_in_doubt.extend(power.has_flash_in_doubt().then(|| name.clone()));
             if let Some(problem) = &power.problem {
                 let known = facts
                     .problems
@@ -128,6 +154,8 @@ impl Machines {
                 .map(|(job, it)| (job.id, it.why.clone()))
                 .collect(),
             set_aside: set_aside(state),
+            faulty: faulty(state),
+            mixed_firmware: mixed_firmware(state),
             expiring: expiring(state),
             failed_releases: state
                 .all_pooled()

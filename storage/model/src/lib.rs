@@ -37,6 +37,7 @@ pub use kinds::{
     WorkflowStep, Zone, ZoneRecord, schema_of,
 };
 pub use records::{
+ BIOS_PARAM, BiosSettings, BmcChange, ChangeNote, FirmwareUpdate, is_bios_password,    FirmwareInventory, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, HealthReport,
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
     AppliedFields, Attempt, Batch, Block, BmcCause, BmcIdentity, BmcProblem, BootReport, BootStep,
     Choice, ClaimCreation, ClaimExpiry, PoolExit, ClientKey, Credential, Delegation, Discovered, DiscoveryReport, Disk,

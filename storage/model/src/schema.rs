@@ -20,6 +20,7 @@
 //! 7. Purposes and the protection of machines in use, claims with an identity, and ranges in the selectors of workflows.
 //!    Claims stay apart from the site, and a machine whose install has failed is set aside.
 //!    Claims can expire and be transferred.
+//!    Shutdowns, BIOS settings, firmware updates and virtual media.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

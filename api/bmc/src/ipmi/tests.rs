@@ -25,13 +25,17 @@ struct Controller {
     sequence: u32,
 }
 
-/// The answer to a message: a machine that is on, and nothing else.
+/// The answer to a message: a machine that is on, with a faulty fan and one event.
 fn answer_to(message: &[u8]) -> Vec<u8> {
     let data: &[u8] = match (message[1] >> 2, message[5]) {
         (0x06, 0x38) => &[0, 1, 0x80, 0x04, 0x02, 0, 0, 0, 0],
         (0x06, 0x3b) => &[0, 4],
         (0x06, 0x3c) => &[0],
-        (0x00, 0x01) => &[0, 1, 0, 0],
+        (0x00, 0x01) => &[0, 1, 0, 0x08],
+        // It takes only a duration for the locator LED.
+        (0x00, 0x04) if message.len() == 8 => &[0],
+        (0x06, 0x01) => &[0, 0, 3, 9, 0x18, 2, 0x9f, 0x91, 0x12, 0, 2, 0x0f],
+        (0x0a, 0x43) => &[0, 0xff, 0xff, 1, 0, 2, 0x9c, 0x2d, 0, 0, 0x20, 0, 4, 8, 1, 0x6f, 1, 0xff, 0xff],
         _ => &[0xc1],
     };
     let checked = |part: &[u8]| {
@@ -192,4 +196,24 @@ async fn is_read_with_the_right_password(controller: Controller) {
         );
         session.close().await;
     }
+}
+
+#[tokio::test]
+async fn health_events_firmware_and_locator_work_by_ipmi() {
+    let bmc = Bmc {
+        address: format!("ipmi://127.0.0.1:{}", start(Controller::default())),
+        user: "root".to_owned(),
+        ..Bmc::default()
+    };
+    let mut session = Session::new(Target::new(&bmc, PASSWORD.to_owned(), |_| None).unwrap());
+    session.status().await.unwrap();
+    assert_eq!(session.health().unwrap().faults, ["Cooling"]);
+    let events = session.events().await.unwrap();
+    assert_eq!(events[0].message, "Power supply sensor 0x01: failed");
+    assert_eq!(events[0].at, None);
+    let mut firmware = muster_model::FirmwareInventory::default();
+    session.read_firmware(&mut firmware).await.unwrap();
+    assert_eq!(firmware.version("bmc"), Some("9.18"));
+    assert_eq!(session.set_locator(true).await, Ok(Some(255)));
+    assert_eq!(session.set_locator(false).await, Ok(None));
 }

@@ -110,7 +110,7 @@ impl Redfish {
     }
 
     /// The chassis that the system names, or else the only one of the controller.
-    async fn chassis(&mut self) -> Result<Vec<String>, BmcProblem> {
+    pub(super) async fn chassis(&mut self) -> Result<Vec<String>, BmcProblem> {
         let mut named = links(&self.system["Links"]["Chassis"]);
         named.truncate(MEMBERS_MAX);
         if !named.is_empty() {

@@ -10,7 +10,7 @@ use super::link::Answer;
 use crate::order::{Configurable, Fence, NotSet, Permit, Setting};
 
 /// The values of `If-Match` to try. Controllers differ in which they want.
-fn conditions(read: &Answer) -> Vec<Option<String>> {
+pub fn conditions(read: &Answer) -> Vec<Option<String>> {
     let etag = read.header("etag").or(read.body["@odata.etag"].as_str());
     let strong = etag.and_then(|it| it.strip_prefix("W/"));
     let tags = etag.into_iter().chain(strong).map(|it| Some(it.to_owned()));
@@ -51,9 +51,7 @@ impl Redfish {
             let answer = self
                 .send_in_turn(&change, step, &mut *fence, identity)
                 .await?;
-            let is_unmet = matches!(answer.status.as_u16(), 412 | 428)
-                || answer.body.to_string().contains("Precondition");
-            if !is_unmet {
+            if !answer.is_unmet() {
                 self.judge(&answer)?;
                 return Ok(answer);
             }

@@ -4,6 +4,7 @@
 
 mod answers;
 mod boot;
+mod changes;
 mod hardware;
 mod messages;
 mod orders;
@@ -104,6 +105,8 @@ impl Bench {
             ordered_at: Timestamp(0),
             ordered_by: Actor("admin".to_owned()),
             ended: None,
+            change: None,
+            task: None,
         };
         let mut session = self.session();
         let mut turns = Turns {
@@ -131,7 +134,7 @@ struct Turns {
 
 impl Fence for Turns {
     async fn take(&mut self, step: PowerStep, _: &BmcIdentity) -> Result<(), NoTurn> {
-        if self.last > Some(step) || self.last == Some(PowerStep::Reset) {
+        if self.last > Some(step) || self.last == Some(step) && !step.is_repeatable() {
             return Err(NoTurn::NotNow);
         }
         self.last = Some(step);

@@ -1,5 +1,7 @@
 //! A Redfish controller (DMTF DSP0266) that can be slow, busy and sloppy.
 
+pub mod maintenance;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -87,6 +89,8 @@ pub struct Simulated {
     pub lost_overrides: usize,
     /// It answers each step with 202 and this, and does nothing.
     pub task: Option<Value>,
+    /// Its BIOS, its update service and its virtual drive, if it has them.
+    pub maintenance: Option<maintenance::Maintenance>,
 
     /// What it has done, in order: each `ResetType`, and `Pxe` for the next boot.
     pub done: Vec<String>,
@@ -169,6 +173,9 @@ impl Simulated {
         if let Some(reply) = self.interference(method, asked) {
             return reply;
         }
+        if let Some(reply) = self.maintain(method, path, body) {
+            return reply;
+        }
         match (method, path) {
             ("GET", ROOT) => self.read(ROOT),
             ("POST", SESSIONS) => self.open_session(body),
@@ -203,7 +210,7 @@ impl Simulated {
         let has_turn = self
             .turn
             .is_some_and(|at| at.elapsed().as_secs() <= Turn::SEND_SECS);
-        if (method == "PATCH" || path == SWITCH) && !has_turn {
+        if (method == "PATCH" || method == "POST" && path != SESSIONS) && !has_turn {
             self.changes_without_turn += 1;
         }
     }
@@ -297,7 +304,7 @@ impl Simulated {
             self.lost_overrides -= 1;
             self.system()["Boot"]["BootSourceOverrideEnabled"] = "Disabled".into();
         } else {
-            self.done.push("Pxe".to_owned());
+            self.done.extend(boot["BootSourceOverrideTarget"].as_str().map(str::to_owned));
         }
         Reply::new(204, Value::Null)
     }

@@ -1,6 +1,6 @@
 // Reads the rules of a user, to leave out what would be refused. The nodes decide; this only saves dead buttons.
 
-export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'secrets' | 'power' | 'run' | 'claim' | 'admin';
+export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'secrets' | 'power' | 'run' | 'claim' | 'console' | 'firmware' | 'admin';
 
 export interface Rule {
   verbs: string[];
@@ -20,9 +20,9 @@ export function allows(rules: Rule[], verb: Verb, kind: string, thing?: Thing): 
     !thing ||
     (Object.entries(selector ?? {}).every(([label, value]) => thing.labels?.[label] === value) &&
       (names?.some(isNamed(thing.name)) ?? true));
-  // `admin` includes `power` and `run` only on all kinds.
+  // `admin` includes these verbs only on all kinds.
   const isAdmin = ({ verbs, kinds }: Rule) =>
-    verbs.includes('admin') && (!['power', 'run'].includes(verb) || kinds.includes('*'));
+    verbs.includes('admin') && (!['power', 'run', 'console', 'firmware'].includes(verb) || kinds.includes('*'));
   // Whoever changes a script, or chooses one for a pool, is root on machines, so rules on `*` leave these kinds out.
   const isScript = ['tasks', 'workflows', 'pools'].includes(kind) && ['write', 'delete'].includes(verb);
   const isGiven = ({ verbs, kinds }: Rule) => verbs.includes(verb) && (!isScript || kinds.includes(kind));

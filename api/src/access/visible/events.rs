@@ -6,7 +6,7 @@ use muster_storage::journal::Act;
 use muster_storage::model::{AlertKind, Object, ObjectKind};
 use muster_storage::{Change, Revision, State};
 use muster_types::events::Event;
-use muster_types::fields::{CLAIM, HARDWARE, INSTALL, LOCKED, POWER};
+use muster_types::fields::{CLAIM, HARDWARE, HEALTH, INSTALL, LOCKED, POWER};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -101,6 +101,7 @@ pub fn subject(
         }
         Subject::Alert(alert) => match &alert.trouble {
             AlertKind::InstallFailed { machine, .. } => part(*machine, INSTALL),
+            AlertKind::HardwareFault { machine, .. } => part(*machine, HEALTH),
             AlertKind::PowerFailed { machine, .. } => part(*machine, POWER),
             AlertKind::JobPaused { machine, .. } | AlertKind::WrongHost { machine, .. } => {
                 part(*machine, JOBS)
@@ -214,6 +215,7 @@ pub fn machine_of(subject: &Subject) -> Option<Uuid> {
             | AlertKind::JobPaused { machine, .. }
             | AlertKind::WrongHost { machine, .. }
             | AlertKind::ClaimExpiring { machine, .. }
+| AlertKind::HardwareFault { machine, .. }
             | AlertKind::PowerFailed { machine, .. } => Some(machine),
             _ => None,
         },

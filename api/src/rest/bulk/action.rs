@@ -5,10 +5,10 @@ use muster_input::read::Node;
 use muster_storage::access::Rights;
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{
-    Batch, InstallPhase, LeaseState, Machine, Object, ObjectKind, PowerAction, PowerPhase, Record,
+    Batch, BmcChange, InstallPhase, LeaseState, Machine, Object, ObjectKind, PowerAction, PowerPhase, Record,
 };
 use muster_storage::{Command, Revision};
-use muster_types::bulk::{DeleteAll, InstallAll, LabelAll, PatchAll, PowerAll};
+use muster_types::bulk::{BiosAll, DeleteAll, FirmwareAll, InstallAll, LabelAll, PatchAll, PowerAll};
 use muster_types::query::Force;
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
@@ -17,6 +17,7 @@ use super::super::write::permit;
 use crate::App;
 use crate::prepare::{self, Proposed, Warning};
 use crate::query::Item;
+use crate::rest::machines::bios::wanted_bios;
 use crate::rest::machines::installs::labelling;
 use crate::rest::objects::patch::Patch;
 use crate::rest::write::trial::{self, Report};
@@ -26,8 +27,27 @@ pub enum Action {
     Delete,
     /// With the batch of its netboots, if it has power.
     Install(InstallAll, Option<Batch>),
-    Power(PowerAction, Batch),
+    Power(PowerRequest, Batch),
     Label(LabelAll),
+}
+
+/// The power action that each machine gets.
+pub enum PowerRequest {
+    Plain(PowerAction),
+    Bios,
+    Firmware(muster_storage::model::FirmwareUpdate),
+}
+
+impl PowerRequest {
+    fn command(&self, app: &App, rights: &Rights, machine: &Machine, batch: &Batch) -> Result<PowerCommand, Problem> {
+        let batch = Some(batch.clone());
+        let change = match self {
+            Self::Plain(action) => return Ok(PowerCommand::Order { machine: machine.uuid, action: *action, batch }),
+            Self::Bios => BmcChange::Bios(wanted_bios(app, rights, machine)?),
+            Self::Firmware(update) => BmcChange::Firmware(update.clone()),
+        };
+        Ok(PowerCommand::Change { machine: machine.uuid, change, batch })
+    }
 }
 
 /// The write for one object. It is refused if the object has changed since it was selected.
@@ -51,8 +71,7 @@ impl Change for InstallAll {
 
     fn action(_: Resource, body: Node) -> Result<Action, Problem> {
         let order: Self = muster_input::read_as(body)?;
-        let batch = order
-            .power
+        let batch = (order.power || order.virtual_media)
             .then(|| batch(order.batch.clone(), order.at_once));
         Ok(Action::Install(order, batch))
     }
@@ -64,9 +83,27 @@ impl Change for PowerAll {
     fn action(_: Resource, body: Node) -> Result<Action, Problem> {
         let order: Self = muster_input::read_as(body)?;
         Ok(Action::Power(
-            order.action,
+PowerRequest::Plain(order.action),
             batch(order.batch, order.at_once),
         ))
+    }
+}
+
+impl Change for BiosAll {
+    const VERB: &str = "bios";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        let order: Self = muster_input::read_as(body)?;
+        Ok(Action::Power(PowerRequest::Bios, batch(order.batch, order.at_once)))
+    }
+}
+
+impl Change for FirmwareAll {
+    const VERB: &str = "firmware";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        let order: Self = muster_input::read_as(body)?;
+        Ok(Action::Power(PowerRequest::Firmware(order.update), batch(order.batch, order.at_once)))
     }
 }
 
@@ -181,12 +218,8 @@ impl Action {
                 report = trial::before_write(app, rights, &[], &deleted, force).await?;
                 warnings = warnings_of(app, rights, &[], &deleted).await;
             }
-            (Self::Power(action, batch), Object::Machine(machine)) => {
-                let order = PowerCommand::Order {
-                    machine: machine.uuid,
-                    action: *action,
-                    batch: Some(batch.clone()),
-                };
+            (Self::Power(request, batch), Object::Machine(machine)) => {
+                let order = request.command(app, rights, machine, batch)?;
                 commands.push(allowed(order.into())?);
                 if app
                     .cluster
@@ -202,11 +235,7 @@ impl Action {
                     attempts: order.attempts,
                 })?);
                 if batch.is_some() {
-                    let netboot = PowerCommand::Order {
-                        machine: machine.uuid,
-                        action: PowerAction::Netboot,
-                        batch: batch.clone(),
-                    };
+                    let netboot = PowerCommand::netboot(machine.uuid, order.virtual_media, batch.clone());
                     commands.push(allowed(netboot.into())?);
                 }
                 if !is_needed(order, app, machine) {

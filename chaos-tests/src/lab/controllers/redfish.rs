@@ -31,7 +31,7 @@ impl Controller {
         let Some(path) = head.uri.path().strip_prefix(SYSTEMS) else {
             return (
                 200,
-                json!({"RedfishVersion": "1.11.0", "Vendor": self.vendor(), "Systems": link("")}),
+                json!({"RedfishVersion": "1.11.0", "Vendor": self.vendor(), "Systems": link(""), "UpdateService": link("/1/Updates")}),
             );
         };
         if header("authorization")
@@ -47,6 +47,9 @@ impl Controller {
             (Make::Supermicro, "/1/") => "/1",
             (_, path) => path,
         };
+        if let Some(answer) = self.maintain(head.method.as_str(), path, body) {
+            return answer;
+        }
         match (head.method.as_str(), path, self.make) {
             ("GET", "", Make::Hgx) => (
                 200,
@@ -93,6 +96,7 @@ impl Controller {
             "Manufacturer": self.vendor(),
             "SerialNumber": serial,
             "SKU": sku,
+            "Bios": link("/1/Bios"),
             "PowerState": if self.is_on { "On" } else { "Off" },
             "EthernetInterfaces": link("/1/Cards"),
             "Boot": {
@@ -101,7 +105,7 @@ impl Controller {
             },
             "Actions": {"#ComputerSystem.Reset": {
                 "target": format!("{SYSTEMS}/1/Switch"),
-                "ResetType@Redfish.AllowableValues": ["On", "ForceOff", "ForceRestart"],
+                "ResetType@Redfish.AllowableValues": ["On", "ForceOff", "ForceRestart", "GracefulShutdown"],
             }},
         })
     }
@@ -135,12 +139,16 @@ impl Controller {
                 return error(409, "ActionParameterValueConflict");
             }
             Some("On") => ("on", true),
+            Some("GracefulShutdown") => ("shutdown", false),
             Some("ForceOff") => ("off", false),
             Some("ForceRestart") => ("reset", true),
             _ => return error(400, "ActionParameterNotSupported"),
         };
         self.done.push(did);
         self.is_on = is_on;
+        if is_on {
+            self.maintenance.boot();
+        }
         self.boots_from_network &= !is_on;
         match self.health {
             Health::Grumbling => error(400, "GeneralError"),

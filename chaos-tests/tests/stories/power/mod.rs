@@ -1,5 +1,6 @@
 //! Stories about controllers: what they are sent, and what they are not.
 
+mod changes;
 mod emulators;
 mod load;
 mod passwords;

@@ -54,6 +54,15 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         )
         .about("machine", names.first().map_or("", |it| it))
     });
+    let flashes = facts.flashes_in_doubt.iter().take(MANY).map(|name| {
+        warning(
+            "power",
+            format!("the firmware update of machine `{name}` was not seen to end"),
+            "it takes no power action and no install",
+            "when its BMC shows no running update, run `muster machines power cancel MACHINE --flash-ended`",
+        )
+        .about("machine", name.as_str())
+    });
     let without_medium = facts.without_medium.iter().take(MANY).map(|subnet| {
         let finding = format!("subnet `{subnet}` has discovery, but there is no discovery system");
         warning(
@@ -109,6 +118,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .into_iter()
         .chain(problems)
         .chain(sharing)
+        .chain(flashes)
         .chain(without_medium)
         .chain(idle)
         .chain(full)

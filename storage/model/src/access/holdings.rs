@@ -48,14 +48,14 @@ impl Rules {
         };
         let is_for_holders = match verb {
             Verb::Read | Verb::Install | Verb::Power => true,
-            Verb::Run => self.allow(Verb::Run, &pool),
+            Verb::Run | Verb::Console => self.allow(verb, &pool),
             Verb::Use
             | Verb::Write
             | Verb::Delete
             | Verb::Render
             | Verb::Secrets
             | Verb::Admin
-            | Verb::Claim => false,
+            | Verb::Firmware | Verb::Claim => false,
         };
         is_for_holders && self.allow(Verb::Claim, &pool)
     }

@@ -15,7 +15,7 @@ use uuid::Uuid;
 use super::dependents::Dependents;
 use super::{Part, Rights, Scope, Target, Verb};
 use crate::command::{DiscoveryCommand, PowerCommand, PutMode};
-use crate::{Command, Mac, Machine, Object, ObjectKind, Reference, State};
+use crate::{BmcChange, Command, Mac, Machine, Object, ObjectKind, Reference, State};
 
 /// Why something is not allowed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -223,6 +223,16 @@ impl<'a> Check<'a> {
             }
             Command::RenameMachine(rename) => self.rename(rename),
             Command::Power(command) => match **command {
+                PowerCommand::Change { machine, ref change, .. } => {
+                    rights.require(Verb::of_action(change.action()), &Target::machine(self.machine(machine)?))?;
+                    match change {
+                        BmcChange::Firmware(update) => self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact)),
+                        BmcChange::Bios(_) | BmcChange::VirtualMedia => Ok(()),
+                    }
+                }
+                PowerCommand::ConfirmFlashEnded { machine } => {
+                    rights.require(Verb::Firmware, &Target::machine(self.machine(machine)?))
+                }
                 PowerCommand::Forget { machine } => {
                     rights.require_by_rule(Verb::Power, &Target::machine(self.machine(machine)?))
                 }

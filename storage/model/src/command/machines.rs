@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::{
-    Batch, BmcIdentity, DiscoveryReport, Mac, NodeId, PowerAction, PowerPhase, PowerStep, Reading,
+    Batch, BmcChange, ChangeNote, BmcIdentity, DiscoveryReport, Mac, NodeId, PowerAction, PowerPhase, PowerStep, Reading,
     Revision, Sealed, Sha256,
 };
 
@@ -50,6 +50,13 @@ pub enum PowerCommand {
     },
     /// Stores what has changed at controllers.
     Saw(Vec<Reading>),
+    /// Stores changes of hardware health and firmware. Since schema 7.
+    SawHealth {
+        /// The node that has asked the BMCs.
+        node: NodeId,
+        /// What they reported.
+        readings: Vec<crate::HealthReading>,
+    },
     /// Forgets the identity of a machine's controller, because somebody has named the controller again.
     Forget {
         /// The machine.
@@ -57,6 +64,37 @@ pub enum PowerCommand {
     },
     /// Lets a cluster that was restored act on machines again.
     Resume,
+    /// Orders a power action that changes more than the power. Since schema 7, as are the next two.
+    Change {
+        /// The machine.
+        machine: Uuid,
+        /// What to change.
+        change: BmcChange,
+        /// The orders with which it shares a limit.
+        batch: Option<Batch>,
+    },
+    /// Stores what a node has learned during a change.
+    Note {
+        /// The order, and who has learned it.
+        by: Claimant,
+        /// What it has learned.
+        note: ChangeNote,
+    },
+    /// A person says that no firmware is being flashed, so that the machine can be powered off again.
+    ConfirmFlashEnded {
+        /// The machine.
+        machine: Uuid,
+    },
+}
+
+impl PowerCommand {
+    /// The order that boots a machine into its install.
+    pub fn netboot(machine: Uuid, by_virtual_media: bool, batch: Option<Batch>) -> Self {
+        match by_virtual_media {
+            true => Self::Change { machine, change: BmcChange::VirtualMedia, batch },
+            false => Self::Order { machine, action: PowerAction::Netboot, batch },
+        }
+    }
 }
 
 /// A node that works on an order.

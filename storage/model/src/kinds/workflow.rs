@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::{HelpGroup, Kind, ObjectKind, Reference, Task};
 use crate::command::Rejection;
 use crate::expression::{Selector, SelectorSyntax, When, check_placeholders};
-use crate::records::{Job, PowerAction};
+use crate::records::{FirmwareUpdate, Job, PowerAction};
 use crate::rules::{against_labels, check_name, check_timeout, invalid};
 use crate::state::State;
 
@@ -35,7 +35,7 @@ pub struct Workflow {
     pub always: Vec<WorkflowStep>,
 }
 
-/// One step. It has one of `task`, `workflow`, `install`, `boot`, `reboot`, `power` and `approve`. In place of a name,
+/// One step. It has one of `task`, `workflow`, `install`, `boot`, `reboot`, `power`, `firmware` and `approve`. In place of a name,
 /// `$NAME` takes the value of a param; an empty one leaves the step out.
 ///
 /// With `on`, `one` or `at_once` it is a group: it begins when all machines have done the steps before it, and the
@@ -67,6 +67,9 @@ pub struct WorkflowStep {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["off"]))]
     pub power: Option<PowerAction>,
+    /// Updates firmware through the machine's BMC, and restarts the machine if the update needs it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub firmware: Option<FirmwareUpdate>,
     /// Waits until a person says yes to this question.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["Is the backup done?"]))]
@@ -117,6 +120,7 @@ impl WorkflowStep {
         ];
         all.into_iter()
             .filter_map(|(field, kind, name)| Some((field, kind, name.as_ref()?)))
+.chain(self.firmware.iter().map(|update| ("firmware.artifact", ObjectKind::Artifact, &update.artifact)))
     }
 
     fn against(&self, at: &str, syntax: SelectorSyntax) -> Vec<Rejection> {
@@ -129,6 +133,9 @@ impl WorkflowStep {
                 invalid(at, "must have exactly one of task, workflow, install, boot, reboot, power and approve")
             }),
             self.check_at_once().err().map(|why| invalid(&format!("{at}.at_once"), &why)),
+            self.power.is_some_and(|action| !action.is_plain()).then(|| {
+                invalid(&format!("{at}.power"), "must be on, off, shutdown, cycle, reset or netboot")
+            }),
             check_timeout(&timeout, self.timeout_secs).err(),
             (self.timeout_secs.is_some() && !waits)
                 .then(|| invalid(&timeout, "is only for install, boot and reboot; a task has its own")),

@@ -111,6 +111,13 @@ pub enum AlertKind {
         /// Why, for people.
         why: String,
     },
+    /// The BMC of a machine reports worse health than before. Since schema 7.
+    HardwareFault {
+        /// The machine.
+        machine: Uuid,
+        /// What it reports.
+        report: crate::HealthReport,
+    },
     /// A claim expires soon, and its machines are released then. Since schema 7.
     ClaimExpiring {
         /// The first of its machines.
@@ -128,7 +135,7 @@ pub enum AlertKind {
 
 impl AlertKind {
     /// All words that [`AlertKind::label`] returns.
-    pub const LABELS: [&str; 11] = [
+    pub const LABELS: [&str; 12] = [
         "foreign_server",
         "address_in_use",
         "minority",
@@ -140,6 +147,7 @@ impl AlertKind {
         "job_paused",
         "wrong_host",
         "claim_expiring",
+        "hardware_fault",
     ];
 
     /// The word for this problem. It is also the key of the event.
@@ -156,6 +164,7 @@ impl AlertKind {
             Self::JobPaused { .. } => "job_paused",
             Self::WrongHost { .. } => "wrong_host",
             Self::ClaimExpiring { .. } => "claim_expiring",
+            Self::HardwareFault { .. } => "hardware_fault",
         }
     }
 }

@@ -15,7 +15,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::command::Actor;
-use crate::{PowerAction, Revision, Sealed, SelectorSyntax, Task, Timestamp};
+use crate::{FirmwareUpdate, PowerAction, Revision, Sealed, SelectorSyntax, Task, Timestamp};
 
 /// One run of a task or a workflow on some machines, as it was ordered. It never changes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -136,6 +136,8 @@ pub enum Work {
     Power(PowerAction),
     /// Waits for a yes to this question.
     Approve(String),
+    /// Updates firmware. Since schema 7.
+    Firmware(Box<FirmwareUpdate>),
 }
 
 /// How far a job has come.
@@ -333,7 +335,7 @@ impl Job {
     /// Whether a step uses the controller of the machine.
     pub fn needs_power(&self, step: usize) -> bool {
         match self.work(step) {
-            Some(Work::Power(_)) => true,
+            Some(Work::Power(_) | Work::Firmware(_)) => true,
             Some(Work::Install(_) | Work::Boot(_)) => self.power,
             _ => false,
         }
@@ -353,6 +355,7 @@ impl fmt::Display for Work {
             Self::Task(name) => f.write_str(name),
             Self::Install(bootenv) => write!(f, "install {bootenv}"),
             Self::Boot(bootenv) => write!(f, "boot {bootenv}"),
+            Self::Firmware(update) => write!(f, "firmware {update}"),
             Self::Reboot => f.write_str("reboot"),
             Self::Power(action) => write!(f, "power {action}"),
             Self::Approve(question) => write!(f, "approve: {question}"),

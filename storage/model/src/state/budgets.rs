@@ -183,6 +183,7 @@ fn price(row: &Row) -> Option<(Budget, u64)> {
         Row::Report(it) => (Budget::Reports, row_cost(it)),
         Row::Discovered(it) => (Budget::Discovered, row_cost(it)),
         Row::Inventory(it) => (Budget::Hardware, row_cost(it)),
+        Row::Health(health) => (Budget::Hardware, row_cost(health)),
         Row::Pooled(it) => (Budget::Claims, row_cost(it)),
         Row::Claim(it) => (Budget::Claims, row_cost(it)),
         Row::Unerased(unerased) => (Budget::Claims, row_cost(unerased)),

@@ -5,6 +5,7 @@
 //! reset gets one turn.
 
 mod changes;
+mod health;
 mod identity;
 mod table;
 
@@ -114,6 +115,11 @@ impl State {
                 for reading in readings {
                     let power = self.power_after(self.power_or_blank(reading.machine), reading);
                     self.write_power(context, power);
+                }
+            }
+            PowerCommand::SawHealth { node, readings } => {
+                for reading in readings {
+                    self.store_health(context, *node, reading);
                 }
             }
             PowerCommand::Forget { machine } => self.forget_controller(context, *machine),
@@ -422,7 +428,10 @@ impl State {
                 RowKey::Power(machine),
                 Some(Row::Power(Arc::new(self.power_or_blank(machine)))),
             ),
-            Some(_) if new.is_none() => self.put(RowKey::Power(machine), None),
+            Some(_) if new.is_none() => {
+                self.forget_health(machine);
+                self.put(RowKey::Power(machine), None);
+            }
             Some(_) if after.map(|it| &it.address) != before.map(|it| &it.address) => {
                 self.forget_controller(context, machine)
             }
@@ -438,6 +447,7 @@ impl State {
     }
 
     fn forget_controller(&mut self, context: Context<'_>, machine: Uuid) {
+        self.forget_health(machine);
         self.abandon_power(
             context,
             machine,

@@ -15,7 +15,7 @@ use crate::event::Change;
 use crate::journal::{Delivery, JournalFile, Receiver, Stream, TailEntry};
 use crate::schema::{self, Corrupt};
 use crate::{
-    Agents, Applied, BootReport, Discovered, FormerMark, Identifier, Install, Inventory, Job,
+    Agents, Applied, BootReport, Discovered, FormerMark, HardwareHealth, Identifier, Install, Inventory, Job,
     JobStatus, JoinToken, Lease, Lock, Mac, MachineClaim, Mark, Member, NodeId, Object, ObjectKind,
     Output, PoolExit, Pooled, Power, ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline,
     Token, UnerasedMachine,
@@ -92,6 +92,8 @@ pub enum RowKey {
     Unerased(Uuid),
     /// A machine that has left its pool. Since schema 7.
     PoolExit(Uuid),
+    /// The hardware health and the firmware of a machine, by its UUID. Since schema 7.
+    Health(Uuid),
 }
 
 /// The value of a row.
@@ -166,6 +168,8 @@ pub enum Row {
     Unerased(Arc<UnerasedMachine>),
     /// See [`RowKey::PoolExit`].
     PoolExit(PoolExit),
+    /// See [`RowKey::Health`].
+    Health(Arc<HardwareHealth>),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -228,6 +232,7 @@ impl RowKey {
             Self::Claim(holder, pool) => table(31, format!("{holder}\0{pool}").as_bytes()),
             Self::Unerased(machine) => table(32, machine.as_bytes()),
             Self::PoolExit(machine) => table(33, machine.as_bytes()),
+            Self::Health(machine) => table(35, machine.as_bytes()),
         }
     }
 }
@@ -269,6 +274,7 @@ impl Row {
             Self::Claim(claim) => RowKey::Claim(claim.holder.clone(), claim.pool.clone()),
             Self::Unerased(unerased) => RowKey::Unerased(unerased.pooled.machine),
             Self::PoolExit(exit) => RowKey::PoolExit(exit.machine),
+            Self::Health(health) => RowKey::Health(health.machine),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

@@ -253,6 +253,7 @@ impl State {
             .chain(self.remembered.rows())
             .chain(self.journal.rows())
             .chain(self.power.rows.values().cloned().map(Row::Power))
+            .chain(self.power.health.values().cloned().map(Row::Health))
             .chain(self.discovery.rows())
             .chain(self.jobs.rows())
             .chain(self.claims.rows())
@@ -507,6 +508,7 @@ impl State {
             (RowKey::ProviderKeys(issuer), _) => {
                 self.provider_keys.remove(issuer).map(Row::ProviderKeys)
             }
+            (RowKey::Health(machine), row) => self.power.index_health(*machine, row),
             (RowKey::Power(machine), row) => self.power.index(*machine, row),
             (
                 RowKey::Discovered(_)

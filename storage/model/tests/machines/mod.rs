@@ -1,8 +1,10 @@
 //! Rules of switching machines, of discovering them, of their hardware and of their jobs.
 
+mod bmc_changes;
 mod budgets;
 mod discovery;
 mod hardware;
+mod health;
 mod jobs;
 mod known;
 mod power;

@@ -42,13 +42,14 @@
   const controlled = $derived(live.machines?.filter((it) => it.bmc && chosen.has(it.name)) ?? []);
   const mayPower = $derived(controlled.some((it) => session.may('power', 'machines', it)));
   let wantsPower = $state(false);
+  let byMedia = $state(false);
   let atOnce = $state(AT_ONCE.usual);
   const isPowered = $derived(mayPower && wantsPower);
   // Each check tries every machine, so many machines are checked less often.
   const restMs = 500 + 20 * names.length;
   const checked = query(
     () => {
-      const run = bootenv && isReady && ordering(names, bootenv, isPowered ? AT_ONCE.usual : undefined);
+      const run = bootenv && isReady && ordering(names, bootenv, isPowered ? AT_ONCE.usual : undefined, byMedia);
       return run && (() => run({ isDry: true, force: false }));
     },
     { on, restMs },
@@ -69,7 +70,7 @@
     if (!bootenv) return;
     const mayHaveOs = (phase?: string) => phase === 'installed' || phase === 'unconfirmed';
     const isAgain = live.machines?.some((it) => mayHaveOs(it.install?.phase) && names.includes(it.name)) ?? true;
-    const plan = install(names, bootenv, isAgain, isPowered ? atOnce : undefined);
+    const plan = install(names, bootenv, isAgain, isPowered ? atOnce : undefined, byMedia);
     // The list on the page may be a few seconds old, and this must not be.
     const run: typeof plan.run = async (how) => {
       const outcome = await plan.run(how);
@@ -188,6 +189,9 @@
               ? 'Boot them from the network through their BMCs'
               : 'Boot it from the network through its BMC'}
           </label>
+          {#if wantsPower}
+            <label class="choice"><input type="checkbox" bind:checked={byMedia} /> Use virtual media, not PXE</label>
+          {/if}
           {#if wantsPower && names.length > 1}<AtOnce bind:value={atOnce} />{/if}
           {#if wantsPower && controlled.length < names.length}
             <p class="muted">Machines without a BMC are then left out.</p>

@@ -25,13 +25,14 @@
   import BootDialog from './BootDialog.svelte';
   import Claim from './Claim.svelte';
   import Files from './Files.svelte';
+  import Health from './Health.svelte';
   import Inventory from './Inventory.svelte';
   import Overview from './Overview.svelte';
   import Params from './Params.svelte';
   import RenameDialog from './RenameDialog.svelte';
   import Run from './Run.svelte';
 
-  const TABS = ['boot', 'files', 'params', 'hardware', 'jobs', 'history', 'edit'];
+  const TABS = ['boot', 'files', 'params', 'hardware', 'health', 'jobs', 'history', 'edit'];
   const { name }: { name: string } = $props();
   const kind = kinds.find((it) => it.plural === 'machines');
   const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'boot');
@@ -110,6 +111,8 @@
       <Params name={value.name} {on} {canWrite} />
     {:else if tab === 'hardware'}
       <Inventory name={value.name} {on} {onboot} />
+    {:else if tab === 'health' && machine}
+      {#key machine.uuid}<Health {machine} />{/key}
     {:else if tab === 'jobs'}
       <Agent machine={value} {on} />
       <h2>Jobs</h2>

@@ -27,6 +27,7 @@ const ALERTS: Record<string, string> = {
   artifact_damaged: 'A damaged file was found on',
   node_copied: 'A copy of a node was refused by',
   power_failed: 'Power action failed',
+  hardware_fault: 'A hardware fault was reported for',
   job_paused: 'A job paused at',
   claim_expiring: 'A claim expires soon on',
   wrong_host: 'An agent on the wrong host was refused',

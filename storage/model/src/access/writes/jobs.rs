@@ -184,6 +184,10 @@ impl Check<'_> {
             }
             verbs.extend((sets_bmc || job.needs_power(number)).then_some(Verb::Power));
             verbs.extend(matches!(step.work, Work::Install(_)).then_some(Verb::Install));
+            if let Work::Firmware(update) = &step.work {
+                verbs.insert(Verb::Firmware);
+                self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact))?;
+            }
             if matches!(step.work, Work::Boot(_)) {
                 self.rights
                     .require(Verb::Write, &machine.field("bootenv"))?;

@@ -220,7 +220,7 @@ impl State {
         }
         if let Some(order) = self.power(machine).and_then(|it| it.open_order()).cloned()
             && order.phase == PowerPhase::Waiting
-            && has_lost(self, &order.ordered_by, Verb::Power)
+            && has_lost(self, &order.ordered_by, Verb::of_action(order.action))
         {
             self.cancel_power(context, machine, &why(&order.ordered_by));
         }

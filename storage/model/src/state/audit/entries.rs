@@ -262,6 +262,7 @@ impl State {
                 | AlertKind::JobPaused { machine, .. }
                 | AlertKind::WrongHost { machine, .. }
                 | AlertKind::ClaimExpiring { machine, .. }
+| AlertKind::HardwareFault { machine, .. }
                 | AlertKind::PowerFailed { machine, .. } => {
                     self.act_on_machine(context, alert.trouble.label(), machine, subject.clone())
                 }
@@ -398,7 +399,7 @@ impl State {
             return None;
         }
         let (action, detail) = match &order.ended {
-            None => ("ordered".to_owned(), order.action.to_string()),
+            None => ("ordered".to_owned(), order.summary()),
             Some(ended) => (
                 order.phase.to_string(),
                 format!("{}: {}", order.action, ended.why),

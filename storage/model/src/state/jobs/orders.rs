@@ -5,7 +5,7 @@ use uuid::Uuid;
 use crate::command::Rejection;
 use crate::state::table::{Context, State};
 use crate::{
-    Bootenv, InstallPhase, Job, LOCAL, Machine, PowerAction, PowerPhase, Run, RunPhase,
+    BmcChange, Bootenv, InstallPhase, Job, LOCAL, Machine, PowerAction, PowerPhase, Run, RunPhase,
     StepOutcome, Work,
 };
 
@@ -43,6 +43,9 @@ impl State {
         job: &Job,
         run: &mut Run,
     ) -> Result<bool, Rejection> {
+        if job.disrupts(run.step) {
+            self.check_no_flash(run.machine)?;
+        }
         if matches!(
             job.work(run.step),
             Some(Work::Task(_) | Work::Reboot | Work::Approve(_))
@@ -53,6 +56,11 @@ impl State {
         self.put_run(run.clone());
         let action = match job.work(run.step) {
             Some(Work::Power(action)) => Some(*action),
+            Some(Work::Firmware(update)) => {
+                let change = BmcChange::Firmware(update.as_ref().clone());
+                self.order_change(context, run.machine, change, None)?;
+                None
+            }
             Some(Work::Install(bootenv)) => {
                 // One that a person has left open while the step was stuck.
                 if self.active_install(run.machine).is_some() {
@@ -107,7 +115,7 @@ impl State {
         let power = power.and_then(|it| Some((it.phase, it.ended.clone()?.why)));
         let (outcome, why) = match (job.work(run.step), install, power) {
             (_, Some((InstallPhase::Installed, why)), _)
-            | (Some(Work::Power(_)), _, Some((PowerPhase::Done, why))) => (StepOutcome::Done, why),
+            | (Some(Work::Power(_) | Work::Firmware(_)), _, Some((PowerPhase::Done, why))) => (StepOutcome::Done, why),
             // The installer may still be writing, so a person decides when the next step can begin.
             (_, Some((InstallPhase::Unconfirmed, why)), _) => {
                 if run.phase == RunPhase::Interrupted {
@@ -120,7 +128,7 @@ impl State {
             (Some(Work::Install(_)), _, Some((PowerPhase::Failed, why)))
             | (_, _, Some((PowerPhase::Unknown, why))) => (StepOutcome::Interrupted, why),
             (
-                Some(Work::Power(_) | Work::Boot(_)),
+                Some(Work::Power(_) | Work::Boot(_) | Work::Firmware(_)),
                 _,
                 Some((PowerPhase::Failed | PowerPhase::Cancelled, why)),
             ) => (StepOutcome::Failed, why),

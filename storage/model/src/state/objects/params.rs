@@ -186,7 +186,7 @@ impl State {
         }
     }
 
-    fn plain_param_without_claim<'a>(
+    pub(in crate::state) fn plain_param_without_claim<'a>(
         &'a self,
         machine: Option<&'a Machine>,
         name: &str,

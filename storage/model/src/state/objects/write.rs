@@ -223,6 +223,7 @@ impl State {
         if let Object::Machine(machine) = &record.object {
             self.check_unlocked(machine)?;
             self.check_not_held(machine)?;
+            self.check_no_flash(machine.uuid)?;
             self.check_in_no_job(machine)?;
             self.remove_from_pool(context, machine);
             self.forget_boots(machine.uuid);

@@ -7,11 +7,12 @@ use uuid::Uuid;
 
 use crate::state::Row;
 use crate::state::indexes::update;
-use crate::{Machine, Mark, Power, PowerPhase, Revision};
+use crate::{HardwareHealth, Machine, Mark, Power, PowerPhase, Revision};
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::state) struct PowerTable {
     pub rows: BTreeMap<Uuid, Arc<Power>>,
+    pub health: BTreeMap<Uuid, Arc<HardwareHealth>>,
     /// The machines with open orders, by the revision of the order.
     pub open: BTreeSet<(Revision, Uuid)>,
     /// How many orders of each batch are running.
@@ -34,6 +35,15 @@ impl PowerTable {
             self.rows.insert(machine, new);
         }
         old.map(Row::Power)
+    }
+
+    /// The same for a row about health.
+    pub fn index_health(&mut self, machine: Uuid, row: Option<Row>) -> Option<Row> {
+        let old = match row {
+            Some(Row::Health(new)) => self.health.insert(machine, new),
+            _ => self.health.remove(&machine),
+        };
+        old.map(Row::Health)
     }
 
     /// Follows a machine that comes or goes.

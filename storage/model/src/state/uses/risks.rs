@@ -6,11 +6,11 @@ use std::fmt;
 use uuid::Uuid;
 
 use super::{MachineUse, purpose_marks};
-use crate::command::{ClaimCommand, JobCommand, JobOrder, Proposal, Rejection, Steering};
+use crate::command::{ClaimCommand, JobCommand, JobOrder, PowerCommand, Proposal, Rejection, Steering};
 use crate::journal::Act;
 use crate::state::Plan;
 use crate::state::table::{Context, State};
-use crate::{Actor, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, Run, Task, Work};
+use crate::{Actor, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run, Task, Work};
 
 /// What a command does to a machine, the worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,6 +35,8 @@ pub enum Harm {
     BootOther,
     /// It boots its disk again.
     BootDisk,
+    /// It is shut down, or restarted for BIOS settings or firmware.
+    Shutdown,
     /// A job gives it a purpose.
     AddPurpose,
     /// It loses the mark of its purpose.
@@ -102,6 +104,7 @@ impl State {
                     .filter_map(|uuid| of_uuid(uuid, harm))
                     .collect()
             }
+            Command::Power(command) => Vec::from_iter(shut_down_by(command).and_then(|uuid| of_uuid(uuid, Harm::Shutdown))),
             Command::Job(command) => match &**command {
                 JobCommand::Order(order) => self.risks_of_order(order, by),
                 JobCommand::Steer { job, how, machines } => {
@@ -258,6 +261,7 @@ impl State {
             let harm = match &step.work {
                 _ if job.destroys(number) => Harm::Erase,
                 Work::Boot(bootenv) if bootenv != LOCAL => Harm::BootOther,
+                Work::Firmware(_) | Work::Power(PowerAction::Shutdown) => Harm::Shutdown,
                 _ if job
                     .task(number)
                     .is_some_and(|task| self.adds_purpose(task, machine)) =>
@@ -378,13 +382,23 @@ impl State {
     }
 }
 
+/// The machine whose OS a command may shut down.
+fn shut_down_by(command: &PowerCommand) -> Option<Uuid> {
+    let (machine, action) = match command {
+        PowerCommand::Order { machine, action, .. } => (*machine, *action),
+        PowerCommand::Change { machine, change, .. } => (*machine, change.action()),
+        _ => return None,
+    };
+    matches!(action, PowerAction::Shutdown | PowerAction::Bios | PowerAction::Firmware).then_some(machine)
+}
+
 impl Harm {
     /// Whether it harms this use. `release_job` is the job of the machine's release, if it has one.
     fn affects(self, used: &MachineUse, is_holder: bool, release_job: Option<u64>) -> bool {
         use MachineUse::{Claim, Job, Pool, Purpose, Restored, Unerased};
         match (self, used) {
             (Self::Erase | Self::Delete | Self::BootOther, _) => true,
-            (Self::Release | Self::AddPurpose | Self::Expire | Self::Transfer, Claim { .. }) => {
+            (Self::Release | Self::AddPurpose | Self::Shutdown | Self::Expire | Self::Transfer, Claim { .. }) => {
                 !is_holder
             }
             (Self::Release | Self::Offer, Job { id, .. }) => release_job != Some(*id),
@@ -395,6 +409,7 @@ impl Harm {
             | (Self::Offer | Self::BootDisk | Self::AddPurpose, Unerased { .. })
             | (Self::Transfer, Purpose { .. } | Restored(_))
             | (Self::BootDisk, Job { .. })
+            | (Self::Shutdown, Purpose { .. } | Job { .. } | Restored(_))
             | (Self::AddPurpose, Pool(_)) => true,
             _ => false,
         }
@@ -409,6 +424,7 @@ impl Harm {
             Self::Expire => "makes its claim expire sooner, and its pool then erases it",
             Self::Transfer => "transfers its claim, with the data on its disks",
             Self::Delete => "deletes it",
+            Self::Shutdown => "can shut down its OS",
             Self::Rename => "renames it, but its OS keeps the old host name",
             Self::Offer => "offers it in a pool",
             Self::RemoveMac => "takes a MAC away from it",

@@ -92,7 +92,7 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
                 continue;
             }
             Work::Boot(name) if name != LOCAL => (environment, lacks) = (Environment::Memory, None),
-            Work::Power(_) | Work::Approve(_) => continue,
+            Work::Power(_) | Work::Approve(_) | Work::Firmware(_) => continue,
             Work::Boot(_) => (environment, lacks) = (Environment::System, system_lacks),
             Work::Task(_) if step.delegate.is_some() => continue,
             Work::Task(_) | Work::Reboot => {}

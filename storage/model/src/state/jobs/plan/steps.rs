@@ -10,7 +10,7 @@ use super::{BOOT_SECS, ERASE_DISKS, Plan};
 use crate::command::{JobOrder, Rejection};
 use crate::state::State;
 use crate::{
-    AtOnce, Block, Bootenv, DelegateTo, Job, JobStep, Kind, LOCAL, On, Task, Work, Workflow,
+    AtOnce, Block, Bootenv, DelegateTo, FirmwareUpdate, Job, JobStep, Kind, LOCAL, On, Task, Work, Workflow,
     WorkflowStep, cost,
 };
 
@@ -24,6 +24,9 @@ const VISITS_MAX: usize = 16 * Job::STEPS_MAX;
 const STEP_PARAMS_COST_MAX: u64 = 64 << 10;
 
 const INSTALL_SECS: u32 = 4 * 3600;
+
+/// Longer than a node follows an update, before and after its restart.
+const FIRMWARE_SECS: u32 = 5 * 3600;
 
 type StepParams = Rc<BTreeMap<String, Value>>;
 
@@ -277,11 +280,27 @@ impl<'a> Layout<'a, '_> {
             self.add_work(Work::Boot(name), timeout(BOOT_SECS), scope);
         } else if let Some(action) = step.power {
             self.add_work(Work::Power(action), timeout(BOOT_SECS), scope);
+        } else if let Some(update) = self.firmware_update(step, scope) {
+            self.add_work(Work::Firmware(Box::new(update)), FIRMWARE_SECS, scope);
         } else if let Some(question) = &step.approve {
             self.add_work(Work::Approve(question.clone()), 0, scope);
         } else if step.reboot {
             self.add_work(Work::Reboot, timeout(BOOT_SECS), scope);
         }
+    }
+
+    /// The update of a step, with the values of the params that it names.
+    fn firmware_update(&mut self, step: &WorkflowStep, scope: &Scope<'a>) -> Option<FirmwareUpdate> {
+        let written = step.firmware.as_ref()?;
+        let update = FirmwareUpdate {
+            artifact: self.name(Some(&written.artifact), scope)?,
+            component: self.name(Some(&written.component), scope).unwrap_or_default(),
+            version: self.name(Some(&written.version), scope).unwrap_or_default(),
+        };
+        if let Err(wrong) = self.state.check_update(&update) {
+            self.plan.refuse(format!("a step `firmware` is wrong: {wrong}"));
+        }
+        Some(update)
     }
 
     /// The value of a param that is the same for all machines: of the steps around, of the order, or of the site.
