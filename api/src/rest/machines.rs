@@ -2,6 +2,7 @@
 
 pub mod bios;
 pub mod boot;
+pub mod boot_iso;
 pub mod boots;
 pub mod discovered;
 pub mod health;

@@ -71,6 +71,7 @@ mod trial;
 mod uploads;
 mod user_data;
 mod warnings;
+mod virtual_media_checks;
 mod watch;
 mod webhooks;
 mod wire;

@@ -421,6 +421,10 @@ answers! {
         pub uefi_loader: String = "signed/debian-12/shimx64.efi",
         /// Why it loads this.
         pub uefi_loader_reason: String = "the default",
+        /// The iPXE ISO that its BMC can mount. Absent until the artifact `virtual-media.iso` is uploaded.
+        pub virtual_media_url?: Option<String> = "http://192.0.2.11:8091/iso/6ba7b810-9dad-11d1-80b4-00c04fd430c8.iso",
+        /// Why it cannot boot that ISO.
+        pub virtual_media_problem?: Option<String> = "cannot boot from virtual media: the ISO is not signed",
         /// The installer image that it boots.
         pub medium?: Option<String> = "debian-12",
         /// The bootenv.

@@ -95,6 +95,14 @@ pub fn ipxe() -> Result<PathBuf> {
     assemble("ipxe", &["undionly.kpxe", "snponly.efi", "virtio.rom"])
 }
 
+/// The template of the ISO for virtual media.
+pub fn virtual_media() -> Result<PathBuf> {
+    let source = ipxe()?.join("ipxe.iso").display().to_string();
+    let dir = dir("virtual-media")?;
+    make("virtual-media", &[&source], &dir, &["virtual-media.iso"])?;
+    Ok(dir.join("virtual-media.iso"))
+}
+
 /// The directory with two roots that have cloud-init: `bookworm` and `trixie`.
 pub fn readers() -> Result<PathBuf> {
     assemble("readers", &["bookworm", "trixie"])
@@ -137,6 +145,19 @@ pub fn kubernetes() -> Result<PathBuf> {
     assemble("kubernetes", &["helm", "etcdctl", old, new])
 }
 
+/// An archive with a container image of Debian's Keystone.
+pub fn keystone_image() -> Result<PathBuf> {
+    Ok(assemble("kubernetes-keystone", &["keystone.tar"])?.join("keystone.tar"))
+}
+
+/// The directory with the kernel, initrd and disk of an emulated Kubernetes worker.
+pub fn kubernetes_debian_13() -> Result<PathBuf> {
+    assemble(
+        "kubernetes-debian-13",
+        &["vmlinuz", "initrd.img", "disk.img"],
+    )
+}
+
 /// The program `tofu`.
 pub fn opentofu() -> Result<PathBuf> {
     Ok(assemble("opentofu", &["tofu"])?.join("tofu"))
@@ -163,7 +184,9 @@ fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> 
         "disk" => "scripts/small-disk-image.sh".to_owned(),
         "ipxe" => "scripts/newer-ipxe.sh".to_owned(),
         "kubernetes" => "scripts/kubernetes-programs.sh".to_owned(),
-        "kubernetes-root" => "scripts/kubernetes-root.sh".to_owned(),
+        "kubernetes-root" | "kubernetes-keystone" | "kubernetes-debian-13" => {
+            format!("scripts/{name}.sh")
+        }
         "opentofu" => "scripts/opentofu.sh".to_owned(),
         "readers" => "scripts/metadata-readers.sh".to_owned(),
         "sushy" => "scripts/redfish-emulator.sh".to_owned(),

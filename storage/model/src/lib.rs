@@ -9,6 +9,7 @@ pub mod command;
 mod cost;
 pub mod event;
 mod expression;
+mod iso_paths;
 pub mod journal;
 mod kinds;
 mod records;
@@ -27,6 +28,7 @@ pub use expression::{
     LabelTest, LabelValue, Selector, SelectorSyntax, Term, ValuePattern, check_placeholders,
     outputs_in,
 };
+pub use iso_paths::{iso_path, machine_of_iso_path};
 pub use kinds::{
     Artifact, ArtifactSettings, AtOnce, BootFiles, Bootenv, Certificate, ConflictDetection,
     Content, DelegateTo, DiscoveryRule, Environment, Expected, HIDDEN, HardwareMatch, HelpGroup,

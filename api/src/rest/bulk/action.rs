@@ -18,6 +18,7 @@ use crate::App;
 use crate::prepare::{self, Proposed, Warning};
 use crate::query::Item;
 use crate::rest::machines::bios::wanted_bios;
+use crate::rest::machines::boot_iso;
 use crate::rest::machines::installs::labelling;
 use crate::rest::objects::patch::Patch;
 use crate::rest::write::trial::{self, Report};
@@ -246,6 +247,9 @@ impl Action {
                         return Ok(None);
                     }
                     commands.retain(|it| !matches!(it, Command::OrderInstall { .. }));
+                }
+                if order.virtual_media {
+                    boot_iso::check(app, machine.uuid).await?;
                 }
                 report =
                     trial::before_install(app, rights, machine.uuid, &order.bootenv, force).await?;

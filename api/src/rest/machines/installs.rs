@@ -84,6 +84,9 @@ async fn order(
         false => command,
     };
     permit::command(&app, caller.rights(), &command)?;
+    if virtual_media {
+        super::boot_iso::check(&app, machine).await?;
+    }
     let report = trial::before_install(&app, caller.rights(), machine, &bootenv, force).await?;
     caller.tried(report.as_ref());
     let location = location(&["machines", &object.1, "install"]);

@@ -13,3 +13,4 @@ mod local_disk;
 mod package;
 mod tutorial;
 mod unknown_machine;
+mod virtual_media;

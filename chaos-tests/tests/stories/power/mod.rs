@@ -6,6 +6,7 @@ mod load;
 mod passwords;
 mod quirks;
 mod takeover;
+mod virtual_media;
 
 use anyhow::{Result, ensure};
 use muster_chaos::lab::cluster::Cluster;

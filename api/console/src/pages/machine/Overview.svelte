@@ -113,6 +113,8 @@
               <dd>{it.architecture} <span class="muted">({it.architecture_reason})</span></dd>{/if}
             {#if it.uefi_loader}<dt>UEFI loader</dt>
               <dd>{it.uefi_loader} <span class="muted">({it.uefi_loader_reason})</span></dd>{/if}
+            {#if it.virtual_media_url}<dt>Virtual media</dt>
+              <dd><Said text={it.virtual_media_problem ?? it.virtual_media_url} /></dd>{/if}
           </dl>
           {#if it.kernel}
             <details>
