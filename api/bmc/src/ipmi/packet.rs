@@ -14,6 +14,9 @@ const RMCP_PLUS: u8 = 0x06;
 /// The type of a payload that is an encrypted and authenticated message.
 const PROTECTED: u8 = 0xc0;
 
+/// The same for Serial over LAN.
+pub const SERIAL: u8 = 0xc1;
+
 /// The addresses of the controller and of remote software (§5.5).
 const CONTROLLER: u8 = 0x20;
 const CONSOLE: u8 = 0x81;
@@ -69,6 +72,11 @@ impl Keys {
 
     /// The packet of a message in a session.
     pub fn seal(&self, session: [u8; 4], sequence: u32, message: &[u8]) -> Vec<u8> {
+        self.seal_as(PROTECTED, session, sequence, message)
+    }
+
+    /// The packet of a payload of this type.
+    pub fn seal_as(&self, kind: u8, session: [u8; 4], sequence: u32, message: &[u8]) -> Vec<u8> {
         // §13.29: the bytes 1, 2, 3 … fill the block, and the last one says how many they are.
         let padding = 15 - message.len() as u8 % 16;
         let mut secret =
@@ -78,7 +86,7 @@ impl Keys {
         let secret = cipher
             .encrypt_padded::<NoPadding>(&mut secret, length)
             .unwrap_or_default();
-        let mut signed = header(PROTECTED, session, sequence, &[&vector, secret].concat());
+        let mut signed = header(kind, session, sequence, &[&vector, secret].concat());
         let padding = (4 - (signed.len() + 2) % 4) % 4;
         signed.extend(std::iter::repeat_n(0xff, padding).chain([padding as u8, 0x07]));
         [&RMCP[..], &signed, &self.code(&signed)].concat()
@@ -86,12 +94,17 @@ impl Keys {
 
     /// The message in a packet of this session, if it is authentic.
     pub fn open(&self, packet: &[u8]) -> Option<Vec<u8>> {
+        self.open_as(PROTECTED, packet)
+    }
+
+    /// The payload in a packet of this session, if it is authentic and of this type.
+    pub fn open_as(&self, kind: u8, packet: &[u8]) -> Option<Vec<u8>> {
         let (signed, code) = packet.get(RMCP.len()..)?.split_at_checked(
             packet
                 .len()
                 .checked_sub(RMCP.len() + self.suite.code_octets)?,
         )?;
-        let (vector, secret) = payload(packet, PROTECTED)
+        let (vector, secret) = payload(packet, kind)
             .filter(|_| self.code(signed) == code)?
             .split_first_chunk::<16>()?;
         let mut secret = secret.to_vec();

@@ -7,7 +7,7 @@ use muster_model::{BmcCause, BmcProblem};
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
-use super::packet::{self, Keys, RMCP, SUITES, Suite};
+use super::packet::{self, Keys, RMCP, SERIAL, SUITES, Suite};
 use crate::{Target, login_refused, problem};
 
 /// The function and the number of a command.
@@ -129,6 +129,25 @@ impl Session {
     /// Sends a request once. Returns the completion code.
     pub async fn ask_once(&mut self, command: Command, data: &[u8]) -> Result<u8, BmcProblem> {
         Ok(self.exchange(WAIT_ONCE, command, data).await?.0)
+    }
+
+    /// Sends a payload of Serial over LAN. A failure is treated like a lost packet.
+    pub async fn send_serial(&mut self, payload: &[u8]) {
+        self.sequence = self.sequence.wrapping_add(1);
+        let packet = self.keys.seal_as(SERIAL, self.id, self.sequence, payload);
+        let _ = self.wire.socket.send(&packet).await;
+    }
+
+    /// Waits for a payload of Serial over LAN. Cancelling this loses nothing.
+    pub async fn receive_serial(&self) -> std::io::Result<Vec<u8>> {
+        let mut buffer = [0; 2048];
+        loop {
+            let length = self.wire.socket.recv(&mut buffer).await?;
+            let packet = buffer.get(..length).unwrap_or_default();
+            if let Some(payload) = self.keys.open_as(SERIAL, packet) {
+                return Ok(payload);
+            }
+        }
     }
 
     pub async fn close(mut self) {
