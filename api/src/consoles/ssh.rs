@@ -1,0 +1,256 @@
+//! A serial console through OpenSSH's client. It trusts only the accepted host key, and reads no configuration.
+
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::Stdio;
+use std::time::Duration;
+
+use muster_bmc::Target;
+use muster_storage::model::{BmcCause, BmcProblem, BmcSsh};
+use tempfile::TempDir;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::process::{Child, Command};
+use tokio::sync::Semaphore;
+use tokio::sync::mpsc::Receiver;
+use tokio::time::{sleep, timeout};
+
+use super::vendors::{ShellGuard, Vendor};
+
+/// How long the login, and each command, may take.
+const ANSWER_WAIT: Duration = Duration::from_secs(30);
+
+/// If the prompt has not come back this long after the last command, the console is open.
+const SETTLE: Duration = Duration::from_secs(3);
+
+/// With these, a BMC can send 200 kB/s. A serial port has a twentieth of that.
+const READ_MAX: usize = 4096;
+const READ_PAUSE: Duration = Duration::from_millis(20);
+
+/// The most bytes of ssh's messages that are shown.
+const MESSAGE_MAX: u64 = 400;
+
+/// Limits the processes that ask for host keys.
+static SCANS: Semaphore = Semaphore::const_new(16);
+
+const ASK_PASSWORD: &str = "#!/bin/sh\nprintf '%s\\n' \"$BMC_PASSWORD\"\n";
+
+const OPTIONS: &[&str] = &[
+    "StrictHostKeyChecking=yes",
+    "HostKeyAlias=bmc",
+    "UserKnownHostsFile=known_hosts",
+    "GlobalKnownHostsFile=/dev/null",
+    "PreferredAuthentications=password,keyboard-interactive",
+    "NumberOfPasswordPrompts=1",
+    "EscapeChar=none",
+    "RequestTTY=force",
+    "ConnectTimeout=10",
+    "ServerAliveInterval=15",
+    "LogLevel=ERROR",
+    // The empty line says that the login has worked, also if the machine prints nothing.
+    "PermitLocalCommand=yes",
+    "LocalCommand=echo",
+];
+
+/// An open console. Dropping it ends the process.
+pub struct SshConsole {
+    child: Child,
+    guard: ShellGuard,
+    _files: TempDir,
+}
+
+impl SshConsole {
+    /// Logs in and starts the console. What the shell prints before the last command is not passed on.
+    pub async fn open(
+        target: &Target,
+        ssh: &BmcSsh,
+        mut print: impl FnMut(&[u8]),
+    ) -> Result<Self, BmcProblem> {
+        let vendor = Vendor::named(&ssh.vendor).map_err(failed)?;
+        let port = ssh.port.unwrap_or(vendor.port);
+        let mut console = Self::spawn(target, port, &ssh.host_key, vendor).map_err(cannot_run)?;
+        if !matches!(timeout(ANSWER_WAIT, console.read(1)).await, Ok(Ok(_))) {
+            return Err(console.login_problem(target, port, &ssh.host_key).await);
+        }
+        console.guard.sees_prompt(b"\n");
+        for command in &vendor.commands {
+            timeout(ANSWER_WAIT, console.until_prompt(&mut |_: &[u8]| {}))
+                .await
+                .map_err(|_| failed("the BMC shows no known prompt; check `bmc.ssh.vendor`"))??;
+            console.write(format!("{command}\r").as_bytes()).await?;
+        }
+        if let Ok(ended) = timeout(SETTLE, console.until_prompt(&mut print)).await {
+            ended?;
+            return Err(failed(
+                "the BMC refuses the console; check that it is enabled and not in use",
+            ));
+        }
+        Ok(console)
+    }
+
+    /// Passes on keys and output, until the connection fails or the keys end.
+    pub async fn relay(
+        &mut self,
+        keys: &mut Receiver<Vec<u8>>,
+        mut print: impl FnMut(&[u8]),
+    ) -> Result<(), BmcProblem> {
+        loop {
+            tokio::select! {
+                // No key may follow a prompt that has arrived.
+                biased;
+                ended = self.until_prompt(&mut print) => {
+                    ended?;
+                    return Err(failed("the BMC has ended the console"));
+                }
+                typed = keys.recv() => {
+                    let Some(typed) = typed else { return Ok(()) };
+                    let typed = self.guard.without_escapes(typed);
+                    self.write(&typed).await?;
+                }
+            }
+        }
+    }
+
+    fn spawn(
+        target: &Target,
+        port: u16,
+        host_key: &str,
+        vendor: &'static Vendor,
+    ) -> io::Result<Self> {
+        let private = Permissions::from_mode(0o700);
+        let files = tempfile::Builder::new()
+            .permissions(private.clone())
+            .tempdir()?;
+        let ask_password = files.path().join("ask-password");
+        fs::write(&ask_password, ASK_PASSWORD)?;
+        fs::set_permissions(&ask_password, private)?;
+        fs::write(
+            files.path().join("known_hosts"),
+            format!("bmc {host_key}\n"),
+        )?;
+        let (user, password) = target.credentials();
+        let child = program("ssh", port)
+            .args(["-F", "none", "-l", user])
+            .args(OPTIONS.iter().map(|option| format!("-o{option}")))
+            .args(["--", target.host()])
+            .current_dir(files.path())
+            .env("TERM", "vt100")
+            .env("SSH_ASKPASS", ask_password)
+            .env("SSH_ASKPASS_REQUIRE", "force")
+            .env("BMC_PASSWORD", password)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()?;
+        Ok(Self {
+            child,
+            guard: ShellGuard::new(vendor),
+            _files: files,
+        })
+    }
+
+    /// Cancelling this loses no output.
+    async fn until_prompt(&mut self, print: &mut impl FnMut(&[u8])) -> Result<(), BmcProblem> {
+        loop {
+            let output = self.read(READ_MAX).await?;
+            print(&output);
+            if self.guard.sees_prompt(&output) {
+                return Ok(());
+            }
+            if output.len() == READ_MAX {
+                sleep(READ_PAUSE).await;
+            }
+        }
+    }
+
+    async fn read(&mut self, most: usize) -> Result<Vec<u8>, BmcProblem> {
+        let stdout = self.child.stdout.as_mut().ok_or_else(closed)?;
+        let mut output = vec![0; most];
+        let Ok(length @ 1..) = stdout.read(&mut output).await else {
+            return Err(closed());
+        };
+        output.truncate(length);
+        Ok(output)
+    }
+
+    async fn write(&mut self, keys: &[u8]) -> Result<(), BmcProblem> {
+        let stdin = self.child.stdin.as_mut().ok_or_else(closed)?;
+        match timeout(ANSWER_WAIT, stdin.write_all(keys)).await {
+            Ok(Ok(())) => Ok(()),
+            _ => Err(closed()),
+        }
+    }
+
+    /// ssh has one exit code for all failures, so the host keys tell them apart.
+    async fn login_problem(mut self, target: &Target, port: u16, accepted: &str) -> BmcProblem {
+        let _ = self.child.kill().await;
+        let mut message = Vec::new();
+        if let Some(stderr) = self.child.stderr.take() {
+            let _ = stderr.take(MESSAGE_MAX).read_to_end(&mut message).await;
+        }
+        let message = String::from_utf8_lossy(&message)
+            .trim()
+            .replace(char::is_control, " ");
+        let offered = host_keys(target, port).await.unwrap_or_default();
+        let (cause, detail) = if offered.is_empty() {
+            (
+                BmcCause::Unreachable,
+                format!("the BMC does not answer SSH: {message}"),
+            )
+        } else if offered.iter().any(|key| key == accepted) {
+            (
+                BmcCause::Login,
+                format!("the SSH login to the BMC has failed: {message}"),
+            )
+        } else {
+            let why = "the BMC has another SSH host key; if that is expected, run `muster machines bmc ssh` again";
+            (BmcCause::Certificate, why.to_owned())
+        };
+        BmcProblem { cause, detail }
+    }
+}
+
+/// The host keys of a BMC. RSA comes last.
+pub async fn host_keys(target: &Target, port: u16) -> Result<Vec<String>, BmcProblem> {
+    let scan = async {
+        let _permit = SCANS.acquire().await;
+        let mut command = program("ssh-keyscan", port);
+        command.args(["-t", "ed25519,ecdsa,rsa", "--", target.host()]);
+        command.output().await
+    };
+    let output = timeout(ANSWER_WAIT, scan)
+        .await
+        .map_err(|_| closed())?
+        .map_err(cannot_run)?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    let lines = text.lines().filter(|line| !line.starts_with('#'));
+    let mut keys =
+        Vec::from_iter(lines.filter_map(|line| Some(line.split_once(' ')?.1.to_owned())));
+    keys.sort();
+    Ok(keys)
+}
+
+fn program(name: &str, port: u16) -> Command {
+    let mut command = Command::new(name);
+    command.env_clear().kill_on_drop(true);
+    command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+    command.arg("-p").arg(port.to_string());
+    command
+}
+
+fn failed(detail: impl Into<String>) -> BmcProblem {
+    BmcProblem {
+        cause: BmcCause::Answer,
+        detail: detail.into(),
+    }
+}
+
+fn closed() -> BmcProblem {
+    failed("the SSH connection to the BMC has ended")
+}
+
+fn cannot_run(error: io::Error) -> BmcProblem {
+    failed(format!(
+        "cannot run OpenSSH's client: {error}; install it on every node"
+    ))
+}

@@ -1,0 +1,31 @@
+# How to reach the serial console after an SSH login to a BMC.
+#
+#   prompts    the prompts of the BMC's shell; if one shows after the last command, the connection is closed
+#   commands   each is sent after a prompt
+#   escapes    keys that lead back to the shell; they never reach the BMC
+
+# Dell, HPE and Lenovo: NVIDIA's infra-controller, ssh-console.
+dell:
+  port: 22
+  prompts: ["\nracadm>>", "\n/admin1->"]
+  commands: [connect com2]
+  escapes: ["\x1c"]
+hpe:
+  port: 22
+  prompts: ["\n</>hpiLO->"]
+  commands: [vsp]
+  escapes: ["\e(", "\eQ"]
+lenovo:
+  port: 22
+  prompts: ["\nsystem>"]
+  commands: [console 1]
+  escapes: ["\e("]
+# The commands are those that its Redfish service names.
+supermicro:
+  port: 22
+  prompts: ["\n-> "]
+  commands: [cd system1/sol1, start]
+  escapes: ["\eT", "\et"]
+# openbmc/docs, console.md: this port has the console and no shell.
+openbmc:
+  port: 2200
